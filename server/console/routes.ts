@@ -2,6 +2,7 @@ import { h } from 'preact';
 import { BorrowerView } from './bank/borrowers.ts';
 import { InstitutionsView, InstitutionView } from './bank/institutions.ts';
 import { LoanView } from './bank/loan.ts';
+import { LoanBookView } from './bank/loan-book.ts';
 import { ReportView } from './bank/reports.ts';
 import { AccountView } from './books/account.ts';
 import { BrowseView } from './books/browse.ts';
@@ -31,7 +32,15 @@ export const TABS = [
   { name: 'Transfers', views: ['transfers', 'transfer'] },
   {
     name: 'Institutions',
-    views: ['institutions', 'institution', 'borrower', 'loan', 'balance-sheet', 'profit-and-loss'],
+    views: [
+      'institutions',
+      'institution',
+      'borrower',
+      'loan',
+      'loan-book',
+      'balance-sheet',
+      'profit-and-loss',
+    ],
   },
   { name: 'Ledgers', views: ['ledgers'] },
   { name: 'Members', views: ['members'] },
@@ -90,9 +99,12 @@ export function viewOf({ view, id, query }: Route, session: Session, sight: Sigh
       return h(InstitutionView, { session, ledger: id });
     case 'borrower':
     case 'loan': {
-      const [ledger = '', borrower = asked('find')] = id.split('/');
-      return h(view === 'loan' ? LoanView : BorrowerView, { session, ledger, borrower });
+      const [ledger = '', borrower = asked('find'), number = '0'] = id.split('/');
+      if (view === 'borrower') return h(BorrowerView, { session, ledger, borrower });
+      return h(LoanView, { session, ledger, borrower, number, day: asked('day') });
     }
+    case 'loan-book':
+      return h(LoanBookView, { session, ledger: id });
     case 'balance-sheet':
     case 'profit-and-loss':
       return h(ReportView, {

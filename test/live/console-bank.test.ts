@@ -27,6 +27,14 @@ import {
   startBrowser,
   WITHOUT_BROWSER,
 } from './support/browser.ts';
+import {
+  CAR_BANK,
+  type CarBank,
+  DEFAULTED,
+  LATE,
+  openCarBank,
+  PUNCTUAL,
+} from './support/car-bank.ts';
 import { connect } from './support/cluster.ts';
 import { forFile } from './support/defer.ts';
 
@@ -57,6 +65,7 @@ let port: number;
 let loan: Loan;
 let currentPath: string;
 let blockEndsNs: bigint;
+let cars: CarBank;
 
 async function fillBooks(): Promise<void> {
   const client = connect(defer, cluster.addresses);
@@ -127,6 +136,7 @@ beforeAll(async () => {
   for (const role of ['reader', 'writer', 'operator', 'compliance'] as const)
     await cluster.grant('local', role);
   await fillBooks();
+  cars = await openCarBank(connect(defer, cluster.addresses));
 }, BUDGET.timeout);
 
 const open = (hash: string, options?: BrowserContextOptions) =>
@@ -213,12 +223,19 @@ describe('the console of a bank', BUDGET, () => {
     await follow(page, 'Institutions');
     await seesRows(page, 'Institutions').toEqual([
       ['minibank', '7', 'CNY', '2025-01-03', 'interest to book'],
+      ['carbank', '8', 'EUR', '2025-04-25', 'up to date'],
     ]);
     await follow(page, 'minibank');
     await seesRows(page, 'Business days', (row) => row.slice(0, 3)).toEqual([
       ['2025-01-03', 'open', ''],
       ['2025-01-02', 'closed', 'not booked yet'],
       ['2025-01-01', 'closed', 'booked'],
+    ]);
+    await region(page, 'Chart of accounts').locator('summary').click();
+    await seesRows(page, 'Chart of accounts').toContainEqual([
+      '4020',
+      `手续费 ${MARKUP}`,
+      'income',
     ]);
     await region(page, 'Business days').getByRole('link', { name: 'Balance sheet' }).last().click();
     await seesRows(page, 'Assets').toEqual([
@@ -248,16 +265,144 @@ describe('the console of a bank', BUDGET, () => {
     await follow(page, `${PARTY}`);
     await sees(page.locator('.names dd')).toEqual([IBAN, NUMBER]);
     await seesRows(page, 'Loans').toEqual([
-      ['Credit line', '1', '2025-01-01', '5,000.00 CNY', '1,000.00 CNY', '1,027.00 CNY'],
+      [
+        'No. 0',
+        'Credit line',
+        'up to date',
+        '1',
+        '2025-01-01',
+        '5,000.00 CNY',
+        '1,000.00 CNY',
+        '1,027.00 CNY',
+      ],
     ]);
-    await follow(page, 'Credit line');
-    await sees(page.locator('.value')).toEqual(['1,027.00 CNY', '2.00 CNY', '4,000.00 CNY']);
+    await follow(page, 'No. 0');
+    await sees(page.locator('.value')).toEqual(['1,027.00 CNY', '2.00 CNY', '4,000.00 CNY', '0']);
     await page.getByTitle(formatId(loan.account('feesDue'))).click();
     await sees(page.locator('.value').first()).toEqual(['-25.00 CNY']);
     await follow(page, `${PARTY}`);
     await sees(page.locator('h1')).toEqual([`Borrower ${PARTY}`]);
+    // An account of another ledger has this number too, and is no rival here.
+    await goTo(page, `#/borrower/${BANK}/${NUMBER}`);
+    await sees(page.locator('.names dd')).toEqual([IBAN, NUMBER]);
+    expect(await page.locator('.note').count()).toBe(0);
     await goTo(page, `#/borrower/${BANK}/5`);
     await sees(page.getByRole('alert')).toEqual([expect.stringContaining('5 has no loan')]);
+  });
+
+  test('lists each borrower once, with all loans, and leads to the loan book', async () => {
+    const page = await open(`#/institution/${CAR_BANK}`);
+    await seesRows(page, 'Borrowers', (row) => row[0]).toEqual(
+      [DEFAULTED, PUNCTUAL, LATE].map(String),
+    );
+    await follow(page, `${LATE}`);
+    await seesRows(page, 'Loans', (row) => row.slice(0, 3)).toEqual([
+      ['No. 1', 'Instalment loan', '41 days past due'],
+      ['No. 2', 'Credit line', '83 days past due'],
+      ['No. 3', 'Instalment loan', 'not paid out'],
+    ]);
+    await follow(page, 'No. 2');
+    await sees(page.locator('.tiles .bad dd')).toEqual(['83', '27.00 EUR is due and unpaid']);
+    await goTo(page, `#/loan/${CAR_BANK}/${LATE}/3`);
+    await sees(page.locator('.note')).toEqual(['The loan is not paid out.']);
+    await seesRows(page, 'Schedule', (row) => row.join()).toEqual([
+      '1,2025-02-01,500.00 EUR,5.00 EUR,505.00 EUR',
+      'All 1,,500.00 EUR,5.00 EUR,505.00 EUR',
+    ]);
+    await goTo(page, `#/loan/${CAR_BANK}/${LATE}/4`);
+    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('has no loan 4')]);
+
+    await follow(page, 'carbank');
+    await follow(page, 'Loan book');
+    await seesRows(page, 'By days past due').toEqual([
+      ['none', '1', '5,430.00 EUR', '31.2%', '0.00 EUR'],
+      ['1 to 30', '0', '0.00 EUR', '0%', '0.00 EUR'],
+      ['31 to 60', '1', '11,032.90 EUR', '63.5%', '1,288.92 EUR'],
+      ['61 to 90', '1', '900.00 EUR', '5.1%', '27.00 EUR'],
+      ['91 to 180', '0', '0.00 EUR', '0%', '0.00 EUR'],
+      ['181 or more', '0', '0.00 EUR', '0%', '0.00 EUR'],
+      ['Total', '3', '17,362.90 EUR', '100%', '1,315.92 EUR'],
+    ]);
+    await sees(page.locator('.value')).toEqual(['17,362.90 EUR', '11,932.90 EUR', '1,200.00 EUR']);
+  });
+
+  test('shows a loan in arrears with its agreement, schedule, payments and pay-off figure', async () => {
+    const page = await open(`#/loan/${CAR_BANK}/${LATE}/1`);
+    // A third of a month's interest has run since the last due day.
+    await sees(page.locator('.value')).toEqual(['11,180.01 EUR', '11,032.90 EUR', '41']);
+    await sees(region(page, 'Agreement').locator('dd')).toEqual([
+      ...[`${LATE}`, 'Instalment loan', '1', '12,000.00 EUR', '2025-01-15'],
+      ...['12,000.00 EUR on 2025-01-15', '12, equal, every month', '3,000.00 EUR'],
+      ...['12%, follows the product', '0%', 'MONTH/12', 'even'],
+      ...['fees, interest, principal', 'fills the next instalments'],
+    ]);
+    expect((await rowsOf(page, 'Schedule')).slice(0, 4).map((row) => row.join('|'))).toEqual([
+      '1|2025-02-15|paid|709.64 EUR|120.00 EUR|829.64 EUR|829.64 EUR|',
+      '2|2025-03-15|overdue|716.74 EUR|112.90 EUR|829.64 EUR|370.36 EUR|459.28 EUR',
+      '3|2025-04-15|overdue|719.31 EUR|110.33 EUR|829.64 EUR||829.64 EUR',
+      expect.stringMatching(/^4\|2025-05-15\|\|.*829.64 EUR\|\|$/),
+    ]);
+    await seesRows(page, 'Payments', (row) => row.toSpliced(2, 1)).toEqual([
+      ['2025-03-15', 'collected', '257.46 EUR', '112.90 EUR', '370.36 EUR'],
+      ['2025-02-15', 'collected', '709.64 EUR', '120.00 EUR', '829.64 EUR'],
+    ]);
+    await page.getByLabel('Pay-off figure on another day').fill('2025-05-15');
+    await page.getByRole('button', { name: 'Show' }).click();
+    await sees(page.locator('.note')).toEqual([
+      'On 2025-05-15 it is 11,253.56 EUR, if nothing is paid until then.',
+    ]);
+    await goTo(page, `#/loan/${CAR_BANK}/${LATE}/1?day=2024-01-01`);
+    await sees(page.getByRole('alert')).toEqual([
+      expect.stringContaining("outside the loan's days"),
+    ]);
+    await region(page, 'Payments').getByRole('link').first().click();
+    await region(page, 'What moved').waitFor();
+  });
+
+  test('opens 600 instalments at the next one, and reaches any page at once', async () => {
+    const page = await open(`#/loan/${CAR_BANK}/${PUNCTUAL}/999`);
+    const schedule = region(page, 'Schedule');
+    await sees(schedule.getByRole('status')).toEqual(['49 to 72 of 600']);
+    await schedule.getByLabel('From').selectOption({ index: 24 });
+    await seesRows(page, 'Schedule', (row) => row[0]).toEqual([
+      ...Array.from({ length: 24 }, (_, i) => `${577 + i}`),
+      'All 600',
+    ]);
+    await sees(region(page, 'Payments').getByRole('status')).toEqual(['1 to 24 of 57']);
+  });
+
+  test('shows a write-off, and what is recovered', async () => {
+    const page = await open(`#/borrower/${CAR_BANK}/${DEFAULTED}`);
+    await seesRows(page, 'Loans', (row) => [row[2], row.at(-1)]).toEqual([
+      ['written off', '300.00 EUR'],
+      ['written off', '900.00 EUR'],
+    ]);
+    await follow(page, 'No. 1');
+    await sees(page.locator('.note')).toEqual([
+      expect.stringContaining('written off on 2025-04-25'),
+    ]);
+    await sees(page.locator('.value')).toEqual(['900.00 EUR', '1,000.00 EUR', '100.00 EUR']);
+    await seesRows(page, 'Schedule', (row) => row[2]).toEqual(['written off', 'written off', '']);
+    await goTo(page, `#/loan/${CAR_BANK}/${DEFAULTED}`);
+    await sees(page.locator('.value')).toEqual(['300.00 EUR']);
+  });
+
+  test('leads from any account of a loan to it, and from no other account', async () => {
+    const page = await open('#/members');
+    const linksOf = async (accountId: bigint) => {
+      await goTo(page, `#/account/${formatId(accountId)}`);
+      await sees(page.locator('h1')).toEqual([`Account ${formatId(accountId)}`]);
+      await region(page, 'Balances now').waitFor();
+      return sees(page.locator('a[href^="#/borrower/"], a[href^="#/loan/"]'));
+    };
+    const { car, long, lostLine, guardId } = cars;
+    await (await linksOf(car.account('current'))).toEqual([`${LATE}`]);
+    await (await linksOf(guardId)).toEqual([]);
+    await (await linksOf(lostLine.account('writtenOff'))).toEqual([`${DEFAULTED}`, 'No. 0']);
+    await (await linksOf(car.account('overdue'))).toEqual([`${LATE}`, 'No. 1']);
+    await (await linksOf(long.account('principal'))).toEqual([`${PUNCTUAL}`, 'No. 999']);
+    await follow(page, 'No. 999');
+    await sees(page.locator('h1')).toEqual([`Loan 999 of borrower ${PUNCTUAL}`]);
   });
 
   test('shows a lender the loans of their ledger, and a reader of another ledger none', async () => {
@@ -266,6 +411,8 @@ describe('the console of a bank', BUDGET, () => {
     await lender.getByLabel('Party number').fill(NUMBER);
     await lender.getByRole('button', { name: 'Find' }).click();
     await sees(lender.locator('.value')).toEqual(['1,000.00 CNY', '1,027.00 CNY']);
+    await goTo(lender, `#/loan-book/${BANK}`);
+    await sees(lender.locator('.value').first()).toEqual(['1,000.00 CNY']);
     await goTo(lender, currentPath);
     await sees(lender.locator('.note')).toEqual([expect.stringContaining('lacks the role reader')]);
 
@@ -322,7 +469,12 @@ describe('the console of a bank', BUDGET, () => {
       [`#/institution/${BANK}`]:
         'main:has(table[aria-label=Borrowers]) table[aria-label="Business days"]',
       [`#/borrower/${BANK}/${PARTY}`]: '.names',
-      [`#/loan/${BANK}/${PARTY}`]: 'section[aria-label=Contract]',
+      [`#/loan/${BANK}/${PARTY}`]: 'section[aria-label=Agreement]',
+      [`#/borrower/${CAR_BANK}/${LATE}`]: 'table[aria-label=Loans]',
+      [`#/loan/${CAR_BANK}/${LATE}/1?day=2025-05-01`]: 'p.note[role=status]',
+      [`#/loan-book/${CAR_BANK}`]: 'table[aria-label="By days past due"]',
+      [`#/loan/${CAR_BANK}/${PUNCTUAL}/999`]: '.pager select',
+      [`#/loan/${CAR_BANK}/${DEFAULTED}/1`]: '.note.warn',
       [`#/balance-sheet/${BANK}`]: 'table[aria-label=Assets]',
       [`#/profit-and-loss/${BANK}`]: 'table[aria-label=Income]',
     };

@@ -1,18 +1,19 @@
 import { h } from 'preact';
-import { Bank, BankStatus, type LoanInfo } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { Bank, type LoanInfo } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { borrowerLink, borrowerOf, CURRENT_CODE } from '../books/borrower-ids.ts';
-import { accountsNamed, couldBeName, idOrNull, Names, Rivals } from '../books/names.ts';
+import { borrowerLink, borrowerOf, CURRENT_CODE, loanLink } from '../books/borrower-ids.ts';
+import { Names } from '../books/names.ts';
 import { pages } from '../books/pages.ts';
 import { postedOf } from '../books/records.ts';
-import { askBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
+import { askBank, readsAllCodes } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { facts, goTo, idLink, moment, section, tiles } from '../parts/pieces.ts';
+import { badge, facts, goTo, idLink, moment, section, tiles } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
-import { type Column, table } from '../parts/table.ts';
-import { idText, numberOf } from '../text/u128.ts';
-import { type Institution, inInstitution } from './frame.ts';
+import { type Column, longTable } from '../parts/table.ts';
+import { idText } from '../text/u128.ts';
+import { kindOf } from './agreement.ts';
+import { ofBorrower } from './find-borrower.ts';
+import { type Institution, inInstitution, sumOf } from './frame.ts';
 
 export interface BorrowerProps {
   readonly session: Session;
@@ -25,7 +26,7 @@ export interface BorrowerProps {
 export function borrowersSection({ session, info: { ledger }, money }: Institution): Markup {
   const { consoles, format, viewer } = session;
   const columns: Column<Account>[] = [
-    { name: 'Borrower', cell: ({ id }) => borrowerLink(ledger, borrowerOf(numberOf(id))!) },
+    { name: 'Borrower', cell: (account) => borrowerLink(ledger, borrowerOf(account)!) },
     { name: 'Since', cell: ({ timestamp }) => moment(format, timestamp) },
     { name: 'Current account', isNumber: true, cell: (account) => money(postedOf(account)) },
   ];
@@ -53,7 +54,7 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
           );
           return {
             ...answer,
-            rows: answer.accounts.filter(({ id }) => borrowerOf(numberOf(id)) !== null),
+            rows: answer.accounts.filter((account) => borrowerOf(account) !== null),
           };
         },
       }),
@@ -61,34 +62,64 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
 }
 
 export function BorrowerView({ session, ledger, borrower: text }: BorrowerProps): Markup {
-  return inInstitution(html`Borrower <span class="id">${text}</span>`, {
-    ...{ session, ledger },
-    show: (institution) => h(WithLoan, { key: text, institution, text, show: borrowerSections }),
-  });
+  const show = (institution: Institution) =>
+    ofBorrower(text, {
+      ...{ institution, text },
+      read: (borrower, signal) => readLoans(institution, borrower, signal),
+      show: (borrower, loans) => borrowerSections(institution, borrower, loans),
+    });
+  return inInstitution(html`Borrower <span class="id">${text}</span>`, { session, ledger, show });
 }
 
-function borrowerSections(institution: Institution, borrower: bigint, loan: LoanInfo): Markup {
-  const {
-    session,
-    info: { ledger },
-    money,
-  } = institution;
-  const accountId = BigInt(loan.accounts!.current);
-  const path = `#/loan/${ledger}/${idText(borrower)}`;
+/** The totals need all loans, of which a borrower has at most ten pages. */
+async function readLoans(
+  { session, info: { ledger } }: Institution,
+  borrower: bigint,
+  signal: AbortSignal,
+): Promise<LoanInfo[]> {
+  const loans: LoanInfo[] = [];
+  let pageToken = '';
+  do {
+    const request = { ledger, borrower: `${borrower}`, pageToken };
+    const page = await askBank(session.consoles, Bank.method.listLoans, request, signal);
+    loans.push(...page.loans);
+    pageToken = page.nextPageToken;
+  } while (pageToken !== '');
+  if (loans.length > 0) return loans;
+  throw new RangeError(`Party ${idText(borrower)} has no loan with this institution.`);
+}
+
+function borrowerSections(institution: Institution, borrower: bigint, loans: LoanInfo[]): Markup {
+  const { session, money } = institution;
+  const { ledger } = institution.info;
+  const { accounts, current } = loans[0]!;
+  const accountId = BigInt(accounts!.current);
+  const optional = (name: string, key: 'due' | 'claim'): Column<LoanInfo> => ({
+    ...{ name, isNumber: true, isOptional: true },
+    cell: (loan) => BigInt(loan[key]) > 0n && money(loan[key]),
+  });
   const columns: Column<LoanInfo>[] = [
-    { name: 'Loan', cell: () => html`<a href=${path}>Credit line</a>` },
+    { name: 'Loan', cell: ({ number }) => loanLink(ledger, borrower, number) },
+    { name: 'Kind', cell: kindOf },
+    { name: 'State', cell: (loan) => stateOf(session, loan) },
     { name: 'Product', cell: ({ product }) => product },
     { name: 'First day', cell: ({ firstDay }) => firstDay },
-    { name: 'Limit', isNumber: true, cell: ({ limit }) => money(limit) },
+    { name: 'Granted', isNumber: true, cell: ({ limit }) => money(limit) },
     { name: 'Principal', isNumber: true, cell: ({ principal }) => money(principal) },
     { name: 'Owed', isNumber: true, cell: ({ owed }) => money(owed) },
+    optional('Due and unpaid', 'due'),
+    optional('Claim', 'claim'),
   ];
+  const [due, claims] = [sumOf(loans, 'due'), sumOf(loans, 'claim')];
+  const tone = loans.some(({ daysPastDue }) => daysPastDue > 0) ? ('bad' as const) : undefined;
   return [
     section(
       'Now',
       tiles([
-        { name: 'Current account', value: money(loan.current) },
-        { name: 'Owed', value: money(loan.owed) },
+        { name: 'Current account', value: money(current) },
+        { name: 'Owed', value: money(sumOf(loans, 'owed')) },
+        ...(due > 0n ? [{ name: 'Of it due and unpaid', value: money(due), tone }] : []),
+        ...(claims > 0n ? [{ name: 'Written off and not recovered', value: money(claims) }] : []),
       ]),
       h(Names, { session, ledger, accountId }),
       facts([
@@ -96,41 +127,17 @@ function borrowerSections(institution: Institution, borrower: bigint, loan: Loan
         ['Statement of the current account', idLink('account', accountId, true)],
       ]),
     ),
-    section('Loans', table({ name: 'Loans', columns, rows: [loan] })),
+    section('Loans', longTable({ name: 'Loans', columns, rows: loans }, session.format)),
   ];
 }
 
-interface WithLoanProps {
-  readonly institution: Institution;
-  readonly text: string;
-  readonly show: (institution: Institution, borrower: bigint, loan: LoanInfo) => Markup;
-}
-
-/** Reads the loan of a borrower who is given by number or, failing that, by an account's name. */
-export function WithLoan({ institution, text, show }: WithLoanProps): Markup {
-  const {
-    session,
-    info: { ledger },
-  } = institution;
-  const loaded = useLoaded(async (signal) => {
-    const read = async (borrower: bigint) => {
-      const request = { ledger, borrower: `${borrower}` };
-      const { loan } = await askBank(session.consoles, Bank.method.getLoan, request, signal);
-      return { borrower, loan: loan! };
-    };
-    const party = idOrNull(text, 64);
-    try {
-      if (party !== null) return await read(party);
-    } catch (error) {
-      if (!couldBeName(text) || !isRefused(error, BankStatus.LOAN_UNKNOWN)) throw error;
-    }
-    const [named = 0n] = await accountsNamed(session, text, signal, ledger);
-    const borrower = borrowerOf(named);
-    if (borrower === null) throw new RangeError('No borrower has this number or name.');
-    return read(borrower);
-  });
-  return shown(loaded, ({ borrower, loan }) => [
-    h(Rivals, { session, text, isShown: (id) => borrowerOf(id) === borrower }),
-    show(institution, borrower, loan),
-  ]);
+function stateOf({ format }: Session, loan: LoanInfo): Markup {
+  const { daysPastDue: days } = loan;
+  if (loan.writtenOff) return badge('warn', 'written off');
+  if (days > 0)
+    return badge('bad', `${format.count(days)} ${days === 1 ? 'day' : 'days'} past due`);
+  if (BigInt(loan.due) > 0n) return badge('warn', 'due today');
+  if (loan.scheduleTerms === undefined) return badge('good', 'up to date');
+  if (BigInt(loan.undrawn) > 0n) return badge('quiet', 'not paid out');
+  return BigInt(loan.owed) > 0n ? badge('good', 'up to date') : badge('quiet', 'paid off');
 }

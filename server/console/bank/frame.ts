@@ -1,6 +1,7 @@
 import { h } from 'preact';
 import {
   Bank,
+  type ChartCode,
   type InstitutionInfo,
   type ProductTerms,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
@@ -20,6 +21,7 @@ export interface Institution {
   readonly session: Session;
   readonly info: InstitutionInfo;
   readonly terms: readonly ProductTerms[];
+  readonly chart: readonly ChartCode[];
   /** Writes an amount of the service Bank. */
   readonly money: (minor: string | bigint) => string;
 }
@@ -45,15 +47,23 @@ function Found({ session, ledger, show }: Props): Markup {
     const request = { ledger: Number(parseNumber(ledger, 32)) };
     return askBank(session.consoles, Bank.method.getInstitution, request, signal);
   });
-  return shown(loaded, ({ institution, terms }) => {
+  return shown(loaded, ({ institution, terms, chart }) => {
     const info = institution!;
     const money = (minor: string | bigint) =>
       session.format.money(BigInt(minor), { ...info, currency: info.name });
     return [
       html`<p><a href="#/institutions">Institutions</a> › ${institutionLink(info)}</p>`,
-      show({ session, info, terms, money }),
+      show({ session, info, terms, chart, money }),
     ];
   });
+}
+
+/** An empty amount counts as 0. */
+export function sumOf<Key extends string>(
+  rows: readonly Readonly<Record<Key, string | bigint>>[],
+  key: Key,
+): bigint {
+  return rows.reduce((sum, row) => sum + BigInt(row[key]), 0n);
 }
 
 export function institutionLink({ ledger, name }: InstitutionInfo): Markup {

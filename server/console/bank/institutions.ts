@@ -1,14 +1,16 @@
 import {
   Bank,
   type BusinessDay,
+  type ChartCode,
   type InstitutionInfo,
   type ProductTerms,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { askBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, facts, heading, moment, section, tiles } from '../parts/pieces.ts';
+import { badge, facts, heading, moment, section, tiles, userText } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
+import { earlyText } from './agreement.ts';
 import { borrowersSection } from './borrowers.ts';
 import {
   bankHidden,
@@ -52,6 +54,7 @@ export function InstitutionView({ session, ledger }: { session: Session; ledger:
       section('Business days', days(institution)),
       borrowersSection(institution),
       products(institution),
+      chartOfAccounts(institution),
     ],
   });
 }
@@ -73,7 +76,11 @@ function summary({ session: { format }, info }: Institution): Markup {
       ['Currency', info.currencyCode || null],
       ['Time zone', info.timeZone],
       ['First day', info.firstDay],
-      ['Last closed day', info.openDay === info.firstDay ? 'none yet' : reportLinks(info.ledger)],
+      [
+        'Reports of the last closed day',
+        info.openDay === info.firstDay ? 'none yet' : reportLinks(info.ledger),
+      ],
+      ['Loans by days past due', html`<a href="#/loan-book/${info.ledger}">Loan book</a>`],
     ]),
   );
 }
@@ -108,9 +115,32 @@ function products({ session, terms }: Institution): Markup {
     { name: 'Day count', cell: ({ dayCount }) => dayCount },
     { name: 'Rounding', cell: ({ rounding }) => rounding },
     { name: 'A repayment pays', cell: ({ repayment }) => repayment.join(', ') },
+    { name: 'An early payment', cell: ({ early }) => earlyText(early) },
+    {
+      name: 'Days of grace',
+      isNumber: true,
+      isOptional: true,
+      cell: ({ hasGraceDays, graceDays }) => hasGraceDays && `${graceDays}`,
+    },
   ];
   const name = 'Products';
   return (
     terms.length > 0 && section(name, longTable({ name, columns, rows: terms }, session.format))
+  );
+}
+
+function chartOfAccounts({ session, chart }: Institution): Markup {
+  const columns: Column<ChartCode>[] = [
+    { name: 'Code', cell: ({ code }) => code },
+    { name: 'Name', cell: ({ name }) => html`<span class="words">${userText(name)}</span>` },
+    { name: 'Class', cell: ({ codeClass }) => codeClass },
+  ];
+  const name = 'Chart of accounts';
+  return section(
+    name,
+    html`<details>
+      <summary>${`${session.format.count(chart.length)} codes`}</summary>
+      ${longTable({ name, columns, rows: chart }, session.format)}
+    </details>`,
   );
 }

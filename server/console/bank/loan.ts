@@ -1,11 +1,17 @@
 import { h } from 'preact';
-import type { LoanInfo } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import { borrowerLink } from '../books/borrower-ids.ts';
+import { Bank, type LoanInfo, type LoanSchedule } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { borrowerLink, loanPath } from '../books/borrower-ids.ts';
+import { askBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { facts, idLink, section, tiles } from '../parts/pieces.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { facts, goTo, idLink, section, type Tile, tiles } from '../parts/pieces.ts';
 import { type Column, table } from '../parts/table.ts';
-import { type BorrowerProps, WithLoan } from './borrowers.ts';
+import { parseNumber } from '../text/u128.ts';
+import { instalmentFacts, kindOf, lineFacts } from './agreement.ts';
+import type { BorrowerProps } from './borrowers.ts';
+import { ofBorrower } from './find-borrower.ts';
 import { type Institution, inInstitution } from './frame.ts';
+import { paymentsSection, scheduleSection } from './schedule.ts';
 
 const ACCOUNTS = {
   principal: 'Principal',
@@ -15,15 +21,40 @@ const ACCOUNTS = {
   current: 'Current account',
 } as const;
 
-export function LoanView({ session, ledger, borrower: text }: BorrowerProps): Markup {
-  return inInstitution(html`Loan of <span class="id">${text}</span>`, {
-    ...{ session, ledger },
-    show: (institution) => h(WithLoan, { key: text, institution, text, show: loanSections }),
-  });
+interface Props extends BorrowerProps {
+  readonly number: string;
+  /** The pay-off figure of this day is shown too, unless it is empty. */
+  readonly day: string;
 }
 
-function loanSections({ info, money }: Institution, borrower: bigint, loan: LoanInfo): Markup {
-  const { terms } = loan;
+interface Shown {
+  readonly institution: Institution;
+  readonly borrower: bigint;
+  readonly loan: LoanInfo;
+  /** A credit line has none. */
+  readonly schedule: LoanSchedule | undefined;
+  readonly day: string;
+}
+
+export function LoanView({ session, ledger, borrower: text, number, day }: Props): Markup {
+  const show = (institution: Institution) =>
+    ofBorrower(`${text}/${number}`, {
+      ...{ institution, text },
+      read: async (borrower, signal) => {
+        const loan = Number(parseNumber(number, 32));
+        const request = { ledger: institution.info.ledger, borrower: `${borrower}`, loan };
+        return askBank(session.consoles, Bank.method.getLoan, request, signal);
+      },
+      show: (borrower, { loan, schedule }) =>
+        loanSections({ institution, borrower, loan: loan!, schedule, day }),
+    });
+  const title = html`${`Loan ${number} of borrower `}<span class="id">${text}</span>`;
+  return inInstitution(title, { session, ledger, show });
+}
+
+function loanSections(all: Shown): Markup {
+  const { institution, borrower, loan, schedule } = all;
+  const { info, money } = institution;
   const columns: Column<keyof typeof ACCOUNTS>[] = [
     { name: 'Account', cell: (key) => ACCOUNTS[key] },
     { name: 'Statement', cell: (key) => idLink('account', BigInt(loan.accounts![key])) },
@@ -31,35 +62,103 @@ function loanSections({ info, money }: Institution, borrower: bigint, loan: Loan
   ];
   const rows = Object.keys(ACCOUNTS) as (keyof typeof ACCOUNTS)[];
   return [
+    section(`On ${loan.openDay}`, loan.writtenOff ? writtenOff(all) : standing(all)),
     section(
-      `On ${loan.openDay}`,
-      BigInt(loan.overLimit) > 0n &&
-        html`<p class="note warn">${money(loan.overLimit)} is drawn above the limit.</p>`,
-      tiles([
-        { name: 'Owed', value: money(loan.owed), about: 'principal, fees and all interest' },
-        {
-          name: 'Interest not charged yet',
-          value: money(loan.unchargedInterest),
-          about: loan.chargedThrough
-            ? `charged through ${loan.chargedThrough}`
-            : 'no charge so far',
-        },
-        { name: 'Credit left', value: money(loan.undrawn), about: `of ${money(loan.limit)}` },
-      ]),
-      table({ name: 'Accounts of the loan', columns, rows }),
-    ),
-    section(
-      'Contract',
+      'Agreement',
       facts([
         ['Borrower', borrowerLink(info.ledger, borrower)],
-        ['First day', loan.firstDay],
+        ['Kind', kindOf(loan)],
         ['Product', loan.product],
-        ["Product's yearly rate", terms?.rate ?? null],
-        ['Margin', loan.margin],
-        ['Day count', terms?.dayCount ?? null],
-        ['Interest is charged', `on day ${loan.dueDay} of each month`],
-        ['A repayment pays', terms?.repayment.join(', ') ?? null],
+        ...(schedule ? instalmentFacts(institution, loan, schedule) : lineFacts(loan)),
       ]),
     ),
+    schedule && scheduleSection(institution, schedule),
+    schedule && schedule.drawnDay !== '' && paymentsSection(institution, schedule),
+    section('Accounts', table({ name: 'Accounts of the loan', columns, rows })),
   ];
+}
+
+function standing(all: Shown): Markup {
+  const { institution, loan, schedule } = all;
+  const { session, money } = institution;
+  if (schedule?.drawnDay === '' && loan.owed === '0')
+    return html`<p class="note">The loan is not paid out.</p>`;
+  const { daysPastDue } = loan;
+  const pastDue: Tile = {
+    name: 'Days past due',
+    value: session.format.count(daysPastDue),
+    about: loan.due === '0' ? 'nothing is overdue' : `${money(loan.due)} is due and unpaid`,
+    tone: daysPastDue > 0 ? 'bad' : undefined,
+  };
+  const about = 'principal, fees and all interest';
+  if (schedule !== undefined) {
+    const principal = { value: money(loan.principal), about: `of ${money(loan.limit)}` };
+    return [
+      tiles([
+        { name: 'Pay-off figure', value: money(schedule.payOff), about },
+        { name: 'Principal', ...principal },
+        pastDue,
+      ]),
+      payOffForm(all, schedule),
+    ];
+  }
+  return [
+    BigInt(loan.overLimit) > 0n &&
+      html`<p class="note warn">${money(loan.overLimit)} is drawn above the limit.</p>`,
+    tiles([
+      { name: 'Owed', value: money(loan.owed), about },
+      {
+        name: 'Interest not charged yet',
+        value: money(loan.unchargedInterest),
+        about: loan.chargedThrough ? `charged through ${loan.chargedThrough}` : 'no charge so far',
+      },
+      { name: 'Credit left', value: money(loan.undrawn), about: `of ${money(loan.limit)}` },
+      pastDue,
+    ]),
+  ];
+}
+
+/** Only an instalment loan tells the day and the amount of its write-off. */
+function writtenOff({ institution: { money }, loan, schedule }: Shown): Markup {
+  const claim = BigInt(loan.claim);
+  const when = schedule ? ` on ${schedule.writtenOffDay}` : '';
+  return [
+    html`<p class="note warn">${`The loan was written off${when}. It bears no interest, and repayments lower the claim.`}</p>`,
+    tiles([
+      { name: 'Claim', value: money(claim), about: 'written off and not recovered' },
+      ...(schedule
+        ? [
+            { name: 'Written off', value: money(schedule.payOff) },
+            { name: 'Recovered', value: money(BigInt(schedule.payOff) - claim) },
+          ]
+        : []),
+    ]),
+  ];
+}
+
+function payOffForm(all: Shown, { drawnDay }: LoanSchedule): Markup {
+  const { institution, borrower, loan, day } = all;
+  const path = loanPath(institution.info.ledger, borrower, loan.number);
+  return [
+    html`<form class="fields" onSubmit=${goTo(path)}>
+      <label>Pay-off figure on another day
+        <input type="date" name="day" min=${drawnDay} defaultValue=${day} required />
+      </label>
+      <button class="primary">Show</button>
+    </form>`,
+    day !== '' && h(PayOff, { ...all, key: day }),
+  ];
+}
+
+function PayOff({ institution: { session, info, money }, borrower, loan, day }: Shown): Markup {
+  const loaded = useLoaded((signal) => {
+    const request = { ledger: info.ledger, borrower: `${borrower}`, loan: loan.number, day };
+    return askBank(session.consoles, Bank.method.getLoan, request, signal);
+  });
+  return shown(loaded, ({ schedule }) => {
+    const { day: on, payOff } = schedule!;
+    const premise =
+      on > loan.openDay ? 'if nothing is paid until then' : "after that day's payments";
+    return html`<p class="note" role="status">${`On ${on} it is ${money(payOff)}, ${premise}.`}</p>`;
+  });
 }

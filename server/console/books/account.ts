@@ -14,9 +14,9 @@ import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
 import { parseTime } from '../text/time.ts';
 import { bytesOf, idText, numberOf } from '../text/u128.ts';
+import { loanFacts } from './account-loan.ts';
 import { together } from './accounts-together.ts';
 import { Blocks } from './blocks.ts';
-import { borrowerLink, borrowerOf } from './borrower-ids.ts';
 import { namedCode } from './codes.ts';
 import { Matches } from './find.ts';
 import { couldBeName, idOrNull, Names, Rivals } from './names.ts';
@@ -68,7 +68,6 @@ function Found({ session, id, at }: Props): Markup {
     const { ledger, code } = account;
     const accountId = numberOf(account.id);
     const path = `#/account/${idText(accountId)}`;
-    const borrower = borrowerOf(accountId);
     return [
       h(Rivals, { session, text: id, isShown: (other) => other === accountId }),
       h(Names, { key: `names ${readMs}`, session, ledger, accountId }),
@@ -84,7 +83,7 @@ function Found({ session, id, at }: Props): Markup {
         facts([
           ['Ledger', `${account.ledger} (${ledgers.of(account.ledger).currency})`],
           ['Code', namedCode(session, ledger, code)],
-          ['Borrower', borrower === null ? null : borrowerLink(ledger, borrower)],
+          ...loanFacts(session, account),
           ['Opened', moment(format, account.timestamp)],
           ['Flags', flagsText(account.flags, AccountFlag)],
           ...userDataFacts(account),

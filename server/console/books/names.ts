@@ -61,14 +61,16 @@ export function Names({ session, ledger, accountId }: NamesProps): Markup {
 interface RivalsProps {
   readonly session: Session;
   readonly text: string;
+  /** The default is all ledgers. */
+  readonly ledger?: number;
   /** True for an account that the page shows already. */
   readonly isShown: (accountId: bigint) => boolean;
 }
 
 /** Digits are read as an id first. This warns if they are also the number of another account. */
-export function Rivals({ session, text, isShown }: RivalsProps): Markup {
+export function Rivals({ session, text, ledger, isShown }: RivalsProps): Markup {
   const { value = [] } = useLoaded(async (signal) =>
-    couldBeName(text) ? accountsNamed(session, text, signal) : [],
+    couldBeName(text) ? accountsNamed(session, text, signal, ledger) : [],
   );
   return value
     .filter((id) => !isShown(id))

@@ -90,7 +90,7 @@ function List({ session, units }: Props): Markup {
     return [
       html`<p role="status">${`At ${format.clock(atMs)}, ${what} in flight.${rest}`}</p>`,
       rows.length > 0 &&
-        longTable({ name: 'Transfers in flight', columns, rows }, format, PAGE_ROWS),
+        longTable({ name: 'Transfers in flight', columns, rows }, format, { pageRows: PAGE_ROWS }),
     ];
   });
 }

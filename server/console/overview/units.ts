@@ -59,7 +59,7 @@ export function Units(props: Props): Markup {
   const epochs = checkpoints.get(EPOCHS_LOG);
   return section(
     'Units',
-    longTable({ name: 'Units', columns, rows: picture.units }, format, PAGE_ROWS),
+    longTable({ name: 'Units', columns, rows: picture.units }, format, { pageRows: PAGE_ROWS }),
     epochs !== undefined &&
       html`<p class="quiet">
         ${`The checkpoint over all units covers epoch ${epochs.size}. It was signed by servers ${signedText(epochs)}.`}

@@ -62,25 +62,44 @@ export function pager({ name, text, back, on }: Pager, beside?: Markup): Markup 
   </div>`;
 }
 
-/** Shows rows that are all here, a page at a time. */
-export function longTable<Row>(all: Table<Row>, format: Format, pageRows = 50): Markup {
-  return h(LongTable<Row>, { all, format, pageRows });
+export interface Paging<Row> {
+  /** The default is 50. */
+  readonly pageRows?: number;
+  /** The table opens at the page of the row with this index. */
+  readonly firstRow?: number;
+  /** With this, any page can be chosen by its first row. */
+  readonly labelOf?: (row: Row) => string;
 }
 
-function LongTable<Row>(props: { all: Table<Row>; format: Format; pageRows: number }): Markup {
-  const { all, format, pageRows } = props;
-  const [wanted, setPage] = useState(0);
+/** Shows rows that are all here, a page at a time. */
+export function longTable<Row>(all: Table<Row>, format: Format, paging: Paging<Row> = {}): Markup {
+  return h(LongTable<Row>, { all, format, ...paging });
+}
+
+function LongTable<Row>(props: Paging<Row> & { all: Table<Row>; format: Format }): Markup {
+  const { all, format, pageRows = 50, firstRow = 0, labelOf } = props;
+  const [wanted, setPage] = useState(Math.floor(Math.max(firstRow, 0) / pageRows));
   const { length } = all.rows;
   if (length <= pageRows) return table(all);
   const page = Math.min(wanted, Math.ceil(length / pageRows) - 1);
   const [from, to] = [page * pageRows, Math.min(length, (page + 1) * pageRows)];
+  const onChange = ({ currentTarget }: Event) =>
+    setPage(Number((currentTarget as HTMLSelectElement).value));
+  const choice =
+    labelOf &&
+    html`<label>From <select value=${page} onChange=${onChange}>
+      ${all.rows.filter((_, i) => i % pageRows === 0).map((row, i) => html`<option value=${i}>${labelOf(row)}</option>`)}
+    </select></label>`;
   return [
-    pager({
-      name: all.name,
-      text: `${format.count(from + 1)} to ${format.count(to)} of ${format.count(length)}`,
-      back: page > 0 ? () => setPage(page - 1) : null,
-      on: to < length ? () => setPage(page + 1) : null,
-    }),
+    pager(
+      {
+        name: all.name,
+        text: `${format.count(from + 1)} to ${format.count(to)} of ${format.count(length)}`,
+        back: page > 0 ? () => setPage(page - 1) : null,
+        on: to < length ? () => setPage(page + 1) : null,
+      },
+      choice,
+    ),
     table({ ...all, rows: all.rows.slice(from, to) }),
   ];
 }

@@ -37,6 +37,8 @@ const READS = [
   Bank.method.listDays,
   Bank.method.getReport,
   Bank.method.getLoan,
+  Bank.method.listLoans,
+  Bank.method.getLoanBook,
   Bank.method.resolveNames,
 ];
 

@@ -1,0 +1,53 @@
+import { h } from 'preact';
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { borrowerOfId } from '../books/borrower-ids.ts';
+import { accountsNamed, couldBeName, idOrNull, Rivals } from '../books/names.ts';
+import { askBank } from '../cluster/bank.ts';
+import type { Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import type { Institution } from './frame.ts';
+
+interface Props<Value> {
+  readonly institution: Institution;
+  /** This is a party's number, or a name of one of its accounts. */
+  readonly text: string;
+  readonly read: (borrower: bigint, signal: AbortSignal) => Promise<Value>;
+  readonly show: (borrower: bigint, value: Value) => Markup;
+}
+
+/** Finds a borrower, and reads and shows something of theirs. It reads anew for another `key`. */
+export function ofBorrower<Value>(key: string, props: Props<Value>): Markup {
+  return h(OfBorrower<Value>, { ...props, key });
+}
+
+function OfBorrower<Value>({ institution, text, read, show }: Props<Value>): Markup {
+  const { session } = institution;
+  const { ledger } = institution.info;
+  const loaded = useLoaded(async (signal) => {
+    const borrower = await find(institution, text, signal);
+    return { borrower, value: await read(borrower, signal) };
+  });
+  return shown(loaded, ({ borrower, value }) => [
+    h(Rivals, { session, text, ledger, isShown: (id) => borrowerOfId(id, ledger) === borrower }),
+    show(borrower, value),
+  ]);
+}
+
+/** Digits are an account number only if no borrower has them as a party's number. */
+async function find(
+  { session, info: { ledger } }: Institution,
+  text: string,
+  signal: AbortSignal,
+): Promise<bigint> {
+  const party = idOrNull(text, 64);
+  if (party !== null) {
+    if (!couldBeName(text)) return party;
+    const request = { ledger, borrower: `${party}`, limit: 1 };
+    const { loans } = await askBank(session.consoles, Bank.method.listLoans, request, signal);
+    if (loans.length > 0) return party;
+  }
+  const [named = 0n] = await accountsNamed(session, text, signal, ledger);
+  const borrower = borrowerOfId(named, ledger);
+  if (borrower === null) throw new RangeError('No borrower has this number or name.');
+  return borrower;
+}

@@ -1,0 +1,86 @@
+import { h } from 'preact';
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { askBank } from '../cluster/bank.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { section, tiles } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import { type Column, table } from '../parts/table.ts';
+import { type Institution, inInstitution, sumOf } from './frame.ts';
+
+/** A server ends a call that is silent for 30 seconds, and the page would take it for lost. */
+const ANSWER_SECONDS_MAX = 25;
+
+interface Row extends Readonly<Record<'loans' | 'principal' | 'due', bigint>> {
+  readonly days: string;
+}
+
+/** This is a page of its own, because the call reads every loan. */
+export function LoanBookView({ session, ledger }: { session: Session; ledger: string }): Markup {
+  return inInstitution('Loan book', { session, ledger, show: (one) => h(LoanBook, one) });
+}
+
+function LoanBook({ session: { consoles, format }, info, money }: Institution): Markup {
+  const loaded = useLoaded(async (signal) => {
+    const inTime = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_SECONDS_MAX * 1_000)]);
+    try {
+      return await askBank(consoles, Bank.method.getLoanBook, { ledger: info.ledger }, inTime);
+    } catch (error) {
+      if (!inTime.aborted) throw error;
+      throw new Error(
+        `The loans could not be read in ${ANSWER_SECONDS_MAX} seconds. 'evenkeel report loan-book' has no such limit.`,
+      );
+    }
+  });
+  return shown(loaded, ({ day, bands, writtenOffLoans, claims }) => {
+    const rows = bands.map(({ fromDays, toDays, loans, principal, due }): Row => {
+      const range = toDays === 0 ? `${fromDays} or more` : `${fromDays} to ${toDays}`;
+      const days = fromDays === 0 ? 'none' : range;
+      return { days, loans: BigInt(loans), principal: BigInt(principal), due: BigInt(due) };
+    });
+    const totalOf = (some: readonly Row[]): Row => ({
+      ...{ days: 'Total', loans: sumOf(some, 'loans') },
+      ...{ principal: sumOf(some, 'principal'), due: sumOf(some, 'due') },
+    });
+    const [total, late] = [totalOf(rows), totalOf(rows.slice(1))];
+    const loans = (count: number | bigint) =>
+      `${format.count(count)} ${Number(count) === 1 ? 'loan' : 'loans'}`;
+    const columns: Column<Row>[] = [
+      { name: 'Days past due', cell: ({ days }) => days },
+      { name: 'Loans', isNumber: true, cell: (row) => format.count(row.loans) },
+      { name: 'Principal', isNumber: true, cell: ({ principal }) => money(principal) },
+      {
+        name: 'Share of principal',
+        isNumber: true,
+        cell: ({ principal }) =>
+          format.percent(Number(principal) / Number(total.principal || 1n), 1),
+      },
+      { name: 'Due and unpaid', isNumber: true, cell: ({ due }) => money(due) },
+    ];
+    const name = 'By days past due';
+    return [
+      section(
+        `On ${day}`,
+        tiles([
+          { name: 'Principal', value: money(total.principal), about: loans(total.loans) },
+          {
+            name: 'Principal of loans that are past due',
+            value: money(late.principal),
+            about: loans(late.loans),
+            tone: late.loans > 0n ? 'warn' : undefined,
+          },
+          {
+            name: 'Written off and not recovered',
+            value: money(claims),
+            about: `${loans(writtenOffLoans)} written off`,
+          },
+        ]),
+      ),
+      section(
+        name,
+        table({ name, columns, rows, total }),
+        html`<p class="quiet">Loans that are paid off, not drawn or written off are left out.</p>`,
+      ),
+    ];
+  });
+}

@@ -1,0 +1,44 @@
+import { h } from 'preact';
+import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { readsAllCodes } from '../cluster/bank.ts';
+import type { Markup } from '../parts/html.ts';
+import { useLoaded } from '../parts/loaded.ts';
+import type { Session } from '../parts/session.ts';
+import { bytesOf } from '../text/u128.ts';
+import {
+  borrowerLink,
+  borrowerOf,
+  CURRENT_CODE,
+  loanLink,
+  loanNumberOf,
+  principalIdOf,
+} from './borrower-ids.ts';
+
+interface Props {
+  readonly session: Session;
+  readonly account: Account;
+  readonly borrower: bigint;
+}
+
+/** Leads from an account to its borrower and its loan, if it has them. */
+export function loanFacts(session: Session, account: Account): [string, Markup][] {
+  const borrower = borrowerOf(account);
+  if (borrower === null) return [];
+  // A principal that is hidden from the viewer would be taken for loan 0.
+  const hasLoan = account.code !== CURRENT_CODE && readsAllCodes(session.viewer, account.ledger);
+  return [
+    ['Borrower', borrowerLink(account.ledger, borrower)],
+    ['Loan', hasLoan ? h(LoanOf, { session, account, borrower }) : null],
+  ];
+}
+
+function LoanOf({ session, account, borrower }: Props): Markup {
+  const { value, error } = useLoaded(async (signal) => {
+    const ids = [bytesOf(principalIdOf(account))];
+    const { accounts } = await session.consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
+    const principal = accounts.find(({ ledger }) => ledger === account.ledger);
+    return principal === undefined ? 0 : loanNumberOf(principal);
+  });
+  if (error !== null) return `could not be read: ${error.message}`;
+  return value === undefined ? '…' : loanLink(account.ledger, borrower, value);
+}
