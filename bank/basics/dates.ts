@@ -5,9 +5,28 @@ export type Day = number;
 
 export const DAY_MS = 86_400_000;
 
+/** The calendar repeats itself after 400 years, which have so many days. */
+const CYCLE_DAYS = 146_097;
+/** Years are counted from 1 March here, so that a leap day is their last. That of the year 0 is this day. */
+const MARCH_OF_YEAR_0: Day = -719_468;
+
+/** Schedules need thousands of dates, and a `Date` for each would take most of their time. */
 export function partsOf(day: Day): { year: number; month: number; date: number } {
-  const time = new Date(day * DAY_MS);
-  return { year: time.getUTCFullYear(), month: time.getUTCMonth() + 1, date: time.getUTCDate() };
+  const guess = Math.floor(((day - MARCH_OF_YEAR_0 + 2) * 400) / CYCLE_DAYS);
+  const year = firstOfMonth(guess, 3) > day ? guess - 1 : guess;
+  const month = 3 + Math.floor((5 * (day - firstOfMonth(year, 3)) + 2) / 153);
+  const date = day - firstOfMonth(year, month) + 1;
+  return month > 12 ? { year: year + 1, month: month - 12, date } : { year, month, date };
+}
+
+/** January is 1. A month outside 1 to 12 lies in an earlier or later year. */
+export function firstOfMonth(year: number, month: number): Day {
+  const months = 12 * year + month - 3;
+  const years = Math.floor(months / 12);
+  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400);
+  // From March on, every five months have 153 days.
+  const inYear = Math.floor((153 * (months - 12 * years) + 2) / 5);
+  return MARCH_OF_YEAR_0 + 365 * years + leapDays + inYear;
 }
 
 export function formatDay(day: Day): string {

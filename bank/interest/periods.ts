@@ -1,4 +1,4 @@
-import { DAY_MS, type Day, partsOf } from '../basics/dates.ts';
+import { type Day, firstOfMonth, partsOf } from '../basics/dates.ts';
 import type { Period } from './day-count.ts';
 
 export const STEPS = ['months', 'days'] as const;
@@ -16,8 +16,8 @@ export interface Timing {
 export function dueDay({ start, every, step }: Timing, number: number): Day {
   if (step === 'days') return start + number * every;
   const { year, month, date } = partsOf(start);
-  const months = month - 1 + number * every;
-  return Math.min(Date.UTC(year, months, date), Date.UTC(year, months + 1, 0)) / DAY_MS;
+  const months = month + number * every;
+  return Math.min(firstOfMonth(year, months) + date, firstOfMonth(year, months + 1)) - 1;
 }
 
 /** Periods are indexed from 0. */
