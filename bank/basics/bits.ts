@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 
+const NUMBER_BITS = 53;
+const SIZES = Array.from({ length: NUMBER_BITS + 1 }, (_, bits) => 2 ** bits);
+
 /** Names the fields of some user data from its lowest bit on, each with its number of bits. */
 export type Layout<Field extends string> = Readonly<Record<Field, number>>;
 
@@ -22,10 +25,19 @@ export function unpack<Field extends string>(
   packed: bigint,
 ): Record<Field, number> {
   const values = {} as Record<Field, number>;
-  let rest = packed;
+  // The day's work unpacks every loan, so bigints are cut once for as many fields as a number holds.
+  let [cutAt, rest, restBits] = [0, 0, 0];
   for (const field in layout) {
-    values[field] = Number(BigInt.asUintN(layout[field], rest));
-    rest >>= BigInt(layout[field]);
+    const bits = layout[field];
+    if (bits > restBits) {
+      rest = Number(BigInt.asUintN(NUMBER_BITS, packed >> BigInt(cutAt)));
+      restBits = NUMBER_BITS;
+    }
+    const above = Math.floor(rest / SIZES[bits]!);
+    values[field] = rest - above * SIZES[bits]!;
+    rest = above;
+    restBits -= bits;
+    cutAt += bits;
   }
   return values;
 }

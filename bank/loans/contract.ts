@@ -85,8 +85,11 @@ export function contractIn({ userData32, userData64, userData128 }: UserData): {
 }
 
 function laterFieldsIn(packed: bigint): Partial<Contract> {
-  const { number, hasSpareCurrent, count, start, every, ...fields } = unpack(LATER_FIELDS, packed);
+  const fields = unpack(LATER_FIELDS, packed);
+  const { number, count, start, every } = fields;
+  const hasSpareCurrent = fields.hasSpareCurrent !== 0;
+  if (count === 0) return { number, hasSpareCurrent };
   const [step, dayCount] = [STEPS[fields.step]!, DAY_COUNTS[fields.dayCount]!];
   const instalments = { count, start, every, step, dayCount, isFixed: fields.isFixed !== 0 };
-  return { number, hasSpareCurrent: hasSpareCurrent !== 0, ...(count > 0 && { instalments }) };
+  return { number, hasSpareCurrent, instalments };
 }
