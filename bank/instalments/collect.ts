@@ -1,12 +1,13 @@
-import { type Account, AccountFlag, chain, type NewTransfer } from '../../client/index.ts';
+import { type Account, AccountFlag, chain, type NewAccount } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { BorrowerCode } from '../basics/chart.ts';
+import { createSpare } from '../basics/create-accounts.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused, unseen } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { indexOn } from '../interest/periods.ts';
 import { isRefusal } from '../loans/charge.ts';
-import { createMemoAccounts } from '../loans/claim.ts';
+import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
 import { type Loan, unreservedOf } from '../loans/loan.ts';
 import { firstIdOfTurn, sendMark, untilBooked } from '../loans/turn.ts';
 import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
@@ -30,22 +31,20 @@ const WHAT = 'the collection';
 export async function collect(loans: readonly Loan[], day: Day): Promise<Collected[]> {
   const readings = await readLoans(loans);
   const settlements = readings.map((reading) => collectionOf(reading, day));
-  const chains: NewTransfer[][] = [];
-  for (const [i, settled] of settlements.entries()) {
-    const {
-      history: { loan, turn },
-      accounts,
-    } = readings[i]!;
-    const isDue = settled !== null && !(settled instanceof BankError);
-    if (isDue) await createMemoAccounts(loan, settled.transfers, accounts);
-    chains.push(
-      isDue
-        ? chain([{ ...settled.mark, id: firstIdOfTurn(loan, turn) }, ...settled.transfers])
-        : [],
-    );
-  }
+  const memos: NewAccount[] = [];
+  const chains = settlements.map((settled, i) => {
+    if (settled === null || settled instanceof BankError) return [];
+    const { history, accounts } = readings[i]!;
+    const { loan, turn } = history;
+    memos.push(...missingMemoAccounts(loan, settled.transfers, accounts));
+    return chain([{ ...settled.mark, id: firstIdOfTurn(loan, turn) }, ...settled.transfers]);
+  });
+  const { client } = loans[0]!.institution;
+  const created = memos.length === 0 ? [] : await client.createAccounts(memos);
+  for (const [i, memo] of memos.entries())
+    if (!created[i]!.ok) await createSpare(client, `the borrower's account ${memo.code}`, [memo]);
   const all = chains.flat();
-  const results = all.length === 0 ? [] : await loans[0]!.institution.client.createTransfers(all);
+  const results = all.length === 0 ? [] : await client.createTransfers(all);
   const collected: Collected[] = [];
   let at = 0;
   for (const [i, { length }] of chains.entries()) {

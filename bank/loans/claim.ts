@@ -1,4 +1,10 @@
-import { type Account, AccountFlag, formatId, type NewTransfer } from '../../client/index.ts';
+import {
+  type Account,
+  AccountFlag,
+  formatId,
+  type NewAccount,
+  type NewTransfer,
+} from '../../client/index.ts';
 import { debitBalance, LaterBorrowerCode, TransferCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import { BankError } from '../basics/error.ts';
@@ -45,20 +51,27 @@ export function transfersOfRecovery(
   return amount === 0n ? [] : [{ ...recovery, userData128: id }, claimTransfer(loan, -amount)];
 }
 
-/** Creates the memo accounts that these transfers debit, unless they are among those that were read. */
+/** Gives the memo accounts that these transfers debit, unless they are among those that were read. */
+export function missingMemoAccounts(
+  loan: Loan,
+  transfers: readonly NewTransfer[],
+  known: readonly Account[],
+): NewAccount[] {
+  const ledger = loan.institution.ledger.number;
+  return Object.entries(LaterBorrowerCode).flatMap(([name, code]) => {
+    const id = loan.account(name as keyof typeof LaterBorrowerCode);
+    const isNeeded = transfers.some(({ debitAccountId }) => debitAccountId === id);
+    if (!isNeeded || known.some((account) => account.id === id)) return [];
+    // The daily work finds loans in arrears by these accounts, so they have the contract too.
+    return { id, ledger, code, flags: AccountFlag.creditsMustNotExceedDebits, ...loan.userData };
+  });
+}
+
 export async function createMemoAccounts(
   loan: Loan,
   transfers: readonly NewTransfer[],
   known: readonly Account[],
 ): Promise<void> {
-  const { client, ledger } = loan.institution;
-  for (const [name, code] of Object.entries(LaterBorrowerCode)) {
-    const id = loan.account(name as keyof typeof LaterBorrowerCode);
-    const isNeeded = transfers.some(({ debitAccountId }) => debitAccountId === id);
-    if (!isNeeded || known.some((account) => account.id === id)) continue;
-    const flags = AccountFlag.creditsMustNotExceedDebits;
-    // The daily work finds loans in arrears by these accounts, so they have the contract too.
-    const account = { id, ledger: ledger.number, code, flags, ...loan.userData };
-    await createSpare(client, `the borrower's account ${code}`, [account]);
-  }
+  for (const account of missingMemoAccounts(loan, transfers, known))
+    await createSpare(loan.institution.client, `the borrower's account ${account.code}`, [account]);
 }

@@ -9,7 +9,7 @@ import { type Loan, movementOf } from './loan.ts';
 export interface Uncharged {
   readonly loan: Loan;
   readonly charged: Charged;
-  /** This goes back to the first day that is not charged, at least. */
+  /** This goes back at least to the first day that is not charged, or for instalments to its end. */
   readonly principal: Principal;
   readonly interestDue: Account;
 }
@@ -32,7 +32,11 @@ export function inBatches(loans: readonly Loan[]): Loan[][] {
 /** The loans must be of one unit. */
 export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<Uncharged[]> {
   const charges = await chargedSoFar(loans);
-  const firsts = charges.map(({ through }) => through + 1);
+  // A day costs interest on the principal at its end, and only a correction needs more than that. An
+  // instalment loan has none, so the row of its last collection is not read.
+  const firsts = charges.map(
+    ({ through }, i) => through + (loans[i]!.contract.instalments ? 2 : 1),
+  );
   const principals = await principalsSince(loans, firsts, today);
   return charges.map(({ account, ...charged }, i) => ({
     loan: loans[i]!,
