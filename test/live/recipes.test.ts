@@ -12,7 +12,7 @@ import {
   voidOf,
 } from '../../client/index.ts';
 import { reopen, sweepAndClose } from '../../docs/recipes/close-account.ts';
-import { passOn, repaymentOf, split } from '../../docs/recipes/co-lending.ts';
+import { book, payoutOf, repaymentOf, split } from '../../docs/recipes/co-lending.ts';
 import { direct, payOut } from '../../docs/recipes/directed-payment.ts';
 import { authorise, cancel, capture } from '../../docs/recipes/hold-and-capture.ts';
 import { disburse } from '../../docs/recipes/loan-disbursement.ts';
@@ -281,28 +281,61 @@ it('a loan is paid out with its fee taken, or not at all, over whatever units', 
   }
 });
 
-it('a repayment reaches all lenders, exact to the minor unit, once', async () => {
+it('two institutions in different ledgers share a loan, exact to the minor unit, once', async () => {
   expect(split(100n, [1n, 1n, 1n])).toEqual([34n, 33n, 33n]);
   expect(split(1n, [20n, 80n])).toEqual([0n, 1n]);
   expect(() => split(-1n, [1n, 1n])).toThrow("-1 can't be split into 1 : 1");
   expect(() => split(1n, [3n, -1n])).toThrow("can't be split");
   expect(() => split(1n, [0n])).toThrow("can't be split");
-  const [borrower, bank, fund, club] = (await openAccounts(4)) as [bigint, bigint, bigint, bigint];
-  const lenders = [
-    { account: bank, share: 70n },
-    { account: fund, share: 25n },
-    { account: club, share: 5n },
-  ];
-  const repayment = repaymentOf(borrower, lenders, 10_001n, LEDGER);
-  expect(await passOn(client, repayment)).toBe(true);
-  expect(await passOn(client, repayment)).toBe(true);
-  const received = await Promise.all([bank, fund, club].map(async (account) => of(account)));
-  expect(received.map(({ creditsPosted }) => creditsPosted)).toEqual([7_001n, 2_500n, 500n]);
-  expect(await of(borrower)).toMatchObject({ debitsPosted: 10_001n });
-  const stranger = { account: accountId(), share: 1n };
-  const toNobody = repaymentOf(borrower, [...lenders, stranger], 1_010n, LEDGER);
-  expect(await passOn(client, toNobody)).toBe(false);
-  expect(await of(borrower)).toMatchObject({ debitsPosted: 10_001n });
+  const open = async (ledger: number, flags = 0) => {
+    const account = accountId();
+    await client.createAccounts([{ id: account, ledger, code: 1, flags }]);
+    return account;
+  };
+  const lenderIn = async (ledger: number, share: bigint) => ({
+    ledger,
+    share,
+    principalAccount: await open(ledger, AccountFlag.creditsMustNotExceedDebits),
+    incomeAccount: await open(ledger),
+  });
+  const other = 7_002;
+  await client.createLedger({ number: other, currency: 'partner-EUR', scale: 2 });
+  const settlement = { inBorrowersLedger: await open(LEDGER), inOwnLedger: await open(other) };
+  const [lead, partner] = [await lenderIn(LEDGER, 1n), await lenderIn(other, 2n)];
+  const currentAccount = await open(LEDGER, AccountFlag.debitsMustNotExceedCredits);
+  const loan = { ledger: LEDGER, currentAccount, lenders: [lead, { ...partner, settlement }] };
+  const balances = async () => {
+    const accounts = await client.lookupAccounts([
+      currentAccount,
+      ...[lead, partner].flatMap((one) => [one.principalAccount, one.incomeAccount]),
+      ...Object.values(settlement),
+    ]);
+    return accounts.map(({ debitsPosted, creditsPosted }) => Number(debitsPosted - creditsPosted));
+  };
+
+  const payout = payoutOf(loan, 10_000n);
+  await askAndCrash((doomed) => book(doomed, payout));
+  expect([await book(client, payout), await book(client, payout)]).toEqual([true, true]);
+  const paidOut = [-10_000, 3_333, 0, 6_667, 0, 6_667, -6_667];
+  expect(await balances()).toEqual(paidOut);
+
+  // The last transfer fails in the partner's ledger, and then one in the borrower's.
+  const lost = { ...partner, settlement: { ...settlement, inOwnLedger: accountId() } };
+  expect(await book(client, payoutOf({ ...loan, lenders: [lead, lost] }, 300n))).toBe(false);
+  const uncovered = await repaymentOf(client, loan, { principal: 10_000n, interest: 1n });
+  expect(await book(client, uncovered)).toBe(false);
+  expect(await balances()).toEqual(paidOut);
+
+  // By the shares alone, the partner would get 1,333 five times, and be left with 2.
+  await pay(await open(LEDGER), currentAccount, 500n);
+  for (let month = 0; month < 5; month += 1) {
+    const repayment = await repaymentOf(client, loan, { principal: 2_000n, interest: 100n });
+    expect([await book(client, repayment), await book(client, repayment)]).toEqual([true, true]);
+  }
+  expect(await balances()).toEqual([0, 0, -165, 0, -335, -335, 335]);
+  await expect(repaymentOf(client, loan, { principal: 1n, interest: 0n })).rejects.toThrow(
+    '1 is more than the 0 owed',
+  );
 });
 
 it('a waterfall pays claims in their order as far as the money goes, once', async () => {
@@ -367,14 +400,11 @@ it('what a process has asked before it ended, another one asks again, and nothin
   };
   await askAndCrash((doomed) => disburse(doomed, loan));
   expect(await disburse(client, loan)).toBe(true);
-  const repayment = repaymentOf(
-    currentAccount!,
-    [{ account: loanAccount!, share: 1n }],
-    400n,
-    LEDGER,
-  );
-  await askAndCrash((doomed) => passOn(doomed, repayment));
-  expect(await passOn(client, repayment)).toBe(true);
+  const accounts = { principalAccount: loanAccount!, incomeAccount: feeAccount! };
+  const shared = { ...loan, lenders: [{ ...accounts, ledger: LEDGER, share: 1n }] };
+  const repayment = await repaymentOf(client, shared, { principal: 400n, interest: 0n });
+  await askAndCrash((doomed) => book(doomed, repayment));
+  expect(await book(client, repayment)).toBe(true);
   expect(await of(currentAccount!)).toMatchObject({ creditsPosted: 1_000n, debitsPosted: 410n });
 });
 
