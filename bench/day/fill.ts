@@ -8,7 +8,7 @@ import { chain, id, isChainDone } from '../../client/index.ts';
 import { loanOf, type Plan } from './plan.ts';
 
 /** The five accounts of this many loans fill one request. */
-const LOANS_A_REQUEST = 1_638;
+export const LOANS_A_REQUEST = 1_638;
 const REQUESTS_AT_ONCE = 4;
 /** The customers of a run can use up neither the limit nor what was drawn. */
 const LIMIT = 10_000_000_000n;
@@ -51,7 +51,7 @@ function firstChainsOf(loan: Loan) {
   ];
 }
 
-async function createChains<Event>(
+export async function createChains<Event>(
   chains: readonly (readonly Event[])[],
   create: (events: Event[]) => Promise<readonly { readonly status: string }[]>,
 ): Promise<void> {

@@ -16,6 +16,7 @@ import { feed } from './feed.ts';
 import { BUNDLES, CROSSINGS, flag, LOAD, MANY_UNITS, toggle, whole } from './flags.ts';
 import { growth } from './growth.ts';
 import { institutions } from './institutions.ts';
+import { loans } from './loans.ts';
 import { machine } from './machine.ts';
 import { overload } from './overload.ts';
 import { peers } from './peers.ts';
@@ -84,6 +85,7 @@ export function register(program: Command): void {
   feed(bench);
   growth(bench);
   institutions(bench);
+  loans(bench);
   machine(bench);
   overload(bench);
   peers(bench);

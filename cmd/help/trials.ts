@@ -120,6 +120,11 @@ export const TRIALS: Readonly<Record<string, HelpText>> = {
     'Open many institutions on three zones, and measure closing a day for one of them and then for all.',
     'bench institutions --institutions 100',
   ],
+  'bench loans': [
+    'the CPU time of instalment loans',
+    "Measure a day's work for instalment loans against as many credit lines, and reading a loan in its last month against its first.",
+    'bench loans --loans 50000',
+  ],
   'bench machine': [
     "the ledger's logic alone, on one core",
     "Measure how fast the ledger's state machine applies batches of 8,190 transfers, without network or disk.",

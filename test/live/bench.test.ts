@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { DayBenchReport } from '../../bench/day/run.ts';
+import type { LoansBenchReport } from '../../bench/loans/run.ts';
 import type { BenchReport } from '../../bench/transfers.ts';
 import type { VersusReport } from '../../bench/versus.ts';
 import { run } from './support/command.ts';
@@ -82,12 +83,21 @@ test('bench day refuses more due borrowers than its rounds can have', async () =
   expect(end.stderr).toContain('--due makes 500 borrowers due');
 });
 
+test('bench loans collects all that is due, also in arrears, and reads an old loan', async () => {
+  const end = await bench('loans --loans 550 --months 14 --units 1 --json');
+  expect(end.code, end.stderr + end.stdout).toBe(0);
+  const report = JSON.parse(end.stdout) as LoansBenchReport;
+  expect(report).toMatchObject({ ok: true, loans: 560, months: 14, wrong: [] });
+  for (const { ratio } of [report.fresh_read, report.kept_read]) expect(ratio).toBeGreaterThan(0);
+  expect(report.day.ratio).toBeTypeOf('number');
+}, 180_000);
+
 const FEW = '--units 1 --accounts 100';
 const ONCE = '--rounds 1 --seconds 1';
 
 /**
- * Each preset at its smallest size, with the keys of its JSON. Plain `bench` and `day` run above, and
- * `peers` and `failover` in files of their own. `access`, `calibrate` and `overload` are left out,
+ * Each preset at its smallest size, with the keys of its JSON. Plain `bench`, `day` and `loans` run above,
+ * and `peers` and `failover` in files of their own. `access`, `calibrate` and `overload` are left out,
  * because their fixed phases take about a minute each.
  */
 const PRESETS: Readonly<Record<string, string>> = {

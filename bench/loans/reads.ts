@@ -1,0 +1,98 @@
+import {
+  draw,
+  Institution,
+  Loan,
+  openInstalmentLoan,
+  openInstitution,
+  standingOf,
+} from '../../bank/index.ts';
+import { collect } from '../../bank/instalments/collect.ts';
+import { dueDay } from '../../bank/interest/periods.ts';
+import { id } from '../../client/index.ts';
+import { refuseNone } from '../accounts.ts';
+import { SETTLE_MS_MAX } from '../on-cluster.ts';
+import { inTurns } from '../runner/turns.ts';
+import { paidIn } from './book.ts';
+import { type Cpu, charterFor, closeThrough, cpuOf, cpuOfOne, type Stage } from './stage.ts';
+
+/** One reading has taken this much CPU in the loan's first month, and in its last. */
+export type Ages = Record<'first' | 'last', Cpu>;
+
+export interface ReadCpu {
+  /** The institution and the loan are loaded each time, as by a command. */
+  readonly fresh: Ages;
+  /** They are kept, as by a service. */
+  readonly kept: Ages;
+  readonly wrong: readonly string[];
+}
+
+const PRINCIPAL = 100_000_000n;
+const ROUNDS = 4;
+const READS_A_ROUND = 25;
+const DAYS_INTO_MONTH = 14;
+/** Each year's rate is another than the last, by some of these steps. */
+const RATE_STEP = 2_500;
+
+/** Each of the two loans has an institution of its own age, whose rates and days weigh on the reading. */
+export async function measureReads(stage: Stage, months: number): Promise<ReadCpu> {
+  const { client, cluster, progress, signal } = stage;
+  progress(`collecting a loan for ${months} months`);
+  const first = await agedLoan(stage, 7004, months, 0);
+  const last = await agedLoan(stage, 7005, months, months - 1);
+  await cluster.seal(SETTLE_MS_MAX);
+  const { schedule, due } = await standingOf(last);
+  const paid = schedule!.payments.length;
+  const isOnPlan = paid === months - 1 && due === 0n;
+
+  const reload = async ({ institution, party, number }: Loan) =>
+    Loan.load(await Institution.load(client, institution.ledger), party, number);
+  const reads = (load: () => Loan | Promise<Loan>) => () =>
+    cpuOf(stage, async () => {
+      signal?.throwIfAborted();
+      for (let i = 0; i < READS_A_ROUND; i += 1) await standingOf(await load());
+    });
+  const cpu = await inTurns(
+    { rounds: 1 + ROUNDS, alternates: true, progress },
+    {
+      'first month, fresh': reads(() => reload(first)),
+      'last month, fresh': reads(() => reload(last)),
+      'first month, kept': reads(() => first),
+      'last month, kept': reads(() => last),
+    },
+  );
+  // The first round only warms up.
+  const one = (name: keyof typeof cpu) => cpuOfOne(cpu[name].slice(1), ROUNDS * READS_A_ROUND);
+  return {
+    fresh: { first: one('first month, fresh'), last: one('last month, fresh') },
+    kept: { first: one('first month, kept'), last: one('last month, kept') },
+    wrong: isOnPlan ? [] : [`the old loan has paid ${paid} of ${months - 1} instalments`],
+  };
+}
+
+/**
+ * Gives a loan that has paid `paid` of its instalments. A year is closed at once, and then collected as
+ * by a runner that is late. The daily totals are left out, since no reading of a loan has them.
+ */
+async function agedLoan(stage: Stage, ledger: number, count: number, paid: number): Promise<Loan> {
+  const { client, onWait, signal } = stage;
+  const charter = charterFor(`month-${paid + 1}`, ledger, 31 * (paid + 1));
+  const { institution } = await openInstitution(client, charter);
+  const asked = { party: 1n, number: 1, product: 1, principal: PRINCIPAL, count };
+  const { loan } = await openInstalmentLoan(institution, { ...asked, every: 1, step: 'months' });
+  await draw(loan, { id: id(), amount: PRINCIPAL });
+  refuseNone([await client.transfer(paidIn(loan, 10n * PRINCIPAL))]);
+  const timing = loan.contract.instalments!;
+  const today = dueDay(timing, paid) + DAYS_INTO_MONTH;
+  const terms = [...charter.terms];
+  for (let month = 0; month <= paid; month += 12) {
+    signal?.throwIfAborted();
+    onWait?.(`month ${month + 1}`);
+    const rate = terms[0]!.rate - RATE_STEP * ((month / 12) % 7);
+    if (month > 0) terms.push({ ...terms[0]!, from: dueDay(timing, month), rate });
+    await openInstitution(client, { ...charter, terms });
+    await closeThrough([institution], Math.min(dueDay(timing, month + 12), today) - 1);
+    for (let due = month + 1; due <= Math.min(month + 12, paid); due += 1)
+      await collect([loan], dueDay(timing, due));
+  }
+  return loan;
+}

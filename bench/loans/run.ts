@@ -1,0 +1,75 @@
+import { loadavg } from 'node:os';
+import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
+import { round } from '../runner/timings.ts';
+import { DATES } from './book.ts';
+import { measureDays } from './days.ts';
+import { measureReads } from './reads.ts';
+import type { Cpu } from './stage.ts';
+
+export interface LoansBenchOptions extends OnClusterOptions {
+  /** This is rounded up, so that each due date has as many. */
+  readonly loans: number;
+  readonly months: number;
+}
+
+export interface CpuMs {
+  readonly client_ms: number;
+  readonly servers_ms: number;
+}
+
+/** The ratio is that of client and servers together. */
+export interface Comparison {
+  readonly base: CpuMs;
+  readonly compared: CpuMs;
+  readonly ratio: number;
+}
+
+/** The `--json` line holds exactly this. */
+export interface LoansBenchReport {
+  readonly ok: boolean;
+  readonly loans: number;
+  readonly months: number;
+  /** Instalment loans against credit lines, both less `empty_day`. */
+  readonly day: Comparison;
+  readonly empty_day: CpuMs;
+  /** The last month against the first. */
+  readonly fresh_read: Comparison;
+  readonly kept_read: Comparison;
+  readonly load_average: number;
+  readonly wrong: readonly string[];
+}
+
+/** Measures the CPU time of instalment loans: their day's work, and reading an old one. */
+export function benchLoans(options: LoansBenchOptions): Promise<LoansBenchReport> {
+  return onCluster(options, { zones: 3 }, async (cluster, [client]) => {
+    const stage = { ...options, cluster, client: client! };
+    const perDate = Math.ceil(options.loans / DATES);
+    const { lines, instalments, empty, ...days } = await measureDays(stage, perDate);
+    const { fresh, kept, ...reads } = await measureReads(stage, options.months);
+    const wrong = [...days.wrong, ...reads.wrong];
+    return {
+      ok: wrong.length === 0,
+      loans: perDate * DATES,
+      months: options.months,
+      day: comparisonOf(less(lines, empty), less(instalments, empty)),
+      empty_day: shown(empty),
+      fresh_read: comparisonOf(fresh.first, fresh.last),
+      kept_read: comparisonOf(kept.first, kept.last),
+      load_average: round(loadavg()[0]!),
+      wrong,
+    };
+  });
+}
+
+function less(cpu: Cpu, fixed: Cpu): Cpu {
+  return { own: cpu.own - fixed.own, servers: cpu.servers - fixed.servers };
+}
+
+function comparisonOf(base: Cpu, compared: Cpu): Comparison {
+  const ratio = round((compared.own + compared.servers) / (base.own + base.servers));
+  return { base: shown(base), compared: shown(compared), ratio };
+}
+
+function shown({ own, servers }: Cpu): CpuMs {
+  return { client_ms: round(own), servers_ms: round(servers) };
+}

@@ -1,0 +1,42 @@
+import { dateIn } from '../../bank/basics/dates.ts';
+import { type Charter, closeDay, type Day, type Institution } from '../../bank/index.ts';
+import type { EvenkeelClient } from '../../client/index.ts';
+import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { charterOf } from '../day/plan.ts';
+import type { OnClusterOptions } from '../on-cluster.ts';
+import { serversCpuSeconds } from '../usage.ts';
+
+/** Both measurements run on this. */
+export interface Stage extends Pick<OnClusterOptions, 'progress' | 'onWait' | 'signal'> {
+  readonly cluster: LocalCluster;
+  readonly client: EvenkeelClient;
+}
+
+/** Milliseconds of CPU: of this process, which is the runner or reader, and of all servers. */
+export interface Cpu {
+  readonly own: number;
+  readonly servers: number;
+}
+
+export async function cpuOf({ cluster }: Stage, work: () => Promise<void>): Promise<Cpu> {
+  const [own, servers] = [process.cpuUsage(), serversCpuSeconds(cluster)];
+  await work();
+  const { user, system } = process.cpuUsage(own);
+  return { own: (user + system) / 1_000, servers: (serversCpuSeconds(cluster) - servers) * 1_000 };
+}
+
+/** Gives the CPU of one of the `count` things that these rounds have done together. */
+export function cpuOfOne(rounds: readonly Cpu[], count: number): Cpu {
+  const share = (part: keyof Cpu) => rounds.reduce((sum, cpu) => sum + cpu[part], 0) / count;
+  return { own: share('own'), servers: share('servers') };
+}
+
+/** The institution can rehearse so many days, and begins on the first of a month. */
+export function charterFor(name: string, ledger: number, days: number): Charter {
+  const charter = charterOf(days, dateIn('UTC', Date.now()));
+  return { ...charter, ledger: { ...charter.ledger, number: ledger, currency: name } };
+}
+
+export async function closeThrough(institutions: readonly Institution[], day: Day): Promise<void> {
+  await closeDay(institutions, { day, withMissed: true, nowMs: Date.now() });
+}
