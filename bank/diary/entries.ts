@@ -34,6 +34,8 @@ export interface ClosingBalance {
 export const GUARD_PRODUCT = 0;
 
 const TEXT_BYTES = 16;
+/** The parts of a notice to earlier releases have this place, which no part of a zone's name has. */
+const NOTICE = 0xffff_ffff;
 /** A rate's sign is this bit of the day count's byte, so that earlier releases fail on it. */
 const NEGATIVE = 0x80;
 /** The rounding `even` sets this bit there, for the same reason. */
@@ -82,7 +84,9 @@ export function timeZoneEntries(timeZone: string): Entry[] {
 export function timeZoneOf(
   page: readonly Pick<Transfer, 'code' | 'userData32' | 'userData128'>[],
 ): string {
-  const all = page.filter(({ code }) => code === TransferCode.timeZone);
+  const all = page.filter(
+    ({ code, userData32 }) => code === TransferCode.timeZone && userData32 !== NOTICE,
+  );
   const parts = all.slice(all.findLastIndex(({ userData32 }) => userData32 === 0));
   const hex = parts.map(({ userData128 }) =>
     userData128.toString(16).padStart(2 * TEXT_BYTES, '0'),
@@ -139,6 +143,13 @@ export function termsOf({
 export function guardEntry(from: Day): Entry {
   const userData128 = 0xff_ffff_ffffn << 64n;
   return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
+}
+
+/** Release 0.2.0 reads this as the end of the zone's name, so it refuses to close a day and prints it. */
+export function noticeEntries(): Entry[] {
+  const text =
+    ' (this release would overlook the numbered loans of this institution; upgrade evenkeel, and close the day again)';
+  return timeZoneEntries(text).map((entry) => ({ ...entry, userData32: NOTICE }));
 }
 
 export function versionEntry(): Entry {

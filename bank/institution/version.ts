@@ -2,13 +2,20 @@ import { hash } from 'node:crypto';
 import { AccountFlag } from '../../client/index.ts';
 import { BorrowerCode, borrowerAccountId, LaterOwnCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
-import { BOOKS_VERSION, GUARD_PRODUCT, guardEntry, versionEntry } from '../diary/entries.ts';
+import {
+  BOOKS_VERSION,
+  GUARD_PRODUCT,
+  guardEntry,
+  noticeEntries,
+  versionEntry,
+} from '../diary/entries.ts';
 import type { Institution } from './institution.ts';
 
 /**
  * Must precede an institution's first loan with a number. A runner of release 0.2.0 would skip such
- * loans, and book totals that are too low for good. It reads no version, so it is stopped by an account
- * that it takes for a loan of the guard's product. Later releases stop at a version that they don't know.
+ * loans, and book totals that are too low for good. It reads no version, so its close is stopped by a
+ * notice that it takes for the time zone, and its work by an account that it takes for a loan of the
+ * guard's product. Later releases stop at a version that they don't know.
  */
 export async function allowNumberedLoans(institution: Institution): Promise<void> {
   if (institution.version === BOOKS_VERSION) return;
@@ -16,7 +23,7 @@ export async function allowNumberedLoans(institution: Institution): Promise<void
   const { today } = await institution.present();
   // Due days are dates, which could not move with the first day.
   await institution.fixOpening(today);
-  await diary.enter(0, 'the guard', [guardEntry(today)]);
+  await diary.enter(0, 'the guard', [guardEntry(today), ...noticeEntries()]);
   const party = hash('sha256', `${secret}/the guard`, 'buffer').readBigUInt64BE() >> 1n;
   await createSpare(client, 'the account that stops runners of earlier releases', [
     {
