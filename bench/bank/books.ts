@@ -6,7 +6,7 @@ import {
   type Loan,
   TransferCode,
 } from '../../bank/index.ts';
-import type { Order } from './plan.ts';
+import { type Order, PRODUCTS } from './plan.ts';
 
 /** The order was sent with this id while this day was being closed. */
 export interface Sent extends Order {
@@ -18,9 +18,11 @@ export interface Books {
   /** Each line is an order, with the day that the books give it. */
   readonly orders: readonly string[];
   readonly afterCut: number;
-  /** These two have the form of the lines that interest.py prints. */
+  /** These three have the form of the lines that interest.py prints. */
   readonly charges: readonly string[];
   readonly totals: readonly string[];
+  readonly instalmentTotals: readonly string[];
+  /** The credit lines have earned this. */
   readonly interest: bigint;
 }
 
@@ -40,7 +42,7 @@ export async function readBooks(
   const charges: string[] = [];
   let afterCut = 0;
   await inParallel(loans, LOANS_AT_ONCE, async (loan) => {
-    const own = byBorrower.get(loan)!;
+    const own = byBorrower.get(loan) ?? [];
     const charged = await Array.fromAsync(
       client.statement(loan.account('interestDue'), { code: TransferCode.charge }),
     );
@@ -53,13 +55,14 @@ export async function readBooks(
         refund.amount;
     for (const [i, { userData32 }] of charged.entries())
       charges.push(`charge,${loan.party},${formatDay(userData32)},${amounts[i]}`);
-    const booked = await client.lookupTransfers(own.map(({ id }) => id));
+    const booked = own.length === 0 ? [] : await client.lookupTransfers(own.map(({ id }) => id));
     for (const order of own) {
       const { timestamp } = booked.find(({ id }) => id === order.id)!;
       const day = await diary.dayOf(loan.unit, timestamp, firstDay, today);
       if (day > order.closing) afterCut += 1;
       // A repayment that overlaps a cut may have seen the day before still open.
-      const seen = charged.findLast((charge) => charge.timestamp < timestamp)?.userData32;
+      // Its own charge is the third transfer of its chain, after the mark of its turn.
+      const seen = charged.findLast((charge) => charge.timestamp <= timestamp + 2n)?.userData32;
       const lastClosed = order.kind === 'draw' ? '' : formatDay(seen ?? firstDay - 1);
       lines.set(order, [loan.party, formatDay(day), order.kind, order.amount, lastClosed].join());
     }
@@ -69,14 +72,15 @@ export async function readBooks(
     client.statement(income, { code: TransferCode.total }),
     (row) => ({ ...row, amount: row.creditAccountId === income ? row.amount : -row.amount }),
   );
+  const lineOf = ({ userData32: product, userData128, amount }: (typeof totals)[number]) =>
+    `total,${product},${formatDay(Number(BigInt.asUintN(32, userData128)))},${amount}`;
+  const ofLines = totals.filter(({ userData32 }) => userData32 <= PRODUCTS);
   return {
     orders: sent.map((order) => lines.get(order)!),
     afterCut,
     charges,
-    totals: totals.map(({ userData32: product, userData128, amount }) => {
-      const day = Number(BigInt.asUintN(32, userData128));
-      return `total,${product},${formatDay(day)},${amount}`;
-    }),
-    interest: totals.reduce((sum, { amount }) => sum + amount, 0n),
+    totals: ofLines.map(lineOf),
+    instalmentTotals: totals.filter(({ userData32 }) => userData32 > PRODUCTS).map(lineOf),
+    interest: ofLines.reduce((sum, { amount }) => sum + amount, 0n),
   };
 }

@@ -3,8 +3,10 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Day, formatDay, formatRate, type Loan } from '../../bank/index.ts';
-import { INTEREST_PROGRAM } from '../../package/files.ts';
-import { type Books, ORDERS_HEADER } from './books.ts';
+import { scheduleOf } from '../../bank/schedule/plan.ts';
+import { INSTALMENTS_PROGRAM, INTEREST_PROGRAM } from '../../package/files.ts';
+import { ORDERS_HEADER } from './books.ts';
+import type { Household } from './households.ts';
 
 const OUTPUT_BYTES_MAX = 2 ** 29 - 64;
 
@@ -13,7 +15,8 @@ export function writeLists(
   folder: string,
   charter: object,
   loans: readonly Loan[],
-  books: Books,
+  households: readonly Household[],
+  { orders, booked }: Record<'orders' | 'booked', readonly string[]>,
 ): void {
   const write = (name: string, lines: readonly string[]) =>
     writeFileSync(join(folder, name), `${lines.join('\n')}\n`);
@@ -24,14 +27,49 @@ export function writeLists(
       [party, product, formatRate(margin), dueDate].join(),
     ),
   ]);
-  write('orders.csv', [ORDERS_HEADER, ...books.orders]);
-  write('booked.csv', [...books.charges, ...books.totals].sort());
+  write('orders.csv', [ORDERS_HEADER, ...orders]);
+  write('agreements.csv', [
+    'borrower,loan,product,principal,margin,fixed_rate,start,count,every,step,method,interest_only,balloon,sized_over',
+    ...households.flatMap(({ party, start, loans }) =>
+      loans.map((loan) => {
+        const { number, product, principal, margin = 0, fixedRate } = loan;
+        const { count, every, step, method, interestOnly, balloon, sizedOver } = scheduleOf(
+          loan,
+          start,
+        );
+        const rates = [formatRate(margin), fixedRate === undefined ? '' : formatRate(fixedRate)];
+        const timing = [formatDay(start), count, every, step];
+        return [
+          party,
+          number,
+          product,
+          principal,
+          rates,
+          timing,
+          method,
+          interestOnly,
+          balloon,
+          sizedOver,
+        ].join();
+      }),
+    ),
+  ]);
+  write('deeds.csv', [
+    'borrower,day,kind,loan,amount,counts_from',
+    ...households.flatMap(({ party, deeds }) =>
+      deeds.map(({ day, kind, loan, amount, countsFrom }) =>
+        [party, formatDay(day), kind, loan, amount, formatDay(countsFrom)].join(),
+      ),
+    ),
+  ]);
+  write('booked.csv', booked.toSorted());
   copyFileSync(INTEREST_PROGRAM, join(folder, 'interest.py'));
+  copyFileSync(INSTALMENTS_PROGRAM, join(folder, 'instalments.py'));
 }
 
-/** Gives the charges and totals that Python works out from the lists, or null without python3. */
+/** Gives the lines that Python works out from the lists, or null without python3. */
 export async function workedOut(folder: string, lastDay: Day): Promise<string[] | null> {
-  const args = [join(folder, 'interest.py'), folder, formatDay(lastDay)];
+  const args = ['-B', join(folder, 'interest.py'), folder, formatDay(lastDay)];
   try {
     const { stdout } = await promisify(execFile)('python3', args, { maxBuffer: OUTPUT_BYTES_MAX });
     return stdout.trim().split(/\r?\n/);
@@ -49,4 +87,26 @@ export function differences(booked: readonly string[], expected: readonly string
   return [...surplus]
     .filter(([, count]) => count !== 0)
     .map(([line, count]) => `${count > 0 ? 'only the ledger' : 'only Python'} has ${line}`);
+}
+
+/** Counts the loans and days on which the ledger has collected more than Python, and less. */
+export function miscollected(
+  booked: readonly string[],
+  expected: readonly string[],
+): { twice: number; leftOut: number } {
+  const surplus = new Map<string, bigint>();
+  for (const [sign, lines] of [
+    [1n, booked],
+    [-1n, expected],
+  ] as const) {
+    for (const line of lines) {
+      const [, key, amount] = /^collection,(.*),(\d+)$/.exec(line) ?? [];
+      if (key !== undefined) surplus.set(key, (surplus.get(key) ?? 0n) + sign * BigInt(amount!));
+    }
+  }
+  const all = [...surplus.values()];
+  return {
+    twice: all.filter((amount) => amount > 0n).length,
+    leftOut: all.filter((amount) => amount < 0n).length,
+  };
 }

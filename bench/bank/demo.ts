@@ -5,22 +5,25 @@ import {
   type Day,
   draw,
   formatDay,
-  Institution,
+  type Institution,
   type Loan,
   openInstitution,
   openLoan,
   parseCharter,
   repay,
-  workDays,
 } from '../../bank/index.ts';
 import { formatAmount, id } from '../../client/index.ts';
 import { addressesFrom, clientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
 import { readBooks, type Sent } from './books.ts';
-import { differences, workedOut, writeLists } from './compare.ts';
-import { Faults, type Kill, RunnerClient } from './faults.ts';
+import { differences, miscollected, workedOut, writeLists } from './compare.ts';
+import { Faults, type Kill } from './faults.ts';
+import { householdsOf } from './households.ts';
+import { Lending } from './lending.ts';
+import { type LendingFigures, readLending } from './lending-books.ts';
 import { charterOf, contractOf, FIRST_DAY, LIMIT, ordersOf } from './plan.ts';
+import { Runner } from './runner.ts';
 
 export interface BankDemoOptions extends OnClusterOptions {
   readonly borrowers: number;
@@ -29,6 +32,16 @@ export interface BankDemoOptions extends OnClusterOptions {
   readonly outDir: string;
 }
 
+export interface InstalmentsReport extends LendingFigures {
+  /** These count the loans and days with more collected than by Python, and less. Null without it. */
+  readonly collected_twice: number | null;
+  readonly left_out: number | null;
+  /** These servers and so many runners were killed during collections. */
+  readonly kills: readonly Kill[];
+  readonly runners_killed: number;
+}
+
+/** The figures of loans outside `instalments` are those of the credit lines. */
 export interface BankReport {
   readonly borrowers: number;
   readonly days: number;
@@ -43,6 +56,7 @@ export interface BankReport {
   readonly totals: number;
   readonly interest: string;
   readonly kills: readonly Kill[];
+  readonly instalments: InstalmentsReport;
   /** False if python3 is missing. */
   readonly compared: boolean;
   readonly wrong_count: number;
@@ -56,7 +70,7 @@ const WRONG_SHOWN_MAX = 20;
 /** A busy machine may take long to choose a new leader, which is no failure of the bank. */
 const PATIENCE = { retryWindowMs: 120_000 };
 
-/** Runs a bank's days on a cluster of its own. Any order that is refused ends the run. */
+/** Runs a bank's days on a cluster of its own. Any refusal but that of a draw in arrears ends the run. */
 export function bankDemo(options: BankDemoOptions): Promise<BankReport> {
   return onCluster(options, { zones: 3 }, (cluster) => run(cluster, options));
 }
@@ -69,17 +83,17 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
   const [client] = clientsOf(cluster, PATIENCE);
   const { institution } = await openInstitution(client!, parseCharter(charter));
   const loans = await openLoans(institution, borrowers);
-  const clients = runnerClients(cluster, hasFaults ? 2 : 1);
-  const runners = await Promise.all(
-    clients.map((one) => Institution.load(one, institution.ledger)),
-  );
-  const faults = hasFaults ? new Faults(cluster, clients, days) : null;
+  const lending = new Lending(institution, householdsOf(borrowers, days));
+  await lending.open();
+  const runners = runnersOf(cluster, institution, hasFaults ? 2 : 1);
+  const faults = hasFaults ? new Faults(cluster, runners, days) : null;
 
   progress(`${days} business days`);
   const lastDay = FIRST_DAY + days - 1;
   const sent: Sent[] = [];
   for (let day = FIRST_DAY; day <= lastDay; day += 1) {
     onWait(`${formatDay(day)}: day ${day - FIRST_DAY + 1} of ${days}`);
+    await lending.live(day);
     await faults?.beforeDay(day, (accountId) => institution.unitOf(accountId));
     for (const order of await runDay(day, loans, runners)) sent.push(order);
     await faults?.afterDay();
@@ -87,8 +101,12 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
   const seconds = Math.round((performance.now() - began) / 100) / 10;
 
   progress('comparing the books with plain arithmetic');
-  const books = await readBooks(institution, loans, sent);
-  writeLists(outDir, charter, loans, books);
+  const lines = [...loans, ...lending.lines];
+  const granted = lending.draws.map((one) => ({ ...one, borrower: borrowers + one.line }));
+  const books = await readBooks(institution, lines, [...sent, ...granted]);
+  const lent = await readLending(institution, lending);
+  const booked = [...books.charges, ...books.totals, ...books.instalmentTotals, ...lent.lines];
+  writeLists(outDir, charter, lines, lending.households, { orders: books.orders, booked });
   const [expected, check] = await Promise.all([
     workedOut(outDir, lastDay),
     checkDay(institution, lastDay),
@@ -96,9 +114,11 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
   const wrong = [
     ...check.wrong,
     ...(faults?.missed ?? []).map((phase) => `no server was killed during the ${phase}`),
-    ...(expected === null ? [] : differences([...books.charges, ...books.totals], expected)),
+    ...(expected === null ? [] : differences(booked, expected)),
   ];
   const draws = sent.filter(({ kind }) => kind === 'draw').length;
+  const amiss = expected && miscollected(booked, expected);
+  const kills = faults?.kills ?? [];
   return {
     borrowers,
     days,
@@ -110,7 +130,14 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
     charges: books.charges.length,
     totals: books.totals.length,
     interest: formatAmount(books.interest, charter.scale),
-    kills: faults?.kills ?? [],
+    kills: kills.filter(({ during }) => during !== 'collecting'),
+    instalments: {
+      ...lent.figures,
+      collected_twice: amiss?.twice ?? null,
+      left_out: amiss?.leftOut ?? null,
+      kills: kills.filter(({ during }) => during === 'collecting'),
+      runners_killed: runners.reduce((sum, { deaths }) => sum + deaths, 0),
+    },
     compared: expected !== null,
     wrong_count: wrong.length,
     wrong: wrong.slice(0, WRONG_SHOWN_MAX),
@@ -130,11 +157,12 @@ async function openLoans(institution: Institution, borrowers: number): Promise<L
 }
 
 /** Each runner stands in a zone of its own. */
-function runnerClients(cluster: LocalCluster, count: number): RunnerClient[] {
+function runnersOf(cluster: LocalCluster, { ledger }: Institution, count: number): Runner[] {
   return cluster.servers.slice(0, count).map((server) => {
-    const client = new RunnerClient({ ...PATIENCE, addresses: addressesFrom(cluster, server.id) });
-    cluster.once('stopping', () => client.close());
-    return client;
+    const addresses = addressesFrom(cluster, server.id);
+    const runner = new Runner({ ...PATIENCE, addresses }, ledger);
+    cluster.once('stopping', () => runner.close());
+    return runner;
   });
 }
 
@@ -142,7 +170,7 @@ function runnerClients(cluster: LocalCluster, count: number): RunnerClient[] {
 async function runDay(
   day: Day,
   loans: readonly Loan[],
-  runners: readonly Institution[],
+  runners: readonly Runner[],
 ): Promise<Sent[]> {
   const orders = ordersOf(day - FIRST_DAY, loans.length).map((order) => ({
     ...order,
@@ -154,8 +182,10 @@ async function runDay(
       const loan = loans[order.borrower]!;
       await (order.kind === 'draw' ? draw(loan, order) : repay(loan, { ...order, paysIn: true }));
     }),
-    ...runners.map((runner) => closeDay([runner], { day, withMissed: false, nowMs: Date.now() })),
+    ...runners.map(async (runner) =>
+      closeDay([await runner.institution()], { day, withMissed: false, nowMs: Date.now() }),
+    ),
   ]);
-  await Promise.all(runners.map((runner) => Array.fromAsync(workDays(runner))));
+  await Promise.all(runners.map((runner) => runner.work()));
   return orders;
 }

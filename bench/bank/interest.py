@@ -2,8 +2,9 @@
 
     python3 interest.py FOLDER LAST_DAY | sort | diff - FOLDER/booked.csv
 
-The folder has bank.json, loans.csv and orders.csv. Amounts are in minor units. A line is
-`charge,BORROWER,LAST DAY THAT IT COVERS,AMOUNT` or `total,PRODUCT,DAY,AMOUNT`.
+The folder has bank.json, the credit lines in loans.csv and orders.csv, and the instalment loans in
+agreements.csv and deeds.csv. Amounts are in minor units. A line is
+`charge,BORROWER,LAST DAY THAT IT COVERS,AMOUNT`, `total,PRODUCT,DAY,AMOUNT`, or one of instalments.py.
 """
 
 import calendar
@@ -11,13 +12,14 @@ import csv
 import json
 import sys
 from collections import defaultdict
-from datetime import date, timedelta
+from datetime import date
 from fractions import Fraction
 from functools import lru_cache
 from math import floor
 from pathlib import Path
 
-DAY = timedelta(days=1)
+from instalments import DAY, percent, work_out
+
 folder, last_day = Path(sys.argv[1]), date.fromisoformat(sys.argv[2])
 bank = json.loads((folder / "bank.json").read_text())
 first_day = date.fromisoformat(bank["firstDay"])
@@ -26,10 +28,6 @@ first_day = date.fromisoformat(bank["firstDay"])
 def rows(name):
     with open(folder / name, newline="") as file:
         return list(csv.DictReader(file))
-
-
-def percent(text):
-    return Fraction(text.rstrip("%")) / 100
 
 
 def years(convention, start, end):
@@ -108,6 +106,7 @@ for order in rows("orders.csv"):
     loans[order["borrower"]].take(order)
 for loan in loans.values():
     loan.accrue_through(last_day)
+work_out(rows("agreements.csv"), rows("deeds.csv"), terms_on, last_day, earned)
 
 # A product's totals so far are always the whole minor units of all that it has earned.
 for product in sorted({terms["product"] for terms in bank["terms"]}):

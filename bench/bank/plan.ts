@@ -6,7 +6,8 @@ export const FIRST_DAY = parseDay('firstDay', '2023-07-01');
 /** No borrower can reach this limit, even by drawing the most on every day. */
 export const LIMIT = 10_000_000_000n;
 
-const PRODUCTS = 4;
+/** The products up to this one are credit lines. */
+export const PRODUCTS = 4;
 const AMOUNT_MAX = 5_000_000;
 /** A borrower draws or repays about once in this many days. */
 const DAYS_BETWEEN_ORDERS = 40;
@@ -19,10 +20,23 @@ export interface Order {
   readonly amount: bigint;
 }
 
-/** Gives the file of `bank open`. Three products change their rates after half of the days. */
+/** Gives the file of `bank open`. Most products change their rates after half of the days. */
 export function charterOf(days: number) {
   const from = formatDay(FIRST_DAY);
   const later = formatDay(FIRST_DAY + (days >> 1));
+  const instalments = [
+    { product: 11, rate: '7.9%', dayCount: 'ACT/365', rounding: 'even' },
+    { product: 12, rate: '9.4822%', dayCount: 'MONTH/12', rounding: 'even' },
+    {
+      product: 13,
+      rate: '14.5%',
+      dayCount: 'ACT/ACT-END',
+      rounding: 'nearest',
+      repayment: ['principal', 'interest', 'fees'],
+      early: 'last',
+    },
+    { product: 14, rate: '11%', dayCount: '30/360', rounding: 'carry' },
+  ];
   return {
     name: 'minibank-CNY',
     ledger: 7001,
@@ -37,6 +51,8 @@ export function charterOf(days: number) {
       { product: 1, from: later, rate: '3.95%', dayCount: 'ACT/360', rounding: 'carry' },
       { product: 3, from: later, rate: '-0.5%', dayCount: 'ACT/ACT', rounding: 'carry' },
       { product: 4, from: later, rate: '9%', dayCount: '30E/360', rounding: 'nearest' },
+      ...instalments.map((terms) => ({ ...terms, from })),
+      ...instalments.map((terms) => ({ ...terms, from: later, rate: '10.25%' })),
     ],
   };
 }
@@ -70,6 +86,6 @@ export function ordersOf(dayIndex: number, borrowers: number): Order[] {
 }
 
 /** Gives a number below `count` that looks random, and is the same in every run. */
-function drawn(what: string, count: number): number {
+export function drawn(what: string, count: number): number {
   return hash('sha256', what, 'buffer').readUInt32BE() % count;
 }

@@ -140,7 +140,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'bank demo': [
     'run a year of lending on a temporary cluster',
-    'Start three zones, run a year of loans and business days on them, and check all interest with an independent Python program.',
+    'Start three zones, run a year of credit lines and instalment loans on them, with arrears and write-offs, and check all interest, collections and schedules with an independent Python program.',
     'bank demo --borrowers 100 --days 30',
   ],
   loan: [

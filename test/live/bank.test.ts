@@ -118,12 +118,24 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
 it('agrees with Python though leaders are killed', { timeout: 240_000 }, async () => {
   const args = 'bank demo --borrowers 20 --days 12 --faults --json --out'.split(' ');
   const end = await run(defer, [...args, tempFolder(defer)]);
+  const some: unknown = expect.toSatisfy((count: number) => count > 0);
   expect(linesOf(end.stdout), end.stderr).toMatchObject([
     {
       wrong: [],
       ok: true,
       totals: 48,
       kills: [{ during: 'charging' }, { during: 'cut' }, { during: 'reading' }],
+      instalments: {
+        collections: some,
+        collected_twice: 0,
+        left_out: 0,
+        kills: [{ during: 'collecting' }],
+        runners_killed: some,
+        refused_draws: some,
+        car: { owed: '0.00' },
+        arrears: { days_past_due: some },
+        write_offs: { loans: 5 },
+      },
     },
   ]);
 });

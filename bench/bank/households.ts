@@ -1,0 +1,115 @@
+import type { NewInstalmentLoan } from '../../bank/index.ts';
+import { drawn, FIRST_DAY } from './plan.ts';
+
+/** A borrower with instalment loans, which all start on one day. A merchant has a credit line too. */
+export interface Household {
+  readonly party: bigint;
+  readonly kind: (typeof KINDS)[number];
+  readonly habit: (typeof HABITS)[number];
+  readonly start: number;
+  readonly loans: readonly NewInstalmentLoan[];
+  readonly deeds: readonly Deed[];
+}
+
+/**
+ * A `repayment` is paid in, and a `bounce` takes the newest one back. A `recall` takes back the newest
+ * collection. A `draw` is asked of the credit line, and may be refused.
+ */
+export interface Deed {
+  readonly kind: 'salary' | 'repayment' | 'bounce' | 'recall' | 'fee' | 'draw' | 'write-off';
+  readonly day: number;
+  readonly countsFrom: number;
+  readonly loan: number;
+  readonly amount: bigint;
+}
+
+const KINDS = ['car', 'consumer', 'merchant', 'saver', 'home'] as const;
+const HABITS = ['punctual', 'late', 'early', 'backdated', 'bounced', 'jobless', 'lost'] as const;
+const BORROWERS_A_HOUSEHOLD = 20;
+export const RENTS = 12;
+
+/** The lengths of the two lists have no common divisor, so each kind meets each habit. */
+export function householdsOf(borrowers: number, days: number): Household[] {
+  const length = Math.max(KINDS.length * HABITS.length, borrowers / BORROWERS_A_HOUSEHOLD);
+  // A short run has short periods, so that it sees the whole life of most loans.
+  const period = Math.min(30, Math.max(1, Math.floor(days / RENTS)));
+  return Array.from({ length }, (_, i) => {
+    const [kind, habit] = [KINDS[i % KINDS.length]!, HABITS[i % HABITS.length]!];
+    const [party, start] = [BigInt(borrowers + 1 + i), FIRST_DAY + ((i * period) % (period + 1))];
+    const price = 100_00n * BigInt(50 + drawn(`price ${i}`, 300));
+    const loans = loansOf(kind, price, period).map((loan, at) => ({
+      ...loan,
+      party,
+      start,
+      number: at + 1,
+    }));
+    const household = { party, kind, habit, start, loans };
+    const deeds = deedsOf(household, period).filter(({ day }) => day < FIRST_DAY + days);
+    return { ...household, deeds };
+  });
+}
+
+function loansOf(
+  kind: Household['kind'],
+  principal: bigint,
+  every: number,
+): Omit<NewInstalmentLoan, 'party' | 'number'>[] {
+  const inDays = { principal, every, step: 'days' } as const;
+  const monthly = { principal, every: 1, step: 'months' } as const;
+  const tenth = principal / 10n;
+  switch (kind) {
+    case 'car': {
+      const financed = { principal: principal - tenth, balloon: 4n * tenth };
+      return [{ ...inDays, ...financed, product: 11, count: RENTS, fixedRate: 59_000 }];
+    }
+    case 'consumer':
+      return [{ ...monthly, product: 12, count: 10, margin: 12_500 }];
+    case 'merchant':
+      return [
+        { ...inDays, product: 11, count: 1, every: 3 * every, principal: 2n * tenth },
+        { ...inDays, product: 14, count: 9, method: 'equal-principal', interestOnly: 2 },
+      ];
+    case 'saver':
+      return [
+        { ...inDays, product: 13, count: 20, every: Math.ceil(every / 2) },
+        { ...inDays, product: 14, count: 10, principal: 3n * tenth, interestOnly: 1 },
+      ];
+    case 'home':
+      return [{ ...monthly, product: 12, count: 9, sizedOver: 60 }];
+  }
+}
+
+function deedsOf(household: Omit<Household, 'deeds'>, period: number): Deed[] {
+  const { party, kind, habit, start, loans } = household;
+  const all = loans.reduce((sum, { principal }) => sum + principal, 0n);
+  /** Gives a day inside the period with this number, counted from 0. */
+  const dayIn = (index: number) => start + index * period + drawn(`day ${party} ${index}`, period);
+  const deeds: Deed[] = [];
+  const add = (what: Deed['kind'], index: number, amount = 0n, loan = 1, from = index) =>
+    deeds.push({ kind: what, day: dayIn(index), countsFrom: dayIn(from), loan, amount });
+  const salaries = { jobless: 3, lost: 1 }[habit as string] ?? 2 * RENTS;
+  for (let index = 0; index < salaries; index += 1) {
+    if (habit !== 'late') add('salary', index, all / 7n);
+    else if (index % 2 === 1) add('salary', index, all / 6n);
+  }
+  for (const { number, principal } of loans) {
+    if (habit === 'late') add('fee', 2, 15_00n, number);
+    if (habit === 'early') {
+      add('repayment', 1, principal / 30n, number);
+      add('repayment', 3, principal / 4n, number);
+      add('repayment', 7, principal, number);
+    }
+    if (habit === 'backdated') add('repayment', 4, principal / 5n, number, 1);
+    if (habit === 'bounced') {
+      add('repayment', 1, principal / 6n, number);
+      add('bounce', 2, 0n, number);
+      add('recall', 4, 0n, number);
+    }
+    if (habit === 'lost' && number === loans.length) {
+      add('write-off', 6, 0n, number);
+      add('repayment', 7, principal / 10n, number);
+    }
+  }
+  if (kind === 'merchant') for (const index of [0, 4, 6, 9]) add('draw', index, 500_00n, 0);
+  return deeds.sort((a, b) => a.day - b.day);
+}

@@ -1,0 +1,132 @@
+import { inParallel } from '../../bank/basics/in-parallel.ts';
+import {
+  type Day,
+  formatDay,
+  type Institution,
+  type Loan,
+  loanBook,
+  type Standing,
+  standingOf,
+  TransferCode,
+} from '../../bank/index.ts';
+import { formatAmount } from '../../client/index.ts';
+import { HOUSEHOLDS_AT_ONCE, type Lending } from './lending.ts';
+
+/** Amounts are written out, as in `1,234.50`. */
+export interface LendingFigures {
+  readonly borrowers: number;
+  readonly loans: number;
+  readonly collections: number;
+  readonly refused_draws: number;
+  /** The first car, whose buyer is punctual. */
+  readonly car: Record<'price' | 'down' | 'rent' | 'balloon' | 'owed', string>;
+  /** The loan that is the most days past due. */
+  readonly arrears: { borrower: string; loan: number; days_past_due: number; due: string };
+  readonly write_offs: { loans: number; amount: string; recovered: string };
+  /** This has the credit lines too. */
+  readonly loan_book: readonly {
+    from_days: number;
+    to_days: number | null;
+    loans: number;
+    principal: string;
+    due: string;
+  }[];
+}
+
+/** Gives the figures of the report, and the books in the form of the lines that instalments.py prints. */
+export async function readLending(
+  institution: Institution,
+  lending: Lending,
+): Promise<{ lines: string[]; figures: LendingFigures }> {
+  const { households, refused, writeOffs } = lending;
+  const today = await institution.today();
+  const standings = new Map<Loan, Standing>();
+  const lines = [...refused, ...writeOffs];
+  await inParallel(households, HOUSEHOLDS_AT_ONCE, async (household) => {
+    const loans = household.loans.map(({ number }) => lending.loanOf(household, number));
+    for (const loan of loans) {
+      const standing = await standingOf(loan);
+      standings.set(loan, standing);
+      lines.push(...linesOf(loan, standing));
+    }
+    const collections = await collectionsOf(loans, today);
+    lines.push(...collections, `current,${household.party},${standings.get(loans[0]!)!.current}`);
+  });
+  const text = (minor: bigint) => formatAmount(minor, institution.ledger.scale);
+  const car = standings.get(lending.loanOf(households[0]!, 1))!;
+  const { agreement, instalments, drawn } = car.schedule!;
+  const [late, { daysPastDue, due }] = [...standings].reduce((a, b) =>
+    b[1].daysPastDue > a[1].daysPastDue ? b : a,
+  );
+  const lost = writeOffs.reduce((sum, line) => sum + BigInt(line.split(',').at(-1)!), 0n);
+  const { bands, writtenOff } = await loanBook(institution);
+  const figures = {
+    borrowers: households.length,
+    loans: standings.size,
+    collections: lines.filter((line) => line.startsWith('collection,')).length,
+    refused_draws: refused.length,
+    car: {
+      price: text(drawn!.amount + drawn!.amount / 9n),
+      down: text(drawn!.amount / 9n),
+      rent: text(instalments[0]!.principal + instalments[0]!.interest),
+      balloon: text(agreement.balloon),
+      owed: text(car.owed),
+    },
+    arrears: {
+      borrower: `${late.party}`,
+      loan: late.number,
+      days_past_due: daysPastDue,
+      due: text(due),
+    },
+    write_offs: {
+      loans: writtenOff.loans,
+      amount: text(lost),
+      recovered: text(lost - writtenOff.claims),
+    },
+    loan_book: bands.map((band) => ({
+      from_days: band.fromDays,
+      to_days: band.toDays,
+      loans: band.loans,
+      principal: text(band.principal),
+      due: text(band.due),
+    })),
+  };
+  return { lines, figures };
+}
+
+/** Fees, interest and principal of the line `loan` are the balances of the accounts. */
+function linesOf({ party, number }: Loan, standing: Standing): string[] {
+  const { fees, interest, principal, owed, daysPastDue, claim, schedule } = standing;
+  const line = (kind: string, ...fields: unknown[]) => [kind, party, number, ...fields].join();
+  const payments = schedule!.payments.map((one) =>
+    line('payment', formatDay(one.day), one.amount, one.fees, one.interest, one.principal),
+  );
+  if (claim !== null) return [...payments, line('claim', claim + fees + interest + principal)];
+  return [
+    ...payments,
+    line('loan', fees, interest, principal, owed, daysPastDue),
+    ...schedule!.instalments
+      .slice(0, schedule!.agreement.count)
+      .map((one) => line('instalment', formatDay(one.due), one.interest, one.principal)),
+  ];
+}
+
+/** Adds up by loan and day what has left the current account without an order, whatever the loans say. */
+async function collectionsOf(loans: readonly Loan[], today: Day): Promise<string[]> {
+  const [{ institution, unit, party }] = loans as [Loan];
+  const { client, diary, firstDay } = institution;
+  const sums = new Map<string, bigint>();
+  const query = { code: TransferCode.payment };
+  for await (const row of client.statement(loans[0]!.account('current'), query)) {
+    if (row.userData128 !== 0n) continue;
+    const { number } = loans.find((loan) =>
+      (['feesDue', 'interestDue', 'principal'] as const).some(
+        (name) => loan.account(name) === row.creditAccountId,
+      ),
+    )!;
+    const day = formatDay(await diary.dayOf(unit, row.timestamp, firstDay, today));
+    const key = `collection,${party},${number},${day}`;
+    sums.set(key, (sums.get(key) ?? 0n) + row.amount);
+  }
+  return [...sums].map((entry) => entry.join());
+}

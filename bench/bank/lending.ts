@@ -1,0 +1,122 @@
+import { inParallel } from '../../bank/basics/in-parallel.ts';
+import {
+  BankError,
+  chargeFee,
+  correct,
+  type Day,
+  draw,
+  formatDay,
+  type Institution,
+  type Loan,
+  openInstalmentLoan,
+  openLoan,
+  readSchedule,
+  repay,
+  reverseRepayment,
+  writeOff,
+} from '../../bank/index.ts';
+import { id } from '../../client/index.ts';
+import type { Sent } from './books.ts';
+import type { Deed, Household } from './households.ts';
+import { LIMIT } from './plan.ts';
+
+export const HOUSEHOLDS_AT_ONCE = 64;
+/** Salaries and purchases have a transfer code that the bank does not use. */
+const OUTSIDE = 99;
+
+/**
+ * Does what the households do. Their deeds lie between one day's work and the next close, so that it
+ * is certain what a collection finds on a current account.
+ */
+export class Lending {
+  readonly households: readonly Household[];
+  /** These are the credit lines of the merchants, and the draws that they were granted. */
+  readonly lines: Loan[] = [];
+  readonly draws: (Omit<Sent, 'borrower'> & { readonly line: number })[] = [];
+  /** These have the form of the lines that instalments.py prints. */
+  readonly refused: string[] = [];
+  readonly writeOffs: string[] = [];
+  readonly #institution: Institution;
+  /** Each household's loans stand at their numbers. */
+  readonly #loans = new Map<Household, Loan[]>();
+
+  constructor(institution: Institution, households: readonly Household[]) {
+    this.#institution = institution;
+    this.households = households;
+  }
+
+  loanOf(household: Household, number: number): Loan {
+    return this.#loans.get(household)![number]!;
+  }
+
+  async open(): Promise<void> {
+    const institution = this.#institution;
+    await inParallel(this.households, HOUSEHOLDS_AT_ONCE, async (household) => {
+      const loans: Loan[] = [];
+      if (household.kind === 'merchant') {
+        const line = { party: household.party, product: 2, margin: 0, dueDate: 15, limit: LIMIT };
+        loans[0] = (await openLoan(institution, line)).loan;
+        this.lines.push(loans[0]);
+      }
+      for (const asked of household.loans)
+        loans[asked.number] = (await openInstalmentLoan(institution, asked)).loan;
+      this.#loans.set(household, loans);
+    });
+  }
+
+  live(today: Day): Promise<void> {
+    return inParallel(this.households, HOUSEHOLDS_AT_ONCE, async (household) => {
+      if (today === household.start)
+        for (const { number, principal } of household.loans)
+          await drawAndSpend(this.loanOf(household, number), id(), principal);
+      for (const deed of household.deeds)
+        if (deed.day === today) await this.#do(this.loanOf(household, deed.loan), deed);
+    });
+  }
+
+  async #do(loan: Loan, { kind, day, countsFrom, amount }: Deed): Promise<unknown> {
+    const order = { id: id(), amount };
+    switch (kind) {
+      case 'salary':
+        return move(loan, amount);
+      case 'fee':
+        return chargeFee(loan, order);
+      case 'repayment':
+        if (countsFrom === day) return repay(loan, { ...order, paysIn: true });
+        return correct(loan, { ...order, kind, day: countsFrom, paysIn: true });
+      case 'bounce':
+      case 'recall': {
+        const { payments } = await readSchedule(loan);
+        const newest = payments.findLast(
+          (one) => (one.kind === 'collection') === (kind === 'recall'),
+        );
+        return newest && reverseRepayment(loan, { id: order.id, repaymentId: newest.id });
+      }
+      case 'write-off': {
+        const lost = (await writeOff(loan, order)).amount;
+        return this.writeOffs.push([kind, loan.party, loan.number, formatDay(day), lost].join());
+      }
+      case 'draw':
+        return drawAndSpend(loan, order.id, amount).then(
+          () => this.draws.push({ ...order, kind, closing: day, line: this.lines.indexOf(loan) }),
+          (error: unknown) => {
+            if (!(error instanceof BankError) || error.code !== 'in_arrears') throw error;
+            this.refused.push(`refused,${loan.party},${formatDay(day)}`);
+          },
+        );
+    }
+  }
+}
+
+async function drawAndSpend(loan: Loan, drawId: bigint, amount: bigint): Promise<void> {
+  await draw(loan, { id: drawId, amount });
+  await move(loan, -amount);
+}
+
+/** Money comes into the current account from outside the bank, or below 0 leaves it. */
+async function move(loan: Loan, amount: bigint): Promise<void> {
+  const { institution } = loan;
+  const transfer = loan.transfer(OUTSIDE, institution.own('cash'), loan.account('current'), amount);
+  const { ok, status } = await institution.client.transfer(transfer);
+  if (!ok) throw new Error(`the current account of ${loan.party} refused ${amount}: ${status}`);
+}

@@ -1,0 +1,104 @@
+import { Institution, TransferCode, workDays } from '../../bank/index.ts';
+import { type ClientOptions, EvenkeelClient, type Ledger } from '../../client/index.ts';
+
+export type Phase = 'cut' | 'reading' | 'charging' | 'collecting';
+type OnRequest = (
+  phase: Phase,
+  about?: { unit?: number | undefined; accountId?: bigint; answer?: Promise<unknown> },
+) => void;
+
+/** Tells of each request of a day's job just after it is sent, and of an account that it is about. */
+class RunnerClient extends EvenkeelClient {
+  onRequest: OnRequest = () => {};
+
+  override trialBalance(...args: Parameters<EvenkeelClient['trialBalance']>) {
+    const answer = super.trialBalance(...args);
+    this.onRequest('cut');
+    return answer;
+  }
+
+  override accountPage(...args: Parameters<EvenkeelClient['accountPage']>) {
+    const answer = super.accountPage(...args);
+    if (args[0]?.code !== undefined) this.onRequest('reading', { unit: args[0].unit });
+    return answer;
+  }
+
+  override transfer(...args: Parameters<EvenkeelClient['transfer']>) {
+    const answer = super.transfer(...args);
+    const [{ code, debitAccountId }] = args;
+    if (code === TransferCode.charge) this.onRequest('charging', { accountId: debitAccountId });
+    return answer;
+  }
+
+  override createTransfers(...args: Parameters<EvenkeelClient['createTransfers']>) {
+    const answer = super.createTransfers(...args);
+    const payment = args[0].find(({ code }) => code === TransferCode.payment);
+    if (payment !== undefined)
+      this.onRequest('collecting', { accountId: payment.debitAccountId, answer });
+    return answer;
+  }
+}
+
+/**
+ * Does the days' work, and can be killed: it then loses its connections with requests under way, and
+ * all that it knew, as a process would.
+ */
+export class Runner {
+  onRequest: OnRequest = () => {};
+  /** The runner is killed just after it has sent its next collection. */
+  isDoomed = false;
+  deaths = 0;
+  readonly #options: ClientOptions;
+  readonly #ledger: Ledger;
+  #client: RunnerClient | null = null;
+  #institution: Promise<Institution> | null = null;
+
+  constructor(options: ClientOptions, ledger: Ledger) {
+    this.#options = options;
+    this.#ledger = ledger;
+  }
+
+  get client(): EvenkeelClient {
+    this.#client ??= this.#connect();
+    return this.#client;
+  }
+
+  institution(): Promise<Institution> {
+    this.#institution ??= Institution.load(this.client, this.#ledger);
+    return this.#institution;
+  }
+
+  /** A runner that was killed starts again. It is doomed only once a day, which limits the tries. */
+  async work(): Promise<void> {
+    const { deaths } = this;
+    try {
+      await Array.fromAsync(workDays(await this.institution()));
+    } catch (error) {
+      if (this.deaths === deaths) throw error;
+      await this.work();
+    }
+  }
+
+  close(): void {
+    this.#client?.close();
+    this.#client = null;
+    this.#institution = null;
+  }
+
+  #connect(): RunnerClient {
+    const client = new RunnerClient(this.#options);
+    client.onRequest = (phase, about) => {
+      this.onRequest(phase, about);
+      if (phase !== 'collecting' || !this.isDoomed) return;
+      this.isDoomed = false;
+      const die = () => {
+        this.deaths += 1;
+        this.close();
+      };
+      // Every other time the collection is certainly booked, and the runner never hears of it.
+      if (this.deaths % 2 === 0) about!.answer!.then(die, die);
+      else setImmediate(die);
+    };
+    return client;
+  }
+}
