@@ -218,7 +218,7 @@ describe('transfers of other programs', () => {
     );
     await close(0);
     await book(pending(loan.transfer(77, cash, loan.account('principal'), 100_00n)));
-    await expect(repay(loan, { id: id(), amount: 500_00n })).rejects.toThrow('the 400.00 that');
+    await expect(repay(loan, { id: id(), amount: 500_00n })).rejects.toThrow(/the 400.00 \S+ that/);
     const paid = await repay(loan, { id: id(), amount: 1_000_00n, paysIn: true });
     expect(paid).toEqual({ fees: 0n, interest: 1_00n, principal: 800_00n });
   });

@@ -135,7 +135,7 @@ describe('a limit', () => {
         500_00n,
       ),
     ]);
-    await expect(draw(loan, order(100_01n))).rejects.toThrow('the 100.00 of credit');
+    await expect(draw(loan, order(100_01n))).rejects.toThrow(/the 100.00 \S+ of credit/);
     await draw(loan, order(100_00n));
     expect(await standingOf(loan)).toMatchObject({
       principal: 600_00n,

@@ -146,9 +146,9 @@ describe('the Ledger service', () => {
     'QueryAccounts',
     'QueryTransfers',
   ])('refuses a malformed %s before the gateway sees it', async (name) => {
-    await expect(server.callRaw(`Ledger/${name}`, Buffer.of(0x7a, 0))).rejects.toMatchObject({
+    await expect(server.callRaw(`Ledger/${name}`, Buffer.of(0xfa, 7, 0))).rejects.toMatchObject({
       code: status.INVALID_ARGUMENT,
-      details: expect.stringContaining('unknown field 15: this server is older'),
+      details: expect.stringContaining('unknown field 127: this server is older'),
     });
     expect(server.gateway.started).toBe(0);
   });
@@ -244,7 +244,8 @@ describe('the Ledger service', () => {
       timeout: 0xffff_ffff,
       ledger: 0xffff_ffff,
       code: 0xffff,
-      flags: 0xffff,
+      // A block would need a note.
+      flags: 0xf3ff,
       timestamp: '18446744073709551615',
     };
     const request = server.encode('CreateTransfersRequest', {
@@ -431,7 +432,7 @@ describe('the Cluster service', () => {
     ['CreateLedger', Buffer.of(0x12, 1, 0xff), 'currency: not UTF-8'],
     ['CreateLedger', Buffer.of(0x12, 9), 'currency: truncated: 9 bytes announced, 0 left'],
     ['CreateLedger', Buffer.of(0x0a, 0), 'number: wire type 2, expected 0'],
-    ['CreateLedger', Buffer.of(0x20, 1), 'unknown field 4: '],
+    ['CreateLedger', Buffer.of(0x78, 1), 'unknown field 15: '],
     ['ListLedgers', Buffer.of(0x08, 1), 'unknown field 1: '],
   ])('refuses a malformed %s', async (method, bytes, details) => {
     await expect(server.callRaw(`Cluster/${method}`, bytes)).rejects.toMatchObject({

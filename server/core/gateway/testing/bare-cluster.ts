@@ -90,7 +90,11 @@ export class BareCluster {
     prepare?.(this.units);
     for (const unit of this.units) {
       unit.ruleVersion = ruleVersion;
-      unit.onFold = (fold) => this.#folds[unit.unit - 1]!.push(fold);
+      const { onFold } = unit;
+      unit.onFold = (fold) => {
+        onFold(fold);
+        this.#folds[unit.unit - 1]!.push(fold);
+      };
       if (!unit.plain.initialised) unit.initialise();
     }
     this.#startNs = this.of(1).now;

@@ -5,6 +5,7 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { AccountRowWord, RuleVersion } from '../../../../ledger/layout.ts';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
+import { madeNote } from '../../../core/books/notes.fixture.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { wordsOf } from '../file/sealed.ts';
@@ -31,6 +32,9 @@ beforeAll(() => {
   const first = maker.next({ accounts: 6, transfers: 40, burnt: 2 });
   writer.commit({ ...first, ruleVersion: RuleVersion.rowBlocks });
   for (const transfers of [30, 8]) writer.commit(maker.next({ transfers }));
+  writer.commit(
+    maker.next({ notes: [madeNote(1, 7n, 'INV-1', 'rent'), madeNote(2, 8n, '', 'tax')] }),
+  );
   writer.close();
   database = new Sqlite(file);
   database.pragma('journal_mode = MEMORY');
@@ -77,7 +81,13 @@ const KEYS: Record<string, readonly string[]> = {
   channel: ['other_unit'],
   seal: ['epoch', 'part'],
   event: ['sequence'],
+  note_row: ['sequence'],
 };
+/**
+ * notes.test.ts and blocking-rows.test.ts damage the first three, which these books are too small to
+ * fill. The last has only the log index of the newest erasure, which nothing can be compared with.
+ */
+const NOT_HERE = ['note_part', 'note_reference', 'blocking_row', 'note_erasure'];
 const ROWS_MAX = EXHAUSTIVE ? 5 : 2;
 
 type Value = bigint | string | Uint8Array | null;
@@ -85,8 +95,8 @@ type Value = bigint | string | Uint8Array | null;
 test('all tables are tried', () => {
   const sql = `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%'`;
   const tables = database.prepare(sql).pluck().all() as string[];
-  expect(new Set(tables)).toEqual(new Set(Object.keys(KEYS)));
-  for (const table of tables) {
+  expect(new Set(tables)).toEqual(new Set([...Object.keys(KEYS), ...NOT_HERE]));
+  for (const table of Object.keys(KEYS)) {
     expect(database.prepare(`SELECT count(*) FROM ${table}`).pluck().get()).toBeGreaterThan(0);
   }
 });
