@@ -12,6 +12,10 @@ export async function runCommandLine(commands: readonly Register[]): Promise<voi
   // Errors in the command line come before its options are known.
   const json = process.argv.includes('--json') || process.argv.includes('--jsonl');
   const program = programOf(commands);
+  // A reader such as `head` may close the pipe, which must not end a command half way.
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPIPE') throw error;
+  });
   try {
     await program.parseAsync();
   } catch (error) {

@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -24,6 +25,13 @@ it('a command is loaded by its name, also after `help`', async () => {
     expect(await places('help', name)).toEqual(expect.arrayContaining(own));
   }
   expect(await places('completion', 'bash')).toEqual(PLACES);
+});
+
+it('help ends quietly if its reader has closed the pipe', async () => {
+  const child = spawn(process.execPath, [fileURLToPath(MAIN), '--help']);
+  child.stdout.destroy();
+  const [errors, [code]] = await Promise.all([child.stderr.toArray(), once(child, 'close')]);
+  expect([errors.join(''), code]).toEqual(['', 0]);
 });
 
 const PRINT_MODULES = `
