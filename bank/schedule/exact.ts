@@ -5,9 +5,6 @@ import { dueDay } from '../interest/periods.ts';
 import type { Rounding } from '../interest/terms.ts';
 import type { Agreement } from './agreement.ts';
 
-/** Periods of the same number of months differ by no more days than this. */
-const LENGTHS_APART = 3;
-
 /** Counts a loan's interest in parts that are so small that no day has a fraction of one. */
 export class ExactInterest {
   /** A minor unit has this many parts. */
@@ -20,7 +17,9 @@ export class ExactInterest {
     this.#agreement = agreement;
     const isMonthly = agreement.dayCount === 'MONTH/12';
     const first = dueDay(agreement, 1) - agreement.start;
-    for (let days = first - LENGTHS_APART; isMonthly && days <= first + LENGTHS_APART; days += 1)
+    // Periods differ by up to three days, and those of more than a year by leap days too.
+    const apart = agreement.every > 12 ? 5 : 3;
+    for (let days = first - apart; isMonthly && days <= first + apart; days += 1)
       this.#days *= BigInt(days);
     this.unit = (isMonthly ? 12n * this.#days : BigInt(YEAR_PARTS)) * 1_000_000n;
   }

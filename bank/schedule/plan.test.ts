@@ -19,6 +19,12 @@ it('counts due days from the start', () => {
   expect(days).toEqual(['2026-02-28', '2026-03-31', '2026-04-30']);
 });
 
+it('gives MONTH/12 the same interest for periods that are four days apart in length', () => {
+  const start = parseDay('start', '2026-02-01');
+  const rows = rowsOf({ principal: 10n ** 30n, start, every: 13, count: 12, interestOnly: 11 });
+  expect(new Set(rows.map(([, interest]) => interest))).toEqual(new Set([13n * 10n ** 28n]));
+});
+
 it('repays equal principal, after periods of interest alone', () => {
   expect(rowsOf({ method: 'equal-principal', count: 4, interestOnly: 1 })).toEqual([
     [0n, 12_00n],
