@@ -1,5 +1,5 @@
+export { loansOf } from './arrears/borrower.ts';
 export { type Band, type LoanBook, loanBook } from './arrears/loan-book.ts';
-export { loansOf } from './arrears/past-due.ts';
 export {
   BorrowerCode,
   LaterBorrowerCode,
@@ -35,6 +35,7 @@ export { Loan } from './loans/loan.ts';
 export { openLoan } from './loans/open.ts';
 export type { Order, OrderNote, Receipt } from './loans/order.ts';
 export { dayOfOpening, dayOfOrder } from './loans/order-day.ts';
+export { payOffOfLine } from './loans/standing.ts';
 export { type Claim, claimName } from './names/claim.ts';
 export {
   allNames,

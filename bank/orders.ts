@@ -1,7 +1,8 @@
 // Credit lines (loans/) and instalment loans (instalments/) take the same orders, and book them
 // differently. This file leads each order to its loan's kind.
 
-import { arrearsAgainst, pastDueOf } from './arrears/past-due.ts';
+import { arrearsAgainst } from './arrears/borrower.ts';
+import { pastDueOf } from './arrears/past-due.ts';
 import { BankError } from './basics/error.ts';
 import { inParallel } from './basics/in-parallel.ts';
 import {
@@ -46,21 +47,28 @@ const LOANS_AT_ONCE = 4;
 
 /** Pays the amount into the current account. An instalment loan is paid out once. */
 export async function bookDraw(loan: Loan, order: Order): Promise<Receipt> {
+  assertOrder(order);
+  // The diary tells of loans and days of grace that another program has brought in.
+  const { today } = await loan.institution.present();
   await assertMayDraw(loan, order);
-  return isLine(loan) ? receiptOf(loan, await sendDraw(loan, order)) : plain(drawOnce(loan, order));
+  return isLine(loan)
+    ? receiptOf(loan, await sendDraw(loan, order), today)
+    : plain(drawOnce(loan, order));
 }
 
-/** Works as `bookDraw`, and saves the read for the receipt. */
+/**
+ * Works as `bookDraw`, and saves the read of the diary. So it learns of the institution's first loan
+ * with a number, or first `graceDays`, only once another call has read that.
+ */
 export async function draw(loan: Loan, order: Order): Promise<void> {
+  assertOrder(order);
   await assertMayDraw(loan, order);
   await (isLine(loan) ? sendDraw : drawOnce)(loan, order);
 }
 
 export async function bookFee(loan: Loan, order: Order): Promise<Receipt> {
   assertOrder(order);
-  return isLine(loan)
-    ? receiptOf(loan, await sendFee(loan, order))
-    : plain(chargeFeeStep(loan, order));
+  return receiptOf(loan, await (isLine(loan) ? sendFee : chargeFeeStep)(loan, order));
 }
 
 /** Works as `bookFee`, and saves the read for the receipt. */
@@ -192,7 +200,6 @@ async function plain(booking: Promise<Receipt>): Promise<Receipt> {
 
 /** A retry of a draw that was booked is no new draw. */
 async function assertMayDraw(loan: Loan, order: Order): Promise<void> {
-  assertOrder(order);
   const refusal = await arrearsAgainst(loan);
   if (refusal !== null && !(await isIdBooked(loan, transfersOfDraw(loan, order)[0]!)))
     throw refusal;

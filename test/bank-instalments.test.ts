@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   bookDraw,
+  bookFee,
   bookRepayment,
   chargeFee,
   correct,
@@ -19,6 +20,7 @@ import {
   openInstitution,
   openLoan,
   parseCharter,
+  payOffOfLine,
   planLoan,
   readSchedule,
   repay,
@@ -28,6 +30,7 @@ import {
   TransferCode,
   writeOff,
 } from '../bank/index.ts';
+import { feeOf } from '../bank/loans/draw.ts';
 import { id } from '../client/index.ts';
 import { FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
 
@@ -309,7 +312,95 @@ it("stops at what another program books on the loan's debts, until that is rever
   await bank.close(9);
   expect((await bank.work())[0]!.refusals.first).toContain('another program');
   await foreign(-1_00n);
-  expect((await repay(loan, { id: id(), amount: 303_00n })).interest).toBe(3_01n);
+  expect((await loanBook(bank.institution)).bands[0]).toMatchObject({ loans: 1, due: 303_01n });
+  await bank.close(10);
+  await bank.work();
+  expect(await standingOf(loan)).toMatchObject({ due: 0n, current: 393_98n });
+  expect(await bank.wrong()).toEqual([]);
+});
+
+it('does not take a repayment from before the payout out of the payout', async () => {
+  const loan = await (await bankWith()).open();
+  await chargeFee(loan, { id: id(), amount: 5_00n });
+  await repay(loan, { id: id(), amount: 100_00n, paysIn: true });
+  await draw(loan, { id: id(), amount: 900_00n });
+  expect(await standingOf(loan)).toMatchObject({ fees: 0n, principal: 900_00n, current: 995_00n });
+});
+
+it('collects and writes off debts that have grown beyond the largest order', async () => {
+  const bank = await bankWith();
+  const fields = { principal: 10n ** 30n, fixedRate: 10_000_000, count: 1, every: 180 };
+  const [paid, lost] = [await bank.lend(fields), await bank.lend(fields)];
+  await bank.move(paid, 10n ** 31n);
+  await bank.close(179);
+  await bank.work();
+  expect((await writeOff(lost, { id: id() })).amount).toBe(6n * 10n ** 30n);
+  await bank.close(180);
+  await bank.work();
+  expect((await standingOf(paid)).owed).toBe(0n);
+  expect(await bank.wrong()).toEqual([]);
+});
+
+it('sees the first loan with a number that another program has opened', async () => {
+  const bank = await bankWith();
+  const load = () => Institution.load(client, bank.institution.ledger);
+  const [lister, drawer, party] = [await load(), await load(), await client.partyIn(1)];
+  const { loan: line } = await openLoan(drawer, {
+    party,
+    product: 1,
+    margin: 0,
+    dueDate: 1,
+    limit: 1n,
+  });
+  await bank.lend({ party });
+  await bank.close(6);
+  await bank.work();
+  expect(await loansOf(lister, party)).toHaveLength(2);
+  expect(await refusal(bookDraw(line, { id: id(), amount: 1n }))).toBe('in_arrears');
+});
+
+it('takes a fee and a repayment between midnight and the close, but no pay-off', async () => {
+  // In this zone it is half past midnight, and yesterday is open.
+  const minutes = Math.floor(Date.now() / 60_000);
+  const offset = ((30 - (minutes % 1_440) + 2_160) % 1_440) - 720;
+  const clock = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
+  const open = Math.floor((minutes + offset) / 1_440) - 1;
+  const firstDay = formatDay(open);
+  const timeZone = `${offset < 0 ? '-' : '+'}${clock}`;
+  const { institution } = await newBank([{ ...EVEN, from: firstDay }], { timeZone, firstDay });
+  const asked = {
+    ...SHORT,
+    party: await client.partyIn(1),
+    number: 1,
+    product: 1,
+    principal: 900_00n,
+  };
+  const { loan } = await openInstalmentLoan(institution, asked);
+  await draw(loan, { id: id(), amount: 900_00n });
+  const fee = { id: id(), amount: 1_00n };
+  for (const isNew of [true, false])
+    expect(await bookFee(loan, fee)).toEqual({ isNew, day: open + 1 });
+  await repay(loan, { id: id(), amount: 101_00n });
+  expect(await refusal(repay(loan, { id: id(), amount: 800_00n, paysIn: true }))).toBe('day_stale');
+});
+
+it('writes off a fee that has reached a credit line with its write-off', async () => {
+  const bank = await newBank();
+  const loan = await bank.lend(100_00n);
+  await writeOff(loan, { id: id() });
+  await client.transfer(feeOf(loan, { id: id(), amount: 5_00n }));
+  await writeOff(loan, { id: id() });
+  expect(await standingOf(loan)).toMatchObject({ owed: 0n, claim: 105_00n });
+});
+
+it('tells what will pay a credit line off on a later day', async () => {
+  const bank = await newBank([{ ...TERMS, rounding: 'nearest' }]);
+  const loan = await bank.lend(1_234_56n);
+  const payOff = await payOffOfLine(loan, FIRST + 9);
+  await bank.close(8);
+  await bank.work();
+  expect([payOff, await payOffOfLine(loan, FIRST + 9)]).toEqual([1_245_67n, 1_245_67n]);
+  expect(await refusal(payOffOfLine(loan, FIRST + 8))).toBe('bad_input');
 });
 
 it('is refused by a release that does not know the version of its books', async () => {

@@ -1,16 +1,13 @@
-import { type Account, type AccountTransfers, formatId, TransferFlag } from '../../client/index.ts';
-import { BorrowerCode, debitBalance, numberedId, TransferCode } from '../basics/chart.ts';
+import { type Account, type AccountTransfers, TransferFlag } from '../../client/index.ts';
+import { BorrowerCode, debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { BankError, unseen } from '../basics/error.ts';
+import { unseen } from '../basics/error.ts';
 import { completed, readNewestSteps, replay } from '../instalments/history.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import type { Present } from '../institution/institution.ts';
 import { timingOf } from '../interest/accrual.ts';
 import { dueDay, indexOn } from '../interest/periods.ts';
-import { termsOn } from '../interest/terms.ts';
-import { claimIn } from '../loans/claim.ts';
-import { LOAN_NUMBER_MAX } from '../loans/contract.ts';
-import { Loan, principalIdsOf } from '../loans/loan.ts';
+import type { Loan } from '../loans/loan.ts';
 import { inBatches } from '../loans/uncharged.ts';
 
 /** Days past due count from the oldest due day whose amount is not paid. On that day itself they are 0. */
@@ -24,15 +21,6 @@ const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 /** Most credit lines have nothing due, or only their newest charge. */
 const FIRST_ROWS = 4;
 
-/** Gives all loans of a borrower, by number. */
-export async function loansOf(institution: Institution, party: bigint): Promise<Loan[]> {
-  const [usual, spare] = principalIdsOf(institution, party);
-  const numbers = institution.version === 0 ? 0 : LOAN_NUMBER_MAX;
-  const further = Array.from({ length: numbers }, (_, i) => numberedId(spare, i + 1));
-  const accounts = await institution.client.lookupAccounts([usual, spare, ...further]);
-  return accounts.flatMap((account) => Loan.of(institution, account) ?? []);
-}
-
 /** The loans must be of one unit. */
 export async function pastDueOf(loans: readonly Loan[], present: Present): Promise<PastDue[]> {
   const found = new Map<Loan, PastDue>();
@@ -44,36 +32,6 @@ export async function pastDueOf(loans: readonly Loan[], present: Present): Promi
     }
   }
   return loans.map((loan) => found.get(loan)!);
-}
-
-/**
- * Gives `in_arrears` if a loan of the borrower is further behind than the product of this one allows,
- * or was written off and is not recovered. A credit line 0 under terms without `graceDays` is held back
- * only by other loans, and needs no call while the institution has none.
- */
-export async function arrearsAgainst(loan: Loan): Promise<BankError | null> {
-  const { institution, party, contract } = loan;
-  if (institution.version === 0 && !institution.hasGraceDays(contract.product)) return null;
-  const [all, present] = await Promise.all([loansOf(institution, party), institution.present()]);
-  const { graceDays } = termsOn(present.terms, contract.product, present.today) ?? {};
-  const isExempt = loan.number === 0 && graceDays === undefined;
-  const loans = all.filter(({ number }) => !isExempt || number !== 0);
-  if (loans.length === 0) return null;
-  const [pastDue, claims] = await Promise.all([
-    pastDueOf(loans, present),
-    institution.client.lookupAccounts(loans.map((one) => one.account('writtenOff'))),
-  ]);
-  for (const [i, one] of loans.entries()) {
-    const { days } = pastDue[i]!;
-    const isLost = one.number !== loan.number && (claimIn(one, claims) ?? 0n) > 0n;
-    if (!isLost && days <= (graceDays ?? 0)) continue;
-    const state = isLost ? 'written off' : `${days} ${days === 1 ? 'day' : 'days'} past due`;
-    return new BankError(
-      'in_arrears',
-      `borrower: loan ${one.number} of ${formatId(party)} is ${state}, so nothing can be drawn; have that paid first`,
-    );
-  }
-  return null;
 }
 
 async function ofInstalments(

@@ -9,12 +9,13 @@ import { indexOn } from '../interest/periods.ts';
 import { isRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
 import { type Loan, unreservedOf } from '../loans/loan.ts';
-import { firstIdOfTurn, sendMark, untilBooked } from '../loans/turn.ts';
+import { firstIdOfTurn, markOf, sendMark, untilBooked } from '../loans/turn.ts';
 import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
 import { min } from '../schedule/size.ts';
 import { completed, lastDayOf, readNewestSteps, replay } from './history.ts';
 import { isCurrent, readLoan } from './orders.ts';
-import { type Reading, type Settlement, settle } from './settle.ts';
+import { overdueTransfer, type Reading, type Settlement, settle } from './settle.ts';
+import { STEP_AMOUNT_MAX, userDataOfStep } from './steps.ts';
 
 /** Says whether a step was booked for a loan, or why none can be. */
 export type Collected = boolean | BankError;
@@ -70,7 +71,8 @@ function collectAlone(loan: Loan, day: Day): Promise<Collected> {
     const reading = await readLoan(loan);
     const settled = collectionOf(reading, day);
     if (settled === null) return false;
-    if (settled instanceof BankError) return (await isCurrent(reading)) ? settled : null;
+    if (settled instanceof BankError)
+      return (await isCurrent(reading)) ? postponed(reading, settled) : null;
     await createMemoAccounts(loan, settled.transfers, reading.accounts);
     const results = await sendMark(
       loan,
@@ -81,11 +83,27 @@ function collectAlone(loan: Loan, day: Day): Promise<Collected> {
     const reason = reasonOf(results);
     if (reason === 'created') return true;
     const mayPass = /^(exists|exceeds_)|_blocked$/.test(reason);
-    return mayPass ? null : refused(WHAT, results);
+    return mayPass ? null : postponed(reading, refused(WHAT, results));
   }).catch((error: unknown) => {
     if (isRefusal(error)) return error;
     throw error;
   });
+}
+
+/**
+ * The daily work comes back only to loans with something on their account for what is overdue. So a
+ * refused collection books that alone, by a step that leaves the loan on the day of the step before.
+ */
+async function postponed(reading: Reading, refusal: BankError): Promise<BankError> {
+  const { history, terms, today, accounts } = reading;
+  const { loan, steps, turn } = history;
+  const memo = overdueTransfer(reading, replay(history, terms, steps, today).course.payable);
+  if (memo.amount === 0n || memo.debitAccountId !== loan.account('overdue')) return refusal;
+  const day = lastDayOf(history);
+  const step = userDataOfStep({ kind: 'collection', day, amount: 0n, bookedOn: day });
+  await createMemoAccounts(loan, [memo], accounts);
+  await sendMark(loan, turn, [{ ...markOf(loan, turn), ...step }, memo], 0);
+  return refusal;
 }
 
 async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
@@ -122,7 +140,7 @@ function collectionOf(reading: Reading, day: Day): Settlement | BankError | null
   const funds = fundsOn(accounts.find(({ id }) => id === loan.account('current'))!);
   const settled = settle(reading, ({ payable, payOff }) => {
     const then = day === today ? payable : replay(history, terms, steps, day).course.payable;
-    const amount = min(funds, min(then, payable));
+    const amount = [then, payable, STEP_AMOUNT_MAX].reduce(min, funds);
     const hasFallenDue =
       payOff > 0n && indexOn(agreement, today) > Math.max(0, indexOn(agreement, bookedOn));
     return amount > 0n || hasFallenDue ? { kind: 'collection', day, amount } : null;

@@ -7,6 +7,7 @@ import type { Loan } from '../loans/loan.ts';
 import type { Turn } from '../loans/turn.ts';
 import type { Agreement } from '../schedule/agreement.ts';
 import { Course, type Debts } from '../schedule/course.ts';
+import { min } from '../schedule/size.ts';
 import { agreementOf, ratesOf } from './agreement.ts';
 import { isPayment, type NewStep, principalCheckOf, type Step, stepsIn } from './steps.ts';
 
@@ -86,7 +87,10 @@ export function replay(
   const payments: Payment[] = [];
   for (const step of standing.sort((a, b) => a.day - b.day)) {
     course.advanceTo(step.day);
-    const paid = take(course, step);
+    // A repayment that came before the payout has found only fees to pay.
+    const isTooEarly = isPayment(step) && draw && step.turn < draw.turn && step.day <= draw.day;
+    const amount = isTooEarly ? min(step.amount, course.owed.fees) : step.amount;
+    const paid = take(course, isTooEarly ? { ...step, amount } : step);
     if (paid !== null && isPayment(step)) payments.push({ ...step, ...paid });
   }
   course.advanceTo(day);

@@ -31,9 +31,10 @@ import { nextTurn, sendInTurn, untilBooked } from '../loans/turn.ts';
 import { headOfWriteOff, type WriteOff } from '../loans/write-off.ts';
 import { assertAgreement } from '../schedule/agreement.ts';
 import type { Course } from '../schedule/course.ts';
+import { min } from '../schedule/size.ts';
 import { readHistory } from './history.ts';
 import { type Reading, settle } from './settle.ts';
-import { isPayment, type NewStep } from './steps.ts';
+import { isPayment, type NewStep, STEP_AMOUNT_MAX } from './steps.ts';
 
 /** An order on an instalment loan. */
 interface StepOrder {
@@ -88,7 +89,7 @@ export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Rec
   return bookStep(loan, { what: 'the draw', head, note, decide, before });
 }
 
-export function chargeFeeStep(loan: Loan, order: Order): Promise<Receipt> {
+export function chargeFeeStep(loan: Loan, order: Order): Promise<BookedOrder> {
   const decide = ({ today }: Reading): NewStep => ({
     kind: 'fee',
     day: today,
@@ -111,7 +112,10 @@ export function repayStep(
     userData64: BigInt(paysIn),
     userData32: day ?? 0,
   };
-  const decide = ({ history: { steps }, accounts, today }: Reading): NewStep | BankError => {
+  const decide = (
+    { history: { steps }, accounts, today }: Reading,
+    { payOff }: Course,
+  ): NewStep | BankError => {
     if (claimIn(loan, accounts) !== null) return { kind: 'recovery', day: today, amount };
     const first = steps.find(({ kind }) => kind === 'draw')?.day ?? today;
     if (day !== undefined && (day < first || day > today))
@@ -119,7 +123,9 @@ export function repayStep(
         'bad_input',
         `day: ${formatDay(day)} is outside the loan's days; take one from ${formatDay(first)}, when it was paid out, to ${formatDay(today)}`,
       );
-    return { kind: paysIn ? 'paid-in repayment' : 'repayment', day: day ?? today, amount };
+    // No later step would bring the interest of a day that has ended and is not closed.
+    const stale = amount < payOff ? null : staleDay(loan.institution, today, 'a pay-off', 0);
+    return stale ?? { kind: paysIn ? 'paid-in repayment' : 'repayment', day: day ?? today, amount };
   };
   const before = ({ accounts }: Reading) => [
     ...(paysIn ? [loan.transfer(TransferCode.paidIn, cash, current, amount)] : []),
@@ -155,7 +161,9 @@ export async function reverseStep(
 
 export function writeOffStep(loan: Loan, { id, note }: WriteOff): Promise<Receipt> {
   const decide = ({ today }: Reading, { payOff }: Course): NewStep | BankError =>
-    payOff === 0n ? nothingOwed(loan) : { kind: 'write-off', day: today, amount: payOff };
+    payOff === 0n
+      ? nothingOwed(loan)
+      : { kind: 'write-off', day: today, amount: min(payOff, STEP_AMOUNT_MAX) };
   const before = ({ history: { turn } }: Reading) => {
     const [left, granted] = [-unreservedOf(turn.undrawn), loan.institution.own('granted')];
     return left > 0n ? [loan.transfer(TransferCode.limit, turn.undrawn.id, granted, left)] : [];

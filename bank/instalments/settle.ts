@@ -130,7 +130,11 @@ function chargeOf(
   ];
 }
 
-function overdueTransfer({ history: { loan }, accounts }: Reading, payable: bigint): NewTransfer {
+/** Brings the memo account for what is overdue to this balance. */
+export function overdueTransfer(
+  { history: { loan }, accounts }: Reading,
+  payable: bigint,
+): NewTransfer {
   const [overdue, contra] = [loan.account('overdue'), loan.institution.own('arrearsContra')];
   const account = accounts.find(({ id }) => id === overdue);
   const change = payable - (account === undefined ? 0n : debitBalance(account));

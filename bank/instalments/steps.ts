@@ -29,7 +29,7 @@ export interface NewStep {
   readonly kind: Exclude<(typeof KINDS)[number], 'checkpoint'>;
   /** The step counts from this day. */
   readonly day: Day;
-  /** A reversal has the turn of the step that it takes back. */
+  /** A reversal has the turn of the step that it takes back. A write-off takes all, whatever this is. */
   readonly amount: bigint;
 }
 
@@ -46,6 +46,8 @@ export interface Step extends NewStep {
 /** The amount is above these in `userData128`, and `userData64` is the day of booking. */
 const FIELDS = { kind: 4, day: 22 } as const;
 const AMOUNT_SHIFT = 26n;
+/** No order has more, but a debt may grow beyond it. */
+export const STEP_AMOUNT_MAX = 2n ** (128n - AMOUNT_SHIFT) - 1n;
 /** `userData64` has the parts that are carried. */
 const CHECKPOINT_FIELDS = { ...FIELDS, amount: 40, size: 40, principalCheck: 22 } as const;
 const CHECK_PRIME = 4_194_301n;

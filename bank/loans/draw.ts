@@ -1,5 +1,6 @@
 import { chain, type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { tooOldFor } from '../basics/too-old.ts';
 import { businessDay, dayOfBooking } from '../institution/calendar.ts';
@@ -82,6 +83,10 @@ async function send(
   return isWithinLimits(what, id, results) ? { isNew: true, timestamp, transfers } : null;
 }
 
-export async function receiptOf(loan: Loan, { isNew, timestamp }: BookedOrder): Promise<Receipt> {
-  return { isNew, day: await dayOfBooking(loan.institution, loan.unit, timestamp) };
+export async function receiptOf(
+  loan: Loan,
+  { isNew, timestamp }: BookedOrder,
+  today?: Day,
+): Promise<Receipt> {
+  return { isNew, day: await dayOfBooking(loan.institution, loan.unit, timestamp, today) };
 }

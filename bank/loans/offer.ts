@@ -106,7 +106,7 @@ async function tryOffer(
     throw error;
   };
   const isRepayment = head.code % NUMBERED_CODES === TransferCode.repayment;
-  if (recent.credit.claim !== null && !isRepayment)
+  if (recent.credit.claim !== null && !isRepayment && head.code !== TransferCode.writeOff)
     return refuse(writtenOff(loan, what), recent.balances);
   const graceMs = isRepayment ? GRACE_MS : 0;
   const stale = staleDay(loan.institution, today, what, graceMs);

@@ -1,6 +1,9 @@
-import type { Day } from '../basics/dates.ts';
+import { debitBalance } from '../basics/chart.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
 import { chargeableOf, correctedOn, rounded } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
+import { chargesDue } from './charge.ts';
 import { creditAfter, readCredit } from './credit.ts';
 import { limitsOf } from './limit.ts';
 import type { Loan, LoanBalances } from './loan.ts';
@@ -22,6 +25,25 @@ export interface LineStanding extends LoanBalances {
   readonly uncharged: bigint;
   /** Principal, fees and interest together, whether it is charged or not. */
   readonly owed: bigint;
+}
+
+const DAYS_AHEAD_MAX = 3_660;
+
+/** This amount ends a credit line on a day from the open one on, if nothing is booked until then. */
+export async function payOffOfLine(loan: Loan, day: Day): Promise<bigint> {
+  const { terms, today } = await loan.institution.present();
+  if (day < today || day > today + DAYS_AHEAD_MAX)
+    throw new BankError(
+      'bad_input',
+      `day: a credit line has a pay-off figure from ${formatDay(today)} to ${formatDay(today + DAYS_AHEAD_MAX)}; take one of these days`,
+    );
+  if (day === today) return (await standingOfLine(loan)).owed;
+  const [{ principal, fees }, [read]] = await Promise.all([
+    loan.balances(),
+    unchargedOf([loan], today),
+  ]);
+  const owed = principal + fees + debitBalance(read!.interestDue);
+  return chargesDue(read!, day - 1, terms).reduce((sum, { amount }) => sum + amount, owed);
 }
 
 export async function standingOfLine(loan: Loan): Promise<LineStanding> {

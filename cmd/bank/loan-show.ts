@@ -3,6 +3,7 @@ import {
   formatDay,
   formatRate,
   type Loan,
+  payOffOfLine,
   readSchedule,
   standingOf,
 } from '../../bank/index.ts';
@@ -14,19 +15,23 @@ import { kindOf } from './loan-list.ts';
 import { agreementLines, scheduleFacts, scheduleLines } from './loan-schedule.ts';
 import { withFlagName } from './schedule-flags.ts';
 
-/** The accounts are always those of today. The schedule, the arrears and the pay-off figure are of `day`. */
+/** The pay-off figure, a schedule and its arrears are of `day`. All else is of today. */
 export async function showLoan(
   loan: Loan,
   day: Day | undefined,
   { json }: InstitutionFlags,
 ): Promise<void> {
   const { institution, party, contract } = loan;
-  const then = day === undefined ? null : await readSchedule(loan, day).catch(withFlagName);
+  const isLine = contract.instalments === undefined;
+  const then =
+    day === undefined || isLine ? null : await readSchedule(loan, day).catch(withFlagName);
+  const ofLine =
+    day !== undefined && isLine ? await payOffOfLine(loan, day).catch(withFlagName) : null;
   const { terms, today, chargedThrough, schedule: now, ...amounts } = await standingOf(loan);
   const schedule = then ?? now;
   const isLost = schedule === null ? amounts.claim !== null : schedule.writtenOffOn !== null;
   const { due, daysPastDue } = isLost ? amounts : (schedule ?? amounts);
-  const payOff = isLost ? amounts.claim! : (schedule?.payOff ?? amounts.owed);
+  const payOff = isLost ? amounts.claim! : (schedule?.payOff ?? ofLine ?? amounts.owed);
   const ofDay = { day: formatDay(day ?? today), due, daysPastDue, payOff };
   const facts = {
     ...namesOf(institution),
@@ -67,7 +72,7 @@ export async function showLoan(
     due === 0n ? 'nothing is due' : `${money(due)} due, ${counted(daysPastDue, 'day')} past due`;
   const state = isLost
     ? `written off; ${money(payOff)} are not recovered, and a repayment counts as a recovery`
-    : `on ${ofDay.day}: ${arrears}; ${money(payOff)} would pay the loan off`;
+    : `on ${ofDay.day}: ${ofLine === null ? `${arrears}; ` : ''}${money(payOff)} would pay the loan off`;
   console.log(
     [
       `${loanName(loan)} of ${facts.institution} on ${facts.today}, since ${facts.firstDay}`,
@@ -87,7 +92,7 @@ export async function showLoan(
         ['  owed in all', money(amounts.owed), 'principal, interest and fees'],
       ]),
       ...(schedule === null ? [] : [...scheduleLines(loan, schedule), '']),
-      ...(schedule?.drawn || isLost || due > 0n ? [state] : []),
+      ...(schedule?.drawn || isLost || due > 0n || ofLine !== null ? [state] : []),
     ].join('\n'),
   );
 }

@@ -74,7 +74,7 @@ export function register(program: Command): void {
   withNumber(
     loan
       .command('show <borrower>')
-      .option('--day <date>', "give an instalment loan's schedule and pay-off figure for this day"),
+      .option('--day <date>', 'give the pay-off figure and the schedule for this day'),
   ).action((borrower: string, flags: LoanFlags & { readonly day?: string }) => {
     const day = flags.day === undefined ? undefined : parseDay('--day', flags.day);
     return withLoan(borrower, flags, (found) => showLoan(found, day, flags));

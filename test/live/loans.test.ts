@@ -90,7 +90,9 @@ test('commands take a loan from its opening to a recovery', { timeout: 120_000 }
   await evenkeel('loan open 7 --loan 2 --product 1 --limit 500');
   expect(await evenkeel('loan draw 7 100')).toContain('borrower 7 has the loans 1, 2;');
   expect(await evenkeel('loan draw 7 100 --loan 2')).toContain('in_arrears: borrower: loan 1');
-  expect(await evenkeel('loan show 7 --loan 2 --day 2024-02-01')).toContain('--day: loan 2 is a');
+  expect(await evenkeel('loan show 7 --loan 2 --day 2024-03-01')).toContain(
+    'on 2024-03-01: 0.00 CNY would pay',
+  );
   await evenkeel('loan correct 7 --loan 1 --repay 600 --pay-in --day 2024-01-30 --id 1002');
   expect(await evenkeel('loan draw 7 100 --loan 2')).toContain('booked on loan 2');
   await evenkeel('loan repay 7 40 --loan 2 --pay-in');
