@@ -88,7 +88,10 @@ async function print(
   const accountId = await accountIdOf(client, arg, flags.ledger);
   const [account] = await client.lookupAccounts([accountId]);
   if (account === undefined) throw noAccount([accountId]);
-  const ledger = (await client.ledgers()).find(({ number }) => number === account.ledger);
+  const isOwn = ({ number }: Ledger) => number === account.ledger;
+  // The server's own view needs no leader of the registry, but may lack a ledger that is new.
+  const ledger =
+    (await client.topology()).ledgers.find(isOwn) ?? (await client.ledgers()).find(isOwn);
   if (ledger === undefined) throw new FailedError(`there is no ledger ${account.ledger}`);
   const needsDays = (flags.day ?? flags.month ?? flags.camt053) !== undefined;
   const calendar = await calendarOf(client, account, ledger, needsDays);
