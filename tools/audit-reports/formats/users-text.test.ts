@@ -24,7 +24,16 @@ it('escapes XML, and writes no IBAN with wrong check digits', () => {
   const entry = (partyAccount: string) => {
     const note = { text: '<script>&\u001b', partyAccount };
     const ids = { id: 1n, debitAccountId: 2n, creditAccountId: 3n };
-    const booking = { ...ids, amount: 1n, ledger: 1, code: 1, userData32: 0, timestamp: 1n, note };
+    const booking = {
+      ...ids,
+      amount: 1n,
+      ledger: 1,
+      code: 1,
+      userData32: 0,
+      userData64: 0n,
+      timestamp: 1n,
+      note,
+    };
     const days = { booked: 1n, businessDay: null, valueDay: null };
     return new StatementWriter('EUR', 2, () => []).entry({ booking, isCredit: false, ...days });
   };
