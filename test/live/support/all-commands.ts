@@ -36,7 +36,8 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   'zone set': 'nowhere --city far',
   'ledger add': '978 EUR',
   transfer: '98 99 1 --ledger 99',
-  'block add': '99 --debits',
+  'account claim': '99 DE89370400440532013000',
+  'block add': '99 --debits --reason order',
   watch: '--from 0 --count 1',
   feed: './lake --until now',
   'bank open': 'bank.json',
@@ -121,6 +122,8 @@ function linesOf(command: Command, path: readonly string[]): [name: string, args
   // With `--config` the flag is a server's setting, and names no servers to ask.
   if (!has('--servers') || has('--config')) return below;
   const name = path.join(' ');
+  // This one asks servers only for what a bundle lacks, and there is no bundle here.
+  if (name === 'audit camt053') return below;
   const own = ARGUMENTS[name]?.split(' ') ?? [
     ...command.registeredArguments
       .filter(({ required }) => required)
