@@ -191,7 +191,7 @@ test('a folder of others, of another cluster or of another release is left as it
   for (const place of [cluster, release])
     await (await parquetTarget(place, { gatherMs: 1 })(SOURCE)).close();
   const journal = join(release, 'evenkeel/_feed/journal');
-  writeFileSync(join(journal, readdirSync(journal)[0]!), 'evenkeel-feed 2 of another form');
+  writeFileSync(join(journal, readdirSync(journal)[0]!), 'evenkeel-feed 99 of another form');
   writeFileSync(file, 'no folder');
   mkdirSync(locked);
   chmodSync(locked, 0o500);
