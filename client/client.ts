@@ -96,7 +96,7 @@ import type {
 } from './read-types.ts';
 import { Servers } from './servers.ts';
 import { Submitter } from './submitter.ts';
-import { decodeTopology } from './topology.ts';
+import { decodeTopology, ledgerOf } from './topology.ts';
 import { decodeTrialBalance, type TrialBalance } from './trial-balance.ts';
 import type {
   Account,
@@ -452,7 +452,7 @@ export class EvenkeelClient {
   /** Gives all ledgers as of now, in the order of their numbers. */
   ledgers(options: CallOptions = {}): Promise<Ledger[]> {
     const decode = (response: Buffer) => [
-      ...plain(fromBinary(ListLedgersResponseSchema, response)).ledgers,
+      ...plain(fromBinary(ListLedgersResponseSchema, response)).ledgers.map(ledgerOf),
     ];
     return this.#read('Cluster/ListLedgers', nothing, decode, options);
   }

@@ -1,7 +1,7 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { GetTopologyResponseSchema, Survives } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { plain } from './messages.ts';
-import type { Topology } from './types.ts';
+import type { Ledger, Topology } from './types.ts';
 
 const ROLES = ['unspecified', 'none', 'follower', 'candidate', 'leader', 'learner'] as const;
 
@@ -15,7 +15,13 @@ export function decodeTopology(bytes: Uint8Array): Topology {
     survives: ruleOf(unit.survives),
     hasCopy: unit.hasCopy || hasAll,
   }));
-  return { ...topology, survives: ruleOf(topology.survives), units };
+  const ledgers = topology.ledgers.map(ledgerOf);
+  return { ...topology, survives: ruleOf(topology.survives), units, ledgers };
+}
+
+/** A ledger without a currency code lacks the field. */
+export function ledgerOf({ currencyCode, ...ledger }: Ledger): Ledger {
+  return currencyCode ? { ...ledger, currencyCode } : ledger;
 }
 
 function ruleOf(survives: Survives) {

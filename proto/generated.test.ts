@@ -33,6 +33,10 @@ describe.each([
     expect(plain(made)).toEqual(plain(source));
   });
 
+  it('has no optional field, which older code generators refuse', () => {
+    expect(readFileSync(pathOf(file, '.proto'), 'utf8')).not.toMatch(/^\s*optional /m);
+  });
+
   it('has its comments', () => {
     const made = readFileSync(pathOf(file, '_pb.ts'), 'utf8');
     const comments = readFileSync(pathOf(file, '.proto'), 'utf8').matchAll(/^ *\/\/ (.*)$/gm);
@@ -53,14 +57,9 @@ function fromDescriptor(files: object): protobuf.Root {
   return Root.fromDescriptor(files);
 }
 
-/**
- * A parsed .proto file names types by their last word alone, has no messages for its maps, and marks
- * an optional field twice.
- */
+/** A parsed .proto file names types by their last word alone, and has no messages for its maps. */
 function plain(schema: protobuf.Root): unknown {
-  const text = JSON.stringify(schema)
-    .replaceAll('.evenkeel.v1.', '')
-    .replaceAll(',"options":{"proto3_optional":true}', '');
+  const text = JSON.stringify(schema).replaceAll('.evenkeel.v1.', '');
   return JSON.parse(text, (_, value) => (value?.fields && value.nested ? withMaps(value) : value));
 }
 

@@ -62,7 +62,11 @@ export function topologyView(
       certNames: servers.map(certNameOf),
       removedServerIds: [...(topology?.removed ?? [])],
     },
-    ledgers: (topology?.ledgers ?? []).map(({ ledger, ...rest }) => ({ number: ledger, ...rest })),
+    ledgers: (topology?.ledgers ?? []).map(({ ledger, currencyCode = '', ...rest }) => ({
+      number: ledger,
+      currencyCode,
+      ...rest,
+    })),
     units: Array.from({ length: config.units }, (_, i) => {
       const id = i + 1;
       const unit = core.unit(id);

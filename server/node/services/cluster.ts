@@ -95,6 +95,6 @@ export function changeCluster(
   });
 }
 
-function infoOf({ ledger, ...rest }: LedgerDefinition) {
-  return { number: ledger, ...rest };
+function infoOf({ ledger, currencyCode = '', ...rest }: LedgerDefinition) {
+  return { number: ledger, currencyCode, ...rest };
 }
