@@ -1,5 +1,10 @@
 import { defineConfig } from 'vitest/config';
 
+// Some tests load a server's configuration in their own process, and that refuses any variable with
+// the prefix EVENKEEL_ that is no setting.
+process.env.LIVE_SEED ??= process.env.EVENKEEL_SEED ?? '1';
+delete process.env.EVENKEEL_SEED;
+
 /** The suites of `.ci/long`, by the names of their files. `.ci/run` runs `smoke` too. */
 const SUITES = {
   smoke:

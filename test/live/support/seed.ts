@@ -5,7 +5,7 @@ import { Random } from '../../../tools/migrate/generate/random.ts';
  * moments of real processes are not repeated exactly.
  */
 export function seededRandom(what: string): { seed: number; random: Random } {
-  const seed = Number(process.env.EVENKEEL_SEED ?? 1);
+  const seed = Number(process.env.LIVE_SEED ?? 1);
   console.log(`${what}: EVENKEEL_SEED=${seed}`);
   return { seed, random: new Random(seed) };
 }
