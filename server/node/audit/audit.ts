@@ -1,7 +1,5 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
-import type { BackupRequest } from '../../../ledger/backup/cut.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Server } from '../../core/server/server.ts';
@@ -10,8 +8,7 @@ import type { ServerConfig } from '../config/config.ts';
 import { type ServerRow, serversOf } from '../config/servers.ts';
 import { ElsewhereError } from '../net/elsewhere.ts';
 import type { AuditCalls } from './calls.ts';
-import { cutSettingsOf } from './export/cut-settings.ts';
-import { ExportThread } from './export/export-thread.ts';
+import { Exports } from './export/exports.ts';
 import { LedgersFile } from './export/ledgers-file.ts';
 import type { LogsPlace } from './export/open-logs.ts';
 import type { LogProgress } from './log/progress.ts';
@@ -59,8 +56,8 @@ type Core = Pick<
 export class Audit {
   readonly thread: AuditThread;
   readonly otherKeys: OtherKeys;
+  readonly exports: Exports;
   readonly #self: number;
-  readonly #config: ServerConfig;
   readonly #core: Core;
   readonly #place: LogsPlace;
   readonly #log: LogLine;
@@ -88,7 +85,6 @@ export class Audit {
   ) {
     const { server, zone, clusterId, units, audit, limits } = config;
     this.#self = server;
-    this.#config = config;
     this.#core = core;
     this.#log = log;
     this.#lagMax = limits.auditLagMax;
@@ -132,6 +128,14 @@ export class Audit {
       others: () => (isMember() === true ? this.#others() : []),
       calls,
       log,
+    });
+    this.exports = new Exports({
+      config,
+      place: this.#place,
+      core,
+      calls,
+      seal: (epoch) => this.seal(epoch),
+      assertEpochs: () => this.#assertKeeper(),
     });
     this.#newsTimer = setInterval(() => this.#tellNews(), NEWS_MS);
     this.#sealTimer = setInterval(() => this.#sealIfDue(), audit.sealMs);
@@ -192,11 +196,6 @@ export class Audit {
     return epoch;
   }
 
-  /** Tells whether the units have sealed this epoch, which the logs may not have reached yet. */
-  hasTaken(epoch: number): boolean {
-    return epoch > 0 && this.#core.units.some(({ machine }) => machine.epoch >= epoch);
-  }
-
   /** Gives the generation of the new keys once they have signed all logs. */
   async rotateKeys(): Promise<number> {
     this.#assertKeeper();
@@ -224,42 +223,6 @@ export class Audit {
       else this.#core.unit(log)?.foldNow();
     }
     return this.thread.ask('cosign', heads);
-  }
-
-  /** Whoever asks for an export must close it. Throws `not_keeper`. */
-  export(request: BundleRequest): ExportThread {
-    this.#assertKeeper();
-    return new ExportThread({ place: this.#place, request });
-  }
-
-  /**
-   * Seals a new epoch, and exports its cut. Whoever asks must close the export. Throws
-   * `backup_foreign`, and what `seal` does.
-   */
-  async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<ExportThread> {
-    const place = this.#place;
-    if (fromEpoch > 0 && clusterId !== place.clusterId) {
-      const isFormer = this.#core.registry.formers.some((one) => one.clusterId === clusterId);
-      const text = isFormer
-        ? `backup_foreign: the backup is of cluster ${clusterId}, which this one, ${place.clusterId}, has succeeded by a promotion; keep that backup as it is, and begin a new one in an empty place now`
-        : `backup_foreign: the backup is of another cluster than this one, ${place.clusterId}; give each cluster a place of its own`;
-      throw new EvenkeelError('backup_foreign', text);
-    }
-    const epoch = await this.seal(0);
-    const { registry, units } = this.#core;
-    // This replica must know every ledger in which anything was booked before the seal.
-    if (!(await new Promise((resolve) => registry.confirmCurrent(resolve)))) {
-      throw new EvenkeelError('unavailable', "this server does not reach the registry's leader");
-    }
-    this.#assertKeeper();
-    const { fourEyes, grants } = registry.access;
-    const crossings = units.map(({ machine }) => machine.sealedCrossings);
-    const { ledgers } = registry.topology!;
-    const cut = { fromEpoch, epoch, crossings, registry: { ledgers, fourEyes, grants } };
-    const settings = withSettings
-      ? cutSettingsOf(this.#config, registry.topology!, registry.access, Date.now())
-      : undefined;
-    return new ExportThread({ place, cut: { ...cut, settings } });
   }
 
   /** Nothing reads the books any more once this resolves. */

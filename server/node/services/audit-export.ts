@@ -9,16 +9,16 @@ import {
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Audit } from '../audit/audit.ts';
 import type { ExportThread } from '../audit/export/export-thread.ts';
+import type { Exports } from '../audit/export/exports.ts';
 import { requestOf } from '../audit/export/request.ts';
 import { EXPORTS_MAX, NOTE_BYTES_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
 type Pieces = Pick<ExportThread, 'next' | 'close'>;
-/** Exports need only this much of Audit. */
-export interface Exporting extends Pick<Audit, 'seal' | 'hasTaken'> {
+/** Exports need only this much of Exports. */
+export interface Exporting extends Pick<Exports, 'seal' | 'hasTaken'> {
   export(request: BundleRequest): Pieces;
   backup(request: BackupRequest): Promise<Pieces>;
 }

@@ -11,7 +11,7 @@ import type { ServiceDeps } from './register.ts';
 export function auditHandlers(deps: ServiceDeps) {
   const { method } = AuditService;
   const answer = asyncHandlers(deps.onDefect, NOTE_BYTES_MAX);
-  const exports = new ExportStreams(deps.audit, deps.onDefect);
+  const exports = new ExportStreams(deps.audit?.exports ?? null, deps.onDefect);
   return {
     Export: (call: ServerWritableStream<Buffer, Buffer>) => exports.open(call, callerOf(call)),
     Backup: (call: ServerWritableStream<Buffer, Buffer>) =>
