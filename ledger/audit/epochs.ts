@@ -21,3 +21,14 @@ export function epochEntry(epoch: number, heads: readonly TreeHead[]): Uint8Arra
   }
   return entry;
 }
+
+/** Gives the heads in an entry of the log of epochs, from unit 1 on. */
+export function headsIn(entry: Uint8Array): TreeHead[] {
+  const bytes = Buffer.from(entry.buffer, entry.byteOffset, entry.length);
+  const heads: TreeHead[] = [];
+  for (let at = HEADER_BYTES; at + HEAD_BYTES <= bytes.length; at += HEAD_BYTES) {
+    const size = Number(bytes.readBigUInt64LE(at));
+    heads.push({ size, root: bytes.subarray(at + 8, at + HEAD_BYTES) });
+  }
+  return heads;
+}

@@ -22,14 +22,16 @@ export function headOf({ tiles }: AuditStore, { leaf }: StoredSeal): TreeHead {
   return { size: leaf + 1, root: rootAt(tiles, leaf + 1) };
 }
 
-/** The log of epochs on one server, which follows the seals of all units. */
+/** The log of epochs on one server. */
 export class EpochsLog {
   readonly #store: AuditStore;
   #size: number;
+  #first: number;
 
   constructor(store: AuditStore) {
     this.#store = store;
     this.#size = store.tiles.leaves();
+    this.#first = store.entries.firstOf(this.#size);
   }
 
   /** The size is also the newest epoch that every unit has sealed. */
@@ -37,8 +39,31 @@ export class EpochsLog {
     return this.#size;
   }
 
+  /** The epochs before this one have only their leaves, which an older release has stored. */
+  get first(): number {
+    return this.#first;
+  }
+
   rootAt(size: number): Uint8Array {
     return this.#store.rootAt(size);
+  }
+
+  /** Adds the next epoch, or the entry before the first if it fits its leaf. Refuses all others. */
+  add(epoch: number, entry: Uint8Array): boolean {
+    const { tiles, entries } = this.#store;
+    const leaf = leafHash(entry);
+    const isNext = epoch === this.#size + 1;
+    const isBefore = epoch === this.#first - 1 && epoch > 0;
+    if (!isNext && !(isBefore && Buffer.compare(tiles.read(0, epoch - 1, 1), leaf) === 0))
+      return false;
+    this.#store.transaction(() => {
+      entries.add(epoch, entry);
+      if (isNext) addLeaves(tiles, this.#size, leaf);
+      tiles.flush();
+    });
+    if (isNext) this.#size = epoch;
+    else this.#first = epoch;
+    return true;
   }
 
   /** Adds the epochs that all units have sealed by now. */
@@ -46,12 +71,7 @@ export class EpochsLog {
     for (;;) {
       const heads = headsOf(this.#size + 1, units);
       if (heads === null) return;
-      const leaf = leafHash(epochEntry(this.#size + 1, heads));
-      this.#store.transaction(() => {
-        addLeaves(this.#store.tiles, this.#size, leaf);
-        this.#store.tiles.flush();
-      });
-      this.#size += 1;
+      this.add(this.#size + 1, epochEntry(this.#size + 1, heads));
     }
   }
 }

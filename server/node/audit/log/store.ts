@@ -9,6 +9,7 @@ import { rootAt, type TreeHead } from '../../../../ledger/audit/tree.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { takeInWal } from '../../books/file/leftover-wal.ts';
 import { wordsOf } from '../../books/file/sealed.ts';
+import { EpochEntries } from './epochs-entries.ts';
 import { STATES_TABLE, StateStore } from './state-store.ts';
 import { TileStore } from './tile-store.ts';
 
@@ -135,6 +136,7 @@ export class AuditStore {
   readonly #sealBefore: Statement;
   readonly #insertCheckpoint: Statement;
   readonly #removeCheckpoint: Statement;
+  #entries: EpochEntries | null = null;
   #version: number;
   #checkpointSize: number;
   #newestRoot: TreeHead = { size: -1, root: new Uint8Array(0) };
@@ -208,6 +210,12 @@ export class AuditStore {
     }
     assertKey(database, firstKey);
     return new AuditStore(database);
+  }
+
+  /** Only the log of epochs has these. */
+  get entries(): EpochEntries {
+    this.#entries ??= new EpochEntries(this.#database);
+    return this.#entries;
   }
 
   get version(): number {
