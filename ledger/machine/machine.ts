@@ -213,6 +213,11 @@ export class Machine {
     return this.#state.accounts.wordOf(handle as AccountHandle, HotWord.ledger);
   }
 
+  /** Returns the handles of a ledger's accounts, ascending. They are good until the next apply. */
+  accountsOfLedger(ledger: number): Uint32Array {
+    return this.#state.accounts.ofLedger(ledger);
+  }
+
   codeOf(handle: number): number {
     return this.#state.accounts.wordOf(handle as AccountHandle, HotWord.codeAndFlags) & 0xffff;
   }

@@ -54,6 +54,8 @@ export class AccountStore {
   /** These pages have each account's user_data_128 and user_data_32. */
   readonly #coldPages: Uint32Array[] = [];
   readonly #changed = new WordBuffer();
+  /** Each ledger has the handles of its accounts here, ascending. */
+  readonly #byLedger = new Map<number, WordBuffer>();
   readonly totals = new Totals();
   #count = 0;
   /** The accounts from this handle on are new since the changes were taken last. */
@@ -79,7 +81,14 @@ export class AccountStore {
 
   get bytes(): number {
     const rowBytes = (HOT_WORDS + COLD_WORDS) * Uint32Array.BYTES_PER_ELEMENT;
-    return this.#index.bytes + this.#pages.length * PAGE_ROWS * rowBytes;
+    const listedBytes = this.#count * Uint32Array.BYTES_PER_ELEMENT;
+    return this.#index.bytes + this.#pages.length * PAGE_ROWS * rowBytes + listedBytes;
+  }
+
+  /** Returns the handles of a ledger's accounts, ascending. They are good until the next change. */
+  ofLedger(ledger: number): Uint32Array {
+    const handles = this.#byLedger.get(ledger);
+    return handles?.words.subarray(0, handles.length) ?? new Uint32Array(0);
   }
 
   /** Returns the account with that id, or NO_ACCOUNT. */
@@ -171,6 +180,8 @@ export class AccountStore {
       const row = this.offsetOf(handle);
       page[row + HotWord.changed] = 0;
       this.totals.leave(page[row + HotWord.total]!);
+      const handles = this.#byLedger.get(page[row + HotWord.ledger]!)!;
+      handles.truncate(handles.length - 1);
     }
     this.#changed.truncate(changedCount);
   }
@@ -355,7 +366,10 @@ export class AccountStore {
     cold[(handle & PAGE_MASK) * COLD_WORDS + COLD_USER_DATA_32] =
       record[at + AccountWord.userData32]!;
     page[row + HotWord.earmarks] = 0;
-    page[row + HotWord.ledger] = record[at + AccountWord.ledger]!;
+    const ledger = record[at + AccountWord.ledger]!;
+    page[row + HotWord.ledger] = ledger;
+    if (!this.#byLedger.has(ledger)) this.#byLedger.set(ledger, new WordBuffer());
+    this.#byLedger.get(ledger)!.push(handle);
     page[row + HotWord.codeAndFlags] = record[at + AccountWord.codeAndFlags]!;
     page[row + HotWord.total] = this.totals.join(record, at);
     this.#count = handle + 1;

@@ -58,6 +58,10 @@ export function checkHistory(
   for (const machine of [plain, forgetful]) {
     const handle = machine.findAccount(idWords(id), 0);
     same(machine.accountLatestTransfer(handle), times[0] ?? 0n, `newest row of ${id}`);
+    const own = machine.ledgerOf(handle);
+    const all = Array.from({ length: machine.accountCount }, (_, one) => one);
+    const listed = all.filter((one) => machine.ledgerOf(one) === own);
+    same(machine.accountsOfLedger(own).join(), listed.join(), `accounts of ledger ${own}`);
     same(machine.firstAccountFrom(timestamp), handle, `first account from ${timestamp}`);
     same(machine.firstAccountFrom(timestamp + 1n), handle + 1, `first after ${timestamp}`);
   }

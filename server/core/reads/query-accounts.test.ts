@@ -34,6 +34,24 @@ describe('a query of accounts', () => {
     expect(found({ fromTimestamp: at(4) })).toEqual([]);
   });
 
+  it('looks only at the accounts of the ledger that it names', () => {
+    const { machine, books } = new ModelUnit();
+    const looked = new Set<number>();
+    const readAccount = (handle: number, out: Uint32Array, at: number) => {
+      looked.add(handle + 1);
+      machine.readAccount(handle, out, at);
+    };
+    const ofLedger = (query: Partial<AccountsRequest>) =>
+      found({ ledger: 756, ...query }, { machine: { ...machine, readAccount }, books });
+    const at = (n: number) => BigInt(FIRST_CREATED + n * 10);
+    expect(ofLedger({ reversed: true })).toEqual([4, 2]);
+    expect(ofLedger({ fromTimestamp: at(1), toTimestamp: at(3) })).toEqual([2, 4]);
+    expect(ofLedger({ fromTimestamp: at(1) + 1n })).toEqual([4]);
+    expect(ofLedger({ toTimestamp: at(3) - 1n, reversed: true })).toEqual([2]);
+    expect(ofLedger({ ledger: 1 })).toEqual([]);
+    expect([...looked]).toEqual([4, 2]);
+  });
+
   it('leaves out accounts that were created after the time of the balances', () => {
     const at = BigInt(FIRST_CREATED + 20);
     expect(found({ unit: 1, at })).toEqual([1, 2, 3]);

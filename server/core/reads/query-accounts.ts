@@ -20,7 +20,8 @@ const UNDONE_ROWS_MAX = 16;
 /**
  * A page of the unit's accounts: the page header and records. Clearing accounts are left out,
  * because their ids have a meaning only within a unit. A spread account is listed by the unit that
- * its id belongs to, or by any unit that is asked alone.
+ * its id belongs to, or by any unit that is asked alone. A query that names a ledger looks at that
+ * ledger's accounts only.
  */
 export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array {
   const { machine } = source;
@@ -28,8 +29,11 @@ export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array 
   const isAlone = hasBit(filter, FilterBit.oneUnit);
   const at = isAlone ? u64At(filter, FilterWord.at) : 0n;
   const { from, to } = boundsOf(filter);
-  const first = machine.firstAccountFrom(from);
-  const end = machine.firstAccountFrom((at !== 0n && at < to ? at : to) + 1n);
+  const handles = hasBit(filter, FilterBit.ledger)
+    ? machine.accountsOfLedger(filter[FilterWord.ledger]!)
+    : null;
+  const first = placeOf(machine.firstAccountFrom(from), handles);
+  const end = placeOf(machine.firstAccountFrom((at !== 0n && at < to ? at : to) + 1n), handles);
   const scope = scopeOf(filter);
   const limit = filter[FilterWord.limit]!;
   const records = new Uint32Array(Math.min(limit, Math.max(0, end - first)) * RECORD_WORDS);
@@ -39,7 +43,8 @@ export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array 
   let rowsRead = 0;
   let more = false;
   while (!more && looked < end - first) {
-    const handle = reversed ? end - 1 - looked : first + looked;
+    const place = reversed ? end - 1 - looked : first + looked;
+    const handle = handles === null ? place : handles[place]!;
     machine.readAccount(handle, record, 0);
     looked += 1;
     const isWanted =
@@ -59,6 +64,18 @@ export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array 
   }
   const position = u64At(record, AccountWord.timestamp);
   return packPage({ more, position, rows: [records.subarray(0, found * RECORD_WORDS)] });
+}
+
+/** Counts the handles below this one. Null stands for those of all accounts. */
+function placeOf(handle: number, handles: Uint32Array | null): number {
+  if (handles === null) return handle;
+  let from = 0;
+  for (let end = handles.length; from < end; ) {
+    const middle = (from + end) >>> 1;
+    if (handles[middle]! < handle) from = middle + 1;
+    else end = middle;
+  }
+  return from;
 }
 
 function isOwn(machine: MachineReads, record: Uint32Array): boolean {

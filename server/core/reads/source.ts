@@ -18,6 +18,7 @@ export type MachineReads = Pick<
   | 'readAccount'
   | 'blocksOf'
   | 'firstAccountFrom'
+  | 'accountsOfLedger'
   | 'accountLatestTransfer'
   | 'findResidentTransfer'
   | 'pendingStateOf'

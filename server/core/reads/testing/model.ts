@@ -299,6 +299,10 @@ export class ModelUnit implements Source {
         out[at + AccountWord.codeAndFlags] = 1 + (handle % 3);
         putU64(out, at + AccountWord.timestamp, BigInt(FIRST_CREATED + handle * 10));
       },
+      accountsOfLedger: (ledger) =>
+        Uint32Array.from({ length: ACCOUNTS }, (_, handle) => handle).filter(
+          (handle) => LEDGERS[handle % 2] === ledger,
+        ),
       firstAccountFrom: (timestamp) => {
         let handle = 0;
         while (handle < ACCOUNTS && BigInt(FIRST_CREATED + handle * 10) < timestamp) handle += 1;
