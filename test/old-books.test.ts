@@ -118,7 +118,7 @@ function booked(row: Uint32Array): string {
   return row.with(TransferRowWord.pendingState, 0).join();
 }
 
-function logged({ unit, books }: UnitUnderTest, reader: BooksReader): UnitBooks {
+function logged({ unit, books, plain }: UnitUnderTest, reader: BooksReader): UnitBooks {
   return {
     unit,
     read: (after, limit) => books.readAudit(after, limit),
@@ -126,6 +126,7 @@ function logged({ unit, books }: UnitUnderTest, reader: BooksReader): UnitBooks 
       const [row] = books.lookUp(idWords(id));
       return row instanceof Uint32Array ? rowTime(row) : null;
     },
+    handleOf: (id) => plain.findAccount(idWords(id), 0),
     notes: new MadeUpNotes(),
     requestedAt: (timestamps) => reader.requestedAt(timestamps),
     transfersAfter: (time) => books.transfers().filter((row) => rowTime(row) > time).length,

@@ -123,6 +123,11 @@ export class BookedUnit implements UnitBooks {
     return found instanceof Uint32Array ? timeOf(found) : null;
   }
 
+  handleOf(id: bigint): number | null {
+    const handle = this.machine.findAccount(idWords(id), 0);
+    return handle < 0 ? null : handle;
+  }
+
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
     return this.books.requestedAt(timestamps);
   }

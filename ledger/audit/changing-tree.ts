@@ -64,6 +64,19 @@ export class ChangingTree {
     return this.#levels.at(-1)!.pageOf(0).slice(0, this.#row.nodeWords);
   }
 
+  /**
+   * Returns a copy of the roots of the subtrees of `leaves` leaves each, which must be a power of
+   * BLOCK. The last subtree may have fewer.
+   */
+  subtrees(leaves: number): Uint32Array {
+    const { nodeWords } = this.#row;
+    const nodes = this.#levels[Math.log2(leaves) / BLOCK_SHIFT - 1] ?? this.#levels.at(-1);
+    const roots = new Uint32Array((nodes?.count ?? 0) * nodeWords);
+    for (let i = 0; i * nodeWords < roots.length; i += 1)
+      copyWords(nodes!.pageOf(i), nodes!.offsetOf(i), roots, i * nodeWords, nodeWords);
+    return roots;
+  }
+
   /** Only the last block of a level can be short, so no pair reaches from one block into the next. */
   #renew(level: number, below: number, blocks: readonly number[]): void {
     const { words, start, nodeWords } = this.#row;

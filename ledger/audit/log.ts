@@ -127,6 +127,13 @@ export class AuditLog {
     return this.#states.bytes + this.#trees.bytes;
   }
 
+  /** Copies the states of at most `count` accounts, from this number on. */
+  statesFrom(first: number, count: number): Uint32Array {
+    const length = Math.min(count, this.#states.count - first);
+    const numbers = Uint32Array.from({ length }, (_, i) => first + i);
+    return this.#states.copyOf(numbers, new Uint32Array(length * STATE_WORDS));
+  }
+
   root(): Uint8Array {
     return rootAt(this.#hashes, this.size);
   }
@@ -228,6 +235,7 @@ export class AuditLog {
       accountCount: this.#states.count,
       record,
       content,
+      stateRoots: this.#trees.stateRoots(),
       cursor: this.#cursor,
       changed: this.#chunks(changed),
     };

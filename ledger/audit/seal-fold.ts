@@ -1,5 +1,8 @@
 import type { AuditCursor } from './source.ts';
 
+/** A proof of one account hashes the states of the subtree of this size that holds it. */
+export const SUBTREE_STATES = 4_096;
+
 /** This is to be stored of the log as of a seal, so that a later process goes on from here. */
 export interface SealFold {
   readonly epoch: number;
@@ -13,6 +16,8 @@ export interface SealFold {
   /** The record has AUDIT_RECORD_WORDS, and is complete. */
   readonly record: Uint32Array;
   readonly content: Uint32Array;
+  /** The tree of the accounts has one of these hashes for each SUBTREE_STATES accounts. */
+  readonly stateRoots: Uint8Array;
   /** Reading goes on here after the seal. */
   readonly cursor: AuditCursor;
   /**

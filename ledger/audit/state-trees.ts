@@ -6,6 +6,7 @@ import { emptyRoot, leafHash } from './hash.ts';
 import type { Hasher } from './hasher.ts';
 import { MemoryHashes } from './memory-hashes.ts';
 import { NodePages } from './node-pages.ts';
+import { SUBTREE_STATES } from './seal-fold.ts';
 import { type Group, groupEntry } from './sealed-states.ts';
 import { AccountRow, SumRow } from './state-rows.ts';
 import { bytesOf } from './sum-node.ts';
@@ -59,6 +60,10 @@ export class StateTrees {
   accountsRoot(): Uint8Array {
     invariant(this.#size === this.#states.count, 'a new account is missing in the trees');
     return this.#size === 0 ? emptyRoot() : bytesOf(this.#accounts.root());
+  }
+
+  stateRoots(): Uint8Array {
+    return bytesOf(this.#accounts.subtrees(SUBTREE_STATES));
   }
 
   /** Groups ascend by ledger, other unit and code. */

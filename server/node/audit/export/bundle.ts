@@ -95,7 +95,7 @@ function* partsOf(logs: ExportedLogs, request: BundleRequest): Generator<BundleP
     const { unit, store } = logged;
     const to = sealAt(store, toEpoch);
     const from = fromEpoch === 0 ? null : sealAt(store, fromEpoch);
-    if (!hasAccount(store, to, scope)) continue;
+    if (!hasAccount(logged, to, scope)) continue;
     if (hasMoreClearing(to, scope)) version = VERSION_MORE_CLEARING;
     const sizes = [...bound].map((epoch) => sealAt(store, epoch).leaf + 1);
     sizes.push(...sizesSince(`unit-${unit}`));

@@ -68,6 +68,7 @@ export function openLogs(
       source,
       saltKey,
       rowOf: (id) => rowOf(books(), id),
+      handleOf: (id) => source.handleOf(id),
       requestedAt: (timestamps) => books().requestedAt(timestamps),
       notes: {
         notesAt: (keys) => books().notes.at(keys),

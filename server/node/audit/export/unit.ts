@@ -2,13 +2,14 @@ import type { BundlePart, BundleScope } from '../../../../ledger/audit/bundle/re
 import { kindAt } from '../../../../ledger/audit/log.ts';
 import { bytesOf } from '../../../../ledger/audit/sum-node.ts';
 import { frontierAt } from '../../../../ledger/audit/tree.ts';
-import { AUDIT_RECORD_WORDS, RECORD_KIND, STATE_WORDS } from '../../../../ledger/audit-layout.ts';
+import { AUDIT_RECORD_WORDS, RECORD_KIND } from '../../../../ledger/audit-layout.ts';
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../../../../ledger/layout.ts';
 import { readSeal } from '../../../../ledger/state/seals.ts';
 import { entriesOf, type LoggedEntries, type LoggedUnit, saltedEntries } from '../log/entries.ts';
-import type { AuditStore, StoredSeal } from '../log/store.ts';
+import { SealStates } from '../log/seal-states.ts';
+import type { StoredSeal } from '../log/store.ts';
 import type { LogFolder } from './log-folder.ts';
-import { includedRecords, includesState } from './scope.ts';
+import { includedRecords } from './scope.ts';
 import { exportStates, exportTotals } from './states.ts';
 
 /** Yields the files of one unit between two seals. `from` is null at the beginning of the books. */
@@ -28,13 +29,15 @@ export function* exportUnit(
   const isTrial = scope.kind === 'trial-balance';
   if (isWhole || isTrial || scope.kind === 'ledger') yield* slots(logged, log);
   if (isTrial || (isWhole && from?.leaf === to.leaf)) yield content(folder, to.content);
+  const atEnd = new SealStates(logged, to);
   if (isTrial || scope.kind === 'ledger') {
-    yield* exportTotals(store, to, scope, `${folder}/totals`);
+    yield* exportTotals(atEnd, scope, `${folder}/totals`);
   }
   if (isTrial) return;
-  yield* exportStates(store, to, scope, `${folder}/states-to`);
+  yield* exportStates(logged, atEnd, scope, `${folder}/states-to`);
   if (scope.kind === 'balance') return;
-  if (from !== null) yield* exportStates(store, from, scope, `${folder}/states-from`);
+  if (from !== null)
+    yield* exportStates(logged, new SealStates(logged, from), scope, `${folder}/states-from`);
 
   const first = from === null ? 0 : from.leaf + 1;
   if (isWhole) {
@@ -51,14 +54,8 @@ export function* exportUnit(
  * Tells whether the unit has any account in the scope. An account lives in one unit, but a spread
  * account has a part in each.
  */
-export function hasAccount(store: AuditStore, to: StoredSeal, scope: BundleScope): boolean {
-  if (scope.kind !== 'account' && scope.kind !== 'balance') return true;
-  for (const states of store.statesAt(to.epoch, to.accounts)) {
-    for (let at = 0; at < states.length; at += STATE_WORDS) {
-      if (includesState(scope, states, at)) return true;
-    }
-  }
-  return false;
+export function hasAccount(logged: LoggedUnit, to: StoredSeal, scope: BundleScope): boolean {
+  return !('account' in scope) || (logged.handleOf(scope.account) ?? to.accounts) < to.accounts;
 }
 
 /**

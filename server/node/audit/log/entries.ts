@@ -30,6 +30,8 @@ export interface LoggedUnit extends LogWithBooks {
    * Gives the timestamp of the row that books the transfer in this unit, or null if there is none.
    */
   rowOf(transfer: bigint): bigint | null;
+  /** Gives the account's handle in the books, which is its number in the log too, or null. */
+  handleOf(account: bigint): number | null;
   /** Gives the requested amounts of rows, as `Books.requestedAt` does. */
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[];
   /** Counts the transfers that the unit has booked after the row with this timestamp. */
@@ -50,7 +52,7 @@ export interface LoggedEntries {
   readonly contents: readonly Uint32Array[];
 }
 
-const RECORDS_AT_ONCE = 4_096;
+export const RECORDS_AT_ONCE = 4_096;
 const { body } = AuditRecordWord;
 
 /** Reads the leaves [from, to) of a log from the books. */

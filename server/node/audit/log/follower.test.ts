@@ -110,11 +110,11 @@ describe('a follower', () => {
       return file.pragma('user_version', { simple: true });
     };
     expect(versionAfterFollowing()).toBe(1);
-    const versions = [12, 13, 14].map((format) => {
+    const versions = [12, 13, 14, 15, 16].map((format) => {
       bank.format = format;
       return versionAfterFollowing();
     });
-    expect(versions).toEqual([2, 2, 3]);
+    expect(versions).toEqual([2, 2, 3, 3, 4]);
   });
 
   it('says once that it stands still, and tries again, also when the clock was set back', () => {

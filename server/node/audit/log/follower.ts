@@ -51,6 +51,8 @@ const RECORDS_AT_ONCE = 4_096;
 const ACCOUNTS_AT_ONCE = { min: 128, max: 4_096 };
 /** An error such as a full disk is waited out for this long. */
 const RETRY_MS = 2_000;
+/** A store that had nothing to delete is asked again after this time. */
+const SHRINK_CHECK_MS = 10_000;
 
 /**
  * Keeps the audit log of one unit level with its books. After any error it tries again from what is
@@ -77,6 +79,7 @@ export class Follower {
   #error = '';
   /** The store was damaged and removed, and the new one has not been level with the books yet. */
   #isRemade = false;
+  #shrunkMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: FollowerOptions) {
     this.#options = options;
@@ -135,6 +138,25 @@ export class Follower {
     return this.#hasNews && this.#failedMs === null;
   }
 
+  /** Deletes a little of what the store needs no more. Gives false if there was nothing. */
+  shrink(): boolean {
+    const nowMs = this.#options.nowMs();
+    if (this.#open === null || Math.abs(nowMs - this.#shrunkMs) < SHRINK_CHECK_MS) return false;
+    try {
+      if (this.#open.store.shrink()) return true;
+    } catch (error) {
+      if (isDamage(error as Error)) {
+        this.#failed(error as Error);
+        this.news();
+      } else {
+        const { unit, log } = this.#options;
+        log('warn', `unit ${unit}: can't delete old audit data: ${(error as Error).message}`);
+      }
+    }
+    this.#shrunkMs = nowMs;
+    return false;
+  }
+
   #isPausing(): boolean {
     // Somebody may set the clock forward or back.
     const sinceMs = Math.abs(this.#options.nowMs() - (this.#failedMs ?? Number.NEGATIVE_INFINITY));
@@ -148,7 +170,7 @@ export class Follower {
     this.#books ??= openBooks();
     this.#open ??= this.#openStore(this.#books);
     const { log, store } = this.#open;
-    if (store.version < StoreVersion.compact) store.upgrade(versionBeside(this.#books.format()));
+    if (store.version < StoreVersion.thinned) store.upgrade(versionBeside(this.#books.format()));
     const recent = this.#recent.read(this.#books, log.cursor, RECORDS_AT_ONCE);
     const source = recent === null ? this.#books : { read: () => recent };
     const { transfers, isMore } = log.follow(source, RECORDS_AT_ONCE);
@@ -239,8 +261,11 @@ export class Follower {
   }
 }
 
+const THINNED_BOOKS_FORMAT = 16;
+
 /** Gives the newest version of a store that every release knows which opens books of this format. */
 function versionBeside(format: number): StoreVersion {
+  if (format >= THINNED_BOOKS_FORMAT) return StoreVersion.thinned;
   if (isAppendOnly(format)) return StoreVersion.compact;
   return hasAccountChanges(format) ? StoreVersion.regions : StoreVersion.first;
 }

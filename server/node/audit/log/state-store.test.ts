@@ -39,9 +39,11 @@ function sealing(firstSeals = 0) {
     // Rows with and without compression lie in one file.
     store.add(epoch, count, chunks, epoch % 3 !== 0);
   };
-  const expectAllSeals = (): void => {
+  const expectAllSeals = (isKept = (_epoch: number): boolean => true): void => {
     for (const [i, epochs] of seals.entries()) {
-      const read = Buffer.concat([...store.at(i + 1, epochs.length)].map(bytesOf));
+      if (!isKept(i + 1)) continue;
+      const regions = upTo(Math.ceil(epochs.length / REGION_ACCOUNTS));
+      const read = Buffer.concat(regions.map((n) => bytesOf(store.at(i + 1, epochs.length, n))));
       const expected = statesOf(upTo(epochs.length), (account) => epochs[account]!);
       expect(read.equals(bytesOf(expected)), `epoch ${i + 1}`).toBe(true);
     }
@@ -51,7 +53,7 @@ function sealing(firstSeals = 0) {
   return { database, store, seal, expectAllSeals, whole };
 }
 
-test('the states of every seal can be read, also those that the first version stored', () => {
+test('the states of every seal can be read, also those of the first version and beside thinned ones', () => {
   const step = fc.record({
     added: fc.nat(6),
     every: fc.integer({ min: 1, max: 5 }),
@@ -59,16 +61,36 @@ test('the states of every seal can be read, also those that the first version st
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25, size: 'max' }), fc.nat(3), (steps, firstSeals) => {
-      const { seal, expectAllSeals } = sealing(firstSeals);
+      const { database, store, seal, expectAllSeals } = sealing(firstSeals);
       let count = 0;
-      for (const { added, every, at } of steps) {
+      const counts = steps.map(({ added, every, at }) => {
         count += count < 20 ? added : added >> 2;
         seal(count, (account) => account % every === at);
-      }
+        return count;
+      });
       expectAllSeals();
+      if (steps.length < 12) return;
+      for (const epoch of [6, 12]) store.thin(0, epoch - 6, epoch, counts[epoch - 1]!);
+      expectAllSeals((epoch) => epoch === 6 || epoch >= 12);
+      const left = database.prepare('SELECT epoch FROM states WHERE epoch < 12 AND epoch != 6');
+      expect(left.all()).toEqual([]);
     }),
     { numRuns: 60 },
   );
+});
+
+test('a region is thinned in steps, and the last seal of the day is right after each', () => {
+  const { database, store, seal, expectAllSeals } = sealing();
+  for (let i = 0; i < 1_100; i += 1) seal(5, (account) => account === i % 3);
+  const steps = upTo(2).map(() => {
+    const isMore = store.thin(0, 1, 1_099, 5);
+    expectAllSeals((epoch) => epoch === 1 || epoch >= 1_099);
+    return [isMore, database.prepare('SELECT count(*) FROM states').pluck().get()];
+  });
+  expect(steps).toEqual([
+    [true, 1_100 - 1_024],
+    [false, 3],
+  ]);
 });
 
 test('regions that fall due together are written whole one after the other', () => {
@@ -93,5 +115,5 @@ test.each([
   const { database, store, seal } = sealing();
   for (let i = 0; i < 2; i += 1) seal(3, (account) => account === 0);
   database.exec(sql);
-  expect(() => [...store.at(2, 3)]).toThrow(text);
+  expect(() => store.at(2, 3, 0)).toThrow(text);
 });

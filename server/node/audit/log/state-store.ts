@@ -14,10 +14,13 @@ const DUE_TIMES = 2;
 /** Regions fall due together. A seal writes one of them whole, and others only when they are here. */
 const OVERDUE_TIMES = 3;
 const CHUNK_BYTES = 128 << 10;
+/** One step deletes at most this much, which takes some milliseconds. No row is larger. */
+const REMOVED_BYTES_MAX = 4 << 20;
+const PAGE_BYTES = 4_096;
 
 /**
  * A row has those accounts of a region that changed with a seal: their numbers and their STATE_WORDS.
- * Rows are only appended, for a row of each account would rewrite a page for each change. `behind`
+ * Rows are appended, for a row of each account would rewrite a page for each change. `behind`
  * counts the states since the region's last row with all of them, which ends a reader's way back.
  * If `states` is shorter than its accounts need, it is a frame of Zstandard.
  */
@@ -31,6 +34,7 @@ export const STATES_TABLE = `CREATE TABLE states (
   ) STRICT`;
 
 const NEWEST_FIRST = 'FROM states WHERE region = ? AND epoch <= ? ORDER BY epoch DESC';
+const ADD = 'INSERT OR REPLACE INTO states VALUES (?, ?, ?, ?, ?)';
 const HAS_TABLE = `SELECT 1 FROM sqlite_schema WHERE name = 'states'`;
 
 /**
@@ -81,7 +85,7 @@ export class StateStore {
   ): void {
     this.#writing ??= {
       behind: this.#database.prepare(`SELECT behind ${NEWEST_FIRST} LIMIT 1`).pluck(),
-      add: this.#database.prepare('INSERT OR REPLACE INTO states VALUES (?, ?, ?, ?, ?)'),
+      add: this.#database.prepare(ADD),
     };
     const { behind: behindOf, add } = this.#writing;
     let dueTimes = DUE_TIMES;
@@ -103,28 +107,72 @@ export class StateStore {
     }
   }
 
-  /** Yields the states of the accounts 0 to count - 1 at the seal of an epoch, region by region. */
-  *at(epoch: number, count: number): Generator<Uint32Array> {
-    for (let number = 0; number * REGION_ACCOUNTS < count; number += 1) {
+  /** Gives the states of a region at the seal of an epoch, at which the unit has `count` accounts. */
+  at(epoch: number, count: number, number: number): Uint32Array {
+    const region = new Region(number, sizeOf(number, count));
+    this.#complete(region, epoch);
+    return region.states;
+  }
+
+  /**
+   * Merges a region's rows of the epochs (after, epoch] into one at `epoch`, and deletes some of the
+   * others. Gives true if it must be called again.
+   */
+  thin(number: number, after: number, epoch: number, count: number): boolean {
+    const sql = `SELECT epoch, behind ${NEWEST_FIRST} LIMIT 2`;
+    const rows = this.#database.prepare(sql).raw().all(number, epoch) as [number, number][];
+    if (rows.length === 0 || rows[0]![0] <= after) return false;
+    const [newest, behind] = rows[0]!;
+    // A merged row that is not whole is merged again in each step, with the same result.
+    if (newest < epoch || (behind > 0 && (rows[1]?.[0] ?? 0) > after)) {
       const region = new Region(number, sizeOf(number, count));
-      this.#complete(region, epoch);
-      yield region.states;
+      this.#collect(region, after, epoch);
+      const { accounts, states } = region.filled();
+      this.#database
+        .prepare(ADD)
+        .run(
+          number,
+          epoch,
+          region.missing === 0 ? 0 : behind,
+          bytesOf(accounts),
+          compressed(states),
+        );
+    }
+    return this.remove(number, after, epoch);
+  }
+
+  /** Deletes the oldest rows of a region between two epochs. Gives true if there may be more. */
+  remove(number: number, after: number, before: number): boolean {
+    const which = 'FROM states WHERE region = ? AND epoch > ? AND epoch < ?';
+    const sizes = this.#database.prepare(`SELECT epoch, length(states) ${which} ORDER BY epoch`);
+    let [end, bytes] = [before, 0];
+    for (const row of sizes.raw().iterate(number, after, before) as Iterable<[number, number]>) {
+      bytes += Math.max(row[1], PAGE_BYTES);
+      if (bytes <= REMOVED_BYTES_MAX) continue;
+      end = row[0];
+      break;
+    }
+    this.#database.prepare(`DELETE ${which}`).run(number, after, end);
+    return end < before;
+  }
+
+  /** Fills the region from its rows of the epochs (after, epoch]. */
+  #collect(region: Region, after: number, epoch: number): void {
+    const sql = `SELECT accounts, states FROM states
+      WHERE region = ? AND epoch > ? AND epoch <= ? ORDER BY epoch DESC`;
+    const rows = this.#database.prepare(sql).raw().iterate(region.number, after, epoch);
+    for (const row of rows as Iterable<[Buffer, Buffer]>) {
+      const states = row[0].length % 4 === 0 ? expanded(row[1], row[0].length * STATE_WORDS) : null;
+      if (states === null) throw this.#damage(`has broken states from account ${region.first} on`);
+      region.fill({ accounts: wordsOf(row[0]), states: wordsOf(states) });
+      if (region.missing === 0) return;
     }
   }
 
   #complete(region: Region, epoch: number): void {
     const database = this.#database;
-    if (this.#hasTable()) {
-      const rows = database.prepare(`SELECT accounts, states ${NEWEST_FIRST}`).raw();
-      for (const row of rows.iterate(region.number, epoch) as Iterable<[Buffer, Buffer]>) {
-        const states =
-          row[0].length % 4 === 0 ? expanded(row[1], row[0].length * STATE_WORDS) : null;
-        if (states === null)
-          throw this.#damage(`has broken states from account ${region.first} on`);
-        region.fill({ accounts: wordsOf(row[0]), states: wordsOf(states) });
-        if (region.missing === 0) return;
-      }
-    }
+    if (this.#hasTable()) this.#collect(region, 0, epoch);
+    if (region.missing === 0) return;
     const range = { from: region.first, to: region.first + region.size, epoch };
     const single = database.prepare(SINGLE_STATES).pluck().all(range) as (Buffer | null)[];
     for (const [i, state] of single.entries()) {
@@ -162,6 +210,18 @@ class Region {
     return this.#filled[place] === 1;
   }
 
+  /** Moves the states that were found to the front, after which the region is of no further use. */
+  filled(): StateChunk {
+    const accounts = new Uint32Array(this.size - this.missing);
+    for (let place = 0, i = 0; i < accounts.length; place += 1) {
+      if (!this.has(place)) continue;
+      copyState(this.states, place * STATE_WORDS, this.states, i * STATE_WORDS);
+      accounts[i] = this.first + place;
+      i += 1;
+    }
+    return { accounts, states: this.states.subarray(0, accounts.length * STATE_WORDS) };
+  }
+
   fill({ accounts, states }: StateChunk): void {
     for (let i = 0; i < accounts.length; i += 1) {
       const place = accounts[i]! - this.first;
@@ -173,7 +233,7 @@ class Region {
   }
 }
 
-/** Balances and ids are mostly zeros, and every seal's states are kept for good. */
+/** Balances and ids are mostly zeros. */
 function compressed(states: Uint32Array): Uint8Array {
   const params = { [constants.ZSTD_c_compressionLevel]: 1 };
   const frame = zstdCompressSync(bytesOf(states), { params, chunkSize: CHUNK_BYTES });

@@ -31,6 +31,7 @@ function sealFold(epoch: number, leaf: number, accounts: readonly number[]): Sea
     accountCount: 3,
     record: new Uint32Array(40).fill(7),
     content: Uint32Array.of(1, 2),
+    stateRoots: new Uint8Array(32),
     cursor: { row: 2n ** 60n + 3n, event: 9 },
     changed: [{ accounts: Uint32Array.from(accounts), states }],
   };

@@ -6,11 +6,13 @@ import type { AuditImage, SealFold } from '../../../../ledger/audit/seal-fold.ts
 import type { AuditCursor } from '../../../../ledger/audit/source.ts';
 import { bytesOf } from '../../../../ledger/audit/sum-node.ts';
 import { rootAt, type TreeHead } from '../../../../ledger/audit/tree.ts';
+import { invariant } from '../../../../ledger/invariant.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { takeInWal } from '../../books/file/leftover-wal.ts';
 import { wordsOf } from '../../books/file/sealed.ts';
 import { EpochEntries } from './epochs-entries.ts';
-import { STATES_TABLE, StateStore } from './state-store.ts';
+import { REGION_ACCOUNTS, STATES_TABLE, StateStore } from './state-store.ts';
+import { keptUpTo, THINNED_TABLE, thin } from './thinning.ts';
 import { TileStore } from './tile-store.ts';
 
 /** A file of an unknown version is made anew from the books. */
@@ -20,6 +22,8 @@ export const StoreVersion = {
   regions: 2,
   /** Most leaves are not stored (tile-store.ts), and states are compressed. */
   compact: 3,
+  /** Old seals may lack their states (thinning.ts). The tables `thinned` and `state_roots` are added. */
+  thinned: 4,
 } as const;
 export type StoreVersion = (typeof StoreVersion)[keyof typeof StoreVersion];
 const VERSIONS: readonly number[] = Object.values(StoreVersion);
@@ -84,6 +88,10 @@ const TABLES = `
     note TEXT NOT NULL
   ) STRICT;
 `;
+
+/** A seal that has its states has `SealFold.stateRoots` here, unless it is older than the table. */
+const ROOTS_TABLE =
+  'CREATE TABLE state_roots (epoch INTEGER PRIMARY KEY, hashes BLOB NOT NULL) STRICT';
 
 export interface Mark {
   readonly leaf: number;
@@ -230,6 +238,7 @@ export class AuditStore {
     if (version <= this.#version) return;
     this.transaction(() => {
       if (this.#version < StoreVersion.regions) this.#database.exec(STATES_TABLE);
+      if (version === StoreVersion.thinned) this.#database.exec(`${THINNED_TABLE};${ROOTS_TABLE}`);
       this.#database.pragma(`user_version = ${version}`);
     });
     this.#version = version;
@@ -299,6 +308,8 @@ export class AuditStore {
   addSeal(seal: SealFold, generation: number): void {
     const { epoch, after, leaf, timestamp, accountCount, record, content, cursor, changed } = seal;
     this.#states.add(epoch, accountCount, changed, this.#version >= StoreVersion.compact);
+    if (this.#version >= StoreVersion.thinned)
+      this.#database.prepare('REPLACE INTO state_roots VALUES (?, ?)').run(epoch, seal.stateRoots);
     this.tiles.storeLeaf(leaf);
     this.tiles.flush();
     const add = `INSERT OR REPLACE INTO seal VALUES (:epoch, :after, :leaf, :timestamp, :accountCount,
@@ -357,8 +368,7 @@ export class AuditStore {
   }
 
   /** Gives the state from which a log continues, or null if it must start from the beginning. */
-  image(): AuditImage | null {
-    const seal = this.newestSeal();
+  image(seal = this.newestSeal()): AuditImage | null {
     if (seal === null) return null;
     const { leaf, record, cursor, accounts, epoch } = seal;
     return { leaf, record, cursor, states: this.statesAt(epoch, accounts) };
@@ -366,10 +376,42 @@ export class AuditStore {
 
   /**
    * Yields the states of the accounts 0 to count - 1 at the seal of an epoch, some thousands at a
-   * time.
+   * time. The seal must not be thinned, which `SealStates` takes care of.
    */
-  statesAt(epoch: number, count: number): Iterable<Uint32Array> {
-    return this.#states.at(epoch, count);
+  *statesAt(epoch: number, count: number): Generator<Uint32Array> {
+    for (let number = 0; number * REGION_ACCOUNTS < count; number += 1) {
+      const states = this.regionAt(epoch, count, number);
+      invariant(states !== null, 'the states of a thinned seal are read');
+      yield states;
+    }
+  }
+
+  /** Gives the states of one region at a seal with `count` accounts, or null if it is thinned. */
+  regionAt(epoch: number, count: number, number: number): Uint32Array | null {
+    return this.snapshot(() =>
+      this.keptUpTo(epoch) === epoch ? this.#states.at(epoch, count, number) : null,
+    );
+  }
+
+  /** Gives the newest epoch up to that of this seal whose states are stored, or 0. */
+  keptUpTo(epoch: number): number {
+    return this.#mayBeThinned() ? keptUpTo(this.#database, epoch) : epoch;
+  }
+
+  stateRoots(epoch: number): Uint8Array | null {
+    if (!this.#mayBeThinned()) return null;
+    const roots = this.#database.prepare('SELECT hashes FROM state_roots WHERE epoch = ?').pluck();
+    return (roots.get(epoch) as Buffer | undefined) ?? null;
+  }
+
+  /** A server may upgrade the file while an export reads it. */
+  #mayBeThinned(): boolean {
+    return versionOf(this.#database) >= StoreVersion.thinned;
+  }
+
+  /** Takes one step, of some milliseconds, of thinning old seals. Gives false if none is due. */
+  shrink(): boolean {
+    return this.#mayBeThinned() && this.transaction(() => thin(this.#database, this.#states));
   }
 
   /**

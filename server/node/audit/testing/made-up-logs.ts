@@ -83,7 +83,7 @@ interface Sums {
 
 /** The part of a unit's books that its audit log needs. */
 export type UnitBooks = AuditSource &
-  Pick<LoggedUnit, 'unit' | 'rowOf' | 'requestedAt' | 'transfersAfter' | 'notes'>;
+  Pick<LoggedUnit, 'unit' | 'rowOf' | 'handleOf' | 'requestedAt' | 'transfersAfter' | 'notes'>;
 
 /** Gives records of one unit as its books would. */
 export class MadeUpUnit implements UnitBooks {
@@ -161,6 +161,10 @@ export class MadeUpUnit implements UnitBooks {
     this.notes.erase(erasure, this.records.length);
   }
 
+  passDays(days: number): void {
+    this.#clock += BigInt(days) * 86_400_000_000_000n;
+  }
+
   /** `opened` and `decided` are rows of crossings that are not finished. */
   seal(
     epoch: number,
@@ -226,6 +230,11 @@ export class MadeUpUnit implements UnitBooks {
     return found === undefined ? null : timeOf(found);
   }
 
+  handleOf(account: bigint): number | null {
+    const handle = [...this.#groupOf.keys()].indexOf(account);
+    return handle < 0 ? null : handle;
+  }
+
   requestedAt(timestamps: Uint32Array): null[] {
     return Array.from({ length: timestamps.length / 2 }, () => null);
   }
@@ -266,7 +275,7 @@ export function madeUpLogs(
     cosigners = ['hz1', 'hz2', 'sh1'],
     secret = '5'.repeat(64),
     firstEpochOf,
-    storeVersion = StoreVersion.compact,
+    storeVersion = StoreVersion.thinned,
   }: MadeUpOptions = {},
 ): ExportedLogs {
   const keys = new AuditKeys(`${secret}\n`, 'test');
@@ -289,8 +298,9 @@ export function madeUpLogs(
     const rowOf = (transfer: bigint) => source.rowOf(transfer);
     const transfersAfter = (row: bigint) => source.transfersAfter(row);
     const requestedAt = (timestamps: Uint32Array) => source.requestedAt(timestamps);
+    const handleOf = (account: bigint) => source.handleOf(account);
     const { unit, notes } = source;
-    return { unit, store, source, saltKey, rowOf, requestedAt, transfersAfter, notes };
+    return { unit, store, source, saltKey, rowOf, handleOf, requestedAt, transfersAfter, notes };
   });
   const epochs = AuditStore.openToWrite(IN_MEMORY, 'epochs');
   for (let e = 1; e <= epoch; e += 1) {

@@ -21,6 +21,9 @@ export interface AuditorDeps {
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
 
+/** After each step of deleting from a store, the thread has this long for its other work. */
+const SHRINK_PAUSE_MS = 40;
+
 /**
  * All audit logs of one server: the log of each unit follows the unit's books, and the log of
  * epochs follows the seals of all units. There are none until `hold` names them.
@@ -38,6 +41,7 @@ export class Auditor {
   #followers: readonly Follower[] = [];
   #epochs: EpochsFollower | null = null;
   #turn = 0;
+  #shrunkMs = 0;
   #sealsAreDue = true;
 
   /** Throws `EvenkeelError` if the secret or the server's own key is not valid. */
@@ -103,6 +107,7 @@ export class Auditor {
    * nothing to do.
    */
   work(): boolean {
+    this.#shrink();
     for (let tried = 0; tried < this.#followers.length; tried += 1) {
       const follower = this.#followers[this.#turn]!;
       this.#turn = (this.#turn + 1) % this.#followers.length;
@@ -139,6 +144,13 @@ export class Auditor {
     for (const follower of this.#followers) follower.close();
     this.#epochs?.close();
     this.#signedSizes.close();
+  }
+
+  #shrink(): void {
+    const { nowMs } = this.#deps;
+    if (Math.abs(nowMs() - this.#shrunkMs) < SHRINK_PAUSE_MS) return;
+    this.#followers.some((follower) => follower.shrink());
+    this.#shrunkMs = nowMs();
   }
 
   #follow(unit: number): Follower {

@@ -74,6 +74,14 @@ export class AuditReader implements AuditSource {
     return this.#inForce().notes;
   }
 
+  /** Gives the handle of an account, or null if the books lack it. */
+  handleOf(account: bigint): number | null {
+    const id = Buffer.from(account.toString(16).padStart(32, '0'), 'hex');
+    const { database } = this.#inForce().file;
+    const handle = database.prepare('SELECT rowid - 1 FROM account_row WHERE id = ?').pluck();
+    return (handle.get(id) as number | undefined) ?? null;
+  }
+
   format(): number {
     return readMeta(this.#inForce().file.database).formatVersion;
   }
