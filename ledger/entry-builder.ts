@@ -1,4 +1,5 @@
 import type { Mark } from './comparison.ts';
+import type { Horizon } from './horizon.ts';
 import { InvariantError, invariant } from './invariant.ts';
 import {
   COMPARE_WORDS,
@@ -195,6 +196,12 @@ export function keysSubBatch(body: Uint32Array): Uint32Array {
   invariant(body.length === KEYS_WORDS, 'a key has another length');
   const words = subBatch(SubBatchKind.keys, 1, KEYS_WORDS, 0, 0);
   words.set(body, SUB_BATCH_HEADER_WORDS);
+  return words;
+}
+
+export function horizonSubBatch(horizon: Horizon): Uint32Array {
+  const words = subBatch(SubBatchKind.horizon, 0, horizon.words.length, 0, 0);
+  words.set(horizon.words, SUB_BATCH_HEADER_WORDS);
   return words;
 }
 

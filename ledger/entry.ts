@@ -1,4 +1,5 @@
 import { isMember } from './crossing-kind.ts';
+import { HORIZON_WORDS } from './horizon.ts';
 import {
   COMPARE_WORDS,
   COMPLETE_ITEM_WORDS,
@@ -88,6 +89,9 @@ export function readEntry(payload: Uint32Array): Entry {
     }
     if (ruleVersion < RuleVersion.notes && concernsNotes(subBatch)) {
       malformed(`rule version ${ruleVersion} has no notes`);
+    }
+    if (ruleVersion < RuleVersion.horizon && subBatch.kind === SubBatchKind.horizon) {
+      malformed(`rule version ${ruleVersion} has no horizon`);
     }
     subBatches.push(subBatch);
     eventCount += subBatch.count;
@@ -196,11 +200,14 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     kind === SubBatchKind.seal ||
     kind === SubBatchKind.keys ||
     kind === SubBatchKind.turns ||
+    kind === SubBatchKind.horizon ||
     kind === SubBatchKind.eraseNotes;
   const unitFits = isOwn ? unit === 0 : unit > 0 && unit <= UNIT_MAX;
   if (!unitFits) malformed(`a sub-batch of kind ${kind} names unit ${unit}`);
   if (kind === SubBatchKind.compare && (count !== 0 || flags !== 0))
     malformed('a comparison has events or flags');
+  if (kind === SubBatchKind.horizon && (count !== 0 || flags !== 0))
+    malformed('a horizon has events or flags');
   if (kind === SubBatchKind.seal && (count !== 1 || flags !== 0 || payload[bodyAt] === 0))
     malformed('a request for a seal has no epoch, flags, or another count than 1');
   if (kind === SubBatchKind.keys && (count !== 1 || flags !== 0))
@@ -245,6 +252,8 @@ function bodyWordsOf(kind: number, count: number, flags: number): number {
       return count * TURN_ITEM_WORDS;
     case SubBatchKind.eraseNotes:
       return count * ERASURE_WORDS;
+    case SubBatchKind.horizon:
+      return HORIZON_WORDS;
     default:
       return malformed(`a sub-batch is of kind ${kind}`);
   }

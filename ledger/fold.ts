@@ -64,12 +64,14 @@ export interface Fold {
    * SEALS_KEPT.
    */
   readonly seals: Uint32Array;
-  /** New events are in order. The books keep all. */
+  /** New events are in order. The books keep all that are not archived. */
   readonly events: Uint32Array;
   /** New notes and erasures (note.ts) ascend by the sequence of their events. */
   readonly notes: Uint32Array;
   /** The audit log's key has this generation at throughIndex. */
   readonly keyGeneration: number;
+  /** The unit has adopted a horizon with these words (horizon.ts) in this fold. */
+  readonly horizon?: Uint32Array | undefined;
 }
 
 /** The digest is this before the first entry. */
@@ -111,6 +113,8 @@ export interface BooksImage {
   /** The newest EVENT row has this sequence. */
   readonly eventCount: number;
   readonly keyGeneration: number;
+  /** These are the words of the unit's horizon, if it has one. */
+  readonly horizon?: Uint32Array | undefined;
 }
 
 /** A new unit is started from this image. */

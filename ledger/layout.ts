@@ -173,8 +173,10 @@ export const RuleVersion = {
   notes: 23,
   /** Accounts may be blocked. */
   blocks: 23,
+  /** Old rows may be archived (horizon.ts). The books go over to format 16. */
+  horizon: 24,
   /** This release can apply no newer rules. */
-  last: 23,
+  last: 24,
 } as const;
 
 /**
@@ -239,6 +241,8 @@ export const SubBatchKind = {
   turns: 10,
   /** Notes of this unit are to be erased. The body has `count` items of ERASURE_WORDS (note.ts). */
   eraseNotes: 11,
+  /** The unit is to adopt a horizon. The body has HORIZON_WORDS (horizon.ts); the count is 0. */
+  horizon: 12,
 } as const;
 
 export const SubBatchFlag = {

@@ -21,6 +21,7 @@
  * by exactly the crossings that were open at that cut (settle-cut.ts).
  */
 import type { Fold } from '../fold.ts';
+import type { Horizon } from '../horizon.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
 import { invariant } from '../invariant.ts';
 import {
@@ -72,6 +73,7 @@ export class Folds {
   #underWay: Mark[] = [];
   #folded: Mark;
   #slotsTaken: boolean;
+  #horizonTaken: Horizon | null;
 
   constructor(state: LedgerState, index: number) {
     this.#state = state;
@@ -85,6 +87,7 @@ export class Folds {
     };
     this.#folded = this.#taken;
     this.#slotsTaken = state.slots !== null;
+    this.#horizonTaken = state.ids.horizon;
   }
 
   /** The first row that the books don't have has this serial. */
@@ -132,7 +135,9 @@ export class Folds {
       events: events.rows.take(),
       notes: notes.take(),
       keyGeneration,
+      horizon: ids.horizon === this.#horizonTaken ? undefined : ids.horizon?.words.slice(),
     };
+    this.#horizonTaken = ids.horizon;
     this.#slotsTaken = slots !== null;
     this.#taken = {
       throughIndex: index,

@@ -2,6 +2,7 @@ import { claimAccount } from '../accounts/account-member.ts';
 import { kindOf } from '../crossing-kind.ts';
 import { Digest } from '../digest.ts';
 import type { BooksImage } from '../fold.ts';
+import { Horizon } from '../horizon.ts';
 import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
@@ -33,6 +34,7 @@ export function loadState(state: LedgerState, image: BooksImage): void {
   state.events.last = image.eventCount;
   state.keyGeneration = image.keyGeneration;
   const { channels, ids } = state;
+  if (image.horizon !== undefined) ids.horizon = new Horizon(image.horizon);
   channels.load(image.channels, image.opened, image.decisions);
   for (let at = 0; at < image.opened.length; at += OPEN_ROW_WORDS) {
     const place = channels.loadOpen(image.opened, at);

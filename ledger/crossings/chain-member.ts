@@ -16,6 +16,7 @@ import {
   existingHeadStatus,
   existingResolutionStatus,
   existingTransferStatus,
+  statusWithoutRow,
 } from '../transfers/exists-rules.ts';
 import {
   addToColumn,
@@ -58,19 +59,21 @@ export function statusOfId(
   event: number,
 ): number {
   const { ids, outcome } = state;
-  switch (ids.locate(ids.hashOf(record, at + W.id), record, at + W.id, event, state.ruleVersion)) {
+  const id = at + W.id;
+  const known = ids.locate(ids.hashOf(record, id), record, id, event, state.ruleVersion);
+  switch (known) {
     case Known.none:
       return OK;
-    case Known.burnt:
-      return TransferStatus.id_already_failed;
     case Known.open:
       return InternalStatus.in_flight;
-    default: {
+    case Known.row: {
       const { foundWords: stored, foundAt: s } = ids;
       const status = statusOfExisting(state, record, at, stored, s, event);
       if (status === TransferStatus.exists) outcome.takeTimestamp(stored, s + W.timestamp);
       return status;
     }
+    default:
+      return statusWithoutRow(known);
   }
 }
 
@@ -84,11 +87,15 @@ function statusOfExisting(
   event: number,
 ): number {
   const { ids } = state;
-  const isKnown =
-    resolves(record, at) && ids.locatePending(record, at + W.pendingId, event) === Known.row;
-  if (!isKnown) return existingTransferStatus(record, at, stored, s);
+  const pending = resolves(record, at)
+    ? ids.locateResolved(record, at + W.pendingId, event, stored, s)
+    : Known.none;
+  if (pending !== Known.row && pending !== Known.archived) {
+    return existingTransferStatus(record, at, stored, s);
+  }
   const head = existingHeadStatus(record, at, stored, s);
   if (head !== TransferStatus.exists) return head;
+  if (pending === Known.archived) return TransferStatus.exists_archived;
   return existingResolutionStatus(record, at, stored, s, ids.foundWords, ids.foundAt);
 }
 

@@ -11,7 +11,7 @@ import type { LedgerState } from '../state/state.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
 import { burnIfTransient, limitToBalance, OK } from '../transfers/amount-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
-import { existingTransferStatus } from '../transfers/exists-rules.ts';
+import { existingTransferStatus, statusWithoutRow } from '../transfers/exists-rules.ts';
 import { importedFarStatus } from '../transfers/import-rules.ts';
 import {
   addToColumn,
@@ -119,7 +119,7 @@ function outcomeOf(
   const { ids } = state;
   const idAt = at + W.id;
   const known = ids.locate(ids.hashOf(record, idAt), record, idAt, event, state.ruleVersion);
-  if (known === Known.burnt) return TransferStatus.id_already_failed;
+  if (known === Known.burnt || known >= Known.archived) return statusWithoutRow(known);
   if (known === Known.open && state.isSerializable) return InternalStatus.undecided;
   // A chain never waits for anybody here, so that it can be waited for.
   if (known === Known.open && isOfChain(ids.foundWords, ids.foundAt)) {

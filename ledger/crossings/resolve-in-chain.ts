@@ -39,6 +39,7 @@ export function tryResolve(
   const { ids } = state;
   const known = ids.locatePending(words, at + W.pendingId, event);
   if (known === Known.open) return InternalStatus.in_flight;
+  if (known === Known.archived) return TransferStatus.pending_transfer_archived;
   if (known !== Known.row) return TransferStatus.pending_transfer_not_found;
   const pending = ids.foundWords;
   const p = ids.foundAt;

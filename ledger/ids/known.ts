@@ -19,10 +19,14 @@
  * memory between that question and the end of the entry. If apply needs an answer that was not
  * asked for, it throws rather than take the id for new.
  *
+ * Behind a horizon (horizon.ts) the answer must not depend on how much a replica has deleted. So an
+ * id that is retired, or whose row is archived, counts as such even if the row is found.
+ *
  * The indexes grow a few slots with each change, so that no entry waits for a rehash, and are
  * seeded, so that a client can't choose ids that collide.
  */
 import type { OpenPlace } from '../handle.ts';
+import type { Horizon } from '../horizon.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import {
   BURNT_ROW_WORDS,
@@ -31,9 +35,11 @@ import {
   PendingState,
   RuleVersion,
   TRANSFER_ROW_WORDS,
+  TransferFlag,
   TransferRowWord,
+  TransferWord,
 } from '../layout.ts';
-import { hasOwnId } from '../leg.ts';
+import { hasOwnId, resolvesPending } from '../leg.ts';
 import { copy, equal } from '../u128.ts';
 import { IdIndex, NONE } from './index.ts';
 import { type IdFilterOptions, LeftIds } from './left.ts';
@@ -44,7 +50,8 @@ import { ResolvedIds } from './resolved.ts';
 import { RowRing } from './row-ring.ts';
 import { findRow } from './row-search.ts';
 
-export const Known = { none: 0, row: 1, burnt: 2, open: 3 } as const;
+/** The row of an `archived` id is behind the horizon, and nothing is known of a `retired` one. */
+export const Known = { none: 0, row: 1, burnt: 2, open: 3, archived: 4, retired: 5 } as const;
 export type Known = (typeof Known)[keyof typeof Known];
 
 const KIND_SHIFT = 30;
@@ -70,6 +77,7 @@ export class KnownIds {
   readonly #residentMax: number;
   /** These ids left memory for the books. */
   readonly left: LeftIds;
+  horizon: Horizon | null = null;
 
   /** `locate` sets this for a row or an open crossing: the record lies here. */
   foundWords: Uint32Array = new Uint32Array(0);
@@ -132,6 +140,13 @@ export class KnownIds {
   /** Tells what is known of the id of event number `event` of the entry; its hash is at hand. */
   locate(hash: number, words: Uint32Array, at: number, event: number, rules: number): Known {
     this.hash = hash;
+    if (this.horizon === null) return this.#locate(hash, words, at, event, rules);
+    if (this.horizon.retires(words, at)) return Known.retired;
+    const known = this.#locate(hash, words, at, event, rules);
+    return known === Known.row && this.#isFoundArchived() ? Known.archived : known;
+  }
+
+  #locate(hash: number, words: Uint32Array, at: number, event: number, rules: number): Known {
     const known = this.#locateResident(hash, words, at);
     if (known !== Known.none) return known;
     const isSearched = this.searched.has(words, at);
@@ -145,6 +160,38 @@ export class KnownIds {
 
   /** Tells what is known of the pending transfer that event number `event` names. */
   locatePending(words: Uint32Array, at: number, event: number): Known {
+    const known = this.#locatePending(words, at, event);
+    if (this.horizon === null || known === Known.open) return known;
+    if (known === Known.row) return this.#isFoundArchived() ? Known.archived : known;
+    return this.horizon.retires(words, at) ? Known.archived : known;
+  }
+
+  /**
+   * Does `locatePending` for an event whose own id has been found in the row at `s` of `stored`. A
+   * pending transfer stays for as long as the row that resolved it is not behind the horizon.
+   */
+  locateResolved(
+    words: Uint32Array,
+    at: number,
+    event: number,
+    stored: Uint32Array,
+    s: number,
+  ): Known {
+    const isNeeded =
+      this.horizon?.covers(stored, s) === false &&
+      resolvesPending(stored, s) &&
+      equal(stored, s + TransferWord.pendingId, words, at);
+    return isNeeded ? this.#locatePending(words, at, event) : this.locatePending(words, at, event);
+  }
+
+  #isFoundArchived(): boolean {
+    const { foundWords: row, foundAt: at } = this;
+    if (!this.horizon!.covers(row, at)) return false;
+    const isPending = (row[at + TransferWord.codeAndFlags]! & (TransferFlag.pending << 16)) !== 0;
+    return this.horizon!.archives(row, at, isPending ? this.stateOf(row, at) : PendingState.none);
+  }
+
+  #locatePending(words: Uint32Array, at: number, event: number): Known {
     const known = this.locateResident(words, at);
     if (known !== Known.none || !this.left.mayContain(words, at)) return known;
     return this.#locateInBooks(this.lookUps.id(event, LookUpRole.pending), words, at);
@@ -350,6 +397,7 @@ export class KnownIds {
   #locateInBooks(result: LookUpResult, words: Uint32Array, at: number): Known {
     if (result === null) return Known.none;
     if (result === 'burnt') return Known.burnt;
+    if (result === 'archived') return Known.archived;
     for (let word = 0; word < 4; word += 1) {
       if (result[word] !== words[at + word]) throw new InvariantError('the books found another id');
     }

@@ -3,9 +3,9 @@ import { WordBuffer } from '../words.ts';
 
 /**
  * The books answer for an id with its transfer row (TRANSFER_ROW_WORDS, with its PendingState),
- * with the word that it is burnt, or with null.
+ * with the word that it is burnt or that its row is deleted, or with null.
  */
-export type LookUpResult = Uint32Array | 'burnt' | null;
+export type LookUpResult = Uint32Array | 'burnt' | 'archived' | null;
 
 /** The next entry may need what memory can't tell. Nearly always this is nothing. */
 export interface Missing {

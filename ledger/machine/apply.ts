@@ -6,6 +6,7 @@ import { askedMembers, requestedMembers } from '../crossings/members.ts';
 import { completeIfPlain, decideIfPlain, openIfPlain } from '../crossings/plain-crossing.ts';
 import { type Entry, hintsOf, kindOfItem, type SubBatch, slotsAt } from '../entry.ts';
 import type { AccountHandle } from '../handle.ts';
+import { Horizon } from '../horizon.ts';
 import { invariant } from '../invariant.ts';
 import {
   COMPLETE_EPOCH_WORD,
@@ -116,6 +117,9 @@ function applySubBatch(
       beginEvent(state);
       endEvent(state, takeKey(state, words, subBatch.bodyAt), results);
       break;
+    case SubBatchKind.horizon:
+      adoptHorizon(state, new Horizon(words, subBatch.bodyAt));
+      break;
     case SubBatchKind.turns:
       for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += TURN_ITEM_WORDS) {
         beginEvent(state);
@@ -146,6 +150,13 @@ function compare({ comparison }: LedgerState, words: Uint32Array, at: number): v
     a: words[at + 2]! | 0,
     b: words[at + 3]! | 0,
   });
+}
+
+/** Two leaders may bring the same horizon, or an outdated one, which changes nothing. */
+function adoptHorizon({ ids, seals, digest }: LedgerState, horizon: Horizon): void {
+  if (horizon.epoch > seals.epoch || !horizon.follows(ids.horizon)) return;
+  ids.horizon = horizon;
+  for (const word of horizon.words) digest.mix(word);
 }
 
 /** A second unitInit, proposed by a leader that did not know of the first, changes nothing. */

@@ -14,6 +14,7 @@ import {
   existingHeadStatus,
   existingResolutionStatus,
   existingTransferStatus,
+  statusWithoutRow,
 } from '../transfers/exists-rules.ts';
 import { isNobodys, statusOfFields, statusOfHead } from '../transfers/field-rules.ts';
 import { bookHere } from '../transfers/local-transfer.ts';
@@ -132,7 +133,7 @@ function statusOfKnown(
   event: number,
 ): number {
   if (known === Known.open) return InternalStatus.in_flight;
-  if (known === Known.burnt) return TransferStatus.id_already_failed;
+  if (known !== Known.row) return statusWithoutRow(known);
   const { ids, outcome, accounts } = state;
   const stored = ids.foundWords;
   const storedAt = ids.foundAt;
@@ -166,7 +167,8 @@ function statusOfKnownResolution(
   const head = existingHeadStatus(words, at, stored, storedAt);
   if (head !== TransferStatus.exists) return head;
   const { ids } = state;
-  const pending = ids.locatePending(words, at + TransferWord.pendingId, event);
+  const pending = ids.locateResolved(words, at + TransferWord.pendingId, event, stored, storedAt);
+  if (pending === Known.archived) return TransferStatus.exists_archived;
   invariant(pending === Known.row, 'a booked post or void has lost its pending transfer');
   return existingResolutionStatus(words, at, stored, storedAt, ids.foundWords, ids.foundAt);
 }

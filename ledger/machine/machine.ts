@@ -41,6 +41,7 @@ import type { Mark } from '../comparison.ts';
 import { type Entry, readEntry } from '../entry.ts';
 import type { BooksImage, Fold } from '../fold.ts';
 import type { AccountHandle, OpenPlace } from '../handle.ts';
+import type { Horizon } from '../horizon.ts';
 import { Known } from '../ids/known.ts';
 import type { LookUpResult, Missing } from '../ids/look-up.ts';
 import type { OpenPool } from '../ids/open-pool.ts';
@@ -408,6 +409,11 @@ export class Machine {
   /** The unit has sealed this epoch last; 0: none. What it sends to other units says so. */
   get epoch(): number {
     return this.#state.seals.epoch;
+  }
+
+  /** Rows up to this seal are archived; null: none is. */
+  get horizon(): Horizon | null {
+    return this.#state.ids.horizon;
   }
 
   /** The audit log's key has changed so often. */

@@ -192,6 +192,7 @@ function trySearch(state: LedgerState, members: Members, member: number): number
   if (known !== OK) return known;
   const pending = state.ids.locatePending(stored, W.pendingId, event);
   if (pending === Known.row || pending === Known.open) return InternalStatus.refusal_gone;
+  if (pending === Known.archived) return S.pending_transfer_archived;
   if (state.unit === doubtingUnit(members.doubt)) return S.pending_transfer_not_found;
   members.flags[member]! |= OpenFlag.noMoney;
   return CREATED;
@@ -253,9 +254,10 @@ function tryHere(
   const serial = ids.addRow(ids.hashOf(stored, W.id));
   const row = ids.rows.offsetOf(serial);
   copyRecord(stored, 0, ids.rows.wordsOf(serial), row);
-  ids.rows
-    .wordsOf(serial)
-    .fill(0, row + TransferRowWord.previousDebit, row + TransferRowWord.rowTimestamp);
+  const words = ids.rows.wordsOf(serial);
+  words.fill(0, row + TransferRowWord.previousDebit, row + TransferRowWord.rowTimestamp);
+  words[row + TransferRowWord.rowTimestamp] = state.time.lo;
+  words[row + TransferRowWord.rowTimestamp + 1] = state.time.hi;
   return CREATED;
 }
 

@@ -1,5 +1,6 @@
 import { BLOCKED } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
+import { Known } from '../ids/known.ts';
 import { AccountFlag, AccountWord, RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -165,4 +166,10 @@ export function wasClosedFirst(page: Uint32Array, row: number): boolean {
 
 function differs64(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
   return a[aAt] !== b[bAt] || a[aAt + 1] !== b[bAt + 1];
+}
+
+/** Answers an id that is burnt, retired or archived. */
+export function statusWithoutRow(known: Known): number {
+  if (known === Known.burnt) return TransferStatus.id_already_failed;
+  return known === Known.retired ? TransferStatus.id_too_old : TransferStatus.exists_archived;
 }

@@ -10,6 +10,7 @@ import {
 import { clearingOf, legOf, legOn, otherUnitOf } from '../leg.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus } from '../status.ts';
+import { readU64 } from '../words.ts';
 import { creditOf, debitOf, release, tellResolution } from './pending-sides.ts';
 import { bookMovement, noteResolved } from './posting.ts';
 import { isPinned } from './undecided.ts';
@@ -20,7 +21,10 @@ import { isPinned } from './undecided.ts';
  */
 export function expire(state: LedgerState, words: Uint32Array, at: number, event: number): number {
   const { ids, time, deadline, outcome } = state;
-  invariant(ids.locateRow(words, at, event), 'what is to expire was never booked');
+  const isFound = ids.locateRow(words, at, event);
+  // A row is deleted only after it was resolved.
+  if (!isFound && readU64(words, at) <= (ids.horizon?.row ?? 0n)) return InternalStatus.not_expired;
+  invariant(isFound, 'what is to expire was never booked');
   const pending = ids.foundWords;
   const p = ids.foundAt;
   const flags = pending[p + TransferWord.codeAndFlags]! >>> 16;

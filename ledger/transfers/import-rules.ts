@@ -3,6 +3,7 @@ import { TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { AccountStatus, TransferStatus } from '../status.ts';
+import { readU64 } from '../words.ts';
 import { OK } from './amount-rules.ts';
 
 /**
@@ -34,7 +35,7 @@ export function timestampStatus(
 
 /**
  * The timestamp of an imported account must be newer than those of all accounts, and that of no
- * transfer.
+ * transfer, which can't be known behind the horizon.
  */
 export function importedAccountStatus(
   state: LedgerState,
@@ -44,7 +45,8 @@ export function importedAccountStatus(
 ): number {
   const { accounts, ids } = state;
   const isNewest = accounts.firstFrom(words[timestampAt]!, words[timestampAt + 1]!);
-  if (isNewest < accounts.count || ids.locateRow(words, timestampAt, event)) {
+  const isArchived = ids.horizon !== null && readU64(words, timestampAt) <= ids.horizon.row;
+  if (isNewest < accounts.count || isArchived || ids.locateRow(words, timestampAt, event)) {
     return AccountStatus.imported_event_timestamp_must_not_regress;
   }
   return OK;

@@ -58,6 +58,7 @@ export function resolvePending(
   const known = ids.locatePending(words, at + TransferWord.pendingId, event);
   // A crossing with that id is on its way: whether it becomes a transfer is not known yet.
   if (known === Known.open) return InternalStatus.in_flight;
+  if (known === Known.archived) return TransferStatus.pending_transfer_archived;
   if (known !== Known.row) return TransferStatus.pending_transfer_not_found;
   const pending = ids.foundWords;
   const p = ids.foundAt;

@@ -19,9 +19,15 @@
  * (copy.ts) therefore needs only the newer ones of these rows, and the other tables whole. Counts
  * and sums of checksums that don't depend on the borders of folds (sum.ts) then show whether the
  * result equals the source. catch-up/ has the protocol.
+ *
+ * Some time after a fold has brought a horizon (ledger/horizon.ts), the books make it their base
+ * (base.ts), and then delete what lies behind it. They have all rows after the base, and those that
+ * the horizon keeps. Reads may give other rows behind the base or not, and a pending transfer among
+ * those has some resolved state. So callers must go by the machine's horizon, which is never older.
  */
 
 import type { BooksImage, Fold } from '../../../ledger/fold.ts';
+import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
 import type { BooksBuild, BooksReading, BooksState } from './copy.ts';
 import type { ReferencePage, ReferenceQuery } from './notes.ts';
 
@@ -58,7 +64,8 @@ export interface Books {
   index(): number;
   /**
    * Finds transfers by id; `ids` has four words for each. The result has, in the same order, the
-   * transfer's row (TRANSFER_ROW_WORDS), 'burnt', or null. An error is thrown, and never looks like
+   * transfer's row (TRANSFER_ROW_WORDS), 'burnt', 'archived' if the row is deleted, or null. Only an
+   * id that is retired may be forgotten. An error is thrown, and never looks like
    * "not found". Rows of this and of all other reads carry their PendingState.
    */
   lookUp(ids: Uint32Array): LookUp[];
@@ -69,14 +76,14 @@ export interface Books {
   rowsAt(timestamps: Uint32Array): (Uint32Array | null)[];
   /**
    * Up to `limit` rows of an account, of all legs, in order of row timestamp. They are found by
-   * links from row to row, so no index is needed.
+   * links from row to row. Behind the base come only those that a rule keeps for this account.
    */
   accountTransfers(query: AccountTransfersQuery): Uint32Array[];
   /** Up to `limit` rows of all legs, in order of row timestamp. */
   scan(query: ScanQuery): Uint32Array[];
   /**
    * The newest entry at or before `timestamp` in the account's sparse history, or null. `handle` is
-   * that of AccountRowWord.
+   * that of AccountRowWord. The base counts as an entry, and `timestamp` must not be before it.
    */
   balancesAt(handle: number, timestamp: bigint): HistoryBalances | null;
   /**
@@ -128,7 +135,7 @@ export interface Books {
   close(): void;
 }
 
-export type LookUp = Uint32Array | 'burnt' | null;
+export type LookUp = LookUpResult;
 
 /** Says which rows of the unit to return, in order of row timestamp. */
 export interface ScanQuery {

@@ -73,7 +73,7 @@ export function findTransfers(
   if (missing.length === 0) return found;
   const inBooks = books.lookUp(concat(missing.map((i) => ids.subarray(i * 4, i * 4 + 4))));
   missing.forEach((i, position) => {
-    found[i] = inBooks[position]!;
+    found[i] = inBooks[position] === 'archived' ? null : inBooks[position]!;
   });
   return found;
 }

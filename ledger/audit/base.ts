@@ -1,0 +1,270 @@
+/**
+ * A base is what an audit log needs of the records behind a horizon once they are gone: the states
+ * of all accounts at the horizon's seal, and enough hashes to prove any seal and any tile. The books
+ * store it in parts, so that a new replica can begin its log there.
+ *
+ * `makeBase` replays the records from the base before, and must arrive at the horizon's root, which
+ * was taken from the backup. So nothing is deleted that differs from what the backup has.
+ */
+import {
+  AUDIT_RECORD_WORDS,
+  AuditRecordWord,
+  HASH_BYTES,
+  RECORD_KIND,
+  SealBodyWord,
+} from '../audit-layout.ts';
+import type { Horizon } from '../horizon.ts';
+import { joinRows } from '../state/seals.ts';
+import { readSafeU64, readU64, writeSafeU64, writeU64 } from '../words.ts';
+import { AuditError } from './error.ts';
+import { type HashStore, TILE_HASHES } from './hash-store.ts';
+import type { Hasher } from './hasher.ts';
+import { AuditLog, kindAt } from './log.ts';
+import type { AuditImage, SealFold } from './seal-fold.ts';
+import type { AuditCursor, AuditSource } from './source.ts';
+import { bytesOf } from './sum-node.ts';
+
+/** These numbers are stored. Parts with the epoch 0 are shared with all later bases. */
+export const PartKind = {
+  /** The states of PART_STATES accounts from `number * PART_STATES` on, with the horizon's epoch. */
+  states: 1,
+  /** A piece of the content of the horizon's seal, with the horizon's epoch. */
+  content: 2,
+  /** A seal (`readBaseSeal`), whose own epoch is the number. */
+  seal: 3,
+  /** The leaf index (u64), the record and the content of the slot map, with the number 0. */
+  slots: 4,
+  /**
+   * A tile of level `kind - tile`. A base has all above the leaves, and the tiles of leaves with a
+   * seal or the slot map.
+   */
+  tile: 16,
+} as const;
+
+/** A part is read whole for the balances of one account, so it is small. */
+export const PART_STATES = 64;
+
+export interface BasePart {
+  readonly kind: number;
+  readonly epoch: number;
+  readonly number: number;
+  readonly words: Uint32Array;
+}
+
+/** Gives the words of a stored part, or null. */
+export type ReadPart = (kind: number, epoch: number, number: number) => Uint32Array | null;
+
+export interface BaseSeal extends Pick<SealFold, 'epoch' | 'leaf' | 'accountCount' | 'record'> {
+  readonly cursor: AuditCursor;
+  /** The generation of the log's key at the seal. */
+  readonly generation: number;
+}
+
+/** A base is stored under the epoch of its horizon. The unit's seal of that epoch may have a later one. */
+export interface StoredBase {
+  readonly epoch: number;
+  readonly sealEpoch: number;
+  readonly read: ReadPart;
+}
+
+const SealPartWord = { leaf: 0, row: 2, event: 4, generation: 6, record: 7 };
+const BODY = AuditRecordWord.body;
+const RECORDS_AT_ONCE = 4_096;
+const CONTENT_PIECE_WORDS = 8_192;
+
+export function readBaseSeal(words: Uint32Array): BaseSeal {
+  const record = words.slice(SealPartWord.record);
+  return {
+    epoch: record[BODY + SealBodyWord.epoch]!,
+    leaf: readSafeU64(words, SealPartWord.leaf),
+    accountCount: record[BODY + SealBodyWord.accountCount]!,
+    record,
+    cursor: {
+      row: readU64(words, SealPartWord.row),
+      event: readSafeU64(words, SealPartWord.event),
+    },
+    generation: words[SealPartWord.generation]!,
+  };
+}
+
+/** Gives the state from which a log continues at a base. Throws `audit_damaged` if a part is lost. */
+export function imageOf({ epoch, sealEpoch, read }: StoredBase): AuditImage & BaseSeal {
+  const seal = readBaseSeal(need(read, PartKind.seal, 0, sealEpoch));
+  const states = function* (): Generator<Uint32Array> {
+    for (let number = 0; number * PART_STATES < seal.accountCount; number += 1) {
+      yield need(read, PartKind.states, epoch, number);
+    }
+  };
+  return { ...seal, states: states() };
+}
+
+export function contentOf({ epoch, read }: StoredBase, { record }: BaseSeal): Uint32Array {
+  const length = Math.ceil(record[BODY + SealBodyWord.contentBytes]! / 4 / CONTENT_PIECE_WORDS);
+  return joinRows(Array.from({ length }, (_, i) => need(read, PartKind.content, epoch, i)));
+}
+
+/** Yields all parts of a stored base. Tiles may go on beyond its seal. Throws as `imageOf` does. */
+export function* partsOf(base: StoredBase): Generator<BasePart> {
+  const part = (kind: number, epoch: number, number: number): BasePart => {
+    return { kind, epoch, number, words: need(base.read, kind, epoch, number) };
+  };
+  const seal = imageOf(base);
+  const slots = part(PartKind.slots, 0, 0);
+  yield slots;
+  const slotsTile = Math.floor(readSafeU64(slots.words, 0) / TILE_HASHES);
+  yield part(PartKind.tile, 0, slotsTile);
+  for (let epoch = seal.epoch, last = slotsTile; epoch > 0; ) {
+    const older = part(PartKind.seal, 0, epoch);
+    const { leaf, record } = readBaseSeal(older.words);
+    const tile = Math.floor(leaf / TILE_HASHES);
+    yield older;
+    if (tile !== last && tile !== slotsTile) yield part(PartKind.tile, 0, tile);
+    [epoch, last] = [record[BODY + SealBodyWord.after]!, tile];
+  }
+  for (let level = 1; TILE_HASHES ** level <= seal.leaf + 1; level += 1) {
+    const hashes = Math.floor((seal.leaf + 1) / TILE_HASHES ** level);
+    for (let i = 0; i * TILE_HASHES < hashes; i += 1) yield part(PartKind.tile + level, 0, i);
+  }
+  yield* contentParts(base.epoch, contentOf(base, seal));
+  let number = 0;
+  for (const words of seal.states) {
+    yield { kind: PartKind.states, epoch: base.epoch, number: number++, words };
+  }
+}
+
+/**
+ * Yields the parts of the horizon's base, some or none after each few thousand records, and returns
+ * its seal. Parts may replace stored ones before the base is in force. Throws `audit_differs` if the
+ * records don't lead to the horizon's root.
+ */
+export function* makeBase(
+  { saltKey, hasher, source }: { saltKey: Uint8Array; hasher: Hasher; source: AuditSource },
+  former: StoredBase | null,
+  horizon: Horizon,
+): Generator<BasePart[], BaseSeal & { readonly content: Uint32Array }> {
+  const image = former && imageOf(former);
+  const tiles = new BaseTiles(former?.read ?? (() => null));
+  const log = new AuditLog({ saltKey, hashes: tiles, hasher }, image);
+  let seal = image && { ...image, content: contentOf(former, image) };
+  let generation = image?.generation ?? 0;
+  if (seal !== null) tiles.keepLeaf(seal.leaf);
+  while ((seal?.epoch ?? 0) < horizon.epoch) {
+    const batch = source.read(log.cursor, RECORDS_AT_ONCE);
+    const { records, contents } = batch;
+    if (records.length === 0) throw differs(horizon, 'end before its seal');
+    const parts: BasePart[] = [];
+    for (let at = 0, leaf = log.size; at < records.length; at += AUDIT_RECORD_WORDS, leaf += 1) {
+      const kind = kindAt(records, at);
+      if (kind === RECORD_KIND.keys) generation = records[at + BODY]!;
+      if (kind === RECORD_KIND.seal || kind === RECORD_KIND.slots) tiles.keepLeaf(leaf);
+      if (kind !== RECORD_KIND.slots) continue;
+      const record = records.subarray(at, at + AUDIT_RECORD_WORDS);
+      const words = joinRows([new Uint32Array(2), record, contents[0]!]);
+      writeSafeU64(words, 0, leaf);
+      parts.push({ kind: PartKind.slots, epoch: 0, number: 0, words });
+    }
+    const sealed = log.append(batch);
+    if (sealed !== null) {
+      seal = { ...sealed, generation, states: [] };
+      parts.push(sealPart(seal));
+    }
+    yield [...parts, ...tiles.takeFull()];
+  }
+  if (Buffer.compare(log.root(), horizon.root) !== 0 || seal!.cursor.row !== horizon.row) {
+    throw differs(horizon, 'are not those of the backup');
+  }
+  const { epoch } = horizon;
+  yield [...tiles.takeFull(), ...tiles.open()];
+  for (const part of contentParts(epoch, seal!.content)) yield [part];
+  for (let number = 0; number * PART_STATES < log.accountCount; number += 1) {
+    const words = log.statesFrom(number * PART_STATES, PART_STATES);
+    yield [{ kind: PartKind.states, epoch, number, words }];
+  }
+  return seal!;
+}
+
+function* contentParts(epoch: number, content: Uint32Array): Generator<BasePart> {
+  for (let at = 0, number = 0; at < content.length; at += CONTENT_PIECE_WORDS, number += 1) {
+    const words = content.subarray(at, at + CONTENT_PIECE_WORDS);
+    yield { kind: PartKind.content, epoch, number, words };
+  }
+}
+
+function sealPart({ epoch, leaf, cursor, generation, record }: BaseSeal): BasePart {
+  const words = joinRows([new Uint32Array(SealPartWord.record), record]);
+  writeSafeU64(words, SealPartWord.leaf, leaf);
+  writeU64(words, SealPartWord.row, cursor.row);
+  writeSafeU64(words, SealPartWord.event, cursor.event);
+  words[SealPartWord.generation] = generation;
+  return { kind: PartKind.seal, epoch: 0, number: epoch, words };
+}
+
+function need(read: ReadPart, kind: number, epoch: number, number: number): Uint32Array {
+  const words = read(kind, epoch, number);
+  if (words !== null) return words;
+  throw new AuditError('audit_damaged', `part ${kind}/${epoch}/${number} of the base is missing`);
+}
+
+function differs({ epoch }: Horizon, what: string): AuditError {
+  return new AuditError('audit_differs', `the records up to the horizon at epoch ${epoch} ${what}`);
+}
+
+interface Tile {
+  readonly number: number;
+  readonly words: Uint32Array;
+  hashes: number;
+}
+
+/** Holds the last tile of each level, and hands those on that belong to the base. */
+class BaseTiles implements HashStore {
+  readonly #read: ReadPart;
+  readonly #levels: Tile[] = [];
+  readonly #keptLeaves = new Set<number>();
+  readonly #full: BasePart[] = [];
+
+  constructor(read: ReadPart) {
+    this.#read = read;
+  }
+
+  keepLeaf(leaf: number): void {
+    this.#keptLeaves.add(Math.floor(leaf / TILE_HASHES));
+  }
+
+  write(level: number, index: number, hashes: Uint8Array): void {
+    const tile = this.#tile(level, index);
+    bytesOf(tile.words).set(hashes, (index % TILE_HASHES) * HASH_BYTES);
+    tile.hashes = (index % TILE_HASHES) + hashes.length / HASH_BYTES;
+  }
+
+  read(level: number, index: number, count: number): Uint8Array {
+    const from = (index % TILE_HASHES) * HASH_BYTES;
+    return bytesOf(this.#tile(level, index).words).subarray(from, from + count * HASH_BYTES);
+  }
+
+  takeFull(): BasePart[] {
+    return this.#full.splice(0);
+  }
+
+  open(): BasePart[] {
+    return this.#levels.flatMap((tile, level) => this.#partsOf(level, tile));
+  }
+
+  #tile(level: number, index: number): Tile {
+    const number = Math.floor(index / TILE_HASHES);
+    const last = this.#levels[level];
+    if (last?.number === number) return last;
+    if (last !== undefined) this.#full.push(...this.#partsOf(level, last));
+    const words = new Uint32Array((TILE_HASHES * HASH_BYTES) / 4);
+    // The log only grows, so only its first tile of a level can be that of the former base.
+    const stored = last === undefined ? this.#read(PartKind.tile + level, 0, number) : null;
+    words.set(stored ?? []);
+    this.#levels[level] = { number, words, hashes: (stored?.byteLength ?? 0) / HASH_BYTES };
+    return this.#levels[level];
+  }
+
+  #partsOf(level: number, { number, words, hashes }: Tile): BasePart[] {
+    if (level === 0 && !this.#keptLeaves.has(number)) return [];
+    const used = words.subarray(0, (hashes * HASH_BYTES) / 4);
+    return [{ kind: PartKind.tile + level, epoch: 0, number, words: used }];
+  }
+}
