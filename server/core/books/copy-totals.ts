@@ -8,6 +8,7 @@ import {
 import { fitsHash, NOTE_BODY_WORDS, NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
 import { EvenkeelError } from '../error.ts';
 import { safeIntegerAt, u64At } from '../words.ts';
+import { type BooksBase, decodeBase, KeptTotals } from './base.ts';
 import { type BooksChunk, type BooksState, COPY_ROW_WORDS, CopyTable } from './copy.ts';
 import { sequenceOfNote } from './notes.ts';
 import { addSums, burntSum, eventsSum, historySum, requestedSum, transfersSum } from './sum.ts';
@@ -30,9 +31,12 @@ export class CopyTotals {
   #lastRowTimestamp: bigint;
   /** The notes of these events have not come yet. The map leads from a sequence to the body. */
   readonly #owedNotes = new Map<number, Uint32Array>();
+  readonly #kept = new KeptTotals();
+  /** This base has come. If the copy had no rows before, it `isStart`, and needs what is kept. */
+  base: (BooksBase & { readonly isStart: boolean }) | null = null;
 
   /** The copy starts from the rows of `has`. */
-  constructor(has: BooksState) {
+  constructor(has: Pick<BooksState, RowsField>) {
     this.#transferCount = has.transferCount;
     this.#requestedCount = has.requestedCount;
     this.#rowSum = has.rowSum;
@@ -78,12 +82,22 @@ export class CopyTotals {
       case CopyTable.notes:
         this.#takeNotes(rows);
         break;
+      case CopyTable.base:
+        this.#takeBase(decodeBase(rows));
+        break;
+      case CopyTable.keptTransfers:
+      case CopyTable.keptRequested:
+      case CopyTable.keptIds:
+      case CopyTable.keptNotes:
+        if (this.base === null) throw differs('kept rows come without their base');
+        this.#kept.add(rows, rowWords);
+        break;
     }
   }
 
-  /** The totals of the rows that never change. Throws `copy_differs` if a note is missing. */
+  /** The totals of the rows that never change. Throws `copy_differs` if anything is missing. */
   get rows(): Pick<BooksState, RowsField> {
-    this.#assertAllNotes();
+    this.#assertComplete();
     return {
       transferCount: this.#transferCount,
       requestedCount: this.#requestedCount,
@@ -94,7 +108,7 @@ export class CopyTotals {
   }
 
   finish(state: BooksState): void {
-    this.#assertAllNotes();
+    this.#assertComplete();
     const found: readonly [string, number | bigint, number | bigint][] = [
       ['transfers', this.#transferCount, state.transferCount],
       ['last row timestamp', this.#lastRowTimestamp, state.lastRowTimestamp],
@@ -132,8 +146,25 @@ export class CopyTotals {
     }
   }
 
-  #assertAllNotes(): void {
+  #assertComplete(): void {
     for (const sequence of this.#owedNotes.keys()) throw differs(`note ${sequence} is missing`);
+    const { keptCount, keptSum } = this.base ?? this.#kept;
+    if (keptCount === this.#kept.keptCount && keptSum === this.#kept.keptSum) return;
+    throw differs('the rows behind the base are not those that it keeps');
+  }
+
+  #takeBase(base: BooksBase): void {
+    const isStart = this.#eventCount === 0 && this.#transferCount === 0;
+    this.base = { ...base, isStart };
+    if (!isStart) {
+      if (this.#eventCount >= base.eventCount && this.#lastRowTimestamp >= base.horizon.row) return;
+      throw differs('the source has deleted rows that this replica lacks, so it starts anew');
+    }
+    this.#transferCount = base.transferCount;
+    this.#requestedCount = base.requestedCount;
+    this.#eventCount = base.eventCount;
+    this.#rowSum = base.rowSum;
+    this.#lastRowTimestamp = base.horizon.row;
   }
 
   #assertAscending(rows: Uint32Array): void {

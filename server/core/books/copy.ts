@@ -12,6 +12,7 @@ import {
   TRANSFER_ROW_WORDS,
 } from '../../../ledger/layout.ts';
 import { noteEnd } from '../../../ledger/note.ts';
+import { BASE_WORDS, KEPT_ID_WORDS } from './base.ts';
 import type { RowSums } from './sum.ts';
 
 /** Describes books at one index, without their rows. */
@@ -33,6 +34,10 @@ export interface BooksState extends RowSums {
   readonly keyGeneration: number;
   readonly membership: Uint8Array | null;
   readonly slots: Uint16Array | null;
+  /** These are the words of the unit's horizon, if it has one. */
+  readonly horizon?: Uint32Array | undefined;
+  /** The epoch of the base's horizon, if these books have a base. Replicas differ in this. */
+  readonly baseEpoch?: number | undefined;
 }
 
 /** These numbers are part of the protocol between servers, so one is never used again. */
@@ -49,6 +54,12 @@ export const CopyTable = {
   seals: 10,
   events: 11,
   notes: 12,
+  base: 13,
+  baseParts: 14,
+  keptTransfers: 15,
+  keptRequested: 16,
+  keptIds: 17,
+  keptNotes: 18,
 } as const;
 
 /** A row of each table has this many words, in the forms of layout.ts. */
@@ -66,6 +77,12 @@ export const COPY_ROW_WORDS: Readonly<Record<number, number>> = {
   [CopyTable.events]: EVENT_ROW_WORDS,
   /** Notes differ in length (note.ts), and a chunk has whole ones. */
   [CopyTable.notes]: 1,
+  [CopyTable.base]: BASE_WORDS,
+  [CopyTable.baseParts]: 1,
+  [CopyTable.keptTransfers]: TRANSFER_ROW_WORDS,
+  [CopyTable.keptRequested]: REQUESTED_ROW_WORDS,
+  [CopyTable.keptIds]: KEPT_ID_WORDS,
+  [CopyTable.keptNotes]: 1,
 };
 
 /** Whole rows of one table. The receiver owns the buffer. */
@@ -92,6 +109,10 @@ export interface BooksOffer {
  *
  * A note comes after its event, and without its content if it is erased by then. The receiver
  * applies each erasure among the events to the notes that it has.
+ *
+ * If the source has a newer base (base.ts) than the receiver, that comes first, with its parts and
+ * all that is kept behind it. Rows then begin after the base. The receiver must have all rows up to
+ * the base, or none at all.
  */
 export interface BooksReading {
   /** Call this first. */
@@ -154,8 +175,8 @@ export interface BooksBuild {
 
 /** Cuts rows into chunks that fit into one message each. */
 export function* chunksOf(table: number, rows: Uint32Array): Generator<BooksChunk> {
-  if (table === CopyTable.notes) {
-    yield* chunksOfNotes(rows);
+  if (table === CopyTable.notes || table === CopyTable.keptNotes) {
+    yield* chunksOfNotes(table, rows);
     return;
   }
   const rowWords = COPY_ROW_WORDS[table]!;
@@ -163,8 +184,7 @@ export function* chunksOf(table: number, rows: Uint32Array): Generator<BooksChun
   for (let at = 0; at < rows.length; at += words) yield { table, rows: rows.slice(at, at + words) };
 }
 
-function* chunksOfNotes(notes: Uint32Array): Generator<BooksChunk> {
-  const table = CopyTable.notes;
+function* chunksOfNotes(table: number, notes: Uint32Array): Generator<BooksChunk> {
   for (let from = 0, to = 0; from < notes.length; from = to) {
     while (to < notes.length && noteEnd(notes, to) - from <= copyRowsMax(table)) {
       to = noteEnd(notes, to);

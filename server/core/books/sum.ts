@@ -49,6 +49,10 @@ export function addSums(sum: number, a: number, b = 0, c = 0, d = 0): number {
   return (((sum + a) % SUM_END) + b + c + d) % SUM_END;
 }
 
+export function subtractSum(sum: number, part: number): number {
+  return (sum - part + SUM_END) % SUM_END;
+}
+
 export function transfersSum(rows: Uint32Array): number {
   return sumOf(rows, TRANSFER_ROW_WORDS, TRANSFER_CRC_WORDS);
 }

@@ -1,4 +1,5 @@
 import { decodeMembership } from '../../../consensus/membership.ts';
+import { HORIZON_WORDS } from '../../../ledger/horizon.ts';
 import { SLOT_COUNT } from '../../../ledger/layout.ts';
 import type { BooksState } from '../books/copy.ts';
 
@@ -37,6 +38,7 @@ export function encodeState({ state, parts }: SentState): Uint8Array {
     lastRowTimestamp: String(state.lastRowTimestamp),
     membership: state.membership && [...state.membership],
     slots: state.slots && [...state.slots],
+    horizon: state.horizon && [...state.horizon],
   });
   return asciiBytes(text);
 }
@@ -61,6 +63,10 @@ export function decodeState(bytes: Uint8Array): SentState | null {
   const counts = found as unknown as Record<(typeof COUNTS)[number], number>;
   const slots = found.slots === null ? null : Uint16Array.from(found.slots as number[]);
   if (slots !== null && slots.length !== SLOT_COUNT) return null;
+  const { horizon, baseEpoch } = found as { horizon?: number[]; baseEpoch?: number };
+  if (horizon !== undefined && !(isNumbers(horizon, 2 ** 32) && horizon.length === HORIZON_WORDS))
+    return null;
+  if (baseEpoch !== undefined && !isNumbers([baseEpoch], 2 ** 32)) return null;
   const state: BooksState = {
     unit: counts.unit,
     index: counts.index,
@@ -79,6 +85,8 @@ export function decodeState(bytes: Uint8Array): SentState | null {
     burntSum: counts.burntSum,
     membership: found.membership === null ? null : Uint8Array.from(found.membership as number[]),
     slots,
+    horizon: horizon && Uint32Array.from(horizon),
+    baseEpoch,
   };
   return { state, parts: found.parts === true };
 }

@@ -20,8 +20,9 @@ import { ArbiterThread } from '../arbiter/thread.ts';
 import { Audit } from '../audit/audit.ts';
 import { AuditCalls } from '../audit/calls.ts';
 import { removeStoreInBackground, storeFile } from '../audit/log/store.ts';
-import { AuditKeys } from '../audit/signing/keys.ts';
+import { AuditKeys, originOf } from '../audit/signing/keys.ts';
 import { troublesOf } from '../audit/troubles.ts';
+import { Archiver } from '../books/archive/archiver.ts';
 import { BooksDamage } from '../books/file/checked-file.ts';
 import { booksFile } from '../books/file/connection.ts';
 import { waitForLocks } from '../books/file/wait-for-locks.ts';
@@ -95,6 +96,7 @@ export class ServerProcess {
   readonly #access: Access;
   readonly #readiness: Readiness;
   readonly #audit: Audit | null;
+  readonly #archiver: Archiver | null;
   readonly #calls: ServerCalls;
   readonly #flushThread = new FlushThread();
   readonly #arbiter = new ArbiterThread();
@@ -255,6 +257,14 @@ export class ServerProcess {
         new AuditCalls(new ServerCalls(channels)),
         log,
       );
+    this.#archiver =
+      audit &&
+      new Archiver({
+        books: () => this.#storage.books,
+        saltKeyOf: (unit) =>
+          AuditKeys.read(audit.secretFile).saltKey(originOf(config.clusterId, unit)),
+        log,
+      });
     this.#access = openAccess({
       ...{ config, tls, issuers, log, core: this.#core, dataFolder: folder.path },
       calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
@@ -350,6 +360,7 @@ export class ServerProcess {
     this.#calls.close();
     this.#arbiter.close();
     await this.#access.close();
+    this.#archiver?.close();
     await this.#audit?.close();
     await this.#storage.close();
     await Promise.all(this.#removals);

@@ -8,6 +8,8 @@ export type CopyTask =
       readonly have: BooksState | null;
       readonly partRows: number | null;
     }
+  /** Gives the chunks of `newBase`. */
+  | { readonly kind: 'base'; readonly file: string; readonly saltKey: Uint8Array }
   | {
       readonly kind: 'build';
       /** The thread creates this generation, or continues with what is there of it. */

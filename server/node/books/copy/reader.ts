@@ -1,3 +1,4 @@
+import { type BasePart, partsOf } from '../../../../ledger/audit/base.ts';
 import {
   BURNT_ROW_WORDS,
   BurntRowWord,
@@ -6,6 +7,7 @@ import {
   OPEN_ROW_WORDS,
 } from '../../../../ledger/layout.ts';
 import { joinRows } from '../../../../ledger/state/seals.ts';
+import { type BooksBase, encodeBase } from '../../../core/books/base.ts';
 import {
   type BooksChunk,
   type BooksOffer,
@@ -15,6 +17,9 @@ import {
   copyRowsMax,
   isPartNext,
 } from '../../../core/books/copy.ts';
+import { Kept } from '../archive/kept.ts';
+import { partChunks } from '../archive/new-base.ts';
+import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { idWords, u64Of } from '../file/columns.ts';
 import { readMeta } from '../file/schema.ts';
@@ -41,23 +46,48 @@ type BurntColumns = [Uint8Array, number, number, number];
 export class CopyReader {
   readonly offer: BooksOffer;
   readonly #file: CheckedFile;
-  readonly #have: BooksState | null;
+  readonly #archive: BaseReader;
+  readonly #base: BooksBase | null;
+  readonly #isBaseNew: boolean;
+  /** Rows and events come from here on. */
+  readonly #after: bigint;
+  readonly #afterEvent: number;
   readonly #partRows: number;
 
   constructor(path: string, have: BooksState | null, partRows: number | null) {
     const file = new CheckedFile(path);
     this.#file = file;
-    this.#have = have;
+    this.#archive = new BaseReader(file.database);
     file.database.exec('BEGIN');
     const state = readState(file);
+    this.#base = this.#archive.base;
+    this.#isBaseNew = (state.baseEpoch ?? 0) > (have?.baseEpoch ?? 0);
+    const [row, baseRow] = [have?.lastRowTimestamp ?? 0n, this.#archive.row];
+    this.#after = row > baseRow ? row : baseRow;
+    this.#afterEvent = Math.max(have?.eventCount ?? 0, this.#base?.eventCount ?? 0);
     const isPart = isPartNext(have, state, partRows);
     if (isPart) file.database.exec('COMMIT');
     this.offer = { state, isPart };
     this.#partRows = partRows ?? 0;
   }
 
-  chunks(): Generator<BooksChunk> {
-    return this.offer.isPart ? this.#part() : this.#whole();
+  *chunks(): Generator<BooksChunk> {
+    if (this.#isBaseNew) yield* this.#baseChunks();
+    yield* this.offer.isPart ? this.#part() : this.#whole();
+    // A part is read in many transactions, and rows may have been deleted in between.
+    if (this.#archive.base?.horizon.epoch === this.offer.state.baseEpoch) return;
+    throw new Error('more rows were archived meanwhile');
+  }
+
+  close(): void {
+    this.#file.database.close();
+  }
+
+  *#baseChunks(): Generator<BooksChunk> {
+    const base = this.#base!;
+    yield { table: CopyTable.base, rows: encodeBase(base) };
+    yield* partChunks(partsOf(this.#archive.stored(base)).map((part): BasePart[] => [part]));
+    yield* new Kept(this.#file, base).chunks();
   }
 
   /**
@@ -66,8 +96,7 @@ export class CopyReader {
    */
   *#part(): Generator<BooksChunk> {
     const { lastRowTimestamp, eventCount } = this.offer.state;
-    const after = this.#have?.lastRowTimestamp ?? 0n;
-    const events = this.#have?.eventCount ?? 0;
+    const [after, events] = [this.#after, this.#afterEvent];
     const rows = new CopyRows(this.#file);
     const upTo = yield* rows.transfers(after, lastRowTimestamp, this.#partRows);
     yield* rows.requested(after, upTo);
@@ -77,7 +106,7 @@ export class CopyReader {
   }
 
   *#whole(): Generator<BooksChunk> {
-    const after = this.#have?.lastRowTimestamp ?? 0n;
+    const after = this.#after;
     const file = this.#file;
     const rows = new CopyRows(file);
     for (const accounts of readAccounts(file, () => {})) {
@@ -99,7 +128,7 @@ export class CopyReader {
       yield* chunksOf(table, readSealed(file, name, key, words));
     }
     yield* chunksOf(CopyTable.seals, readSeals(file));
-    yield* rows.events(BigInt(this.#have?.eventCount ?? 0), LAST);
+    yield* rows.events(BigInt(this.#afterEvent), LAST);
   }
 
   *#burnt(): Generator<BooksChunk> {
@@ -130,6 +159,7 @@ export class CopyReader {
 export function readState(file: Pick<CheckedFile, 'database' | 'reading'>): BooksState {
   const meta = file.reading('meta', () => readMeta(file.database));
   const { membership, slots } = meta;
+  const { horizon, base } = new BaseReader(file.database);
   return {
     unit: meta.unit,
     index: meta.index,
@@ -148,5 +178,7 @@ export function readState(file: Pick<CheckedFile, 'database' | 'reading'>): Book
     burntSum: meta.burntSum,
     membership: membership && new Uint8Array(membership),
     slots: slots && new Uint16Array(new Uint8Array(slots).buffer),
+    horizon,
+    baseEpoch: base?.horizon.epoch,
   };
 }

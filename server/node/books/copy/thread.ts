@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { COPY_WORKER } from '../../../../package/files.ts';
-import type { BooksChunk, BooksOffer, BooksReading, BooksState } from '../../../core/books/copy.ts';
+import type { BooksChunk, BooksOffer, BooksReading } from '../../../core/books/copy.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import type { CopyTask, FromCopy, ToCopy } from './messages.ts';
 
@@ -61,8 +61,8 @@ export class CopyThread {
 export class SqliteReading implements BooksReading {
   readonly #thread: CopyThread;
 
-  constructor(file: string, have: BooksState | null, partRows: number | null) {
-    this.#thread = new CopyThread({ kind: 'read', file, have, partRows });
+  constructor(task: CopyTask & { readonly kind: 'read' | 'base' }) {
+    this.#thread = new CopyThread(task);
   }
 
   open(done: (error: Error | null, offer: BooksOffer | null) => void): void {

@@ -1,6 +1,8 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { BooksChunk } from '../../../core/books/copy.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { workInBackground } from '../../priority.ts';
+import { newBase } from '../archive/new-base.ts';
 import type { CopyTask, FromCopy, ToCopy } from './messages.ts';
 import { CopyReader } from './reader.ts';
 import { CopyWriter } from './writer.ts';
@@ -46,6 +48,11 @@ async function answerTo(message: ToCopy): Promise<FromCopy> {
 }
 
 async function open(): Promise<FromCopy> {
+  if (task.kind === 'base') {
+    workInBackground();
+    chunks = newBase(task.file, task.saltKey);
+    return { error: null };
+  }
   if (task.kind === 'read') {
     const reader = new CopyReader(task.file, task.have, task.partRows);
     chunks = reader.chunks();

@@ -2,15 +2,18 @@ import type { Database } from 'better-sqlite3';
 import {
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
+  RuleVersion,
   SEAL_ROW_WORDS,
   SealRowWord,
   TRANSFER_ROW_WORDS,
 } from '../../../../ledger/layout.ts';
+import { partsIn } from '../../../core/books/base.ts';
 import { type BooksChunk, type BooksState, CopyTable } from '../../../core/books/copy.ts';
 import { CopyTotals } from '../../../core/books/copy-totals.ts';
 import { erasuresIn, hasAskedErasure } from '../../../core/books/notes.ts';
 import { u64At } from '../../../core/words.ts';
 import { syncPath } from '../../files/sync-path.ts';
+import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, openToBuild } from '../file/connection.ts';
 import { NOTE_TABLES } from '../file/note-tables.ts';
@@ -112,6 +115,7 @@ export class CopyWriter {
       burntCount: 0,
       burntSum: 0,
       decisionCount: 0,
+      baseEpoch: new BaseReader(this.#database).base?.horizon.epoch,
     };
     this.#writeMeta(this.#has);
     this.#database.exec('COMMIT');
@@ -163,7 +167,33 @@ export class CopyWriter {
       case CopyTable.notes:
         this.#putNotes(rows);
         break;
+      default:
+        this.#addToBase(chunk);
     }
+  }
+
+  /** A copy that has the rows up to the base needs only its parts, and the index of kept rows. */
+  #addToBase({ table, rows }: BooksChunk): void {
+    const database = this.#database;
+    const base = this.#totals.base!;
+    if (table === CopyTable.base) {
+      const meta = readMeta(database);
+      const formatVersion = upgradeFormat(database, meta.formatVersion, RuleVersion.horizon);
+      writeMeta(database, { ...meta, formatVersion });
+      if (!isAppendOnly(meta.formatVersion))
+        this.#indexes = new BulkIndexes(database, formatVersion);
+      putBase(database, base);
+    }
+    if (table === CopyTable.baseParts) putParts(database, partsIn(rows));
+    if (table === CopyTable.keptTransfers) indexKeptRows(database, rows, base.horizon);
+    if (!base.isStart) return;
+    if (table === CopyTable.keptTransfers) {
+      this.#rows.insert(rows, this.#format);
+      this.#indexes.insertKept(rows, base.horizon);
+    }
+    if (table === CopyTable.keptRequested) this.#pending.insertRequested(rows);
+    if (table === CopyTable.keptIds) this.#indexes.insertKeptIds(rows);
+    if (table === CopyTable.keptNotes) this.#putNotes(rows);
   }
 
   finish(state: BooksState): void {
@@ -181,12 +211,17 @@ export class CopyWriter {
   }
 
   #writeMeta(state: BooksState): void {
-    const { lastRowTimestamp: _, slots, ...meta } = state;
+    const { lastRowTimestamp: _, baseEpoch: __, horizon, slots, ...meta } = state;
     const epoch = this.#database.prepare('SELECT coalesce(max(epoch), 0) FROM seal').pluck();
     const former = this.#format;
     const formatVersion = upgradeFormat(this.#database, former, state.ruleVersion);
     if (formatVersion !== former) this.#indexes = new BulkIndexes(this.#database, formatVersion);
     this.#indexes.save(state.transferCount);
+    if (horizon !== undefined) {
+      putHorizon(this.#database, horizon);
+      // The source may not have deleted as much as this replica.
+      this.#database.exec('UPDATE archive SET pruned = 0');
+    }
     if (this.#hasErased) putErasedIndex(this.#database, state.index);
     writeMeta(this.#database, {
       ...meta,

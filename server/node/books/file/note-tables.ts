@@ -3,7 +3,8 @@
  * moves rows to another, even with `secure_delete`. It never moves the rows of a table that only
  * grows at its end and whose rows keep their size. So all that tells of a note's content lies in
  * such tables, and an erasure overwrites it in place with as many bytes. No B-tree has a key that
- * is made of the content. What remains then is the WAL, which `BooksWriter.emptyWal` removes.
+ * is made of the content. Archived notes are deleted with care (notes/delete.ts).
+ * What remains then is the WAL, which `BooksWriter.emptyWal` removes.
  */
 import { RECORD_KIND } from '../../../../ledger/audit-layout.ts';
 import { EventRowWord, WORD_BYTES } from '../../../../ledger/layout.ts';

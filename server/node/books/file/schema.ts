@@ -4,6 +4,7 @@ import { EMPTY_DIGEST } from '../../../../ledger/fold.ts';
 import { RuleVersion } from '../../../../ledger/layout.ts';
 import { NO_ROW_SUMS, type RowSums } from '../../../core/books/sum.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { BASE_TABLES } from './base.ts';
 import { BLOCKING_ROWS } from './blocking-rows.ts';
 import { NOTE_TABLES } from './note-tables.ts';
 import { noteView } from './note-view.ts';
@@ -24,13 +25,16 @@ const BLOCKS_FORMAT_VERSION = 13;
 /** What changes often or in scattered places is appended, and not updated in a tree. */
 const APPEND_FORMAT_VERSION = 14;
 /** Transfers may have notes (note-tables.ts). */
-export const FORMAT_VERSION = 15;
+const NOTES_FORMAT_VERSION = 15;
+/** Rows behind a base may be gone (base.ts). */
+export const FORMAT_VERSION = 16;
 const FORMATS = [
   FIRST_FORMAT_VERSION,
   COMPACT_FORMAT_VERSION,
   CHANGES_FORMAT_VERSION,
   BLOCKS_FORMAT_VERSION,
   APPEND_FORMAT_VERSION,
+  NOTES_FORMAT_VERSION,
   FORMAT_VERSION,
 ];
 
@@ -196,7 +200,12 @@ export const UPGRADES = [
     ruleVersion: RuleVersion.appendOnlyBooks,
     tables: ACCOUNT_BLOCKS + RUN_TABLES,
   },
-  { format: FORMAT_VERSION, ruleVersion: RuleVersion.notes, tables: NOTE_TABLES + BLOCKING_ROWS },
+  {
+    format: NOTES_FORMAT_VERSION,
+    ruleVersion: RuleVersion.notes,
+    tables: NOTE_TABLES + BLOCKING_ROWS,
+  },
+  { format: FORMAT_VERSION, ruleVersion: RuleVersion.horizon, tables: BASE_TABLES },
 ] as const;
 
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */
@@ -273,6 +282,10 @@ export function isAppendOnly(format: number): boolean {
 
 export function hasNotes(format: number): boolean {
   return format > APPEND_FORMAT_VERSION;
+}
+
+export function hasBase(format: number): boolean {
+  return format > NOTES_FORMAT_VERSION;
 }
 
 function putViews(database: Database, format: number): void {

@@ -41,6 +41,13 @@ export class IdRuns {
     return stored === undefined ? null : this.#entriesOf(stored);
   }
 
+  /** Gives the entries of the run that follows this one, or of the first one for null. */
+  after(run: Uint32Array | null): Uint32Array | null {
+    const key = run === null ? Buffer.alloc(0) : Buffer.concat([lastKeyOf(run), Buffer.of(0)]);
+    const stored = this.#statement()?.get(key) as Stored | undefined;
+    return stored === undefined ? null : this.#entriesOf(stored);
+  }
+
   /** Yields the runs in order, from the one that `reaching` gives. */
   *from(id: Uint32Array): Generator<Uint32Array> {
     for (const stored of this.#statement()?.iterate(keyOf(id, 0)) ?? []) {

@@ -22,8 +22,8 @@ import { readNotes } from './rows.ts';
 export const PART_SEQUENCES = 1 << 13;
 const PLACE_BITS = PART_SEQUENCES - 1;
 const PIECE_ENTRIES = 1_000;
-const PART_PIECES = Math.ceil(PART_SEQUENCES / PIECE_ENTRIES);
-const NO_ENTRY = 0xffff_ffff;
+export const PART_PIECES = Math.ceil(PART_SEQUENCES / PIECE_ENTRIES);
+export const NO_ENTRY = 0xffff_ffff;
 
 const PIECES = 'SELECT entries FROM note_reference WHERE place BETWEEN ? AND ? ORDER BY place';
 

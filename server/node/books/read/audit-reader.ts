@@ -9,7 +9,9 @@ import {
   TransferRowWord,
 } from '../../../../ledger/layout.ts';
 import { joinRows } from '../../../../ledger/state/seals.ts';
+import { EvenkeelError } from '../../../core/error.ts';
 import { u64At } from '../../../core/words.ts';
+import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { openToRead } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
@@ -41,7 +43,7 @@ const FIRST_EVENTS = 64;
 
 /**
  * The reader may be in any thread, beside the thread that writes the file. It throws `BooksDamage`
- * for a damaged row. Close it before the writer, for only the last writer to close a file removes
+ * for a damaged row, and `archived` for a cursor behind the base. Close it before the writer, for only the last writer to close a file removes
  * its WAL.
  */
 export class AuditReader implements AuditSource {
@@ -82,6 +84,11 @@ export class AuditReader implements AuditSource {
     return (handle.get(id) as number | undefined) ?? null;
   }
 
+  /** The result reads the generation that is in force now, so don't keep it. */
+  get archive(): BaseReader {
+    return this.#inForce().archive;
+  }
+
   format(): number {
     return readMeta(this.#inForce().file.database).formatVersion;
   }
@@ -107,6 +114,7 @@ class OpenFile {
   readonly file: CheckedFile;
   readonly rows: StoredRows;
   readonly notes: NoteReader;
+  readonly archive: BaseReader;
   readonly #requested: Statement;
   readonly #events: Statement;
   readonly #count: Statement;
@@ -120,6 +128,7 @@ class OpenFile {
     readMeta(database);
     this.rows = new StoredRows(this.file);
     this.notes = new NoteReader(this.file);
+    this.archive = new BaseReader(database);
     this.#requested = database.prepare(REQUESTED).raw();
     this.#events = database.prepare(EVENTS).pluck();
     this.#count = database.prepare('SELECT transfer_count FROM meta').pluck();
@@ -137,6 +146,11 @@ class OpenFile {
   }
 
   #read(after: AuditCursor, limit: number): AuditBatch {
+    const { base } = this.archive;
+    if (base !== null && after.event < base.eventCount) {
+      const time = new Date(Number(base.horizon.time / 1_000_000n)).toISOString();
+      throw new EvenkeelError('archived', `archived: the records up to ${time} are in the backup`);
+    }
     const rows = this.rows.within({ from: after.row + 1n, to: TIMESTAMP_MAX, limit });
     const last = rows.length === 0 ? after.row : timeOf(rows, rows.length - TRANSFER_ROW_WORDS);
     const requested = rows.length === 0 ? rows : this.#readRequested(after.row, last);

@@ -1,17 +1,20 @@
 import type { Statement } from 'better-sqlite3';
 import { copy, greater } from '../../../../ledger/u128.ts';
+import { writeU64 } from '../../../../ledger/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { idColumn, idWords } from '../file/columns.ts';
 import { wordsOf } from '../file/sealed.ts';
 import { ENTRY_WORDS, placeAfter } from '../ids/entries.ts';
 import { IdRuns, keyOf, RUNS_TABLE } from '../ids/runs.ts';
-import { IDS, keyAfter } from '../runs/entries.ts';
+import { IDS, keyAfter, swapOrder } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';
 
 /** With a bare variable as its limit, SQLite would compile the statement anew for each call. */
 const AFTER = `SELECT CAST(group_concat(id, '') AS BLOB) FROM
   (SELECT id FROM transfer_id WHERE id > ? AND id <= ? ORDER BY id LIMIT +?)`;
 const GREATEST = 'SELECT max(id) FROM transfer_id';
+const SINGLES = `SELECT id, timestamp, burnt FROM transfer_id WHERE id > ? ORDER BY id LIMIT +?`;
+const ENTRIES_AT_ONCE = 4_096;
 const ID_WORDS = 4;
 const LAST_KEY = new Uint8Array(16).fill(0xff);
 
@@ -51,6 +54,35 @@ export class IdReader {
       return merged(inRuns, this.#singlesAfter(id, last, limit), limit);
     };
     return this.#file.reading('transfer_id', () => this.#runs.reading(read));
+  }
+
+  /**
+   * Yields the entries (ids/entries.ts) of all transfers up to this timestamp, and of some later ones,
+   * in no order. No transaction stays open in between.
+   */
+  *entries(until: bigint): Generator<Uint32Array> {
+    const singles = this.#file.database.prepare(SINGLES).raw().safeIntegers();
+    for (let last: Uint8Array = new Uint8Array(0); ; ) {
+      const all = singles.all(last, ENTRIES_AT_ONCE) as [Uint8Array, bigint, bigint][];
+      if (all.length === 0) break;
+      last = all.at(-1)![0];
+      const booked = all.filter(([, , burnt]) => burnt === 0n);
+      const entries = new Uint32Array(booked.length * ENTRY_WORDS);
+      for (const [i, [id, timestamp]] of booked.entries()) {
+        entries.set(idWords(id), i * ENTRY_WORDS);
+        writeU64(entries, i * ENTRY_WORDS + ID_WORDS, timestamp);
+      }
+      yield entries;
+    }
+    for (let run = this.#olderRuns.after(null); run; run = this.#olderRuns.after(run)) yield run;
+    for (let start: Uint32Array = new Uint32Array(IDS.keyWords); ; ) {
+      const read = () => this.#runs.from(IDS, start, ENTRIES_AT_ONCE, 0n, until);
+      const entries = this.#runs.reading(read);
+      if (entries.length === 0) return;
+      start = keyAfter(entries.subarray(-IDS.keyWords));
+      for (let at = 0; at < entries.length; at += ENTRY_WORDS) swapOrder(entries, at);
+      yield entries;
+    }
   }
 
   #inRunsAfter(id: Uint32Array | null, limit: number): Uint32Array {

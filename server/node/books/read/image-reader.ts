@@ -13,6 +13,7 @@ import {
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import { joinRows } from '../../../../ledger/state/seals.ts';
+import { BaseReader } from '../file/base.ts';
 import { readBlockingRows } from '../file/blocking-rows.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
@@ -51,6 +52,7 @@ export function readImage(file: CheckedFile, rows: RowReader, indexNow: () => nu
       transferCount,
       eventCount,
       keyGeneration,
+      horizon: rows.archive.horizon,
       membership: membership && new Uint8Array(membership),
       slots: slots ? new Uint16Array(new Uint8Array(slots).buffer) : null,
       opened: readSealed(file, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS),
@@ -151,5 +153,6 @@ export function readSeals(file: CheckedFile): Uint32Array {
 export function readLastRowTimestamp(file: Pick<CheckedFile, 'database' | 'reading'>): bigint {
   const last = file.database.prepare('SELECT max(timestamp) FROM transfer_row').pluck();
   const timestamp = file.reading('transfer_row', () => last.safeIntegers().get());
-  return (timestamp as bigint | null) ?? 0n;
+  const [stored, base] = [(timestamp as bigint | null) ?? 0n, new BaseReader(file.database).row];
+  return stored > base ? stored : base;
 }

@@ -5,7 +5,6 @@ import {
   PendingState,
   TIMEOUT_ROW_WORDS,
   TimeoutRowWord,
-  TransferRowWord,
 } from '../../../../ledger/layout.ts';
 import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -36,14 +35,6 @@ export class PendingReader {
          ORDER BY timestamp LIMIT ${PIECE_ROWS}`,
       )
       .raw();
-  }
-
-  /** Gives the state of the pending transfer whose row this is. A missing state is damage. */
-  stateOf(row: Uint32Array): number {
-    const timestamp = u64At(row, TransferRowWord.rowTimestamp);
-    const pending = this.rowAt(timestamp);
-    if (pending !== null) return pending[PendingRowWord.state]!;
-    throw this.#file.damage('pending_row', `row ${timestamp} is missing`);
   }
 
   /** Gives the PENDING row of the pending transfer with this row timestamp, or null. */

@@ -1,14 +1,28 @@
 import type { Statement } from 'better-sqlite3';
+import { PART_STATES, PartKind } from '../../../../ledger/audit/base.ts';
+import { STATE_WORDS, StateWord } from '../../../../ledger/audit-layout.ts';
 import type { BooksImage } from '../../../../ledger/fold.ts';
-import type { HistoryBalances, LookUp, ScanQuery } from '../../../core/books/books.ts';
+import { BALANCES_WORDS } from '../../../../ledger/layout.ts';
+import type {
+  AccountTransfersQuery,
+  HistoryBalances,
+  LookUp,
+  ScanQuery,
+} from '../../../core/books/books.ts';
+import type { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { idColumn } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
+import { prepared } from '../file/prepared.ts';
 import { HistoryReader } from './history-reader.ts';
 import { IdReader } from './id-reader.ts';
 import { readImage } from './image-reader.ts';
 import { NoteReader } from './note-reader.ts';
 import { RowReader } from './row-reader.ts';
 import { ScanReader } from './scan-reader.ts';
+import { walkTransfers } from './walk.ts';
+
+const KEPT = 'SELECT timestamp FROM kept_row WHERE account = ? AND timestamp BETWEEN ? AND ?';
 
 /** Reads one unit's file over a connection of its own, and checks everything that it reads. */
 export class BooksReader {
@@ -33,6 +47,10 @@ export class BooksReader {
 
   get file(): string {
     return this.#file.file;
+  }
+
+  get archive(): BaseReader {
+    return this.#rows.archive;
   }
 
   index(): number {
@@ -65,6 +83,22 @@ export class BooksReader {
     return this.#scans.scan(query);
   }
 
+  accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
+    const { accountId, fromTimestamp, toTimestamp, reversed, limit } = query;
+    const base = this.archive.row;
+    if (base === 0n || fromTimestamp > base) return walkTransfers(this, query);
+    const linked = (limit: number): Uint32Array[] =>
+      walkTransfers(this, { ...query, fromTimestamp: base + 1n, limit });
+    const kept = (limit: number): Uint32Array[] =>
+      prepared(this.#file.database, `${KEPT} ORDER BY 1 ${reversed ? 'DESC' : 'ASC'} LIMIT +?`)
+        .pluck()
+        .safeIntegers()
+        .all(idColumn(accountId, 4), fromTimestamp, toTimestamp < base ? toTimestamp : base, limit)
+        .map((timestamp) => this.transferAt(timestamp as bigint));
+    const first = (reversed ? linked : kept)(limit);
+    return first.concat((reversed ? kept : linked)(limit - first.length));
+  }
+
   transferAt(timestamp: bigint): Uint32Array {
     return this.#rows.transferAt(timestamp);
   }
@@ -74,7 +108,18 @@ export class BooksReader {
   }
 
   balancesAt(handle: number, timestamp: bigint): HistoryBalances | null {
-    return this.#history.balancesAt(handle, timestamp);
+    const entry = this.#history.balancesAt(handle, timestamp);
+    const { base } = this.archive;
+    if (base === null || (entry?.rowTimestamp ?? 0n) > base.horizon.row) return entry;
+    const { epoch, row: rowTimestamp } = base.horizon;
+    if (timestamp < rowTimestamp) throw new Error(`balances of ${timestamp} are behind the base`);
+    if (handle >= base.accountCount)
+      return { rowTimestamp, balances: new Uint32Array(BALANCES_WORDS) };
+    const part = Math.floor(handle / PART_STATES);
+    const states = this.archive.stored(base).read(PartKind.states, epoch, part);
+    if (states === null) throw this.#file.damage('base_part', `account ${handle} is missing`);
+    const at = (handle % PART_STATES) * STATE_WORDS + StateWord.balances;
+    return { rowTimestamp, balances: states.slice(at, at + BALANCES_WORDS) };
   }
 
   idsAfter(id: Uint32Array | null, limit: number): Uint32Array {

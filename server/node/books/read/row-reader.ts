@@ -2,6 +2,7 @@ import type { Statement } from 'better-sqlite3';
 import {
   BURNT_ROW_WORDS,
   BurntRowWord,
+  PendingRowWord,
   PendingState,
   REQUESTED_ROW_WORDS,
   RequestedRowWord,
@@ -12,6 +13,7 @@ import {
 import type { LookUp } from '../../../core/books/books.ts';
 import { hasOwnId, isPendingTransfer, sameId } from '../../../core/books/row.ts';
 import { u64At } from '../../../core/words.ts';
+import { BaseReader } from '../file/base.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import {
   chunks,
@@ -49,6 +51,7 @@ const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 export class RowReader {
   readonly pendings: PendingReader;
   readonly runs: RunReader;
+  readonly archive: BaseReader;
   readonly #olderRuns: IdRuns;
   readonly #file: CheckedFile;
   readonly #lookUp: Statement;
@@ -58,6 +61,7 @@ export class RowReader {
   constructor(file: CheckedFile) {
     this.pendings = new PendingReader(file);
     this.runs = new RunReader(file.database);
+    this.archive = new BaseReader(file.database);
     this.#olderRuns = new IdRuns(file.database);
     this.#file = file;
     const { database } = file;
@@ -86,8 +90,7 @@ export class RowReader {
       for (let word = 0; word < 4; word++) low[word] = high[word] = ids[at + 3 - word]!;
       const [entry] = this.runs.find(IDS, search);
       if (entry === undefined) continue;
-      const row = this.transferAt(timestampOf(IDS, entry, 0));
-      results[at / 4] = this.#ofId(row, ids, at, 'run_block');
+      results[at / 4] = this.#ofId(timestampOf(IDS, entry, 0), ids, at, 'run_block');
     }
   }
 
@@ -106,8 +109,7 @@ export class RowReader {
     const timestamps = this.#file.reading(RUNS_TABLE, () => this.#olderRuns.timestampsOf(ids, 4));
     for (let i = 0; i < results.length; i++) {
       const timestamp = u64At(timestamps, 2 * i);
-      if (timestamp !== 0n)
-        results[i] = this.#ofId(this.transferAt(timestamp), ids, i * 4, RUNS_TABLE);
+      if (timestamp !== 0n) results[i] = this.#ofId(timestamp, ids, i * 4, RUNS_TABLE);
     }
   }
 
@@ -116,6 +118,13 @@ export class RowReader {
     const row = this.#stored.at(timestamp);
     if (row === null) throw this.#file.damage('transfer_row', `row ${timestamp} is missing`);
     return this.#withState(row);
+  }
+
+  /** Gives null in place of a row behind the base that is gone. */
+  unlessDeleted(timestamp: bigint): Uint32Array | null {
+    const row = this.#stored.at(timestamp);
+    if (row !== null) return this.#withState(row);
+    return timestamp <= this.archive.row ? null : this.transferAt(timestamp);
   }
 
   rowsAt(timestamps: Uint32Array): (Uint32Array | null)[] {
@@ -152,11 +161,21 @@ export class RowReader {
 
   #withState(row: Uint32Array): Uint32Array {
     const pending = isPendingTransfer(row);
-    row[TransferRowWord.pendingState] = pending ? this.pendings.stateOf(row) : PendingState.none;
+    row[TransferRowWord.pendingState] = pending ? this.#stateOf(row) : PendingState.none;
     return row;
   }
 
-  #known([, burnt, lo, hi]: Found, ids: Uint32Array, at: number): Uint32Array | 'burnt' {
+  /** A missing state is damage, unless the row is about to be deleted too. */
+  #stateOf(row: Uint32Array): number {
+    const timestamp = u64At(row, TransferRowWord.rowTimestamp);
+    const pending = this.pendings.rowAt(timestamp);
+    if (pending !== null) return pending[PendingRowWord.state]!;
+    const horizon = this.archive.base?.horizon;
+    if (horizon?.archives(row, 0, PendingState.expired)) return PendingState.expired;
+    throw this.#file.damage('pending_row', `row ${timestamp} is missing`);
+  }
+
+  #known([, burnt, lo, hi]: Found, ids: Uint32Array, at: number): LookUp {
     if (burnt !== 0) {
       const sealed = new Uint32Array(BURNT_ROW_WORDS);
       sealed.set(ids.subarray(at, at + 4), BurntRowWord.id);
@@ -164,13 +183,14 @@ export class RowReader {
       if (burntSeal(sealed, 0) === burnt) return 'burnt';
       throw this.#file.damage('transfer_id', `burnt id of ${u64Of(lo, hi)} fails its CRC-32`);
     }
-    return this.#ofId(this.transferAt(u64Of(lo, hi)), ids, at, 'transfer_id');
+    return this.#ofId(u64Of(lo, hi), ids, at, 'transfer_id');
   }
 
   /** `table` has led from the id to this row. */
-  #ofId(row: Uint32Array, ids: Uint32Array, at: number, table: string): Uint32Array {
+  #ofId(timestamp: bigint, ids: Uint32Array, at: number, table: string): LookUp {
+    const row = this.unlessDeleted(timestamp);
+    if (row === null) return 'archived';
     if (sameId(row, 0, ids, at) && hasOwnId(row)) return row;
-    const timestamp = u64At(row, TransferRowWord.rowTimestamp);
     throw this.#file.damage(table, `its row ${timestamp} has another id`);
   }
 }

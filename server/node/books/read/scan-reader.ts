@@ -40,13 +40,20 @@ export class ScanReader {
     }
     const to = toTimestamp < TIMESTAMP_MAX ? toTimestamp : TIMESTAMP_MAX;
     const range = { from: fromTimestamp, to, limit, reversed };
-    const read = (): Uint32Array[] =>
-      this.#rowsAt(
-        source,
-        source.kind === 'userData'
-          ? this.#withUserData(source, range)
-          : this.#inTable(source, range),
-      );
+    const read = (): Uint32Array[] => {
+      const rows: Uint32Array[] = [];
+      // Entries behind the base may have lost their rows, and don't count.
+      for (let left: Range = range; ; ) {
+        const found =
+          source.kind === 'userData'
+            ? this.#withUserData(source, left)
+            : this.#inTable(source, left);
+        rows.push(...this.#rowsAt(source, found));
+        if (found.length < left.limit || rows.length === limit) return rows;
+        const next = reversed ? { to: found.at(-1)! - 1n } : { from: found.at(-1)! + 1n };
+        left = { ...left, ...next, limit: limit - rows.length };
+      }
+    };
     return this.#file.reading(TABLES[source.kind], () => this.#rows.runs.reading(read));
   }
 
@@ -84,9 +91,10 @@ export class ScanReader {
   }
 
   #rowsAt(source: Source, timestamps: readonly bigint[]): Uint32Array[] {
-    return timestamps.map((timestamp) => {
-      const row = this.#rows.transferAt(timestamp);
-      if (isInScan(row, source)) return row;
+    return timestamps.flatMap((timestamp) => {
+      const row = this.#rows.unlessDeleted(timestamp);
+      if (row === null) return [];
+      if (isInScan(row, source)) return [row];
       throw this.#file.damage(
         TABLES[source.kind],
         `an entry leads to row ${timestamp}, which is none of its own`,

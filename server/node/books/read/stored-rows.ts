@@ -88,7 +88,8 @@ export class StoredRows {
     const stored = this.#file.reading(TABLE, () => this.#from.get(timestamp) as Stored | undefined);
     if (stored === undefined) return null;
     const block = this.#unpack(stored);
-    this.#last = { from: block.timestampOf(0), key: stored[0], block };
+    const first = block.timestampOf(0);
+    this.#last = { from: timestamp < first ? timestamp : first, key: stored[0], block };
     return block;
   }
 

@@ -157,3 +157,9 @@ export function historyRows(entries: Key): Uint32Array {
   }
   return rows;
 }
+
+/** Turns an entry of IDS into an id and a timestamp with their lowest words first, or back. */
+export function swapOrder(entries: Uint32Array, at: number): void {
+  entries.subarray(at, at + IDS.valueWords).reverse();
+  entries.subarray(at + IDS.valueWords, at + IDS.keyWords).reverse();
+}

@@ -18,6 +18,10 @@ export interface Run {
   readonly until: number;
   /** While these are being merged into the run, they have its entries after `last`. */
   inputs: Run[];
+  /** The run leaves out what is archived behind the base with this epoch. */
+  pruned?: number;
+  /** While a run is being pruned, its one input has the entries after this key instead. */
+  through?: number[] | undefined;
 }
 
 /** The list has the runs of each index by its name, oldest first. */
@@ -55,10 +59,14 @@ export function writeList(database: Database, list: RunList, transferCount: numb
 
 /** Gives the spans that have all entries of these runs. For each value they are in time order. */
 export function spansOf(runs: readonly Run[]): Span[] {
-  return runs.flatMap((run) => [spanOf(run, run.first), ...inputSpans(run)]);
+  return runs.flatMap((run) => [
+    ...(run.count > 0 ? [spanOf(run, run.first)] : []),
+    ...inputSpans(run),
+  ]);
 }
 
-export function inputSpans({ inputs, last }: Run): Span[] {
+export function inputSpans({ inputs, last: own, through }: Run): Span[] {
+  const last = through ?? own;
   return inputs.map((input) => spanOf(input, last.length === 0 ? input.first : keyAfter(last)));
 }
 

@@ -41,6 +41,9 @@ export class RunReader {
   readonly #begin: Statement;
   readonly #end: Statement;
   readonly #appliedIndex: Statement;
+  /** Pruning changes the runs between two commits of the unit. */
+  readonly #dataVersion: Statement;
+  #seenVersion: unknown = null;
   /** The spans are those of this commit. */
   #seenIndex: unknown = null;
   #spans = new Map<Index, Span[]>();
@@ -58,6 +61,7 @@ export class RunReader {
     this.#begin = database.prepare('BEGIN');
     this.#end = database.prepare('COMMIT');
     this.#appliedIndex = database.prepare('SELECT applied_index FROM meta').pluck();
+    this.#dataVersion = database.prepare('PRAGMA data_version').pluck();
   }
 
   /** Runs `read` on one state of the file. */
@@ -66,7 +70,9 @@ export class RunReader {
     if (isOwn) this.#begin.run();
     try {
       const index = this.#appliedIndex.get();
-      if (index !== this.#seenIndex) this.#load();
+      const version = this.#dataVersion.get();
+      if (index !== this.#seenIndex || version !== this.#seenVersion) this.#load();
+      this.#seenVersion = version;
       this.#seenIndex = index;
       return read();
     } finally {

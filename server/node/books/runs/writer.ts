@@ -1,4 +1,6 @@
 import type { Database, Statement } from 'better-sqlite3';
+import type { Horizon } from '../../../../ledger/horizon.ts';
+import { pick } from '../archive/kept.ts';
 import { chunks, slice } from '../file/columns.ts';
 import { prepared } from '../file/prepared.ts';
 import { BLOCK_ENTRIES, type Block, packBlock } from './block.ts';
@@ -73,7 +75,47 @@ export class RunWriter {
     runs.push(added);
     this.#beginMerges(runs);
     const blocks = Math.max(SLICE_BLOCKS_MIN, (MERGE_PACE * added.count) / BLOCK_ENTRIES);
-    for (const run of runs) if (run.inputs.length > 0) this.#merge(index, run, blocks);
+    for (const run of runs) if (run.inputs.length > 1) this.#merge(index, run, blocks);
+  }
+
+  /**
+   * Writes one more slice of a run that reaches behind the horizon anew, with the entries that stay.
+   * Gives false if no such run is left.
+   */
+  prune(
+    index: Index,
+    { epoch, row }: Horizon,
+    stays: (entries: Uint32Array, at: number) => boolean,
+  ): boolean {
+    const runs = this.#list.runs[index.name] ?? [];
+    const isDue = ({ since, pruned, inputs }: Run): boolean =>
+      since <= Number(row >> 32n) && (pruned !== epoch || inputs.length > 0);
+    const at = runs.findIndex(isDue);
+    if (at < 0) return false;
+    const due = runs[at]!;
+    if (due.inputs.length > 1) this.#merge(index, due, SLICE_BLOCKS_MIN);
+    else if (due.inputs.length === 0) {
+      runs[at] = { ...this.#newRun(due.since, due.until, [due]), pruned: epoch };
+    } else {
+      this.#pruneSlice(index, due, stays);
+      if (due.inputs.length === 0 && due.count === 0) runs.splice(at, 1);
+    }
+    return true;
+  }
+
+  #pruneSlice(index: Index, run: Run, stays: (entries: Uint32Array, at: number) => boolean): void {
+    const { ending, last, isLast } = this.#store.slice(index, inputSpans(run), SLICE_BLOCKS_MIN)!;
+    const all = this.#store.entries(index, ending, last).slice();
+    const entries = pick(all, index.entryWords, (at) => stays(all, at));
+    let fences = ending.map(({ fence }) => fence);
+    if (entries.length < all.length) {
+      for (const { place } of fences) this.#dropBlock.run(place);
+      fences = this.#writeBlocks(index, entries);
+    }
+    this.#dropSegments.run(run.inputs[0]!.number, keyBytes(last));
+    if (fences.length > 0) this.#extend(index, run, fences);
+    run.through = isLast ? undefined : [...last];
+    if (isLast) run.inputs = [];
   }
 
   /** Throws if it finds one of the entries in the index. It may overwrite them. */

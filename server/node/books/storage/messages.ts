@@ -1,4 +1,5 @@
 import type { Fold } from '../../../../ledger/fold.ts';
+import type { BooksChunk } from '../../../core/books/copy.ts';
 import type { FeedEnd } from './commit-feed.ts';
 import type { Throttle } from './throttle.ts';
 
@@ -14,6 +15,13 @@ export type ToStorage =
   | { readonly kind: 'commit'; readonly id: number; readonly unit: number; readonly fold: Fold }
   | { readonly kind: 'sync'; readonly id: number; readonly unit: number; readonly file: string }
   | { readonly kind: 'scrub'; readonly id: number; readonly unit: number }
+  /** Adds the chunk to the next base, or prunes one step if it is null. */
+  | {
+      readonly kind: 'archive';
+      readonly id: number;
+      readonly unit: number;
+      readonly chunk: BooksChunk | null;
+    }
   | {
       readonly kind: 'install';
       readonly id: number;
@@ -25,12 +33,13 @@ export type ToStorage =
 
 /**
  * The storage thread sends these to the main thread.
- * - `postponed`: a reader has kept a `scrub` from being done.
+ * - `postponed`: a reader has kept a `scrub` from being done, or there is more to prune. If pruning
+ *   has failed, this has the error, and commits go on.
  * - `failed`: the unit's file can't be opened, written or synced, and its commits fail from now on.
  * - `locked`: another program has locked the unit's file, and its commits wait until `unlocked`.
  */
 export type FromStorage =
   | { readonly kind: 'done'; readonly id: number; readonly error: string | null }
-  | { readonly kind: 'postponed'; readonly id: number }
+  | { readonly kind: 'postponed'; readonly id: number; readonly error?: string }
   | { readonly kind: 'failed'; readonly unit: number; readonly error: string }
   | { readonly kind: 'locked' | 'unlocked' | 'closed'; readonly unit: number };

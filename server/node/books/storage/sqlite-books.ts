@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { BooksImage, Fold } from '../../../../ledger/fold.ts';
+import { Horizon } from '../../../../ledger/horizon.ts';
 import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import type {
   AccountTransfersQuery,
@@ -8,7 +9,7 @@ import type {
   LookUp,
   ScanQuery,
 } from '../../../core/books/books.ts';
-import type { BooksBuild, BooksReading, BooksState } from '../../../core/books/copy.ts';
+import type { BooksBuild, BooksChunk, BooksReading, BooksState } from '../../../core/books/copy.ts';
 import {
   hasAskedErasure,
   type ReferencePage,
@@ -18,7 +19,6 @@ import { SqliteBuild } from '../copy/build.ts';
 import { SqliteReading } from '../copy/thread.ts';
 import { dropOtherGenerations, nextGeneration } from '../file/generation.ts';
 import { BooksReader } from '../read/reader.ts';
-import { walkTransfers } from '../read/walk.ts';
 
 /** What the storage thread does for one unit. */
 export interface UnitStorage {
@@ -27,6 +27,8 @@ export interface UnitStorage {
   /** Makes all commits durable. */
   sync(done: (error: Error | null) => void): void;
   scrub: Books['scrub'];
+  /** Adds the chunk to the next base, or prunes one step. Gives false if there is more to prune. */
+  archive(chunk: BooksChunk | null): Promise<boolean>;
   /** Puts another generation of the file in force. No commit may be under way. */
   install(generation: string, done: (error: Error | null) => void): void;
   isLocked(): boolean;
@@ -40,7 +42,11 @@ export interface UnitStorage {
  * connection.
  */
 export class SqliteBooks implements Books {
-  readonly #unit: number;
+  readonly unit: number;
+  /** This changes when the books are replaced or closed. */
+  generation = 0;
+  /** True while rows behind the horizon wait to be deleted. */
+  isArchiving: boolean;
   readonly #clusterId: string;
   #reader: BooksReader;
   readonly #storage: UnitStorage;
@@ -54,13 +60,14 @@ export class SqliteBooks implements Books {
   #state: 'idle' | 'committing' | 'installing' | 'closed' = 'idle';
 
   constructor(unit: number, clusterId: string, reader: BooksReader, storage: UnitStorage) {
-    this.#unit = unit;
+    this.unit = unit;
     this.#clusterId = clusterId;
     this.#reader = reader;
     this.#storage = storage;
     this.#index = reader.index();
     this.#transferCount = reader.transferCount();
     this.#erasedIndex = reader.notes.erasedIndex();
+    this.isArchiving = this.#hasArchived();
   }
 
   /** The file holds this many rows of transfers. */
@@ -87,9 +94,9 @@ export class SqliteBooks implements Books {
 
   commit(fold: Fold, done: (error: Error | null) => void): void {
     if (this.#state !== 'idle')
-      throw new Error(`the books of unit ${this.#unit} are ${this.#state}`);
+      throw new Error(`the books of unit ${this.unit} are ${this.#state}`);
     this.#state = 'committing';
-    const { throughIndex } = fold;
+    const { throughIndex, horizon } = fold;
     const erases = fold.notes.length > 0 && hasAskedErasure(fold.events);
     const transferCount = this.#transferCount + fold.transfers.length / TRANSFER_ROW_WORDS;
     this.#storage.commit(fold, (error) => {
@@ -97,6 +104,7 @@ export class SqliteBooks implements Books {
       if (error === null) {
         this.#index = throughIndex;
         this.#transferCount = transferCount;
+        this.isArchiving ||= horizon !== undefined && this.#state === 'idle';
         if (erases) this.#erasedIndex = throughIndex;
       }
       done(error);
@@ -116,6 +124,38 @@ export class SqliteBooks implements Books {
     this.#storage.scrub(done);
   }
 
+  /** True if the horizon is newer than the base. */
+  get lacksBase(): boolean {
+    const { horizon, base } = this.#reader.archive;
+    return horizon !== undefined && new Horizon(horizon).epoch > (base?.horizon.epoch ?? 0);
+  }
+
+  /** Takes a chunk of `newBase`. Throws if the books are no longer of that generation. */
+  async addToBase(generation: number, chunk: BooksChunk): Promise<void> {
+    this.#assertGeneration(generation);
+    if (chunk.rows.length > 0) await this.#storage.archive(chunk);
+  }
+
+  /**
+   * Deletes some more rows, and gives true once none is left. Each step is asked for by this thread,
+   * so no read of it sees both a new base and what is deleted behind that.
+   */
+  async prune(generation: number): Promise<boolean> {
+    this.#assertGeneration(generation);
+    const isDone = await this.#storage.archive(null);
+    this.#assertGeneration(generation);
+    if (isDone) this.isArchiving = this.#hasArchived();
+    return isDone;
+  }
+
+  #assertGeneration(generation: number): void {
+    if (generation !== this.generation) throw new Error('the books were replaced or closed');
+  }
+
+  #hasArchived(): boolean {
+    return this.lacksBase || !this.#reader.archive.isPruned;
+  }
+
   index(): number {
     return this.#index;
   }
@@ -129,7 +169,7 @@ export class SqliteBooks implements Books {
   }
 
   accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
-    return walkTransfers(this.#reader, query);
+    return this.#reader.accountTransfers(query);
   }
 
   scan(query: ScanQuery): Uint32Array[] {
@@ -166,7 +206,7 @@ export class SqliteBooks implements Books {
 
   copy(have: BooksState | null, partRows: number | null): BooksReading {
     this.#reading?.close();
-    this.#reading = new SqliteReading(this.file, have, partRows);
+    this.#reading = new SqliteReading({ kind: 'read', file: this.file, have, partRows });
     return this.#reading;
   }
 
@@ -181,7 +221,7 @@ export class SqliteBooks implements Books {
       task: {
         kind: 'build',
         file,
-        unit: this.#unit,
+        unit: this.unit,
         clusterId: this.#clusterId,
         own: from === 'own' ? this.file : null,
       },
@@ -193,8 +233,10 @@ export class SqliteBooks implements Books {
 
   #install(generation: string, done: (error: Error | null) => void): void {
     if (this.#state !== 'idle')
-      throw new Error(`the books of unit ${this.#unit} are ${this.#state}`);
+      throw new Error(`the books of unit ${this.unit} are ${this.#state}`);
     this.#state = 'installing';
+    this.generation += 1;
+    this.isArchiving = false;
     this.#storage.install(generation, (error) => {
       if (this.#state !== 'installing') return;
       this.#state = 'idle';
@@ -206,6 +248,7 @@ export class SqliteBooks implements Books {
         this.#index = this.#reader.index();
         this.#transferCount = this.#reader.transferCount();
         this.#erasedIndex = this.#reader.notes.erasedIndex();
+        this.isArchiving = this.#hasArchived();
         this.#build = null;
         dropOtherGenerations(file);
       } catch (cause) {
@@ -227,6 +270,8 @@ export class SqliteBooks implements Books {
   close(): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
+    this.generation += 1;
+    this.isArchiving = false;
     this.#reading?.close();
     this.#build?.pause();
     // The reader must be closed before the writer: whoever closes a file last takes its WAL in, and

@@ -2,6 +2,7 @@ import { Worker } from 'node:worker_threads';
 import type { Database } from 'better-sqlite3';
 import type { Fold } from '../../../../ledger/fold.ts';
 import { STORAGE_WORKER } from '../../../../package/files.ts';
+import type { BooksChunk } from '../../../core/books/copy.ts';
 import { foldBytes } from '../../../core/books/fold.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import type { LogLine } from '../../../core/log-line.ts';
@@ -21,6 +22,8 @@ interface Outstanding {
   readonly unit: number;
   readonly bytes: number;
   readonly done: Done;
+  /** This is called instead if the unit is closed first. */
+  readonly dropped?: (() => void) | undefined;
 }
 
 interface OpenUnit {
@@ -98,6 +101,10 @@ export class StorageThread {
     });
   }
 
+  get books(): SqliteBooks[] {
+    return [...this.#units.values()].map(({ books }) => books);
+  }
+
   /** Counts the commits since the start, and the bytes that they held. */
   get work(): { readonly commits: number; readonly committedBytes: number } {
     return { commits: this.#commits, committedBytes: this.#committedBytes };
@@ -138,6 +145,7 @@ export class StorageThread {
         commit: (fold, done) => this.#commit(unit, fold, done),
         sync: (done) => this.#sync(unit, file, done),
         scrub: (done) => this.#scrub(unit, done),
+        archive: (chunk) => this.#archive(unit, chunk),
         install: (generation, done) => this.#install(unit, file, generation, done),
         isLocked: () => this.#units.get(unit)?.lock?.isTold === true,
         close: () => this.#post({ kind: 'close', unit }),
@@ -171,7 +179,7 @@ export class StorageThread {
   async close(): Promise<void> {
     if (this.#state === 'running') {
       this.#state = 'closing';
-      const all = [...this.#units.values()].map(({ books }) => books);
+      const all = this.books;
       for (const books of all) books.close();
       await Promise.all(all.map((books) => books.closed));
       await this.#worker.terminate();
@@ -197,6 +205,14 @@ export class StorageThread {
     if (id !== null) this.#post({ kind: 'scrub', id, unit });
   }
 
+  #archive(unit: number, chunk: BooksChunk | null): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      const done: Done = (error, isMore) => (error ? reject(error) : resolve(!isMore));
+      const id = this.#begin(unit, 0, done, () => resolve(false));
+      if (id !== null) this.#post({ kind: 'archive', id, unit, chunk });
+    });
+  }
+
   #install(unit: number, file: string, generation: string, done: Done): void {
     const id = this.#begin(unit, 0, done);
     if (id !== null) this.#post({ kind: 'install', id, unit, file, generation });
@@ -206,14 +222,14 @@ export class StorageThread {
    * Gives the number of a message that will be answered. Gives null if the unit has failed, and
    * tells `done` so.
    */
-  #begin(unit: number, bytes: number, done: Done): number | null {
+  #begin(unit: number, bytes: number, done: Done, dropped?: () => void): number | null {
     const failure = this.#death ?? this.#units.get(unit)?.failure ?? null;
     if (failure !== null) {
       process.nextTick(done, failure);
       return null;
     }
     const id = ++this.#lastId;
-    this.#outstanding.set(id, { unit, bytes, done });
+    this.#outstanding.set(id, { unit, bytes, done, dropped });
     this.#pendingBytes += bytes;
     return id;
   }
@@ -226,7 +242,7 @@ export class StorageThread {
       case 'postponed': {
         const { done } = this.#outstanding.get(message.id)!;
         this.#outstanding.delete(message.id);
-        done(null, true);
+        done(message.error === undefined ? null : new Error(message.error), true);
         break;
       }
       case 'failed':
@@ -274,6 +290,7 @@ export class StorageThread {
       if (waiting.unit !== unit) continue;
       this.#outstanding.delete(id);
       this.#pendingBytes -= waiting.bytes;
+      waiting.dropped?.();
     }
   }
 

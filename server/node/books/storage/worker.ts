@@ -75,6 +75,9 @@ function handle(message: ToStorage): void {
     case 'scrub':
       scrub(message.unit, message.id);
       break;
+    case 'archive':
+      archive(message);
+      break;
     case 'install':
       install(message);
       break;
@@ -115,6 +118,25 @@ function commit(unit: number, id: number, fold: Fold): void {
   freeRows(fold.balances);
   if (feed === null || !handOn(feed, fold)) freeRows(fold.transfers);
   post({ kind: 'done', id, error: null });
+  keepUpWal(unit, writer);
+}
+
+function archive({ id, unit, chunk }: ToStorage & { kind: 'archive' }): void {
+  const writer = writers.get(unit);
+  try {
+    if (writer === undefined) throw new Error('its file is not open');
+    if (chunk !== null) writer.addToBase(chunk);
+    const isDone = chunk !== null || writer.prune();
+    post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
+  } catch (error) {
+    if (error instanceof BooksLocked) throw error;
+    post({ kind: 'postponed', id, error: describe(error) });
+    return;
+  }
+  keepUpWal(unit, writer);
+}
+
+function keepUpWal(unit: number, writer: BooksWriter): void {
   try {
     writer.keepUpWal();
   } catch (error) {

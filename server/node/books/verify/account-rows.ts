@@ -62,6 +62,18 @@ export function compareAccounts(
   }
 }
 
+/** Adds the stored number of rows to the count of each account that a base has. */
+export function countRows(file: CheckedFile, accounts: VerifiedAccounts): void {
+  const balances = new NewestBalances(file, accounts.count);
+  let handle = 0;
+  for (const rows of accountChunks(file)) {
+    balances.applyTo(rows);
+    for (let at = AccountRowWord.transferCount; at < rows.length; at += ACCOUNT_ROW_WORDS) {
+      accounts.addToCount(handle++ as AccountHandle, rows[at]!);
+    }
+  }
+}
+
 /** Yields the rows of account_row in the order of their handles, after checking each. */
 function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
   const next = file.database

@@ -1,3 +1,4 @@
+import { StateWord } from '../../../../ledger/audit-layout.ts';
 import type { AccountHandle } from '../../../../ledger/handle.ts';
 import {
   AccountFlag,
@@ -8,6 +9,7 @@ import {
 } from '../../../../ledger/layout.ts';
 import { sameId } from '../../../core/books/row.ts';
 import { u64At } from '../../../core/words.ts';
+import { u64Of } from '../file/columns.ts';
 import { differ } from './difference.ts';
 import { firstUnequal, idText, u128At } from './words.ts';
 
@@ -48,6 +50,8 @@ export class VerifiedAccounts {
    */
   readonly #cells: Uint32Array;
   #count = 0;
+  /** The first so many accounts may have rows up to this timestamp that are gone. */
+  #base = { accounts: 0, row: 0n };
 
   constructor(countMax: number) {
     this.#states = new Uint32Array(countMax * STATE_WORDS);
@@ -70,6 +74,18 @@ export class VerifiedAccounts {
     this.#states.set(rows.subarray(at, at + 4), state + Word.id);
     this.#states[state + Word.flags] = rows[at + AccountWord.codeAndFlags]! >>> 16;
     this.#count += 1;
+  }
+
+  /** Gives the next account the balances of its state at a base, which ends with that row. */
+  startFrom(handle: AccountHandle, states: Uint32Array, at: number, row: bigint): void {
+    const from = at + StateWord.balances;
+    this.balances(handle).set(states.subarray(from, from + BALANCES_WORDS));
+    this.#base = { accounts: handle + 1, row };
+  }
+
+  /** A base does not say how many rows an account had, so that is worked out backwards. */
+  addToCount(handle: AccountHandle, count: number): void {
+    if (handle < this.#base.accounts) this.#states[handle * STATE_WORDS + Word.count]! += count;
   }
 
   /** Gives the handle of the account with this id, or -1. */
@@ -113,7 +129,9 @@ export class VerifiedAccounts {
 
   latestIs(handle: AccountHandle, timestampLo: number, timestampHi: number): boolean {
     const at = handle * STATE_WORDS + Word.latest;
-    return this.#states[at] === timestampLo && this.#states[at + 1] === timestampHi;
+    if (this.#states[at] === timestampLo && this.#states[at + 1] === timestampHi) return true;
+    const isUnknown = handle < this.#base.accounts && this.latest(handle) === 0n;
+    return isUnknown && u64Of(timestampLo, timestampHi) <= this.#base.row;
   }
 
   /** Counts one more row of the account. Gives true if the history must have an entry for it. */

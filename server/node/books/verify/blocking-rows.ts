@@ -1,6 +1,6 @@
 import { blockingRowsOf, readBlockingRows } from '../file/blocking-rows.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import type { RowChunk } from './chunk.ts';
+import { checkedAfter, type RowChunk } from './chunk.ts';
 import { mustEqual } from './difference.ts';
 
 const TABLE = 'blocking_row';
@@ -11,7 +11,9 @@ export class BlockingCheck {
   #count = 0;
 
   constructor(file: CheckedFile) {
-    this.#stored = file.reading(TABLE, () => readBlockingRows(file.database, 'all'));
+    const after = checkedAfter(file);
+    const all = file.reading(TABLE, () => readBlockingRows(file.database, 'all'));
+    this.#stored = all.filter((timestamp) => timestamp > after);
   }
 
   check({ rows }: RowChunk): void {

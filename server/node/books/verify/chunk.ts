@@ -8,12 +8,21 @@ import {
 import { isChained } from '../../../../ledger/leg.ts';
 import { legOf } from '../../../core/books/row.ts';
 import { u64At } from '../../../core/words.ts';
+import { BaseReader } from '../file/base.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { StoredRows, TIMESTAMP_MAX } from '../read/stored-rows.ts';
 import { differ } from './difference.ts';
 
 /** Chunks are this long so that their ids, in order, meet each page of the id table once. */
 const CHUNK_ROWS = 65_536;
+
+/**
+ * Gives the timestamp after which rows are checked. Without a base that is below every integer key, so
+ * that a row with an impossible timestamp is found too.
+ */
+export function checkedAfter(file: CheckedFile): bigint {
+  return new BaseReader(file.database).base?.horizon.row ?? -(2n ** 63n);
+}
 
 /** A run of transfer rows in the order of their timestamps. */
 export interface RowChunk {
@@ -25,12 +34,10 @@ export interface RowChunk {
   readonly resolves: Map<number, Uint32Array>;
 }
 
-/** Yields all transfer rows in the order of their timestamps, after checking each by itself. */
+/** Yields the transfer rows after the base in time order, after checking each by itself. */
 export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
   const stored = new StoredRows(file);
-  // The search starts below every integer key, so that it also finds a row with an impossible
-  // timestamp.
-  for (let from = -(2n ** 63n); ; ) {
+  for (let from = checkedAfter(file) + 1n; ; ) {
     const rows = stored.within({ from, to: TIMESTAMP_MAX, limit: CHUNK_ROWS });
     if (rows.length === 0) return;
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) checkRow(rows, at);

@@ -18,7 +18,7 @@ import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
 import { RowReader } from '../read/row-reader.ts';
-import { recordOf, rowName } from './chunk.ts';
+import { checkedAfter, recordOf, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import { firstUnequal } from './words.ts';
 
@@ -40,6 +40,8 @@ interface Hold {
 export class CrossingCheck {
   readonly #file: CheckedFile;
   readonly #rows: RowReader;
+  /** Rows up to here may be gone, and so can't be compared with anything. */
+  readonly #after: bigint;
   /** Maps the row timestamp of each unsettled hold to the hold. */
   readonly #open = new Map<bigint, Hold>();
   /** Counts the crossings to each far unit. */
@@ -49,6 +51,7 @@ export class CrossingCheck {
 
   constructor(file: CheckedFile) {
     this.#file = file;
+    this.#after = checkedAfter(file);
     this.#rows = new RowReader(file);
   }
 
@@ -77,6 +80,7 @@ export class CrossingCheck {
 
   #settle(rows: Uint32Array, at: number, farUnit: number): void {
     const timestamp = u64At(rows, at + TransferWord.timestamp);
+    if (timestamp <= this.#after) return;
     const hold = this.#open.get(timestamp);
     const expected = `the record of the open hold of row ${timestamp}`;
     const name = rowName(rows, at);
@@ -95,7 +99,9 @@ export class CrossingCheck {
       mustEqual('channel', `other_unit ${key} row`, key, String(otherUnit));
       const last = u64At(row, ChannelRowWord.lastSequence);
       const opened = BigInt(this.#opened.get(otherUnit) ?? 0) + u64At(row, ChannelRowWord.chained);
-      mustEqual('channel', `other_unit ${key} lastSequence`, opened, last);
+      const hasBase = this.#after >= 0n;
+      if (!hasBase || opened > last)
+        mustEqual('channel', `other_unit ${key} lastSequence`, opened, last);
       channels.set(otherUnit, row);
     }
     for (const unit of this.#otherUnits) {
@@ -115,11 +121,12 @@ export class CrossingCheck {
       const kind = row[OpenRowWord.kindAndFlags]! & 0xffff;
       // No row shows members of a chain and earmarked transfers before they are booked.
       if (isMember(kind) || kind === CrossingKind.earmarked) continue;
+      const timestamp = u64At(row, OpenRowWord.record + TransferWord.timestamp);
+      if (timestamp <= this.#after) continue;
       if (kind !== CrossingKind.transfer) {
         this.#checkEnd(row, name);
         continue;
       }
-      const timestamp = u64At(row, OpenRowWord.record + TransferWord.timestamp);
       const hold = this.#open.get(timestamp);
       const expected = `an open hold, as of row ${timestamp}`;
       if (hold?.farUnit !== farUnit) differ('opened', name, expected, 'none in the rows');
@@ -163,7 +170,8 @@ export class CrossingCheck {
       const forgotten = u64At(channel, ChannelRowWord.forgottenThrough);
       if (sequence <= forgotten) differ('decision', name, `a sequence past ${forgotten}`, sequence);
       const isChains = isMember(row[DecisionRowWord.kind]!);
-      if (row[DecisionRowWord.status] === CREATED && !isChains) checkCredit(this.#rows, row, name);
+      const hasRow = !isChains && u64At(row, DecisionRowWord.timestamp) > this.#after;
+      if (row[DecisionRowWord.status] === CREATED && hasRow) checkCredit(this.#rows, row, name);
       count += 1;
     }
     mustEqual('meta', 'decision_count', count, decisionCount);

@@ -5,6 +5,7 @@ import {
   EVENT_ROW_WORDS,
   EventRowWord,
 } from '../../../../ledger/layout.ts';
+import type { BooksBase } from '../../../core/books/base.ts';
 import { addSums, burntSum, eventsSum } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -24,15 +25,22 @@ const BURNT_WORDS = BurntRowWord.timestamp + 4;
  * books have every account, burnt id, seal, key and note of which they tell. Gives the sum of
  * their checksums.
  */
-export function checkEvents(file: CheckedFile, meta: Meta, accounts: VerifiedAccounts): number {
+export function checkEvents(
+  file: CheckedFile,
+  meta: Meta,
+  base: BooksBase | null,
+  accounts: VerifiedAccounts,
+): number {
   let sum = 0;
   let burnt = 0;
-  let accountCount = 0;
-  let epoch = 0;
-  let keyGeneration = 0;
-  let count = 0;
-  const notes = new NoteCheck(file, meta.formatVersion);
-  for (const row of eventRows(file)) {
+  let {
+    accountCount = 0,
+    sealEpoch: epoch = 0,
+    keyGeneration = 0,
+    eventCount: count = 0,
+  } = base ?? {};
+  const notes = new NoteCheck(file, meta.formatVersion, count);
+  for (const row of eventRows(file, count)) {
     count += 1;
     sum = addSums(sum, eventsSum(row));
     if (row[EventRowWord.part] !== 0) continue;
@@ -60,7 +68,8 @@ export function checkEvents(file: CheckedFile, meta: Meta, accounts: VerifiedAcc
   }
   mustEqual('meta', 'event_count', count, meta.eventCount);
   mustEqual(TABLE, 'accounts', accounts.count, accountCount);
-  mustEqual(TABLE, 'sum of burnt ids', meta.burntSum, burnt);
+  // Some burnt ids outlive their events, and a retired one may go before its event.
+  if (base === null) mustEqual(TABLE, 'sum of burnt ids', meta.burntSum, burnt);
   mustEqual('meta', 'epoch', epoch, meta.epoch);
   mustEqual('meta', 'key_generation', keyGeneration, meta.keyGeneration);
   notes.finish();
@@ -68,11 +77,11 @@ export function checkEvents(file: CheckedFile, meta: Meta, accounts: VerifiedAcc
 }
 
 /** Yields events after checking each by itself, and that it follows the one before. */
-function* eventRows(file: CheckedFile): Generator<Uint32Array> {
+function* eventRows(file: CheckedFile, after: number): Generator<Uint32Array> {
   const next = file.database.prepare(SQL).raw().safeIntegers();
   let before: Uint32Array = new Uint32Array(EVENT_ROW_WORDS);
-  let last = -(2n ** 63n);
-  let expected = 1n;
+  let last = after === 0 ? -(2n ** 63n) : BigInt(after);
+  let expected = BigInt(after + 1);
   for (;;) {
     const all = file.reading(TABLE, () => next.all(last)) as [bigint, Uint8Array][];
     if (all.length === 0) break;
@@ -104,7 +113,7 @@ function checkPlace(before: Uint32Array, row: Uint32Array, sequence: bigint): vo
 
 /** Checks that an event ends with this row. */
 function checkEnd(row: Uint32Array, sequence: bigint): void {
-  if (sequence === 0n) return;
+  if (u64At(row, EventRowWord.sequence) === 0n) return;
   const last = row[EventRowWord.parts]! - 1;
   mustEqual(TABLE, `row ${sequence} last part`, last, row[EventRowWord.part]!);
 }

@@ -8,6 +8,7 @@ import { NUMBERS } from '../file/connection.ts';
 import { historyRow } from '../read/history-reader.ts';
 import { HISTORY, historyRows } from '../runs/entries.ts';
 import { mustEqualBalances, type VerifiedAccounts } from './accounts.ts';
+import { checkedAfter } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import type { RunCheck } from './runs.ts';
 
@@ -49,10 +50,13 @@ export class HistoryCheck {
   }
 
   finish(): void {
-    const count = this.#file.database.prepare('SELECT count(*) FROM history').pluck();
+    const count = this.#file.database
+      .prepare('SELECT count(*) FROM history WHERE timestamp > ?')
+      .pluck();
+    const after = checkedAfter(this.#file);
     const found =
-      this.#file.reading(TABLE, () => count.get() as number) + this.#runs.count(HISTORY);
-    if (found !== this.#expected) this.#nameLost();
+      this.#file.reading(TABLE, () => count.get(after) as number) + this.#runs.count(HISTORY);
+    if (found !== this.#expected) this.#nameLost(after);
     mustEqual(TABLE, 'number of entries', this.#expected, found);
   }
 
@@ -68,16 +72,16 @@ export class HistoryCheck {
    * All entries that must be there are there, so some account has too many. This names the first
    * such account.
    */
-  #nameLost(): void {
+  #nameLost(after: bigint): void {
     const next = this.#file.database
       .prepare(
-        `SELECT account, count(*) FROM history WHERE account > ?
+        `SELECT account, count(*) FROM history WHERE account > ? AND timestamp > ?
          GROUP BY account ORDER BY account LIMIT ${NUMBERS}`,
       )
       .raw();
     let last = -1;
     for (;;) {
-      const all = this.#file.reading(TABLE, () => next.all(last)) as [number, number][];
+      const all = this.#file.reading(TABLE, () => next.all(last, after)) as [number, number][];
       if (all.length === 0) return;
       for (const [handle, entries] of all) {
         const known = handle < this.#accounts.count;

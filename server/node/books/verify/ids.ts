@@ -18,7 +18,7 @@ import { ENTRY_TIMESTAMP, ENTRY_WORDS } from '../ids/entries.ts';
 import { IdRuns, RUNS_TABLE } from '../ids/runs.ts';
 import { StoredRows } from '../read/stored-rows.ts';
 import { IDS, putKey } from '../runs/entries.ts';
-import type { RowChunk } from './chunk.ts';
+import { checkedAfter, type RowChunk } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import type { RunCheck } from './runs.ts';
 import { idText } from './words.ts';
@@ -62,11 +62,16 @@ export class IdCheck {
   }
 
   finish(burntCount: number): void {
-    const count = this.#file.database.prepare('SELECT count(*) FROM transfer_id WHERE burnt = 0');
-    const singles = this.#file.reading(TABLE, () => count.pluck().get() as number);
+    const count = this.#file.database.prepare(
+      'SELECT count(*) FROM transfer_id WHERE burnt = 0 AND timestamp > ?',
+    );
+    const after = checkedAfter(this.#file);
+    const singles = this.#file.reading(TABLE, () => count.pluck().get(after) as number);
     const found =
-      singles + this.#file.reading(RUNS_TABLE, () => this.#countRuns()) + this.#runs.count(IDS);
-    if (found !== this.#expected) this.#nameLost();
+      singles +
+      this.#file.reading(RUNS_TABLE, () => this.#countRuns(after)) +
+      this.#runs.count(IDS);
+    if (found !== this.#expected) this.#nameLost(after);
     mustEqual(TABLE, 'number of transfers', this.#expected, found);
     this.#checkBurnt(burntCount);
   }
@@ -113,9 +118,13 @@ export class IdCheck {
     }
   }
 
-  #countRuns(): number {
+  #countRuns(after: bigint): number {
     let count = 0;
-    for (const run of this.#olderRuns.from(new Uint32Array(4))) count += run.length / ENTRY_WORDS;
+    for (const run of this.#olderRuns.from(new Uint32Array(4))) {
+      for (let at = ENTRY_TIMESTAMP; at < run.length; at += ENTRY_WORDS) {
+        if (u64At(run, at) > after) count += 1;
+      }
+    }
     return count;
   }
 
@@ -153,7 +162,7 @@ export class IdCheck {
    * Each transfer has an entry, and there are more entries. This names the first one without a
    * transfer.
    */
-  #nameLost(): void {
+  #nameLost(after: bigint): void {
     const next = this.#file.database.prepare(LOST).raw();
     const rows = new StoredRows(this.#file);
     let last: Uint8Array = new Uint8Array(0);
@@ -163,7 +172,8 @@ export class IdCheck {
       for (const [id, lo, hi] of all as [Uint8Array, number, number][]) {
         const timestamp = u64Of(lo, hi);
         const row = rows.at(timestamp);
-        if (row === null || !sameId(row, 0, idWords(id), 0) || !hasOwnId(row)) {
+        const isLost = row === null || !sameId(row, 0, idWords(id), 0) || !hasOwnId(row);
+        if (isLost && timestamp > after) {
           const key = `id ${Buffer.from(id).toString('hex')}`;
           differ(TABLE, key, 'no entry', `the transfer of row ${timestamp}`);
         }

@@ -6,7 +6,13 @@ import { sameId } from '../../../core/books/row.ts';
 import { joinWords, safeIntegerAt, u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { hasNotes } from '../file/schema.ts';
-import { computePart, fencesOf, partOf, readEntries } from '../notes/references.ts';
+import {
+  computePart,
+  fencesOf,
+  NO_ENTRY,
+  PART_SEQUENCES,
+  readEntries,
+} from '../notes/references.ts';
 import { readNotesAt } from '../notes/rows.ts';
 import { NoteReader } from '../read/note-reader.ts';
 import { differ, mustEqual } from './difference.ts';
@@ -26,12 +32,14 @@ export class NoteCheck {
   readonly #notes: Generator<Uint32Array>;
   /** These are the sequences of erased notes whose erasure has not come yet. */
   readonly #owed = new Set<number>();
-  readonly #parts = new Set<number>();
+  readonly #after: number;
 
-  constructor(file: CheckedFile, format: number) {
+  /** Notes up to the event `after` lie behind the base, and only their index is checked. */
+  constructor(file: CheckedFile, format: number, after: number) {
+    this.#after = after;
     this.#file = file;
     this.#hasTables = hasNotes(format);
-    this.#notes = allNotes(file);
+    this.#notes = allNotes(file, after);
   }
 
   /** Call this for each EVENT row, in order. */
@@ -52,19 +60,27 @@ export class NoteCheck {
       differ(TABLE, `row ${sequence}`, 'its content or an erasure', 'neither');
     }
     const { database } = this.#file;
-    const numbers = [...this.#parts].slice(0, -1);
-    const stored = database.prepare('SELECT * FROM note_part ORDER BY number').raw().safeIntegers();
-    const parts = stored.all() as [bigint, bigint, bigint, Uint8Array][];
+    const all = `SELECT DISTINCT sequence / ${PART_SEQUENCES} FROM note_row ORDER BY 1`;
+    const numbers = database.prepare(all).pluck().all().slice(0, -1);
+    const read = database.prepare('SELECT * FROM note_part ORDER BY number').raw().safeIntegers();
+    const parts = read.all() as [bigint, bigint, bigint, Uint8Array][];
     mustEqual('note_part', 'numbers', numbers.join(), parts.map(([number]) => number).join());
     let pieces = 0;
     for (const [number, first, last, fences] of parts) {
-      const { firstTimestamp, lastTimestamp, entries } = computePart(database, Number(number));
+      const part = computePart(database, Number(number));
+      const stored = readEntries(database, Number(number));
       const row = `part ${number}`;
-      mustEqual('note_part', `${row} first_timestamp`, firstTimestamp, first);
-      mustEqual('note_part', `${row} last_timestamp`, lastTimestamp, last);
+      // A part keeps its size and its range of times when notes of it are deleted.
+      const isPruned = this.#after > 0 && Number(number) * PART_SEQUENCES <= this.#after;
+      const entries = new Uint32Array(Math.max(part.entries.length, isPruned ? stored.length : 0));
+      entries.fill(NO_ENTRY).set(part.entries);
+      if (!isPruned || first > part.firstTimestamp || last < part.lastTimestamp) {
+        mustEqual('note_part', `${row} first_timestamp`, part.firstTimestamp, first);
+        mustEqual('note_part', `${row} last_timestamp`, part.lastTimestamp, last);
+      }
       const expected = fencesOf(entries);
       mustMatch('note_part', row, expected, fences);
-      mustMatch('note_reference', row, entries, joinWords([readEntries(database, Number(number))]));
+      mustMatch('note_reference', row, entries, joinWords([stored]));
       pieces += expected.length - 1;
     }
     const found = database.prepare('SELECT count(*) FROM note_reference').pluck().get();
@@ -81,7 +97,6 @@ export class NoteCheck {
     }
     if (isErased(note, 0)) this.#owed.add(sequence);
     else if (!fitsHash(note, 0)) differ(TABLE, row, 'the content of its hash', 'another');
-    this.#parts.add(partOf(sequence));
   }
 
   #checkErasure(sequence: number, body: Uint32Array): void {
@@ -97,10 +112,10 @@ export class NoteCheck {
 }
 
 /** Yields all notes, after checking the columns by which each is found. */
-function* allNotes(file: CheckedFile): Generator<Uint32Array> {
+function* allNotes(file: CheckedFile, after: number): Generator<Uint32Array> {
   const reader = new NoteReader(file);
   const times = file.database.prepare(TIMES).raw().safeIntegers();
-  for (let last = -Number.MAX_VALUE; ; ) {
+  for (let last = after || -Number.MAX_VALUE; ; ) {
     const notes = reader.between(last, Number.MAX_VALUE, CHUNK_NOTES);
     if (notes.length === 0) return;
     const columns = times.all(last, CHUNK_NOTES) as bigint[][];

@@ -20,7 +20,7 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { RowReader } from '../read/row-reader.ts';
 import { StoredRows } from '../read/stored-rows.ts';
-import { offsetsOf, type RowChunk, rowName } from './chunk.ts';
+import { checkedAfter, offsetsOf, type RowChunk, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import { firstUnequal, idText } from './words.ts';
 
@@ -40,11 +40,13 @@ const STATE_NAMES = Object.keys(PendingState);
 export class PendingCheck {
   readonly #file: CheckedFile;
   readonly #rows: RowReader;
+  readonly #after: bigint;
   #pendings = 0;
   #resolved = 0;
 
   constructor(file: CheckedFile) {
     this.#file = file;
+    this.#after = checkedAfter(file);
     this.#rows = new RowReader(file);
   }
 
@@ -61,7 +63,8 @@ export class PendingCheck {
   }
 
   finish(): void {
-    const sql = `SELECT count(*), count(*) FILTER (WHERE state > ${PendingState.pending}) FROM pending_row`;
+    const sql = `SELECT count(*), count(*) FILTER (WHERE state > ${PendingState.pending}) FROM pending_row
+      WHERE timestamp > ${this.#after}`;
     const counts = this.#file.database.prepare(sql).raw();
     const [pendings, resolved] = this.#file.reading(TABLE, () => counts.get()) as [number, number];
     if (pendings !== this.#pendings || resolved !== this.#resolved) this.#nameLost();
@@ -132,13 +135,14 @@ export class PendingCheck {
   /** Checks that the row at `at` has brought the pending transfer into this state. */
   #mustBe(pending: Uint32Array, state: PendingState, rows: Uint32Array, at: number): void {
     const timestamp = u64At(pending, TransferRowWord.rowTimestamp);
-    const row = this.#rows.pendings.rowAt(timestamp)!;
+    const row = this.#rows.pendings.rowAt(timestamp);
     const name = rowName(pending, 0);
+    if (row === null) differ(TABLE, name, 'the state of a pending transfer', 'no row');
     const found = STATE_NAMES[row[PendingRowWord.state]!] ?? `state ${row[PendingRowWord.state]}`;
     mustEqual(TABLE, `${name} state`, STATE_NAMES[state]!, found);
     const resolved = u64At(rows, at + TransferRowWord.rowTimestamp);
     mustEqual(TABLE, `${name} resolved`, resolved, u64At(row, PendingRowWord.resolved));
-    this.#resolved += 1;
+    if (timestamp > this.#after) this.#resolved += 1;
   }
 
   /**
@@ -148,7 +152,7 @@ export class PendingCheck {
   #nameLost(): void {
     const next = this.#file.database.prepare(STATES).raw().safeIntegers();
     const rows = new StoredRows(this.#file);
-    let last = -(2n ** 63n);
+    let last = this.#after;
     for (;;) {
       const all = this.#file.reading(TABLE, () => next.all(last)) as State[];
       if (all.length === 0) return;

@@ -43,6 +43,13 @@ export class Replay {
     }
   }
 
+  /** Takes these rows off the counts of their accounts, as if they were not booked yet. */
+  uncount({ rows }: RowChunk): void {
+    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      for (const handle of this.#sidesOf(rows, at)) this.#accounts.addToCount(handle, -1);
+    }
+  }
+
   /** Gives the handles of this unit's two accounts that the row moves money between. */
   #sidesOf(rows: Uint32Array, at: number): [debit: AccountHandle, credit: AccountHandle] {
     const debit = clearsDebit(rows, at) ? this.#clearing(rows, at) : null;

@@ -12,7 +12,7 @@ import { addSums, requestedSum } from '../../../core/books/sum.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { u64Of } from '../file/columns.ts';
 import { RowReader } from '../read/row-reader.ts';
-import { offsetsOf, type RowChunk, rowName } from './chunk.ts';
+import { checkedAfter, offsetsOf, type RowChunk, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import { u128At } from './words.ts';
 
@@ -60,9 +60,12 @@ export class RequestedCheck {
   }
 
   finish(metaCount: number): void {
-    const count = this.#file.database.prepare('SELECT count(*) FROM requested_row').pluck();
-    const rows = this.#file.reading(TABLE, () => count.get() as number);
-    if (rows !== this.#found) this.#nameLost();
+    const count = this.#file.database
+      .prepare('SELECT count(*) FROM requested_row WHERE timestamp > ?')
+      .pluck();
+    const after = checkedAfter(this.#file);
+    const rows = this.#file.reading(TABLE, () => count.get(after) as number);
+    if (rows !== this.#found) this.#nameLost(after);
     mustEqual(TABLE, 'number of rows', this.#found, rows);
     mustEqual('meta', 'requested_count', rows, metaCount);
   }
@@ -71,13 +74,13 @@ export class RequestedCheck {
    * There are more requested amounts than rows that may have one. This names the first without such
    * a row.
    */
-  #nameLost(): void {
+  #nameLost(after: bigint): void {
     const all = this.#file.database
       .prepare(
-        'SELECT timestamp & 0xffffffff, timestamp >> 32 FROM requested_row ORDER BY timestamp',
+        'SELECT timestamp & 0xffffffff, timestamp >> 32 FROM requested_row WHERE timestamp > ? ORDER BY timestamp',
       )
       .raw();
-    const found = this.#file.reading(TABLE, () => all.all()) as [number, number][];
+    const found = this.#file.reading(TABLE, () => all.all(after)) as [number, number][];
     for (const [lo, hi] of found) {
       const timestamp = Uint32Array.of(lo, hi);
       this.#rows.requestedAt(timestamp);

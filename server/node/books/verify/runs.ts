@@ -1,9 +1,10 @@
 import type { CheckedFile } from '../file/checked-file.ts';
 import { isAppendOnly } from '../file/schema.ts';
-import { compare, INDEXES, type Index } from '../runs/entries.ts';
+import { compare, INDEXES, type Index, timestampOf } from '../runs/entries.ts';
 import type { Span } from '../runs/list.ts';
 import { RunReader } from '../runs/reader.ts';
 import { keyBytes, RunStore } from '../runs/store.ts';
+import { checkedAfter } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 
 /**
@@ -26,7 +27,7 @@ export class RunCheck {
     if (this.hasRuns) this.#reader.reading(() => this.#checkAll());
   }
 
-  /** Counts the entries in all runs of the index. */
+  /** Counts the entries after the base in all runs of the index. */
   count(index: Index): number {
     return this.#counts.get(index) ?? 0;
   }
@@ -60,6 +61,7 @@ export class RunCheck {
       if (row.get(number, key) === undefined) differ('run_segment', name, 'a row', 'none');
       this.#segments += 1;
     }
+    const after = checkedAfter(this.#file);
     let count = this.count(index);
     let before: Uint32Array | null = null;
     for (const part of store.parts(index, span)) {
@@ -68,7 +70,11 @@ export class RunCheck {
         differ('run_segment', `block ${place}`, 'keys after those of the block before', 'others');
       }
       before = last;
-      count += store.entries(index, [part], span.last).length / entryWords;
+      const entries = store.entries(index, [part], span.last);
+      count += entries.length / entryWords;
+      for (let at = 0; span.run.since <= after >> 32n && at < entries.length; at += entryWords) {
+        if (timestampOf(index, entries, at) <= after) count -= 1;
+      }
       this.#blocks += 1;
     }
     this.#counts.set(index, count);

@@ -7,7 +7,7 @@ import { NUMBERS } from '../file/connection.ts';
 import { StoredRows } from '../read/stored-rows.ts';
 import { compare, putKey, USER_DATA, USER_DATA_FIELDS } from '../runs/entries.ts';
 import { userDataBytes } from '../write/bulk-indexes.ts';
-import { type RowChunk, rowName } from './chunk.ts';
+import { checkedAfter, type RowChunk, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 import type { RunCheck } from './runs.ts';
 
@@ -60,10 +60,13 @@ export class UserDataCheck {
   }
 
   finish(): void {
-    const count = this.#file.database.prepare('SELECT count(*) FROM user_data').pluck();
-    let found = this.#file.reading(TABLE, () => count.get() as number);
+    const count = this.#file.database
+      .prepare('SELECT count(*) FROM user_data WHERE timestamp > ?')
+      .pluck();
+    const after = checkedAfter(this.#file);
+    let found = this.#file.reading(TABLE, () => count.get(after) as number);
     for (const index of Object.values(USER_DATA)) found += this.#runs.count(index);
-    if (found !== this.#expected) this.#nameLost();
+    if (found !== this.#expected) this.#nameLost(after);
     mustEqual(TABLE, 'number of entries', this.#expected, found);
   }
 
@@ -75,7 +78,7 @@ export class UserDataCheck {
   /**
    * There are more entries than there is user data. This names the first one without a transfer.
    */
-  #nameLost(): void {
+  #nameLost(after: bigint): void {
     const next = this.#file.database.prepare(ALL).raw().safeIntegers();
     const rows = new StoredRows(this.#file);
     let last: readonly [bigint, Uint8Array, bigint] = [-(2n ** 63n), new Uint8Array(0), 0n];
@@ -83,7 +86,7 @@ export class UserDataCheck {
       const all = this.#file.reading(TABLE, () => next.all(...last)) as Entry[];
       if (all.length === 0) return;
       for (const [bits, value, timestamp] of all) {
-        if (!isOf(Number(bits), value, rows.at(timestamp))) {
+        if (timestamp > after && !isOf(Number(bits), value, rows.at(timestamp))) {
           const key = `user_data_${bits} ${Buffer.from(value).toString('hex')}`;
           differ(TABLE, key, `no entry for row ${timestamp}`, 'an entry');
         }

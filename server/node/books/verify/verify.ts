@@ -4,11 +4,13 @@ import { SLOT_COUNT, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../../led
 import { addSums, transfersSum } from '../../../core/books/sum.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { u64At } from '../../../core/words.ts';
+import { BaseReader } from '../file/base.ts';
 import { BooksDamage, CheckedFile } from '../file/checked-file.ts';
 import { isLocked, PAGE_BYTES } from '../file/connection.ts';
 import { hasAccountChanges, hasSchema, type Meta, readMeta } from '../file/schema.ts';
 import { checkAccountChanges } from './account-changes.ts';
-import { compareAccounts, loadAccounts } from './account-rows.ts';
+import { compareAccounts, countRows, loadAccounts } from './account-rows.ts';
+import { checkBase } from './base.ts';
 import { BlockingCheck } from './blocking-rows.ts';
 import { rowChunks } from './chunk.ts';
 import { CrossingCheck } from './crossings.ts';
@@ -36,7 +38,7 @@ export interface Verified {
   readonly unit: number;
   readonly index: number;
   readonly accounts: number;
-  /** Counts the rows of all legs. */
+  /** Counts the rows of all legs, from the base on if there is one. */
   readonly rows: number;
   /** Null means that everything is as it must be. */
   readonly difference: Difference | null;
@@ -47,7 +49,7 @@ const FILE = 'file';
 const CACHE_KIB = 64 * 1_024;
 
 /**
- * Computes everything anew from the transfer rows alone, and compares it with the rest of the books
+ * Computes everything anew from the base and the transfer rows alone, and compares it with the rest of the books
  * up to the first difference. Reads one state of the file, even while a server writes it. Throws
  * `books_foreign` if the file is not books of this format, and `books_unread` if it could not be
  * read: neither says anything about the books.
@@ -103,6 +105,8 @@ function verify(
   checkStructure(file);
   checkSchema(file, meta.formatVersion);
   checkMeta(file, meta);
+  const archive = new BaseReader(file.database);
+  const { base, horizon: _ } = archive;
   const accounts = loadAccounts(file, (done) => onProgress('accounts', done, 0));
   seen.accounts = accounts.count;
   if (hasAccountChanges(meta.formatVersion)) checkAccountChanges(file, accounts.count);
@@ -110,13 +114,19 @@ function verify(
   const history = new HistoryCheck(file, accounts, runs);
   const crossings = new CrossingCheck(file);
   const replay = new Replay(accounts, history, crossings);
+  if (base !== null) {
+    checkBase(file, archive, base, accounts);
+    countRows(file, accounts);
+    for (const chunk of rowChunks(file)) replay.uncount(chunk);
+  }
+  const transferCount = meta.transferCount - (base?.transferCount ?? 0);
   const ids = new IdCheck(file, runs);
   const userData = new UserDataCheck(file, runs);
   const pendings = new PendingCheck(file);
   const blocking = new BlockingCheck(file);
   const requested = new RequestedCheck(file);
   let lastTimestamp = 0n;
-  let rowSum = 0;
+  let rowSum = base?.rowSum ?? 0;
   for (const chunk of rowChunks(file)) {
     ids.check(chunk);
     userData.check(chunk);
@@ -128,10 +138,10 @@ function verify(
     rowSum = addSums(rowSum, transfersSum(rows));
     seen.rows += rows.length / TRANSFER_ROW_WORDS;
     lastTimestamp = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
-    onProgress('rows', seen.rows, meta.transferCount);
+    onProgress('rows', seen.rows, transferCount);
   }
   compareAccounts(file, accounts, (done) => onProgress('balances', done, accounts.count));
-  mustEqual('meta', 'transfer_count', seen.rows, meta.transferCount);
+  mustEqual('meta', 'transfer_count', seen.rows, transferCount);
   if (lastTimestamp > meta.lastTimestamp) {
     differ('meta', 'last_timestamp', `at least ${lastTimestamp}`, meta.lastTimestamp);
   }
@@ -140,11 +150,11 @@ function verify(
   userData.finish();
   pendings.finish();
   blocking.finish();
-  requested.finish(meta.requestedCount);
+  requested.finish(meta.requestedCount - (base?.requestedCount ?? 0));
   history.finish();
   crossings.finish(meta.decisionCount);
   checkSeals(file, meta.epoch);
-  const events = checkEvents(file, meta, accounts);
+  const events = checkEvents(file, meta, base, accounts);
   const sum = addSums(rowSum, requested.sum, history.sum, events);
   mustEqual('meta', 'row_sum', sum, meta.rowSum);
   mustEqual('meta', 'burnt_sum', ids.burntSum, meta.burntSum);

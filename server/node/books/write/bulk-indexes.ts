@@ -1,4 +1,5 @@
 import type { Database } from 'better-sqlite3';
+import type { Horizon } from '../../../../ledger/horizon.ts';
 import {
   BURNT_ROW_WORDS,
   BurntRowWord,
@@ -7,8 +8,10 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../../ledger/layout.ts';
+import { KEPT_ID_WORDS } from '../../../core/books/base.ts';
 import { hasOwnId, isTransfer } from '../../../core/books/row.ts';
 import { u64At } from '../../../core/words.ts';
+import { pick } from '../archive/kept.ts';
 import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { prepared } from '../file/prepared.ts';
 import { isAppendOnly } from '../file/schema.ts';
@@ -18,6 +21,7 @@ import {
   HISTORY,
   historyEntries,
   IDS,
+  swapOrder,
   transferEntries,
   USER_DATA_FIELDS,
 } from '../runs/entries.ts';
@@ -49,6 +53,21 @@ export class BulkIndexes {
       return;
     }
     for (const [index, entries] of transferEntries(rows)) this.#runs.add(index, entries);
+  }
+
+  /** Of the rows behind a base only the retired ids are added, for `insertKeptIds` gets all others. */
+  insertKept(rows: Uint32Array, horizon: Horizon): void {
+    indexBlockingRows(this.#database, rows);
+    for (const [index, all] of transferEntries(rows)) {
+      const isRetired = (at: number) => horizon.retires(all.slice(at, at + 4).reverse(), 0);
+      this.#runs!.add(index, index === IDS ? pick(all, IDS.entryWords, isRetired) : all);
+    }
+  }
+
+  insertKeptIds(rows: Uint32Array): void {
+    const entries = rows.slice();
+    for (let at = 0; at < rows.length; at += KEPT_ID_WORDS) swapOrder(entries, at);
+    this.#runs!.add(IDS, entries);
   }
 
   insertHistory(rows: Uint32Array): void {

@@ -4,6 +4,7 @@ import { addSums } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
 import { chunks, numberAt, slice, u64Column } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
+import { prepared } from '../file/prepared.ts';
 import { hasBlocks } from '../file/schema.ts';
 import { WHOLE_ROW_BYTES } from '../file/stored-row.ts';
 import { BlockPacker } from './block-packer.ts';
@@ -27,12 +28,12 @@ const packer = new BlockPacker();
  */
 export class BulkTransfers {
   readonly #insertWhole: Statement;
-  readonly #insertBlock: Statement;
+  readonly #database: Database;
   readonly #anyFrom: Statement;
 
   constructor(database: Database) {
     this.#insertWhole = database.prepare(INSERT_WHOLE);
-    this.#insertBlock = database.prepare(INSERT_BLOCK);
+    this.#database = database;
     this.#anyFrom = database.prepare(ANY_FROM);
   }
 
@@ -44,18 +45,7 @@ export class BulkTransfers {
     if (this.#anyFrom.get(first) !== undefined) {
       throw new Error(`row ${first} does not follow those in the books`);
     }
-    return hasBlocks(format) ? this.#insertBlocks(rows) : this.#insertSingly(rows);
-  }
-
-  #insertBlocks(rows: Uint32Array): number {
-    let sum = 0;
-    for (let at = 0; at < rows.length; ) {
-      const block = packer.pack(rows, at);
-      at += packer.count * TRANSFER_ROW_WORDS;
-      this.#insertBlock.run(u64At(rows, at - TRANSFER_ROW_WORDS + rowTimestamp), block);
-      sum = addSums(sum, packer.crcSum);
-    }
-    return sum;
+    return hasBlocks(format) ? insertBlocks(this.#database, rows) : this.#insertSingly(rows);
   }
 
   /** Every release reads whole rows. */
@@ -72,4 +62,17 @@ export class BulkTransfers {
     }
     return sum;
   }
+}
+
+/** No stored row may lie among these. Gives the sum of their CRC-32s. */
+export function insertBlocks(database: Database, rows: Uint32Array): number {
+  const insert = prepared(database, INSERT_BLOCK);
+  let sum = 0;
+  for (let at = 0; at < rows.length; ) {
+    const block = packer.pack(rows, at);
+    at += packer.count * TRANSFER_ROW_WORDS;
+    insert.run(u64At(rows, at - TRANSFER_ROW_WORDS + rowTimestamp), block);
+    sum = addSums(sum, packer.crcSum);
+  }
+  return sum;
 }

@@ -1,5 +1,6 @@
 import type { Database, Statement } from 'better-sqlite3';
 import type { Fold } from '../../../../ledger/fold.ts';
+import { Horizon } from '../../../../ledger/horizon.ts';
 import {
   BURNT_ROW_WORDS,
   CHANNEL_ROW_WORDS,
@@ -12,6 +13,8 @@ import {
   SealRowWord,
   TRANSFER_ROW_WORDS,
 } from '../../../../ledger/layout.ts';
+import { decodeBase, partsIn } from '../../../core/books/base.ts';
+import { type BooksChunk, CopyTable } from '../../../core/books/copy.ts';
 import {
   assertDenseEvents,
   assertDenseHandles,
@@ -21,6 +24,9 @@ import {
 import { hasAskedErasure } from '../../../core/books/notes.ts';
 import { addSums, burntSum, historySum, requestedSum } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
+import { pruneSteps } from '../archive/prune.ts';
+import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
+import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, isLocked, limitWriterCache, openToWrite } from '../file/connection.ts';
 import {
   hasAccountChanges,
@@ -64,6 +70,7 @@ export class BooksWriter {
   readonly #dropSeals: Statement;
   /** Books of a format before 14 lack the tables that this needs. */
   #balances: BalanceBlocks | null = null;
+  #pruning: { readonly file: CheckedFile; readonly steps: Generator<void> } | null = null;
 
   /**
    * Throws `BooksLocked` while another program has locked the file. The books get the format of each
@@ -97,15 +104,32 @@ export class BooksWriter {
    */
   commit(fold: Fold): void {
     assertFold(fold, this.#unit);
-    unlessLocked(() => this.#database.exec('BEGIN IMMEDIATE'));
-    try {
-      this.#write(fold);
-      this.#database.exec('COMMIT');
-    } catch (error) {
-      this.#balances = null;
-      if (this.#database.inTransaction) this.#database.exec('ROLLBACK');
-      throw error;
+    this.#transaction(() => this.#write(fold));
+  }
+
+  /** Takes a chunk of `newBase`. */
+  addToBase({ table, rows }: BooksChunk): void {
+    const database = this.#database;
+    this.#endPruning();
+    this.#transaction(() => {
+      if (table === CopyTable.base) putBase(database, decodeBase(rows));
+      else if (table === CopyTable.baseParts) putParts(database, partsIn(rows));
+      // A horizon that has come since keeps the same rows up to the former one.
+      else indexKeptRows(database, rows, new Horizon(new BaseReader(database).horizon!));
+    });
+  }
+
+  /** Deletes some more of what lies behind the base. Gives true once all is done. */
+  prune(): boolean {
+    const database = this.#database;
+    if (this.#pruning === null) {
+      const file = new CheckedFile(database.name);
+      this.#pruning = { file, steps: pruneSteps(database, file, new BaseReader(database).base!) };
     }
+    const { steps } = this.#pruning;
+    const isDone = this.#transaction(() => steps.next().done === true);
+    if (isDone) this.#endPruning();
+    return isDone;
   }
 
   /** This process has so many open writers, which share the memory for caches. */
@@ -127,7 +151,27 @@ export class BooksWriter {
   }
 
   close(): void {
+    this.#endPruning();
     this.#database.close();
+  }
+
+  #transaction<T>(work: () => T): T {
+    unlessLocked(() => this.#database.exec('BEGIN IMMEDIATE'));
+    try {
+      const result = work();
+      this.#database.exec('COMMIT');
+      return result;
+    } catch (error) {
+      this.#balances = null;
+      this.#endPruning();
+      if (this.#database.inTransaction) this.#database.exec('ROLLBACK');
+      throw error;
+    }
+  }
+
+  #endPruning(): void {
+    this.#pruning?.file.database.close();
+    this.#pruning = null;
   }
 
   #write(fold: Fold): void {
@@ -156,6 +200,7 @@ export class BooksWriter {
       putNotes(this.#database, fold.notes);
       if (hasAskedErasure(fold.events)) putErasedIndex(this.#database, fold.throughIndex);
     }
+    if (fold.horizon !== undefined) putHorizon(this.#database, fold.horizon);
     writeMeta(this.#database, {
       ...meta,
       formatVersion,

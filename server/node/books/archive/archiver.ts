@@ -1,0 +1,77 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import type { LogLine } from '../../../core/log-line.ts';
+import { SqliteReading } from '../copy/thread.ts';
+import type { SqliteBooks } from '../storage/sqlite-books.ts';
+
+const LOOK_MS = 250;
+/** Work that has failed, for example on a full disk, is tried again after this time. */
+const RETRY_MS = 60_000;
+
+export interface ArchiverOptions {
+  /** Gives the books of the units that the server holds now. */
+  readonly books: () => readonly SqliteBooks[];
+  readonly saltKeyOf: (unit: number) => Uint8Array;
+  readonly log: LogLine;
+}
+
+/** Deletes the archived rows of a server's units, one unit after the other. */
+export class Archiver {
+  readonly #options: ArchiverOptions;
+  readonly #failedMs = new WeakMap<SqliteBooks, number>();
+  readonly #timer = setInterval(() => void this.#look(), LOOK_MS).unref();
+  #isWorking = false;
+
+  constructor(options: ArchiverOptions) {
+    this.#options = options;
+  }
+
+  /** Work under way ends when its books are closed. */
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  async #look(): Promise<void> {
+    const isDue = (books: SqliteBooks): boolean =>
+      books.isArchiving && performance.now() - (this.#failedMs.get(books) ?? -RETRY_MS) >= RETRY_MS;
+    const books = this.#isWorking ? undefined : this.#options.books().find(isDue);
+    if (books === undefined) return;
+    const { saltKeyOf, log } = this.#options;
+    const { unit, generation } = books;
+    this.#isWorking = true;
+    try {
+      await archive(books, saltKeyOf(unit));
+      log('info', `unit ${unit}: the archived rows are deleted`, { unit });
+    } catch (error) {
+      // Books that were closed or replaced meanwhile have not failed.
+      if (books.generation !== generation) return;
+      this.#failedMs.set(books, performance.now());
+      log('error', `unit ${unit}: archived rows can't be deleted: ${(error as Error).message}`);
+    } finally {
+      this.#isWorking = false;
+    }
+  }
+}
+
+/** Makes the base of the books' horizon, unless they have it, and deletes what lies behind it. */
+export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<void> {
+  const { generation } = books;
+  if (books.lacksBase) {
+    const reading = new SqliteReading({ kind: 'base', file: books.file, saltKey });
+    const next = promisify(reading.next.bind(reading));
+    try {
+      await promisify(reading.open.bind(reading))();
+      for (let chunk = await next(); chunk !== null; chunk = await next()) {
+        await books.addToBase(generation, chunk);
+      }
+    } finally {
+      reading.close();
+    }
+  }
+  // The commits of all units get at least half of the storage thread's time.
+  for (let isDone = false; !isDone; ) {
+    const startMs = performance.now();
+    isDone = await books.prune(generation);
+    await sleep(performance.now() - startMs);
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * This folder deletes what a horizon has archived. `newBase` first computes the horizon's base in a
+ * thread of its own, and one commit puts it in force. From then on nothing behind the base is needed
+ * but what `Kept` names, and `pruneSteps` deletes the rest in short transactions, between the commits
+ * of the unit. SQLite uses the pages again, so the file stops growing but does not shrink.
+ *
+ * No progress is stored. After a crash the work begins again, and finds less to do. archiver.ts
+ * drives both for the units of a server.
+ */
+import type { Database } from 'better-sqlite3';
+import {
+  BURNT_ROW_WORDS,
+  BurntRowWord,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+} from '../../../../ledger/layout.ts';
+import { writeU64 } from '../../../../ledger/words.ts';
+import type { BooksBase } from '../../../core/books/base.ts';
+import { burntSum, subtractSum } from '../../../core/books/sum.ts';
+import { concat, u64At } from '../../../core/words.ts';
+import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
+import { idWords } from '../file/columns.ts';
+import { prepared } from '../file/prepared.ts';
+import { readMeta, writeMeta } from '../file/schema.ts';
+import { sealRows } from '../file/sealed.ts';
+import { unpackStored } from '../file/stored-row.ts';
+import { ENTRY_TIMESTAMP, ENTRY_WORDS } from '../ids/entries.ts';
+import { IdRuns, keyOf, lastKeyOf, RUNS_TABLE } from '../ids/runs.ts';
+import { deleteNotes } from '../notes/delete.ts';
+import { StoredRows } from '../read/stored-rows.ts';
+import { HISTORY, IDS, INDEXES, timestampOf } from '../runs/entries.ts';
+import { RunWriter } from '../runs/writer.ts';
+import { insertBlocks } from '../write/bulk-transfers.ts';
+import { Kept, pick } from './kept.ts';
+
+/** A step looks at so many rows of a table, or blocks of transfers, which takes some milliseconds. */
+const STEP_ROWS = 1_024;
+const STEP_BLOCKS = 64;
+
+type Steps = Generator<void>;
+
+/** Call each step in a transaction of `database`. `file` reads what is committed. */
+export function* pruneSteps(database: Database, file: CheckedFile, base: BooksBase): Steps {
+  const { horizon } = base;
+  const kept = new Kept(file, base);
+  for (const notes of kept.notes()) yield deleteNotes(database, notes, kept.hasNote.bind(kept));
+  yield* pruneRows(database, kept, horizon.row);
+  // All that is left leads to rows, and goes if its row has gone.
+  const stored = new StoredRows(file);
+  const isGone = (timestamp: bigint): boolean => timestamp <= horizon.row && !stored.at(timestamp);
+  const behind = `timestamp <= ${horizon.row}`;
+  for (const table of ['pending_row', 'requested_row', 'blocking_row']) {
+    yield* pruneTable(database, table, 'timestamp', behind, ([time]) => isGone(time as bigint));
+  }
+  yield* pruneTable(database, 'event', 'sequence', `sequence <= ${base.eventCount}`, () => true);
+  const ofOthers = `epoch > 0 AND epoch < ${horizon.epoch}`;
+  yield* pruneTable(database, 'base_part', 'epoch, kind, number', ofOthers, () => true);
+  yield* pruneTable(database, 'history', 'account, timestamp', 'true', (key) => {
+    return (key[1] as bigint) <= horizon.row;
+  });
+  yield* pruneTable(database, 'user_data', 'bits, value, timestamp', 'true', (key) => {
+    return isGone(key[2] as bigint);
+  });
+  const isIdGone = (id: Uint32Array, at: number, timestamp: bigint): boolean =>
+    horizon.retires(id, at) && isGone(timestamp);
+  yield* pruneSingleIds(database, isIdGone);
+  yield* pruneOlderRuns(database, isIdGone);
+  for (const index of INDEXES) {
+    const stays = (entries: Uint32Array, at: number): boolean => {
+      const timestamp = timestampOf(index, entries, at);
+      if (index === HISTORY) return timestamp > horizon.row;
+      if (index !== IDS) return !isGone(timestamp);
+      return (
+        timestamp > horizon.row || !isIdGone(entries.slice(at, at + 4).reverse(), 0, timestamp)
+      );
+    };
+    for (let isMore = true; isMore; yield) {
+      const runs = new RunWriter(database);
+      isMore = runs.prune(index, horizon, stays);
+      runs.save(readMeta(database).transferCount);
+    }
+  }
+  database.prepare('UPDATE archive SET pruned = ?').run(horizon.epoch);
+}
+
+function* pruneRows(database: Database, kept: Kept, last: bigint): Steps {
+  const next = `SELECT timestamp, row FROM transfer_row WHERE timestamp > ?
+    ORDER BY timestamp LIMIT ${STEP_BLOCKS}`;
+  for (let after = 0n; after < last; yield) {
+    const values = prepared(database, next).raw().safeIntegers().all(after) as [bigint, Buffer][];
+    if (values.length === 0) return;
+    const all = concat(values.map(([key, value]) => rowsOf(database, key, value)));
+    const rows = pick(all, TRANSFER_ROW_WORDS, (at) => kept.hasRow(all, at));
+    const through = u64At(all, all.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
+    if (rows.length < all.length) {
+      const drop = 'DELETE FROM transfer_row WHERE timestamp > ? AND timestamp <= ?';
+      prepared(database, drop).run(after, through);
+      insertBlocks(database, rows);
+    }
+    after = through;
+  }
+}
+
+function rowsOf(database: Database, key: bigint, value: Uint8Array): Uint32Array {
+  const block = unpackStored(key, value);
+  if (block === null)
+    throw new BooksDamage(database.name, 'transfer_row', `row ${key} fails its CRC-32`);
+  const rows = new Uint32Array(block.count * TRANSFER_ROW_WORDS);
+  for (let i = 0; i < block.count; i += 1) block.copyRow(i, rows, i * TRANSFER_ROW_WORDS);
+  return rows;
+}
+
+/** Goes through `range` of a table by its key, and deletes the rows for which `isGone` is true. */
+function* pruneTable(
+  database: Database,
+  table: string,
+  key: string,
+  range: string,
+  isGone: (columns: unknown[]) => boolean,
+  more = '',
+): Steps {
+  const marks = key.replace(/\w+/g, '?');
+  const next = `SELECT ${key}${more} FROM ${table} WHERE (${key}) > (${marks}) AND ${range}
+    ORDER BY ${key} LIMIT ${STEP_ROWS}`;
+  const drop = prepared(database, `DELETE FROM ${table} WHERE (${key}) = (${marks})`);
+  const read = database.prepare(next).raw().safeIntegers();
+  const width = key.split(',').length;
+  for (let last: unknown[] = new Array(width).fill(0); ; yield) {
+    const rows = read.all(...last) as unknown[][];
+    for (const row of rows) if (isGone(row)) drop.run(...row.slice(0, width));
+    if (rows.length < STEP_ROWS) return yield;
+    last = rows.at(-1)!.slice(0, width);
+  }
+}
+
+type IsIdGone = (id: Uint32Array, at: number, timestamp: bigint) => boolean;
+
+/** Burnt ids are counted in `meta`, and each step takes off those that it has deleted. */
+function* pruneSingleIds(database: Database, isIdGone: IsIdGone): Steps {
+  const burnt: Uint32Array[] = [];
+  const isGone = ([key, timestamp, seal]: unknown[]): boolean => {
+    const row = new Uint32Array(BURNT_ROW_WORDS);
+    row.set(idWords(key as Uint8Array));
+    if (!isIdGone(row, BurntRowWord.id, timestamp as bigint)) return false;
+    writeU64(row, BurntRowWord.timestamp, timestamp as bigint);
+    if (seal !== 0n) burnt.push(row);
+    return true;
+  };
+  for (const _ of pruneTable(database, 'transfer_id', 'id', 'true', isGone, ', timestamp, burnt')) {
+    const meta = readMeta(database);
+    const burntCount = meta.burntCount - burnt.length;
+    const sum = subtractSum(meta.burntSum, burntSum(concat(burnt.splice(0))));
+    yield writeMeta(database, { ...meta, burntCount, burntSum: sum });
+  }
+}
+
+function* pruneOlderRuns(database: Database, isIdGone: IsIdGone): Steps {
+  const runs = new IdRuns(database);
+  for (let run = runs.after(null); run !== null; run = runs.after(run), yield) {
+    const all = run;
+    const stays = (at: number) => !isIdGone(all, at, u64At(all, at + ENTRY_TIMESTAMP));
+    const entries = pick(all, ENTRY_WORDS, stays);
+    if (entries.length === all.length) continue;
+    const last = keyOf(all, all.length - ENTRY_WORDS);
+    prepared(database, `DELETE FROM ${RUNS_TABLE} WHERE last_id = ?`).run(last);
+    if (entries.length === 0) continue;
+    const put = prepared(database, `INSERT INTO ${RUNS_TABLE} VALUES (?, ?)`);
+    put.run(lastKeyOf(entries), sealRows(entries, entries.length));
+  }
+}
