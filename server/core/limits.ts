@@ -470,3 +470,6 @@ export const APPROVALS_MAX = 32;
 export const APPROVAL_WAIT_MS = 86_400_000;
 /** The registry recognises a repeat of this many of the newest requests about rights. */
 export const ACCESS_OUTCOMES_KEPT = 1_024;
+
+/** By default a horizon lies at least so many days back, so that last month's statements work. */
+export const HORIZON_DAYS_MIN = 35;

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { SERVER_ID_MAX } from '../../../consensus/types.ts';
 import { ISSUER_LABEL } from '../../core/access/grant.ts';
 import { isAddress, isCertName, PORT_MAX } from '../../core/address.ts';
-import { LEDGERS_MAX, STALL_MS } from '../../core/limits.ts';
+import { HORIZON_DAYS_MIN, LEDGERS_MAX, STALL_MS } from '../../core/limits.ts';
 import { LEDGER_SCALE_MAX } from '../../core/registry/ledger-definition.ts';
 import { COPIES_BY_DEFAULT, ZONE_NAME } from '../../core/topology.ts';
 
@@ -284,6 +284,14 @@ const auditSchema = z.strictObject({
   }),
 });
 
+const archiveSchema = z.strictObject({
+  minimumDays: z.number().min(0).max(36_500).default(HORIZON_DAYS_MIN).meta({
+    description:
+      'This server refuses a horizon that lies fewer days back. Lower it only for tests and demos.',
+    unit: 'days',
+  }),
+});
+
 /**
  * The configuration of one server. docs/reference/configuration.md is generated from the
  * descriptions, units and defaults.
@@ -389,6 +397,9 @@ export const configSchema = z.strictObject({
   audit: auditSchema
     .prefault({})
     .meta({ description: 'The audit log. Must be the same on all servers.' }),
+  archive: archiveSchema
+    .prefault({})
+    .meta({ description: 'Archiving. Must be the same on all servers.' }),
 });
 
 /** The content of a configuration file. */
