@@ -9,6 +9,7 @@ export {
 } from './basics/chart.ts';
 export { type Day, formatDay, parseDay } from './basics/dates.ts';
 export { BankError, type BankErrorCode, BusyError } from './basics/error.ts';
+export { KEPT_HISTORY, type KeptRows } from './basics/kept.ts';
 export {
   type Bill,
   estimate,

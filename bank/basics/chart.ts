@@ -125,12 +125,12 @@ export const TransferCode = {
 export const NUMBERED_CODES = 100;
 
 /** This keeps the bank's ids apart from the small numbers that people give their own accounts. */
-const MARK = 0xba4bn;
+export const MARK = 0xba4bn;
 /**
  * A writer of another ledger can take the usual ids. The accounts then get spare ones with this mark,
  * which have 32 bits that it can't guess in place of the ledger.
  */
-const SPARE_MARK = 0xba4cn;
+export const SPARE_MARK = 0xba4cn;
 
 /** An account's id is `party << 64 | ledger << 32 | MARK << 16 | code`. */
 function lowHalf(ledger: number, code: number): bigint {
