@@ -25,6 +25,8 @@ it('the tables expect every public status', () => {
   expected.add('crossing_chain_unsupported');
   // The tables have no notes: state/notes.test.ts expects this one.
   expected.add('exists_with_different_note');
+  // The tables have no horizons: sim/scenarios/horizons.test.ts expects these.
+  expected.add('id_too_old').add('exists_archived').add('pending_transfer_archived');
   const all = [...Object.keys(AccountStatus), ...Object.keys(TransferStatus)];
   expect(all.filter((status) => !expected.has(status))).toEqual([]);
 });
