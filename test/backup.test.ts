@@ -42,7 +42,7 @@ import type { ExportedLogs } from '../server/node/audit/export/bundle.ts';
 import { exportCut } from '../server/node/audit/export/cut.ts';
 import type { CutSettings } from '../server/node/audit/export/cut-settings.ts';
 import { inPieces } from '../server/node/audit/export/pieces.ts';
-import { madeUpLogs } from '../server/node/audit/testing/made-up-logs.ts';
+import { madeUpLogs, withCrossings } from '../server/node/audit/testing/made-up-logs.ts';
 import { inMemory } from '../server/node/audit/testing/small-bank.ts';
 import { readState } from '../server/node/books/copy/reader.ts';
 import { CheckedFile } from '../server/node/books/file/checked-file.ts';
@@ -101,8 +101,8 @@ function* piecesOf(
   const registry = { ledgers: [EUR], fourEyes: false, grants: [GRANT] };
   // The first cut is as a server of 0.2.0 makes it.
   const settings = withSettings && epoch > 1 ? SETTINGS : undefined;
-  const task = { fromEpoch, epoch, crossings, registry, settings };
-  yield* inPieces(exportCut(from, task, BLOCK_BYTES));
+  const task = { fromEpoch, epoch, registry, settings };
+  yield* inPieces(exportCut(withCrossings(from, crossings), task, BLOCK_BYTES));
 }
 
 function backUp(
@@ -441,7 +441,7 @@ describe('a backup', () => {
     const text = `${readFileSync(manifest, 'utf8')
       .split('\n\n')[0]!
       .replace(before, fingerprintOf(readFileSync(file)))}\n`;
-    writeFileSync(manifest, formatNote({ text, signatures: [signText(text, logs.key)] }));
+    writeFileSync(manifest, formatNote({ text, signatures: [signText(text, logs.keyOf(0))] }));
     await expect(restored(await open(copy))).rejects.toThrow(
       /not those that the audit log has signed/,
     );

@@ -18,7 +18,11 @@ import { ClusterWorld } from '../server/core/gateway/testing/cluster-world.ts';
 import { Crowd } from '../server/core/gateway/testing/crowd.ts';
 import { exportCut } from '../server/node/audit/export/cut.ts';
 import { inPieces } from '../server/node/audit/export/pieces.ts';
-import { madeUpLogs, type UnitBooks } from '../server/node/audit/testing/made-up-logs.ts';
+import {
+  madeUpLogs,
+  type UnitBooks,
+  withCrossings,
+} from '../server/node/audit/testing/made-up-logs.ts';
 import { MadeUpNotes } from '../server/node/audit/testing/made-up-notes.ts';
 import { filesOf, inMemory } from '../server/node/audit/testing/small-bank.ts';
 import { booksFile, prepareFile } from '../server/node/books/file/connection.ts';
@@ -85,7 +89,9 @@ it.each(OLD_RULES)(
       const crossings = units.map(({ plain }) => plain.sealedCrossings);
       const registry = { ledgers: [], fourEyes: false, grants: [] };
       yield* await Promise.resolve(
-        inPieces(exportCut(logs, { fromEpoch, epoch, crossings, registry }, BLOCK_BYTES)),
+        inPieces(
+          exportCut(withCrossings(logs, crossings), { fromEpoch, epoch, registry }, BLOCK_BYTES),
+        ),
       );
     }
     const onProgress = () => {};

@@ -448,5 +448,24 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'keeps what a copy of the books goes on from',
     },
   ],
+  exports: [
+    {
+      name: 'second-holder-appends',
+      fault:
+        'A holder loses its replica in the middle of an export, and the next one adds its files.',
+      in: 'askHolders',
+      find: 'sentBytes > 0',
+      replace: 'false',
+      test: 'is never short or mixed if a holder loses its replica in the middle',
+    },
+    {
+      name: 'broken-off-unit-left-out',
+      fault: 'A unit whose files end early counts as one without anything in the scope.',
+      in: 'answerOfOther',
+      find: "throw unavailable('its files ended early')",
+      replace: 'return null',
+      test: 'is never short or mixed if a holder loses its replica in the middle',
+    },
+  ],
   'the loss of a city': CITY_TEST_BUGS,
 });

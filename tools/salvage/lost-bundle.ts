@@ -17,8 +17,8 @@ export class LostBundle {
   readonly #since: readonly string[];
 
   /**
-   * Takes the folder whose checkpoints reach furthest. `since` are further checkpoints to prove.
-   * Throws `no_seal`, and what `openLogs` throws if no folder has all logs.
+   * `since` are further checkpoints to prove.
+   * Throws `no_seal`, and what `openLogs` throws if a log is in none of the folders.
    */
   constructor(
     folders: readonly string[],
@@ -27,25 +27,17 @@ export class LostBundle {
     since: readonly string[],
   ) {
     const { formerClusterId: clusterId, formerCheckpoint, units } = report;
-    const found: OpenLogs[] = [];
-    let trouble: unknown;
-    for (const dataDir of folders) {
-      try {
-        found.push(
-          openLogs({ clusterId, units: units.length, dataDir, secretFile }, openUntouched),
-        );
-      } catch (error) {
-        trouble = error;
-      }
-    }
-    const [best, ...others] = found.sort((a, b) => newestEpoch(b) - newestEpoch(a));
-    for (const other of others) other.close();
-    if (best === undefined) throw trouble;
-    this.#logs = best;
+    const places = folders.map((dataDir) => ({
+      clusterId,
+      units: units.length,
+      dataDir,
+      secretFile,
+    }));
+    this.#logs = openLogs(places, openUntouched);
     this.#since = formerCheckpoint === null ? since : [formerCheckpoint, ...since];
     this.fromEpoch =
       formerCheckpoint === null ? 0 : parseCheckpoint(parseNote(formerCheckpoint).text).size;
-    this.toEpoch = newestEpoch(best);
+    this.toEpoch = newestEpoch(this.#logs);
     if (this.toEpoch > this.fromEpoch) return;
     this.close();
     const text = `no_seal: these folders have no signed epoch after ${this.fromEpoch}, which the successor has too. So no bundle can prove a lost record, and all checkpoints of epochs that they know of still hold`;

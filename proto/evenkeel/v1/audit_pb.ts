@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/audit.proto.
  */
 export const file_evenkeel_v1_audit: GenFile = /*@__PURE__*/
-  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QipQEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNIo8CCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCEIHCgVzY29wZSI8CgtFeHBvcnRQb2ludBIPCgVlcG9jaBgBIAEoDUgAEhMKCXRpbWVzdGFtcBgCIAEoBkgAQgcKBXBvaW50Ii8KDkV4cG9ydFJlc3BvbnNlEgwKBHBhdGgYASABKAkSDwoHY29udGVudBgCIAEoDCJPCg1CYWNrdXBSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSEgoKZnJvbV9lcG9jaBgCIAEoDRIWCg13aXRoX3NldHRpbmdzGOkHIAEoCCITChFSb3RhdGVLZXlzUmVxdWVzdCIoChJSb3RhdGVLZXlzUmVzcG9uc2USEgoKZ2VuZXJhdGlvbhgBIAEoDSIyCgdMb2dIZWFkEgsKA2xvZxgBIAEoDRIMCgRzaXplGAIgASgEEgwKBHJvb3QYAyABKAwiNAoNQ29zaWduUmVxdWVzdBIjCgVoZWFkcxgBIAMoCzIULmV2ZW5rZWVsLnYxLkxvZ0hlYWQiQAoOQ29zaWduUmVzcG9uc2USLgoMY29zaWduYXR1cmVzGAEgAygLMhguZXZlbmtlZWwudjEuQ29zaWduYXR1cmUiTgoLQ29zaWduYXR1cmUSDAoEbGluZRgBIAEoCRIPCgdkaWZmZXJzGAIgASgIEgsKA2tleRgDIAEoCRITCgtzaWduZWRfc2l6ZRgEIAEoBCInChZLZWVwQ2hlY2twb2ludHNSZXF1ZXN0Eg0KBW5vdGVzGAEgAygJIhkKF0tlZXBDaGVja3BvaW50c1Jlc3BvbnNlMusECgVBdWRpdBJWCg1HZXRDaGVja3BvaW50EiEuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlcXVlc3QaIi5ldmVua2VlbC52MS5HZXRDaGVja3BvaW50UmVzcG9uc2USUwoMR2V0QXVkaXRLZXlzEiAuZXZlbmtlZWwudjEuR2V0QXVkaXRLZXlzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1Jlc3BvbnNlEjsKBFNlYWwSGC5ldmVua2VlbC52MS5TZWFsUmVxdWVzdBoZLmV2ZW5rZWVsLnYxLlNlYWxSZXNwb25zZRJDCgZFeHBvcnQSGi5ldmVua2VlbC52MS5FeHBvcnRSZXF1ZXN0GhsuZXZlbmtlZWwudjEuRXhwb3J0UmVzcG9uc2UwARJDCgZCYWNrdXASGi5ldmVua2VlbC52MS5CYWNrdXBSZXF1ZXN0GhsuZXZlbmtlZWwudjEuRXhwb3J0UmVzcG9uc2UwARJNCgpSb3RhdGVLZXlzEh4uZXZlbmtlZWwudjEuUm90YXRlS2V5c1JlcXVlc3QaHy5ldmVua2VlbC52MS5Sb3RhdGVLZXlzUmVzcG9uc2USQQoGQ29zaWduEhouZXZlbmtlZWwudjEuQ29zaWduUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkNvc2lnblJlc3BvbnNlElwKD0tlZXBDaGVja3BvaW50cxIjLmV2ZW5rZWVsLnYxLktlZXBDaGVja3BvaW50c1JlcXVlc3QaJC5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXNwb25zZUIzCgtldmVua2VlbC52MUIKQXVkaXRQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
+  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QipQEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNIo8CCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCEIHCgVzY29wZSI8CgtFeHBvcnRQb2ludBIPCgVlcG9jaBgBIAEoDUgAEhMKCXRpbWVzdGFtcBgCIAEoBkgAQgcKBXBvaW50Ii8KDkV4cG9ydFJlc3BvbnNlEgwKBHBhdGgYASABKAkSDwoHY29udGVudBgCIAEoDCJPCg1CYWNrdXBSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSEgoKZnJvbV9lcG9jaBgCIAEoDRIWCg13aXRoX3NldHRpbmdzGOkHIAEoCCIzChFFeHBvcnRVbml0UmVxdWVzdBIMCgR1bml0GAEgASgNEhAKCHF1ZXN0aW9uGAIgASgMIhMKEVJvdGF0ZUtleXNSZXF1ZXN0IigKElJvdGF0ZUtleXNSZXNwb25zZRISCgpnZW5lcmF0aW9uGAEgASgNIjIKB0xvZ0hlYWQSCwoDbG9nGAEgASgNEgwKBHNpemUYAiABKAQSDAoEcm9vdBgDIAEoDCI0Cg1Db3NpZ25SZXF1ZXN0EiMKBWhlYWRzGAEgAygLMhQuZXZlbmtlZWwudjEuTG9nSGVhZCJACg5Db3NpZ25SZXNwb25zZRIuCgxjb3NpZ25hdHVyZXMYASADKAsyGC5ldmVua2VlbC52MS5Db3NpZ25hdHVyZSJOCgtDb3NpZ25hdHVyZRIMCgRsaW5lGAEgASgJEg8KB2RpZmZlcnMYAiABKAgSCwoDa2V5GAMgASgJEhMKC3NpZ25lZF9zaXplGAQgASgEIicKFktlZXBDaGVja3BvaW50c1JlcXVlc3QSDQoFbm90ZXMYASADKAkiGQoXS2VlcENoZWNrcG9pbnRzUmVzcG9uc2UyuAUKBUF1ZGl0ElYKDUdldENoZWNrcG9pbnQSIS5ldmVua2VlbC52MS5HZXRDaGVja3BvaW50UmVxdWVzdBoiLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXNwb25zZRJTCgxHZXRBdWRpdEtleXMSIC5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuR2V0QXVkaXRLZXlzUmVzcG9uc2USOwoEU2VhbBIYLmV2ZW5rZWVsLnYxLlNlYWxSZXF1ZXN0GhkuZXZlbmtlZWwudjEuU2VhbFJlc3BvbnNlEkMKBkV4cG9ydBIaLmV2ZW5rZWVsLnYxLkV4cG9ydFJlcXVlc3QaGy5ldmVua2VlbC52MS5FeHBvcnRSZXNwb25zZTABEkMKBkJhY2t1cBIaLmV2ZW5rZWVsLnYxLkJhY2t1cFJlcXVlc3QaGy5ldmVua2VlbC52MS5FeHBvcnRSZXNwb25zZTABEksKCkV4cG9ydFVuaXQSHi5ldmVua2VlbC52MS5FeHBvcnRVbml0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESTQoKUm90YXRlS2V5cxIeLmV2ZW5rZWVsLnYxLlJvdGF0ZUtleXNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUm90YXRlS2V5c1Jlc3BvbnNlEkEKBkNvc2lnbhIaLmV2ZW5rZWVsLnYxLkNvc2lnblJlcXVlc3QaGy5ldmVua2VlbC52MS5Db3NpZ25SZXNwb25zZRJcCg9LZWVwQ2hlY2twb2ludHMSIy5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVzcG9uc2VCMwoLZXZlbmtlZWwudjFCCkF1ZGl0UHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
 
 /**
  * @generated from message evenkeel.v1.GetCheckpointRequest
@@ -349,6 +349,30 @@ export const BackupRequestSchema: GenMessage<BackupRequest> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_audit, 9);
 
 /**
+ * @generated from message evenkeel.v1.ExportUnitRequest
+ */
+export type ExportUnitRequest = Message<"evenkeel.v1.ExportUnitRequest"> & {
+  /**
+   * @generated from field: uint32 unit = 1;
+   */
+  unit: number;
+
+  /**
+   * What is needed, in a form that is internal to the servers. The last pieces have no path, and hold the answer.
+   *
+   * @generated from field: bytes question = 2;
+   */
+  question: Uint8Array;
+};
+
+/**
+ * Describes the message evenkeel.v1.ExportUnitRequest.
+ * Use `create(ExportUnitRequestSchema)` to create a new message.
+ */
+export const ExportUnitRequestSchema: GenMessage<ExportUnitRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_audit, 10);
+
+/**
  * @generated from message evenkeel.v1.RotateKeysRequest
  */
 export type RotateKeysRequest = Message<"evenkeel.v1.RotateKeysRequest"> & {
@@ -359,7 +383,7 @@ export type RotateKeysRequest = Message<"evenkeel.v1.RotateKeysRequest"> & {
  * Use `create(RotateKeysRequestSchema)` to create a new message.
  */
 export const RotateKeysRequestSchema: GenMessage<RotateKeysRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 10);
+  messageDesc(file_evenkeel_v1_audit, 11);
 
 /**
  * @generated from message evenkeel.v1.RotateKeysResponse
@@ -378,7 +402,7 @@ export type RotateKeysResponse = Message<"evenkeel.v1.RotateKeysResponse"> & {
  * Use `create(RotateKeysResponseSchema)` to create a new message.
  */
 export const RotateKeysResponseSchema: GenMessage<RotateKeysResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 11);
+  messageDesc(file_evenkeel_v1_audit, 12);
 
 /**
  * The Merkle root over the first `size` leaves of a log.
@@ -407,7 +431,7 @@ export type LogHead = Message<"evenkeel.v1.LogHead"> & {
  * Use `create(LogHeadSchema)` to create a new message.
  */
 export const LogHeadSchema: GenMessage<LogHead> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 12);
+  messageDesc(file_evenkeel_v1_audit, 13);
 
 /**
  * @generated from message evenkeel.v1.CosignRequest
@@ -424,7 +448,7 @@ export type CosignRequest = Message<"evenkeel.v1.CosignRequest"> & {
  * Use `create(CosignRequestSchema)` to create a new message.
  */
 export const CosignRequestSchema: GenMessage<CosignRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 13);
+  messageDesc(file_evenkeel_v1_audit, 14);
 
 /**
  * @generated from message evenkeel.v1.CosignResponse
@@ -443,7 +467,7 @@ export type CosignResponse = Message<"evenkeel.v1.CosignResponse"> & {
  * Use `create(CosignResponseSchema)` to create a new message.
  */
 export const CosignResponseSchema: GenMessage<CosignResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 14);
+  messageDesc(file_evenkeel_v1_audit, 15);
 
 /**
  * @generated from message evenkeel.v1.Cosignature
@@ -485,7 +509,7 @@ export type Cosignature = Message<"evenkeel.v1.Cosignature"> & {
  * Use `create(CosignatureSchema)` to create a new message.
  */
 export const CosignatureSchema: GenMessage<Cosignature> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 15);
+  messageDesc(file_evenkeel_v1_audit, 16);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsRequest
@@ -502,7 +526,7 @@ export type KeepCheckpointsRequest = Message<"evenkeel.v1.KeepCheckpointsRequest
  * Use `create(KeepCheckpointsRequestSchema)` to create a new message.
  */
 export const KeepCheckpointsRequestSchema: GenMessage<KeepCheckpointsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 16);
+  messageDesc(file_evenkeel_v1_audit, 17);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsResponse
@@ -515,7 +539,7 @@ export type KeepCheckpointsResponse = Message<"evenkeel.v1.KeepCheckpointsRespon
  * Use `create(KeepCheckpointsResponseSchema)` to create a new message.
  */
 export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 17);
+  messageDesc(file_evenkeel_v1_audit, 18);
 
 /**
  * Serves the audit logs, with which auditors can check the books without trusting the servers.
@@ -586,6 +610,17 @@ export const Audit: GenService<{
   backup: {
     methodKind: "server_streaming";
     input: typeof BackupRequestSchema;
+    output: typeof ExportResponseSchema;
+  },
+  /**
+   * Streams what another server needs of one unit for Export or Backup. Fails with UNAVAILABLE if this server has
+   * no replica of the unit.
+   *
+   * @generated from rpc evenkeel.v1.Audit.ExportUnit
+   */
+  exportUnit: {
+    methodKind: "server_streaming";
+    input: typeof ExportUnitRequestSchema;
     output: typeof ExportResponseSchema;
   },
   /**

@@ -68,6 +68,7 @@ const TABLE = `
   Audit/Seal                   .      .     .      .      .        x       .             .      .      .
   Audit/Export                 .      .     .      .      .        x       .             .      .      .
   Audit/Backup                 .      .     .      .      .        x       .             .      .      .
+  Audit/ExportUnit             .      .     .      .      .        .       .             x      .      .
   Audit/RotateKeys             .      .     .      .      .        .       x             .      .      .
   Audit/Cosign                 .      .     .      .      .        .       .             x      .      .
   Audit/KeepCheckpoints        .      .     .      .      .        .       .             x      .      .

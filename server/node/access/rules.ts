@@ -87,6 +87,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     seal: ['auditor'],
     export: ['auditor'],
     backup: ['auditor'],
+    exportUnit: ['server'],
     rotateKeys: ['administrator'],
     cosign: ['server'],
     keepCheckpoints: ['server'],

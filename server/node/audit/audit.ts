@@ -134,6 +134,7 @@ export class Audit {
       place: this.#place,
       core,
       calls,
+      epochs: () => this.progress.find(({ log }) => log === EPOCHS_LOG)?.size ?? 0,
       seal: (epoch) => this.seal(epoch),
       assertEpochs: () => this.#assertKeeper(),
     });

@@ -123,4 +123,15 @@ export class AuditCalls {
     const pieces = this.#calls.stream(address, method.backup, request, signal);
     for await (const { path, content } of pieces) yield { path, bytes: content };
   }
+
+  /** Yields what a holder sends of a unit for this server's export, as `export` does. */
+  async *exportUnit(
+    address: string,
+    unit: number,
+    question: Uint8Array,
+    signal: AbortSignal,
+  ): AsyncGenerator<BundlePart> {
+    const pieces = this.#calls.stream(address, method.exportUnit, { unit, question }, signal);
+    for await (const { path, content } of pieces) yield { path, bytes: content };
+  }
 }

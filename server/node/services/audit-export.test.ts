@@ -35,6 +35,10 @@ class FakeAudit implements Exporting {
     return Promise.resolve(40 + this.sealed);
   }
 
+  answer() {
+    return this.export(ALL);
+  }
+
   backup() {
     return Promise.resolve(this.export(ALL));
   }

@@ -1,27 +1,22 @@
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
-import type { BackupRequest } from '../../../ledger/backup/cut.ts';
 import {
   BackupRequestSchema,
   ExportRequestSchema,
   ExportResponseSchema,
+  ExportUnitRequestSchema,
 } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { Caller } from '../access/caller.ts';
-import type { ExportThread } from '../audit/export/export-thread.ts';
-import type { Exports } from '../audit/export/exports.ts';
+import type { Exports, Pieces } from '../audit/export/exports.ts';
 import { requestOf } from '../audit/export/request.ts';
 import { EXPORTS_MAX, NOTE_BYTES_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
-type Pieces = Pick<ExportThread, 'next' | 'close'>;
-/** Exports need only this much of Exports. */
-export interface Exporting extends Pick<Exports, 'seal' | 'hasTaken'> {
-  export(request: BundleRequest): Pieces;
-  backup(request: BackupRequest): Promise<Pieces>;
-}
+/** Streams need only this much of Exports. */
+export type Exporting = Pick<Exports, 'seal' | 'hasTaken' | 'export' | 'backup' | 'answer'>;
 
 interface Begun {
   readonly thread: Pieces;
@@ -41,16 +36,23 @@ const readBackup: Reading = (bytes) => {
   return async (audit) => withFirst(await audit.backup(request));
 };
 
+const readUnit: Reading = (bytes) => {
+  const { unit, question } = decodeRequest(ExportUnitRequestSchema, bytes);
+  return (audit) => withFirst(audit.answer(unit, question));
+};
+
 /**
- * Serves all Export and Backup streams of this server. Of each one piece is on its way: the next is made once
+ * Serves the streams of exports, backups and their units. Of each one piece is on its way: the next is made once
  * that has left.
  */
 export class ExportStreams {
   readonly #audit: Exporting | null;
   readonly #report: Report;
+  readonly #max: number;
   #count = 0;
 
-  constructor(audit: Exporting | null, report: Report) {
+  constructor(audit: Exporting | null, report: Report, max = EXPORTS_MAX) {
+    this.#max = max;
     this.#audit = audit;
     this.#report = report;
   }
@@ -60,6 +62,9 @@ export class ExportStreams {
 
   readonly openBackup = (call: Call, caller: Pick<Caller, 'onRefused'>): void =>
     this.#open(call, caller, readBackup);
+
+  readonly openUnit = (call: Call, caller: Pick<Caller, 'onRefused'>): void =>
+    this.#open(call, caller, readUnit);
 
   #open(call: Call, caller: Pick<Caller, 'onRefused'>, read: Reading): void {
     this.#count += 1;
@@ -84,8 +89,8 @@ export class ExportStreams {
     const audit = this.#audit;
     if (audit === null)
       throw new EvenkeelError('audit_off', 'audit_off: this server has no audit log');
-    if (this.#count > EXPORTS_MAX) {
-      const text = `this server has ${EXPORTS_MAX} exports under way, which is the maximum; ask another one`;
+    if (this.#count > this.#max) {
+      const text = `this server has ${this.#max} exports under way, which is the maximum; ask another one`;
       throw new EvenkeelError('overloaded', text);
     }
     let { thread, piece } = await begin(audit);
@@ -129,10 +134,8 @@ async function begin(audit: Exporting, request: BundleRequest): Promise<Begun> {
     const { code } = error as EvenkeelError;
     const isPast = 'timeNs' in to && to.timeNs < BigInt(Date.now()) * 1_000_000n;
     const isTaken = 'epoch' in to && audit.hasTaken(to.epoch);
-    if (isPast && code === 'no_seal') await audit.seal(0);
-    else if (isTaken && (code === 'no_seal' || code === 'no_checkpoint'))
-      await audit.seal(to.epoch);
-    else throw error;
+    if (!(isPast || isTaken) || (code !== 'no_seal' && code !== 'no_checkpoint')) throw error;
+    await audit.seal(isTaken ? to.epoch : 0);
     return first();
   }
 }

@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { Audit } from '../audit/audit.ts';
 import { ExportStreams } from './audit-export.ts';
 import { callerOf } from './gate.ts';
-import { NOTE_BYTES_MAX } from './limits.ts';
+import { EXPORTED_UNITS_MAX, NOTE_BYTES_MAX } from './limits.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ServiceDeps } from './register.ts';
 
@@ -12,7 +12,10 @@ export function auditHandlers(deps: ServiceDeps) {
   const { method } = AuditService;
   const answer = asyncHandlers(deps.onDefect, NOTE_BYTES_MAX);
   const exports = new ExportStreams(deps.audit?.exports ?? null, deps.onDefect);
+  const units = new ExportStreams(deps.audit?.exports ?? null, deps.onDefect, EXPORTED_UNITS_MAX);
   return {
+    ExportUnit: (call: ServerWritableStream<Buffer, Buffer>) =>
+      units.openUnit(call, callerOf(call)),
     Export: (call: ServerWritableStream<Buffer, Buffer>) => exports.open(call, callerOf(call)),
     Backup: (call: ServerWritableStream<Buffer, Buffer>) =>
       exports.openBackup(call, callerOf(call)),

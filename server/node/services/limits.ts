@@ -66,6 +66,8 @@ export const REFUSED_LOOKS_MAX = 5;
 export const WATCH_STREAMS_MAX = 32;
 /** Each export has a thread of its own, with a hash of every account. */
 export const EXPORTS_MAX = 2;
+/** A server sends so many units at once for the exports of others, each from a thread of its own. */
+export const EXPORTED_UNITS_MAX = 4;
 /** Streams that have caught up look for news so often. One look is two comparisons. */
 export const WATCH_LOOK_MS = 25;
 /** A stream that is to say when it has caught up asks the unit's leader so often. */

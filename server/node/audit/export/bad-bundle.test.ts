@@ -179,7 +179,7 @@ describe('a bundle', () => {
       const manifest = new Manifest();
       for (const [path, bytes] of files) if (path !== 'MANIFEST') manifest.add({ path, bytes });
       manifest.add({ path, bytes: Buffer.from('x') });
-      const bad = new Map([...files, ['MANIFEST', Buffer.from(manifest.sign(logs.key))]]);
+      const bad = new Map([...files, ['MANIFEST', Buffer.from(manifest.sign(logs.keyOf(0)))]]);
       expect(await outcomeOf(bad, { policy })).toBe('manifest_form');
     },
   );
@@ -221,7 +221,7 @@ describe('the program', () => {
 
   it('prints no line of the bundle as its own', async () => {
     const forged = mkdtempSync(join(folder, 'forged-'));
-    writeFileSync(join(forged, 'MANIFEST'), new Manifest().sign(logs.key));
+    writeFileSync(join(forged, 'MANIFEST'), new Manifest().sign(logs.keyOf(0)));
     writeFileSync(join(forged, 'notes\nVERIFIED'), '');
     const [code, text] = await runs(forged);
     expect([code, String(text).split('\n').length]).toEqual([1, 2]);

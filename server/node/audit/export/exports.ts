@@ -5,7 +5,8 @@ import type { Server } from '../../../core/server/server.ts';
 import type { ServerConfig } from '../../config/config.ts';
 import type { AuditCalls } from '../calls.ts';
 import { cutSettingsOf } from './cut-settings.ts';
-import { ExportThread } from './export-thread.ts';
+import { type ExportTask, ExportThread } from './export-thread.ts';
+import { hostOf } from './host.ts';
 import type { LogsPlace } from './open-logs.ts';
 
 export interface ExportsOptions {
@@ -17,33 +18,48 @@ export interface ExportsOptions {
   readonly seal: (epoch: number) => Promise<number>;
   /** Throws `not_keeper` unless this server has the log of epochs. */
   readonly assertEpochs: () => void;
+  /** Gives the size of this server's log of epochs. */
+  readonly epochs: () => number;
 }
+
+export type Pieces = Pick<ExportThread, 'next' | 'close'>;
+
+/** Questions come one after the other, so the thread of the last one is kept for this long. */
+const SPARE_MS = 5_000;
 
 /** Begins the exports of a running server. Whoever asks for one must close it. */
 export class Exports {
   readonly #options: ExportsOptions;
+  readonly #own: Pick<ExportTask, 'place' | 'self'>;
+  /** An export has been promised this epoch, so each holder must have reached it. */
+  #sealed = 0;
+  readonly #spares = new Map<ExportThread, NodeJS.Timeout>();
 
   constructor(options: ExportsOptions) {
     this.#options = options;
+    this.#own = { place: options.place, self: options.config.server };
   }
 
-  seal(epoch: number): Promise<number> {
-    return this.#options.seal(epoch);
+  async seal(asked: number): Promise<number> {
+    const epoch = await this.#options.seal(asked);
+    this.#sealed = Math.max(this.#sealed, epoch);
+    return epoch;
   }
 
   /** Tells whether the units have sealed this epoch, which the logs may not have reached yet. */
   hasTaken(epoch: number): boolean {
-    return epoch > 0 && this.#options.core.units.some(({ machine }) => machine.epoch >= epoch);
+    const { core, epochs } = this.#options;
+    return epoch > 0 && epoch <= Math.max(epochs(), ...core.units.map((one) => one.machine.epoch));
   }
 
   /** Throws `not_keeper`. */
-  export(request: BundleRequest): ExportThread {
+  export(request: BundleRequest): Pieces {
     this.#options.assertEpochs();
-    return new ExportThread({ place: this.#options.place, request });
+    return this.#begin({ ...this.#own, request, sealed: this.#sealed });
   }
 
   /** Seals a new epoch, and exports its cut. Throws `backup_foreign`, and what `seal` does. */
-  async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<ExportThread> {
+  async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<Pieces> {
     const { place, core, config, assertEpochs } = this.#options;
     if (fromEpoch > 0 && clusterId !== place.clusterId) {
       const isFormer = core.registry.formers.some((one) => one.clusterId === clusterId);
@@ -53,19 +69,55 @@ export class Exports {
       throw new EvenkeelError('backup_foreign', text);
     }
     const epoch = await this.seal(0);
-    const { registry, units } = core;
+    const { registry } = core;
     // This replica must know every ledger in which anything was booked before the seal.
     if (!(await new Promise((resolve) => registry.confirmCurrent(resolve)))) {
       throw new EvenkeelError('unavailable', "this server does not reach the registry's leader");
     }
     assertEpochs();
     const { fourEyes, grants } = registry.access;
-    const crossings = units.map(({ machine }) => machine.sealedCrossings);
     const { ledgers } = registry.topology!;
-    const cut = { fromEpoch, epoch, crossings, registry: { ledgers, fourEyes, grants } };
+    const cut = { fromEpoch, epoch, registry: { ledgers, fourEyes, grants } };
     const settings = withSettings
       ? cutSettingsOf(config, registry.topology!, registry.access, Date.now())
       : undefined;
-    return new ExportThread({ place, cut: { ...cut, settings } });
+    return this.#begin({ ...this.#own, cut: { ...cut, settings } });
+  }
+
+  /** Answers the question of another server about a unit. Throws `unavailable`. */
+  answer(unit: number, question: Uint8Array): Pieces {
+    const replica = this.#options.core.unit(unit);
+    if (replica === undefined)
+      throw new EvenkeelError('unavailable', `this server has no replica of unit ${unit}`);
+    // The audit log follows the books, which may not have the newest seal yet.
+    replica.foldNow();
+    const thread = this.#takeSpare() ?? new ExportThread(hostOf(this.#options));
+    thread.begin({ ...this.#own, unit, question: new Uint8Array(question) });
+    const close = () => {
+      thread.begin(null);
+      const end = () => this.#spares.delete(thread) && thread.close();
+      this.#spares.set(thread, setTimeout(end, SPARE_MS).unref());
+    };
+    return { next: () => thread.next(), close };
+  }
+
+  #takeSpare(): ExportThread | null {
+    for (const [thread, timer] of this.#spares) {
+      clearTimeout(timer);
+      this.#spares.delete(thread);
+      if (!thread.hasEnded) return thread;
+    }
+    return null;
+  }
+
+  #begin(task: ExportTask): Pieces {
+    const host = hostOf(this.#options);
+    const thread = new ExportThread(host);
+    thread.begin(task);
+    const close = () => {
+      host.close();
+      thread.close();
+    };
+    return { next: () => thread.next(), close };
   }
 }

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { verifyBundle } from '../../../../ledger/audit/bundle/verify.mjs';
-import { epochEntry } from '../../../../ledger/audit/epochs.ts';
 import {
   type MadeUpOptions,
   type MadeUpTransfer,
@@ -12,7 +11,7 @@ import { filesOf, inMemory } from '../testing/small-bank.ts';
 import { outcomeOf, signedAgain } from '../testing/tampering.ts';
 import type { ExportedLogs } from './bundle.ts';
 import { LogFolder } from './log-folder.ts';
-import { headsAt } from './period.ts';
+import { entryOf } from './period.ts';
 
 // An operator who has all keys of the logs may write new books with other transfers, and sign them.
 // Each log is then flawless by itself. Only those who have seen the honest log can tell.
@@ -112,7 +111,7 @@ describe.each(Object.entries(REWRITTEN))('books with a transfer %s', (_, transfe
     // The exporter would describe this epoch by the new books.
     const { path, bytes } = new LogFolder('epochs', forged.epochs, 2).entry(
       'epoch-1',
-      epochEntry(1, headsAt(early, 1)),
+      entryOf(early, 1),
       0,
     );
     const kept = signedAgain(new Map([...files, [path, Buffer.from(bytes)]]), forged);

@@ -8,12 +8,40 @@ import { readSeal } from '../../../../ledger/state/seals.ts';
 import { entriesOf, type LoggedEntries, type LoggedUnit, saltedEntries } from '../log/entries.ts';
 import { SealStates } from '../log/seal-states.ts';
 import type { StoredSeal } from '../log/store.ts';
-import type { LogFolder } from './log-folder.ts';
+import { LogFolder } from './log-folder.ts';
+import { sealAt, sizeSince } from './period.ts';
+import type { Answering, Asked } from './questions.ts';
 import { includedRecords } from './scope.ts';
 import { exportStates, exportTotals } from './states.ts';
+import { findTransfer } from './transfer.ts';
+
+/** Yields the folder of one unit in a bundle. */
+export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answering<'folder'> {
+  const { unit, store } = logged;
+  const { scope, fromEpoch } = asked;
+  const to = sealAt(store, asked.toEpoch);
+  const from = fromEpoch === 0 ? null : sealAt(store, fromEpoch);
+  if (!hasAccount(logged, to, scope)) return null;
+  const sizes = asked.bound.map((epoch) => sealAt(store, epoch).leaf + 1);
+  sizes.push(...asked.since.map((note) => sizeSince(store, asked.clusterId, note)));
+  const log = new LogFolder(`unit-${unit}`, store, Math.max(...sizes));
+  let transfer = '';
+  if (scope.kind === 'transfer') {
+    const found = findTransfer(logged, log.size, scope.transfer);
+    if (found === null) return null;
+    transfer = Buffer.from(found.entry).toString('latin1');
+    yield log.entry('transfer-0', found.entry, found.leaf);
+  }
+  yield log.checkpoint();
+  for (const one of sizes) yield* log.consistency(one);
+  const hasCut = scope.kind !== 'transfer' && scope.kind !== 'consistency';
+  if (hasCut) yield* exportUnit(logged, log, scope, from, to);
+  const [fromTime, toTime] = hasCut ? [`${from?.timestamp ?? 0}`, `${to.timestamp}`] : ['0', '0'];
+  return { fromTime, toTime, hasMoreClearing: hasMoreClearing(to, scope), transfer };
+}
 
 /** Yields the files of one unit between two seals. `from` is null at the beginning of the books. */
-export function* exportUnit(
+function* exportUnit(
   logged: LoggedUnit,
   log: LogFolder,
   scope: BundleScope,
@@ -54,7 +82,7 @@ export function* exportUnit(
  * Tells whether the unit has any account in the scope. An account lives in one unit, but a spread
  * account has a part in each.
  */
-export function hasAccount(logged: LoggedUnit, to: StoredSeal, scope: BundleScope): boolean {
+function hasAccount(logged: LoggedUnit, to: StoredSeal, scope: BundleScope): boolean {
   return !('account' in scope) || (logged.handleOf(scope.account) ?? to.accounts) < to.accounts;
 }
 
@@ -62,7 +90,7 @@ export function hasAccount(logged: LoggedUnit, to: StoredSeal, scope: BundleScop
  * Tells whether postings in the scope may be on a further clearing account, as
  * ledger/transfers/clearing.ts makes them.
  */
-export function hasMoreClearing({ content }: StoredSeal, scope: BundleScope): boolean {
+function hasMoreClearing({ content }: StoredSeal, scope: BundleScope): boolean {
   if (scope.kind !== 'all' && scope.kind !== 'ledger') return false;
   const ledger = 'ledger' in scope ? scope.ledger : null;
   const { totals } = readSeal(content);

@@ -34,8 +34,10 @@ import {
 } from '../../../../ledger/layout.ts';
 import { NOTE_BODY_WORDS } from '../../../../ledger/note.ts';
 import { slotOf } from '../../../../ledger/slot.ts';
+import type { CrossingRows } from '../../../../ledger/state/channels.ts';
 import { packNote } from '../../../../ledger/testing/notes.ts';
 import { writeU64 } from '../../../../ledger/words.ts';
+import { askAtHand } from '../export/answers.ts';
 import type { ExportedLogs } from '../export/bundle.ts';
 import { hashLeaves, type LoggedUnit } from '../log/entries.ts';
 import { AuditStore, StoreVersion } from '../log/store.ts';
@@ -326,11 +328,22 @@ export function madeUpLogs(
     isRestored: false,
     epochs,
     units: logged,
+    // Made-up books may have an account in any unit.
+    unitsOf: () => units.map(({ unit }) => unit),
+    ask: askAtHand(logged),
     ledgers: ['CNY', 'EUR', 'USD'].map((currency, i) => ({ ledger: i + 1, currency, scale: 2 })),
     policy: madeUpPolicy(keys, units.length),
-    key: keys.logKey(`evenkeel/${CLUSTER}/bundle`, 0),
+    keyOf: (generation) => keys.logKey(`evenkeel/${CLUSTER}/bundle`, generation),
     made: new Date('2027-01-01T00:00:00Z'),
   };
+}
+
+/** A cut also needs the crossings that each unit's machine keeps, from unit 1 on. */
+export function withCrossings(
+  logs: ExportedLogs,
+  crossings: readonly ReadonlyMap<number, CrossingRows>[],
+): ExportedLogs {
+  return { ...logs, ask: askAtHand(logs.units, (unit, epoch) => crossings[unit - 1]!.get(epoch)) };
 }
 
 /** Two of three zones must sign. */

@@ -29,9 +29,11 @@ export class MadeUpNotes implements UnitNotes {
     );
   }
 
-  /** Exports only ask whether there is any. */
-  notesBetween(): Uint32Array {
-    return this.#notes.values().next().value ?? new Uint32Array(0);
+  /** Exports ask for one note at a time. */
+  notesBetween(after: number, through: number): Uint32Array {
+    const isIn = (note: Uint32Array) =>
+      note[NoteWord.sequence]! > after && note[NoteWord.sequence]! <= through;
+    return this.#notes.values().find(isIn) ?? new Uint32Array(0);
   }
 
   erasuresAfter(sequence: number): Uint32Array[] {

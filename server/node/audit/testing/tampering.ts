@@ -13,10 +13,10 @@ export async function outcomeOf(files: Files, options: VerifyOptions): Promise<s
 }
 
 /** Signs a new manifest, as an operator can who has the bundle's key. */
-export function signedAgain(files: Files, { key }: Pick<ExportedLogs, 'key'>): Files {
+export function signedAgain(files: Files, { keyOf }: ExportedLogs): Files {
   const manifest = new Manifest();
   for (const [path, bytes] of files) if (path !== 'MANIFEST') manifest.add({ path, bytes });
-  return new Map([...files, ['MANIFEST', Buffer.from(manifest.sign(key))]]);
+  return new Map([...files, ['MANIFEST', Buffer.from(manifest.sign(keyOf(0)))]]);
 }
 
 export function withFile(files: Files, path: string, change: (bytes: Buffer) => Buffer): Files {

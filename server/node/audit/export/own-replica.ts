@@ -1,0 +1,49 @@
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { booksFile } from '../../books/file/connection.ts';
+import { storeFile } from '../log/store.ts';
+import { answer, type CrossingsOf } from './answers.ts';
+import { type Holders, unavailable } from './holders.ts';
+import { type LogsPlace, openUnit } from './open-logs.ts';
+import { coveredEpoch } from './period.ts';
+import type { Answering, Question } from './questions.ts';
+
+/** A follower gets a checkpoint a moment after its leader. It is looked for so often. */
+const LOOKS_MAX = 40;
+const LOOK_MS = 50;
+
+/**
+ * Answers from the replica of a running server. Throws `unavailable` if there is none, if it lags,
+ * or if it is removed or replaced before the answer is complete.
+ */
+export function* answerOfOwn(
+  place: LogsPlace,
+  unit: number,
+  question: Question,
+  server: Pick<Holders, 'pause'> & { readonly crossings: CrossingsOf },
+): Answering {
+  const files = [storeFile(place.dataDir, unit), booksFile(join(place.dataDir, 'books'), unit)];
+  const inodes = () => files.map((file) => statSync(file, { throwIfNoEntry: false })?.ino);
+  const before = inodes();
+  const assertKept = () => {
+    if (inodes().every((inode, i) => inode !== undefined && inode === before[i])) return;
+    throw unavailable(`its replica of unit ${unit} is gone`);
+  };
+  for (let looks = 0; looks < LOOKS_MAX; looks += 1, server.pause(LOOK_MS)) {
+    let logged: ReturnType<typeof openUnit> | undefined;
+    try {
+      logged = openUnit(place, unit);
+      if (coveredEpoch(logged.store) < question.epoch) continue;
+      const answered = yield* answer(logged, question, server.crossings);
+      assertKept();
+      return answered;
+    } catch (error) {
+      assertKept();
+      // The files of a new replica can't be opened at first.
+      throw logged === undefined ? unavailable((error as Error).message) : error;
+    } finally {
+      logged?.close();
+    }
+  }
+  throw unavailable(`it has no checkpoint of unit ${unit} over epoch ${question.epoch} yet`);
+}
