@@ -23,8 +23,8 @@ export function* answer(logged: LoggedUnit, asked: Question, crossings?: Crossin
       return {
         covered: coveredEpoch(store),
         generation: store.newestSeal()?.generation ?? 0,
-        from: store.epochAround(asked.fromNs, 'from'),
-        to: store.epochAround(asked.toNs, 'to'),
+        from: asked.fromNs === undefined ? null : store.epochAround(asked.fromNs, 'from'),
+        to: asked.toNs === undefined ? null : store.epochAround(asked.toNs, 'to'),
       };
     case 'head': {
       const { size, root } = headOf(store, sealAt(store, asked.epoch));

@@ -28,8 +28,10 @@ export function periodOf(
   request: BundleRequest,
   sealed: number,
 ): Period {
-  const timeOf = (point: BundleRequest['to']) => (point && 'timeNs' in point ? point.timeNs : 0n);
-  const times = { fromNs: timeOf(request.from), toNs: timeOf(request.to) };
+  const timeOf = (point: BundleRequest['to']) =>
+    point && 'timeNs' in point ? point.timeNs : undefined;
+  const isPeriod = ['all', 'ledger', 'account'].includes(request.scope.kind);
+  const times = { fromNs: timeOf(isPeriod ? request.from : null), toNs: timeOf(request.to) };
   const epoch = sealed === 0 ? 0 : (epochs.checkpointOver(sealed)?.size ?? sealed);
   const surveys = units.map((unit) => whole(ask(unit, { kind: 'survey', epoch, ...times }))[0]);
   const newest = newestWithin(epochs, Math.min(...surveys.map(({ covered }) => covered)));
@@ -38,7 +40,6 @@ export function periodOf(
     return epochOf(request[side], side, around, newest);
   };
   const to = at('to');
-  const isPeriod = ['all', 'ledger', 'account'].includes(request.scope.kind);
   const from = isPeriod && request.from !== null ? at('from') : 0;
   if (from > to) throw new EvenkeelError('bad_range', `bad_range: epoch ${from} is after ${to}`);
   // An empty period would verify, and look as if nothing had been booked in a time that nothing

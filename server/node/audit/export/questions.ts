@@ -28,7 +28,7 @@ const kind = <Kind extends string, Shape extends z.ZodRawShape>(name: Kind, shap
   z.strictObject({ kind: z.literal(name), epoch: count, ...shape });
 
 const questionSchema = z.discriminatedUnion('kind', [
-  kind('survey', { fromNs: big, toNs: big }),
+  kind('survey', { fromNs: big.optional(), toNs: big.optional() }),
   kind('head', {}),
   // `bound` are the epochs whose entries the bundle has, and `since` the auditor's checkpoints.
   kind('folder', {
