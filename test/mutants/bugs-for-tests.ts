@@ -392,7 +392,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'half-a-commit',
       fault: 'The applied index is not written together with the state that it describes.',
-      in: 'BooksWriter.commit',
+      in: 'BooksWriter.#transaction',
       find: "'ROLLBACK'",
       replace: "'COMMIT'",
       test: 'for an id it has already leaves nothing behind',

@@ -1,6 +1,8 @@
 import { writeClearingId } from '../../../ledger/clearing-id.ts';
 import { TransferFlag, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
 import { clearsCredit, clearsDebit, isTransfer } from '../../../ledger/leg.ts';
+import { noteEnd } from '../../../ledger/note.ts';
+import { concat } from '../words.ts';
 
 const clearingId = new Uint32Array(4);
 
@@ -39,4 +41,18 @@ export function sideOf(row: Uint32Array, accountId: Uint32Array): 'debit' | 'cre
 function isClearingAccount(row: Uint32Array, accountId: Uint32Array): boolean {
   writeClearingId(row[TransferRowWord.leg]!, row[TransferWord.ledger]!, clearingId, 0);
   return sameId(clearingId, 0, accountId, 0);
+}
+
+/** Copies the rows that pass the test. Notes have `rowWords` 1. */
+export function pick(
+  rows: Uint32Array,
+  rowWords: number,
+  test: (at: number) => boolean,
+): Uint32Array {
+  const picked: Uint32Array[] = [];
+  for (let at = 0, end = 0; at < rows.length; at = end) {
+    end = rowWords === 1 ? noteEnd(rows, at) : at + rowWords;
+    if (test(at)) picked.push(rows.subarray(at, end));
+  }
+  return concat(picked);
 }

@@ -17,15 +17,15 @@ import {
   copyRowsMax,
   isPartNext,
 } from '../../../core/books/copy.ts';
-import { Kept } from '../archive/kept.ts';
-import { partChunks } from '../archive/new-base.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { idWords, u64Of } from '../file/columns.ts';
 import { readMeta } from '../file/schema.ts';
 import { burntSeal } from '../file/sealed.ts';
 import { readAccounts, readLastRowTimestamp, readSealed, readSeals } from '../read/image-reader.ts';
+import { Kept } from '../read/kept.ts';
 import { PendingReader } from '../read/pending-reader.ts';
+import { partChunks } from './new-base.ts';
 import { CopyRows } from './rows.ts';
 
 /**

@@ -2,8 +2,8 @@ import { parentPort, workerData } from 'node:worker_threads';
 import type { BooksChunk } from '../../../core/books/copy.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { workInBackground } from '../../priority.ts';
-import { newBase } from '../archive/new-base.ts';
 import type { CopyTask, FromCopy, ToCopy } from './messages.ts';
+import { newBase } from './new-base.ts';
 import { CopyReader } from './reader.ts';
 import { CopyWriter } from './writer.ts';
 

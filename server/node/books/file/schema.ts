@@ -4,7 +4,7 @@ import { EMPTY_DIGEST } from '../../../../ledger/fold.ts';
 import { RuleVersion } from '../../../../ledger/layout.ts';
 import { NO_ROW_SUMS, type RowSums } from '../../../core/books/sum.ts';
 import { EvenkeelError } from '../../../core/error.ts';
-import { BASE_TABLES } from './base.ts';
+import { BASE_TABLES } from './base-tables.ts';
 import { BLOCKING_ROWS } from './blocking-rows.ts';
 import { NOTE_TABLES } from './note-tables.ts';
 import { noteView } from './note-view.ts';

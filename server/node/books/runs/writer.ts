@@ -1,6 +1,6 @@
 import type { Database, Statement } from 'better-sqlite3';
 import type { Horizon } from '../../../../ledger/horizon.ts';
-import { pick } from '../archive/kept.ts';
+import { pick } from '../../../core/books/row.ts';
 import { chunks, slice } from '../file/columns.ts';
 import { prepared } from '../file/prepared.ts';
 import { BLOCK_ENTRIES, type Block, packBlock } from './block.ts';

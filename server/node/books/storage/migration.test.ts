@@ -10,8 +10,8 @@ import { verifyBooks } from '../verify/verify.ts';
 const SCRIPT = join(import.meta.dirname, '../testing/migrating-child.ts');
 const LAST_INDEX = 5;
 
-// The commits take in waiting changes, bring format 15, append blocks, and drop the oldest.
-test('books of formats 10 to 14 go over to 15, with kill -9 inside and after each commit', () => {
+// The commits take in waiting changes, bring format 16, append blocks, and drop the oldest.
+test('books of formats 10 to 15 go over to 16, with kill -9 inside and after each commit', () => {
   const folder = dirname(newFile());
   const maker = new FoldMaker(UNIT);
   for (let index = 1; index <= LAST_INDEX; index += 1) {
@@ -22,7 +22,7 @@ test('books of formats 10 to 14 go over to 15, with kill -9 inside and after eac
       const file = fileOf(folder, format);
       takeInWal(file);
       const meta = rowsIn(file, 'SELECT applied_index, format_version FROM meta')[0]!.map(Number);
-      expect(meta).toEqual([index, index < UPGRADE_INDEX ? format : 15]);
+      expect(meta).toEqual([index, index < UPGRADE_INDEX ? format : 16]);
       expect(accountsIn(file).join()).toBe(maker.accountRows().join());
       expect(verifyBooks(file, () => {}).difference).toBe(null);
     }

@@ -23,7 +23,7 @@ import {
   type TransferFields,
   transferOf,
 } from '../../../../ledger/testing/records.ts';
-import { newBase } from '../archive/new-base.ts';
+import { newBase } from '../copy/new-base.ts';
 import { CopyReader } from '../copy/reader.ts';
 import { CopyWriter } from '../copy/writer.ts';
 import { prepareFile } from '../file/connection.ts';

@@ -18,6 +18,7 @@ export const OLDER_RULES: ReadonlyMap<number, number> = new Map([
   [12, RuleVersion.accountChanges],
   [13, RuleVersion.appendOnlyBooks - 1],
   [14, RuleVersion.notes - 1],
+  [15, RuleVersion.horizon - 1],
 ]);
 /** The commit with this index brings the new rules. */
 export const UPGRADE_INDEX = 3;

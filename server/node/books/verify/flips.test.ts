@@ -84,10 +84,18 @@ const KEYS: Record<string, readonly string[]> = {
   note_row: ['sequence'],
 };
 /**
- * notes.test.ts and blocking-rows.test.ts damage the first three, which these books are too small to
- * fill. The last has only the log index of the newest erasure, which nothing can be compared with.
+ * notes.test.ts, blocking-rows.test.ts and write/prune.test.ts damage the tables that these books
+ * don't fill. The last has only the log index of the newest erasure, which nothing can be compared with.
  */
-const NOT_HERE = ['note_part', 'note_reference', 'blocking_row', 'note_erasure'];
+const NOT_HERE = [
+  'note_part',
+  'note_reference',
+  'blocking_row',
+  'base_part',
+  'kept_row',
+  'archive',
+  'note_erasure',
+];
 const ROWS_MAX = EXHAUSTIVE ? 5 : 2;
 
 type Value = bigint | string | Uint8Array | null;

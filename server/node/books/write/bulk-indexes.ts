@@ -9,9 +9,8 @@ import {
   TransferRowWord,
 } from '../../../../ledger/layout.ts';
 import { KEPT_ID_WORDS } from '../../../core/books/base.ts';
-import { hasOwnId, isTransfer } from '../../../core/books/row.ts';
+import { hasOwnId, isTransfer, pick } from '../../../core/books/row.ts';
 import { u64At } from '../../../core/words.ts';
-import { pick } from '../archive/kept.ts';
 import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { prepared } from '../file/prepared.ts';
 import { isAppendOnly } from '../file/schema.ts';

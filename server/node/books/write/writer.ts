@@ -24,7 +24,6 @@ import {
 import { hasAskedErasure } from '../../../core/books/notes.ts';
 import { addSums, burntSum, historySum, requestedSum } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
-import { pruneSteps } from '../archive/prune.ts';
 import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, isLocked, limitWriterCache, openToWrite } from '../file/connection.ts';
@@ -45,6 +44,7 @@ import { BulkCrossings } from './bulk-crossings.ts';
 import { BulkIndexes } from './bulk-indexes.ts';
 import { BulkPending } from './bulk-pending.ts';
 import { BulkTransfers } from './bulk-transfers.ts';
+import { pruneSteps } from './prune.ts';
 
 /**
  * Another program holds a lock on the file. Nothing was done, so the same call can be made again

@@ -16,13 +16,14 @@ import {
   CopyTable,
 } from '../../../core/books/copy.ts';
 import { CopyTotals } from '../../../core/books/copy-totals.ts';
+import { pick } from '../../../core/books/row.ts';
 import { u64At } from '../../../core/words.ts';
-import { CopyRows } from '../copy/rows.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { AuditReader } from '../read/audit-reader.ts';
+import { Kept } from '../read/kept.ts';
 import { TIMESTAMP_MAX } from '../read/stored-rows.ts';
-import { Kept, pick } from './kept.ts';
+import { CopyRows } from './rows.ts';
 
 /**
  * Computes the base of the horizon that these books have, and yields what `BooksWriter.addToBase`

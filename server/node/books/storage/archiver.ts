@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { LogLine } from '../../../core/log-line.ts';
 import { SqliteReading } from '../copy/thread.ts';
-import type { SqliteBooks } from '../storage/sqlite-books.ts';
+import type { SqliteBooks } from './sqlite-books.ts';
 
 const LOOK_MS = 250;
 /** Work that has failed, for example on a full disk, is tried again after this time. */

@@ -11,13 +11,13 @@ import { NoteWord, noteEnd } from '../../../../ledger/note.ts';
 import { type BooksBase, KEPT_ID_WORDS } from '../../../core/books/base.ts';
 import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../../core/books/copy.ts';
 import { sequenceOfNote } from '../../../core/books/notes.ts';
-import { isPendingTransfer } from '../../../core/books/row.ts';
+import { isPendingTransfer, pick } from '../../../core/books/row.ts';
 import { concat, u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { IdReader } from '../read/id-reader.ts';
-import { NoteReader } from '../read/note-reader.ts';
-import { RowReader } from '../read/row-reader.ts';
-import { StoredRows } from '../read/stored-rows.ts';
+import { IdReader } from './id-reader.ts';
+import { NoteReader } from './note-reader.ts';
+import { RowReader } from './row-reader.ts';
+import { StoredRows } from './stored-rows.ts';
 
 const NOTES_AT_ONCE = 1_024;
 
@@ -114,20 +114,6 @@ export class Kept {
     });
     return concat(found);
   }
-}
-
-/** Copies the rows that pass the test. Notes have `rowWords` 1. */
-export function pick(
-  rows: Uint32Array,
-  rowWords: number,
-  test: (at: number) => boolean,
-): Uint32Array {
-  const picked: Uint32Array[] = [];
-  for (let at = 0, end = 0; at < rows.length; at = end) {
-    end = rowWords === 1 ? noteEnd(rows, at) : at + rowWords;
-    if (test(at)) picked.push(rows.subarray(at, end));
-  }
-  return concat(picked);
 }
 
 function empty(table: number): BooksChunk {

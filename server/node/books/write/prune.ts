@@ -1,10 +1,10 @@
 /**
- * This folder deletes what a horizon has archived. `newBase` first computes the horizon's base in a
+ * Archived rows are deleted in two stages. `newBase` first computes the horizon's base in a
  * thread of its own, and one commit puts it in force. From then on nothing behind the base is needed
  * but what `Kept` names, and `pruneSteps` deletes the rest in short transactions, between the commits
  * of the unit. SQLite uses the pages again, so the file stops growing but does not shrink.
  *
- * No progress is stored. After a crash the work begins again, and finds less to do. archiver.ts
+ * No progress is stored. After a crash the work begins again, and finds less to do. storage/archiver.ts
  * drives both for the units of a server.
  */
 import type { Database } from 'better-sqlite3';
@@ -16,6 +16,7 @@ import {
 } from '../../../../ledger/layout.ts';
 import { writeU64 } from '../../../../ledger/words.ts';
 import type { BooksBase } from '../../../core/books/base.ts';
+import { pick } from '../../../core/books/row.ts';
 import { burntSum, subtractSum } from '../../../core/books/sum.ts';
 import { concat, u64At } from '../../../core/words.ts';
 import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
@@ -27,11 +28,11 @@ import { unpackStored } from '../file/stored-row.ts';
 import { ENTRY_TIMESTAMP, ENTRY_WORDS } from '../ids/entries.ts';
 import { IdRuns, keyOf, lastKeyOf, RUNS_TABLE } from '../ids/runs.ts';
 import { deleteNotes } from '../notes/delete.ts';
+import { Kept } from '../read/kept.ts';
 import { StoredRows } from '../read/stored-rows.ts';
 import { HISTORY, IDS, INDEXES, timestampOf } from '../runs/entries.ts';
 import { RunWriter } from '../runs/writer.ts';
-import { insertBlocks } from '../write/bulk-transfers.ts';
-import { Kept, pick } from './kept.ts';
+import { insertBlocks } from './bulk-transfers.ts';
 
 /** A step looks at so many rows of a table, or blocks of transfers, which takes some milliseconds. */
 const STEP_ROWS = 1_024;
