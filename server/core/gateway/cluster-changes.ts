@@ -20,6 +20,7 @@ import {
   type ClusterChange,
   changeProblem,
 } from '../registry/cluster-change.ts';
+import { type ClusterHorizon, type HorizonRefusal, horizonProblem } from '../registry/horizon.ts';
 import { REGISTRY_UNIT } from '../topology.ts';
 import type { RequestHandle } from './api.ts';
 import type { OpenRequests } from './open-requests.ts';
@@ -28,6 +29,7 @@ type Answered<Answer> = (error: EvenkeelError | null, answer: Answer | null) => 
 
 interface Releases {
   releaseRefusalOf(change: LayoutChange): LayoutRefusal | null;
+  horizonRefusalOf(horizon: ClusterHorizon): HorizonRefusal | null;
   serverBefore(rules: number): number | undefined;
   readonly newerRolesRefusal: { readonly code: string; readonly message: string } | null;
 }
@@ -95,6 +97,28 @@ export class ClusterChanges {
     const asked = withNewerRoles ? { ...request, change: { ...change, withNewerRoles } } : request;
     return this.#askRegistry<AccessOutcome>(RequestKind.changeAccess, asked, (error, outcome) =>
       done(outcome?.outcome === 'refused' ? errorOf(outcome) : error, outcome),
+    );
+  }
+
+  /** Throws `invalid_request`, or what this server's replica of the registry refuses the horizon with. */
+  checkHorizon(horizon: ClusterHorizon): void {
+    const problem = horizonProblem(horizon);
+    if (problem !== null) throw new EvenkeelError('invalid_request', problem);
+    const refusal = this.#registry.horizonRefusalOf(horizon);
+    if (refusal !== null) throw errorOf(refusal);
+  }
+
+  /**
+   * `done` is called once the horizon is in the registry's log; the units adopt it by themselves. The
+   * caller must have made sure that a backup has the rows. Throws as `checkHorizon` does.
+   */
+  changeHorizon(
+    horizon: ClusterHorizon,
+    done: (error: EvenkeelError | null) => void,
+  ): RequestHandle {
+    this.checkHorizon(horizon);
+    return this.#askRegistry<HorizonRefusal>(RequestKind.changeHorizon, horizon, (error, refusal) =>
+      done(refusal === null ? error : errorOf(refusal)),
     );
   }
 

@@ -119,6 +119,8 @@ export const RequestKind = {
   changeAccess: 35,
   /** Asks the registry to change the layout: a LayoutRequest, answered by a LayoutAnswer, as JSON. */
   changeLayout: 36,
+  /** Asks the registry to store a ClusterHorizon, as JSON. The answer is null or a HorizonRefusal. */
+  changeHorizon: 37,
 } as const;
 
 /**

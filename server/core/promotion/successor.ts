@@ -35,14 +35,17 @@ export function successorTopology({ self, topology }: Survivor): Topology {
 
 /**
  * The only entry with which the successor's registry begins. Ledgers, grants and four eyes stay.
- * Requests that waited for a second person were about the former cluster, and are dropped.
+ * Requests that waited for a second person were about the former cluster, and are dropped. So is a
+ * horizon whose seal a unit has lost, for the successor will seal that epoch with other rows.
  */
 export function successionEntry(survivor: Survivor, former: Former): RegistryEntry {
-  const { access, formers } = survivor.registry;
+  const { access, formers, horizon } = survivor.registry;
+  const isSealed = horizon && survivor.units.every(({ machine }) => machine.epoch >= horizon.epoch);
   return {
     entry: 'succession',
     topology: successorTopology(survivor),
     access: { ...access, approvals: [], outcomes: [] },
     formers: [...formers, former],
+    ...(isSealed && { horizon }),
   };
 }

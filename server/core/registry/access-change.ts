@@ -2,6 +2,7 @@ import { type Grants, grantsProblem, hasScope, holderProblem, type Role } from '
 import { ERASED_IDS_MAX } from '../limits.ts';
 import { type LayoutChange, layoutChangeProblem } from '../placement/request.ts';
 import { type ClusterChange, changeProblem } from './cluster-change.ts';
+import { type ClusterHorizon, horizonProblem, timeText } from './horizon.ts';
 
 /** The registry makes these changes of rights by itself. */
 export type RightsChange =
@@ -31,11 +32,19 @@ export interface NoteErasureOperation {
   readonly ledgers: readonly number[];
 }
 
+/** Sets the horizon, also if these feeds have not read up to it. */
+export interface ArchiveOperation {
+  readonly change: 'archive';
+  readonly horizon: ClusterHorizon;
+  readonly ignoredFeeds: readonly string[];
+}
+
 /** The server that takes the approval of such an operation carries it out. */
 export type Operation =
   | Extract<ClusterChange, { change: 'addServer' | 'removeServers' }>
   | LayoutOperation
   | NoteErasureOperation
+  | ArchiveOperation
   | { readonly change: 'rotateKeys' };
 
 export type AccessChange =
@@ -78,6 +87,7 @@ export function accessRequestProblem({ id, by, atMs, change }: AccessRequest): s
 
 function operationProblem(operation: Operation): string | null {
   if (isLayoutOperation(operation)) return layoutChangeProblem(operation);
+  if (operation.change === 'archive') return horizonProblem(operation.horizon);
   if (operation.change === 'eraseNotes') {
     const { transfers, ledgers } = operation;
     const areIds =
@@ -103,7 +113,8 @@ export function layoutRequestId(approvalNumber: number): string {
 /** Whoever asks for this must have the role. */
 export function roleFor(asked: RightsChange | Operation): Role {
   if (asked.change === 'eraseNotes') return 'compliance';
-  return isOperation(asked) && asked.change !== 'rotateKeys' ? 'operator' : 'administrator';
+  if (asked.change === 'rotateKeys' || asked.change === 'archive') return 'administrator';
+  return isOperation(asked) ? 'operator' : 'administrator';
 }
 
 /** Whoever approves reads this, so it leaves nothing out. */
@@ -123,6 +134,8 @@ export function describe(asked: RightsChange | Operation): string {
       return 'change the audit keys';
     case 'eraseNotes':
       return `erase${ledgersText({ ...asked, role: 'compliance' })} the notes of transfers ${asked.transfers.join(', ')}`;
+    case 'archive':
+      return archiveText(asked);
     case 'moveUnit':
       return `move unit ${asked.unit} from server ${asked.from} to server ${asked.to}`;
     case 'placeUnit':
@@ -136,6 +149,13 @@ export function describe(asked: RightsChange | Operation): string {
     case 'survive':
       return `make commits survive the loss of a ${asked.survives}${asked.arbiter === undefined ? '' : `, with the arbiter ${asked.arbiter}`}`;
   }
+}
+
+function archiveText({ horizon, ignoredFeeds }: ArchiveOperation): string {
+  const { time, epoch, baseHash, rules, idsFromMs, idsToMs } = horizon;
+  const ids = idsToMs > idsFromMs ? `ids up to ${new Date(idsToMs).toISOString()}` : 'no ids';
+  const feeds = ignoredFeeds.length > 0 ? `, ignoring the feeds ${ignoredFeeds.join(', ')}` : '';
+  return `delete the rows up to ${timeText(time)} (epoch ${epoch}, base ${baseHash}, ${rules.length} keep rules) from all servers and retire ${ids}${feeds}`;
 }
 
 function ledgersText({ role, ledgers }: Pick<Grants, 'role' | 'ledgers'>): string {

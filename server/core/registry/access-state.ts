@@ -105,6 +105,11 @@ export function closeLayoutRequest(state: AccessState, id: string | undefined): 
   return closed(state, ({ number }) => layoutRequestId(number) === id);
 }
 
+/** Likewise, the entry that sets a horizon closes the requests for it. */
+export function closeArchiveRequests(state: AccessState, baseHash: string): AccessState {
+  return closed(state, ({ asked }) => 'horizon' in asked && asked.horizon.baseHash === baseHash);
+}
+
 function closed(state: AccessState, isMade: (approval: Approval) => boolean): AccessState {
   if (!state.approvals.some(isMade)) return state;
   const approvals = state.approvals.map((one) => (isMade(one) ? { ...one, isDone: true } : one));

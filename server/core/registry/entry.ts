@@ -5,6 +5,7 @@ import type { AccessRequest } from './access-change.ts';
 import type { AccessState } from './access-state.ts';
 import type { ClusterChange } from './cluster-change.ts';
 import type { Former } from './former.ts';
+import type { ClusterHorizon } from './horizon.ts';
 
 /**
  * A command of the registry's log. The first one is a topology; later ones add ledgers, and change
@@ -20,11 +21,14 @@ export type RegistryEntry =
       readonly topology: Topology;
       readonly access: AccessState;
       readonly formers: readonly Former[];
+      readonly horizon?: ClusterHorizon;
     }
   | { readonly entry: 'access'; readonly request: AccessRequest }
   /** Only servers that know RuleVersion.strictFourEyes read this. */
   | { readonly entry: 'strictFourEyes' }
   | { readonly entry: 'layout'; readonly revision: Revision }
+  /** All units are to adopt this horizon. It needs RuleVersion.horizon on all servers. */
+  | { readonly entry: 'horizon'; readonly horizon: ClusterHorizon }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
   /** Adds a ledger with a currency code, or gives it one. It needs RuleVersion.notes on all servers. */
   | { readonly entry: 'currency'; readonly ledger: LedgerDefinition }
@@ -44,6 +48,7 @@ function plainEntry(entry: RegistryEntry): RegistryEntry {
     case 'access':
     case 'strictFourEyes':
     case 'layout':
+    case 'horizon':
       return entry;
     case 'ledger':
     case 'currency':
@@ -81,6 +86,7 @@ const KNOWN: readonly string[] = [
   'access',
   'strictFourEyes',
   'layout',
+  'horizon',
 ];
 
 /**

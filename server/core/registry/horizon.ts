@@ -1,4 +1,10 @@
-import { Horizon, type KeepRule } from '../../../ledger/horizon.ts';
+import {
+  ACCOUNT_END_MAX,
+  CODE_MAX,
+  Horizon,
+  KEEP_RULES_MAX,
+  type KeepRule,
+} from '../../../ledger/horizon.ts';
 
 /**
  * The horizon of all units (ledger/horizon.ts), as JSON: a base in a backup states it, the registry
@@ -16,6 +22,11 @@ export interface ClusterHorizon {
   readonly baseHash: string;
 }
 
+export interface HorizonRefusal {
+  readonly code: string;
+  readonly message: string;
+}
+
 /** The part that this unit adopts. */
 export function horizonOfUnit(horizon: ClusterHorizon, unit: number): Horizon {
   const { row, root } = horizon.units[unit - 1]!;
@@ -26,4 +37,65 @@ export function horizonOfUnit(horizon: ClusterHorizon, unit: number): Horizon {
     root: Uint8Array.from(root.match(/../g)!, (byte) => Number.parseInt(byte, 16)),
     rules: horizon.rules.map((rule) => ({ ...rule, since: BigInt(rule.since) })),
   });
+}
+
+export function timeText(ns: string | bigint): string {
+  return new Date(Number(BigInt(ns) / 1_000_000n)).toISOString();
+}
+
+/** Says why this is no valid horizon, or null. Throws TypeError if whole fields are missing. */
+export function horizonProblem(horizon: ClusterHorizon): string | null {
+  const { epoch, time, idsFromMs, idsToMs, rules, units, baseHash } = horizon;
+  const isTime = (text: string): boolean => /^\d{1,19}$/.test(text) && BigInt(text) < 2n ** 63n;
+  const isHash = (text: string): boolean => /^[\da-f]{64}$/.test(text);
+  const isUpTo = (max: number, ...values: number[]): boolean =>
+    values.every((value) => Number.isInteger(value) && value >= 0 && value <= max);
+  if (epoch === 0 || !isUpTo(0xffff_ffff, epoch)) return 'epoch: must be 1 or more';
+  if (!isTime(time)) return 'time: not a timestamp';
+  if (!isUpTo(Number(BigInt(time) / 1_000_000n), idsFromMs, idsToMs))
+    return 'ids: only those from before the horizon can be retired';
+  if (!isHash(baseHash)) return 'base_hash: must have 32 bytes';
+  if (!units.every(({ row, root }) => isTime(row) && BigInt(row) <= BigInt(time) && isHash(root)))
+    return 'units: each needs a row up to the time of the horizon, and a root of 32 bytes';
+  const isRule = (rule: ClusterHorizon['rules'][number]): boolean =>
+    isUpTo(ACCOUNT_END_MAX, rule.accountFrom, rule.accountTo) &&
+    isUpTo(CODE_MAX, rule.codeFrom, rule.codeTo) &&
+    isTime(rule.since);
+  if (rules.length <= KEEP_RULES_MAX && rules.every(isRule)) return null;
+  return `rules: at most ${KEEP_RULES_MAX}, each with a range of accounts and one of codes`;
+}
+
+export function isSameHorizon(a: ClusterHorizon, b: ClusterHorizon): boolean {
+  const wordsOf = (horizon: ClusterHorizon): string =>
+    horizon.units.map((_, i) => horizonOfUnit(horizon, i + 1).words.join()).join();
+  return a.baseHash === b.baseHash && wordsOf(a) === wordsOf(b);
+}
+
+/** Refuses a horizon that can't follow the registry's. The same one again is fine. */
+export function horizonRefusal(
+  horizon: ClusterHorizon,
+  former: ClusterHorizon | null,
+  units: number,
+): HorizonRefusal | null {
+  if (horizon.units.length !== units) {
+    const message = `the base has ${horizon.units.length} units, and this cluster ${units}; give this cluster's backup`;
+    return { code: 'backup_foreign', message };
+  }
+  if (former === null || isSameHorizon(horizon, former)) return null;
+  for (let unit = 1; unit <= units; unit += 1) {
+    const refusal = unitRefusal(horizonOfUnit(horizon, unit), horizonOfUnit(former, unit));
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+/** Says why a unit would not adopt this horizon, or null. */
+export function unitRefusal(horizon: Horizon, former: Horizon | null): HorizonRefusal | null {
+  if (former === null || horizon.follows(former)) return null;
+  const why =
+    horizon.epoch <= former.epoch
+      ? 'a horizon only moves forward; give a later date'
+      : "this base drops or widens one of its keep rules, or frees ids that it has retired; make a base that builds on the horizon's";
+  const message = `the horizon is at epoch ${former.epoch} (${timeText(former.time)}), and ${why}`;
+  return { code: 'horizon_goes_back', message };
 }

@@ -5,6 +5,7 @@ import type { LedgerDefinition } from '../topology.ts';
 import { asWords } from '../words.ts';
 import { accessRequestProblem } from './access-change.ts';
 import { changeProblem } from './cluster-change.ts';
+import { horizonProblem } from './horizon.ts';
 import { ledgerProblem } from './ledger-definition.ts';
 
 /**
@@ -73,6 +74,8 @@ export function registryRequestProblem({ kind, body }: RequestMessage): string |
       return changeBodyProblem(body, layoutRequestProblem);
     case RequestKind.changeAccess:
       return changeBodyProblem(body, accessRequestProblem);
+    case RequestKind.changeHorizon:
+      return changeBodyProblem(body, horizonProblem);
     default:
       return 'its kind is unknown';
   }

@@ -62,6 +62,26 @@ export function currencyReleaseRefusal(
   );
 }
 
+/** An older server would end at the entry that sets a horizon. After the first one all are new enough. */
+export function horizonReleaseRefusal(
+  { servers }: Topology,
+  hasHorizon: boolean,
+  known: KnownReleases,
+): LayoutRefusal | null {
+  const unfit = servers.filter(({ id }) => known.ruleVersionOf(id) < RuleVersion.horizon);
+  const older = unfit.find(({ id }) => known.ruleVersionOf(id) > 0);
+  if (older !== undefined)
+    return refusal(
+      'release_too_old',
+      `horizon: server ${older.id} is of an older release, which can't archive; upgrade it first`,
+    );
+  if (unfit.length === 0 || hasHorizon) return null;
+  return refusal(
+    'server_silent',
+    `horizon: server ${unfit[0]!.id} does not answer, and may be of an older release; start it, or remove it`,
+  );
+}
+
 /** An older server would take an arbiter for a plain `survive city`, and end at the first waiver. */
 export function arbiterReleaseRefusal(
   { servers }: Topology,

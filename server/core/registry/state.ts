@@ -18,6 +18,7 @@ import {
   type AccessState,
   type AccessStep,
   applyAccess,
+  closeArchiveRequests,
   closeLayoutRequest,
   closeRequestsFor,
   UNTOUCHED,
@@ -26,6 +27,7 @@ import { refusalByState } from './change-refusal.ts';
 import { type ClusterChange, changedTopology } from './cluster-change.ts';
 import { plainTopology, type RegistryEntry } from './entry.ts';
 import type { Former } from './former.ts';
+import { type ClusterHorizon, horizonRefusal } from './horizon.ts';
 import { comparableName, isNumberText, isSameLedger } from './ledger-definition.ts';
 
 /** Possible outcomes when a ledger is to be added. */
@@ -59,6 +61,7 @@ export class RegistryState {
   readonly #sites = new Map<ServerId, Site>();
   #access = UNTOUCHED;
   #formers: readonly Former[] = [];
+  #horizon: ClusterHorizon | null = null;
   /** The last entry that changed the servers, or the commit rule, has this index. */
   #serversIndex = 0;
   /** Each placed unit has the index of the last entry that changed who is to hold it, and how. */
@@ -73,6 +76,11 @@ export class RegistryState {
   /** The clusters that this one has succeeded, oldest first. */
   get formers(): readonly Former[] {
     return this.#formers;
+  }
+
+  /** All units are to adopt this horizon; null if nothing is archived. */
+  get horizon(): ClusterHorizon | null {
+    return this.#horizon;
   }
 
   /** Tells what `apply` would make of the request, or has made of it. Nothing changes. */
@@ -177,6 +185,13 @@ export class RegistryState {
     return LedgerOutcome.created;
   }
 
+  #archive(horizon: ClusterHorizon, { units }: Topology): number {
+    if (horizonRefusal(horizon, this.#horizon, units) !== null) return LedgerOutcome.differs;
+    this.#horizon = horizon;
+    this.#access = closeArchiveRequests(this.#access, horizon.baseHash);
+    return LedgerOutcome.created;
+  }
+
   /** A second topology, proposed by a leader that did not know of the first, changes nothing. */
   apply(entry: RegistryEntry, index: number): number {
     if ('topology' in entry) {
@@ -184,7 +199,11 @@ export class RegistryState {
       this.#topology = entry.topology;
       if (entry.entry === 'topologyWithRights') this.#access = { ...UNTOUCHED, isInForce: true };
       if (entry.entry === 'succession')
-        [this.#access, this.#formers] = [entry.access, entry.formers];
+        [this.#access, this.#formers, this.#horizon] = [
+          entry.access,
+          entry.formers,
+          entry.horizon ?? null,
+        ];
       this.#noteServers(entry.topology, index);
       this.#isSpreadDue =
         entry.topology.servers.length > (entry.topology.copies ?? Number.POSITIVE_INFINITY);
@@ -202,6 +221,7 @@ export class RegistryState {
       this.#access = this.tryAccess(entry.request).state;
       return LedgerOutcome.created;
     }
+    if (entry.entry === 'horizon') return this.#archive(entry.horizon, this.#topology);
     if (entry.entry === 'strictFourEyes') {
       this.#access = { ...this.#access, isStrict: true };
       return LedgerOutcome.created;

@@ -53,6 +53,7 @@ import type { ClusterChange } from './cluster-change.ts';
 import { clusterHealthOf, type KnownMembers } from './cluster-health.ts';
 import { decodeRegistryEntry, encodeRegistryEntry, type RegistryEntry } from './entry.ts';
 import type { Former } from './former.ts';
+import { type ClusterHorizon, type HorizonRefusal, horizonRefusal } from './horizon.ts';
 import { comparableName } from './ledger-definition.ts';
 import { Mover } from './mover.ts';
 import { RegistryStateMachine, replayCommitted } from './replay.ts';
@@ -60,6 +61,7 @@ import { decodeLedgers, encodeLedgers, registryRequestProblem } from './request.
 import {
   arbiterReleaseRefusal,
   currencyReleaseRefusal,
+  horizonReleaseRefusal,
   type KnownReleases,
   newerRolesRefusal,
   releaseRefusal,
@@ -173,6 +175,20 @@ export class RegistryUnit {
     return this.#state.formers;
   }
 
+  get horizon(): ClusterHorizon | null {
+    return this.#state.horizon;
+  }
+
+  /** Says why this horizon may not be written, as far as this replica knows, or null. */
+  horizonRefusalOf(horizon: ClusterHorizon): HorizonRefusal | null {
+    const { topology } = this;
+    if (topology === null) return { code: 'unavailable', message: 'this server is starting' };
+    return (
+      horizonReleaseRefusal(topology, this.horizon !== null, this.#options) ??
+      horizonRefusal(horizon, this.horizon, topology.units)
+    );
+  }
+
   /** True once this replica has applied its own server's removal. Soon it gets no more entries. */
   get isRemoved(): boolean {
     return this.topology?.removed?.includes(this.#options.group.self) === true;
@@ -258,6 +274,7 @@ export class RegistryUnit {
     else if (request.kind === RequestKind.listLedgers) this.#listLedgers(asked);
     else if (request.kind === RequestKind.changeAccess) this.#changeAccess(asked, this.topology);
     else if (request.kind === RequestKind.changeCluster) this.#change(asked, this.topology);
+    else if (request.kind === RequestKind.changeHorizon) this.#changeHorizon(asked);
     else this.#create(asked);
   }
 
@@ -365,6 +382,15 @@ export class RegistryUnit {
     else this.#proposeFor(asked, { entry: 'access', request });
   }
 
+  #changeHorizon(asked: RegistryRequest): void {
+    const horizon = decodeJson(asWords(asked.request.body)) as ClusterHorizon;
+    const refusal = this.horizonRefusalOf(horizon);
+    if (refusal !== null) this.#reply(asked, ReplyOutcome.done, encodeJson(refusal));
+    // A server that is being added has yet to tell its release.
+    else if (this.#isChanging) this.#reply(asked, ReplyOutcome.overloaded, NO_WORDS);
+    else this.#proposeFor(asked, { entry: 'horizon', horizon });
+  }
+
   /** Proposes the entry that makes four eyes strict, if every server that would get it can read it. */
   #makeStrict({ servers }: Topology): 'strict' | 'older' | 'unknown' {
     if (this.access.isStrict || this.#strictProposed) return 'strict';
@@ -430,10 +456,7 @@ export class RegistryUnit {
     if (entry.kind !== EntryKind.command) return;
     const command = decodeRegistryEntry(entry.payload);
     // An earlier change may have ruled this one out since it was proposed.
-    const refusal =
-      command.entry === 'cluster' && this.topology !== null
-        ? refusalByState(this.topology, command.change)
-        : null;
+    const refusal = this.#refusalOf(command);
     const outcome = this.#state.apply(command, entry.index);
     // A difference is fatal: with other units or voters than the rest, this server would vouch for
     // data that it doesn't hold.
@@ -450,6 +473,15 @@ export class RegistryUnit {
           : (planned ?? refusal);
       this.#reply(asked, ReplyOutcome.done, encodeJson(answer));
     }
+  }
+
+  #refusalOf(command: RegistryEntry): object | null {
+    const { topology } = this;
+    if (topology === null) return null;
+    if (command.entry === 'cluster') return refusalByState(topology, command.change);
+    return command.entry === 'horizon'
+      ? horizonRefusal(command.horizon, this.horizon, topology.units)
+      : null;
   }
 
   #compare(state: RegistryState): void {

@@ -187,6 +187,7 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
       ruleVersionOf: (server) => health.ruleVersionOf(server),
       doAllKnow: (ruleVersion) => doAllKnow(shared, ruleVersion),
       isRegistered: () => registry.topology !== null,
+      horizon: () => registry.horizon,
       isInside: shared.isInside,
       unpacker: shared.unpacker,
       gate: shared.hold,

@@ -34,6 +34,7 @@ function proposedRules(ruleVersion: number, peerKnows: number, allKnow = peerKno
     ruleVersionOf: () => peerKnows,
     doAllKnow: (version: number) => version <= allKnow,
     isRegistered: () => true,
+    horizon: () => null,
     isFlushing: () => false,
     onWork: () => {},
   };

@@ -12,12 +12,14 @@ import { packEntry } from '../../../ledger/packed-entry.ts';
 import { IN_FLIGHT_ENTRIES_MAX, QUEUED_BYTES_MAX, UNFOLDED_BYTES_SLOW } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
+import type { ClusterHorizon } from '../registry/horizon.ts';
 import type { Group } from '../replication/group.ts';
 import type { AppliedState } from './applied-state.ts';
 import type { ProposalDone } from './awaited-crossings.ts';
 import { Crossings } from './crossings.ts';
 import type { UnitEnvironment } from './environment.ts';
 import { Expiry } from './expiry.ts';
+import { HorizonProposer } from './horizon-proposer.ts';
 import { Proposals } from './proposals.ts';
 import { hasHints, needsHints, needsNoteRules, withoutHints } from './sub-batches.ts';
 import { GivenTurns } from './turns.ts';
@@ -37,6 +39,8 @@ export interface UnitLeaderOptions {
    * True once the registry has said that this is the cluster which the server is configured for.
    */
   readonly isRegistered: () => boolean;
+  /** The horizon that this server's replica of the registry has. */
+  readonly horizon: () => ClusterHorizon | null;
   /** True while a new entry would have to wait for the next flush of the log anyway. */
   readonly isFlushing: () => boolean;
   /** Something has come in by itself, so the unit must take part in the next round. */
@@ -67,6 +71,7 @@ export class UnitLeader {
   readonly #proposals = new Proposals();
   readonly #crossings: Crossings;
   readonly #expiry: Expiry;
+  readonly #horizon: HorizonProposer;
   readonly #turns = new GivenTurns();
   /** The last timestamp that this leader gave to an entry. */
   #lastStamped = 0n;
@@ -95,6 +100,7 @@ export class UnitLeader {
     const { onWork } = options;
     this.#crossings = new Crossings(group.unit, state, this.#proposals, router, onWork);
     this.#expiry = new Expiry(state, this.#proposals);
+    this.#horizon = new HorizonProposer(group.unit, state, this.#proposals, options.horizon);
   }
 
   /** True if no entry of this leader is on its way through the log. */
@@ -157,6 +163,7 @@ export class UnitLeader {
     return (
       !this.#state.machine.initialised ||
       (!this.#blockers.isPaused && this.#expiry.isDue(() => this.#nextTimestamp())) ||
+      (!this.#blockers.isPaused && this.#horizon.isDue) ||
       this.#nextRules() > this.#ruleVersion
     );
   }
@@ -171,6 +178,7 @@ export class UnitLeader {
     if (!this.#blockers.isPaused && !this.#blockers.diskFull) {
       this.#raiseRules();
       this.#expiry.drive(() => this.#nextTimestamp());
+      this.#horizon.drive();
     }
     while (this.#mayPropose()) {
       this.#compareReplicas();

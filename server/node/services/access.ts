@@ -105,6 +105,7 @@ function carryOut(
 ): Promise<unknown> {
   if (operation.change === 'rotateKeys') return auditOf(deps).rotateKeys();
   if (operation.change === 'eraseNotes') return eraseApproved(deps, caller, operation, left);
+  if (operation.change === 'archive') throw invalid('archive');
   if (isLayoutOperation(operation))
     return changeLayout(deps, operation, layoutRequestId(number), left);
   return changeCluster(deps, operation, left);

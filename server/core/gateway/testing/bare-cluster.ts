@@ -327,6 +327,7 @@ export class BareCluster {
         ruleVersionOf: () => this.ruleVersion,
         doAllKnow: (ruleVersion) => ruleVersion <= this.ruleVersion,
         isRegistered: () => true,
+        horizon: () => null,
         isFlushing: () => false,
         onWork: () => {},
       },

@@ -1,0 +1,51 @@
+import { horizonSubBatch } from '../../../ledger/entry-builder.ts';
+import type { Horizon } from '../../../ledger/horizon.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
+import type { Machine } from '../../../ledger/machine/machine.ts';
+import { type ClusterHorizon, horizonOfUnit } from '../registry/horizon.ts';
+import type { Proposals } from './proposals.ts';
+
+/**
+ * The leader's part in archiving: it proposes the unit's part of the registry's horizon until the
+ * unit has adopted it. All state is in the registry and the machine, so a new leader goes on by itself.
+ */
+export class HorizonProposer {
+  readonly #unit: number;
+  readonly #state: { readonly machine: Machine };
+  readonly #proposals: Proposals;
+  readonly #wanted: () => ClusterHorizon | null;
+  #known: ClusterHorizon | null = null;
+  #part: Horizon | null = null;
+  #isUnderWay = false;
+
+  constructor(
+    unit: number,
+    state: { readonly machine: Machine },
+    proposals: Proposals,
+    wanted: () => ClusterHorizon | null,
+  ) {
+    this.#unit = unit;
+    this.#state = state;
+    this.#proposals = proposals;
+    this.#wanted = wanted;
+  }
+
+  get isDue(): boolean {
+    const wanted = this.#wanted();
+    const { epoch, horizon, ruleVersion } = this.#state.machine;
+    if (wanted === null || this.#isUnderWay || wanted.epoch <= (horizon?.epoch ?? 0)) return false;
+    if (wanted !== this.#known)
+      [this.#known, this.#part] = [wanted, horizonOfUnit(wanted, this.#unit)];
+    return (
+      ruleVersion >= RuleVersion.horizon && wanted.epoch <= epoch && this.#part!.follows(horizon)
+    );
+  }
+
+  drive(): void {
+    if (!this.isDue) return;
+    this.#isUnderWay = true;
+    this.#proposals.add(horizonSubBatch(this.#part!), () => {
+      this.#isUnderWay = false;
+    });
+  }
+}
