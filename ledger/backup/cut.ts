@@ -11,7 +11,9 @@ export const BackupFormat = {
    * 0.2.0 would lose these, so they refuse such a cut.
    */
   notes: 2,
-  last: 2,
+  /** The cluster has a horizon. */
+  horizon: 3,
+  last: 3,
 } as const;
 
 /** The backup so far is of this cluster, and ends with this epoch; with 0 there is none yet. */

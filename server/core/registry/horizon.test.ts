@@ -17,7 +17,10 @@ const NEXT = { ...horizonAt(8, 80_000), rules: [RULE] };
 
 function registry(...entries: RegistryEntry[]): RegistryState {
   const state = new RegistryState();
-  for (const [i, entry] of [{ entry: 'topology', topology: TOPOLOGY } as const, ...entries].entries())
+  for (const [i, entry] of [
+    { entry: 'topology', topology: TOPOLOGY } as const,
+    ...entries,
+  ].entries())
     state.apply(decodeRegistryEntry(encodeRegistryEntry(entry)), i + 1);
   return state;
 }
@@ -28,7 +31,11 @@ it.each<[string, ClusterHorizon, string | undefined]>([
   ['an earlier one', { ...horizonAt(4, 40_000), rules: [RULE] }, 'horizon_goes_back'],
   ['the same seal with other rules', { ...FIRST, rules: [] }, 'horizon_goes_back'],
   ['one that drops a rule', { ...NEXT, rules: [] }, 'horizon_goes_back'],
-  ['a rule for rows that are gone', { ...NEXT, rules: [RULE, { ...RULE, codeTo: 3 }] }, 'horizon_goes_back'],
+  [
+    'a rule for rows that are gone',
+    { ...NEXT, rules: [RULE, { ...RULE, codeTo: 3 }] },
+    'horizon_goes_back',
+  ],
   ['one that frees ids', { ...NEXT, idsToMs: 2 }, 'horizon_goes_back'],
   ['one of another cluster', { ...NEXT, units: NEXT.units.slice(1) }, 'backup_foreign'],
 ])('after a horizon, %s', (_, horizon, code) => {
@@ -68,6 +75,9 @@ it.each([
   [0, false, 'server_silent'],
   [0, true, undefined],
 ])('beside a server of version %i, with a horizon: %s', (version, hasHorizon, code) => {
-  const known = { ruleVersionOf: (id: number) => (id === 1 ? 24 : version), hasUnitGoneOver: () => true };
+  const known = {
+    ruleVersionOf: (id: number) => (id === 1 ? 24 : version),
+    hasUnitGoneOver: () => true,
+  };
   expect(horizonReleaseRefusal(TOPOLOGY, hasHorizon, known)?.code).toBe(code);
 });

@@ -28,6 +28,7 @@ export function registryEntries(
   return [
     { entry: hasRights ? 'topologyWithRights' : 'topology', topology },
     ...(survives === 'city' ? [{ entry: 'layout', revision: { survives } } as const] : []),
+    ...(registry.horizon ? [{ entry: 'horizon', horizon: registry.horizon } as const] : []),
     ...changes.map((change, i): RegistryEntry => {
       return { entry: 'access', request: { id: `restore-${i}`, by: LOCAL, atMs, change } };
     }),

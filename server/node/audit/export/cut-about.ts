@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { BackupFormat } from '../../../../ledger/backup/cut.ts';
 import { ROLES } from '../../../core/access/grant.ts';
+import type { ClusterHorizon } from '../../../core/registry/horizon.ts';
 
 const count = z.int().min(0);
 const hash = z.base64().length(44);
@@ -25,9 +26,30 @@ const grantSchema = z.strictObject({
   connections: count,
 });
 
+const digits = z.string().regex(/^\d{1,19}$/);
+const hex = z.hex().length(64);
+
+export const horizonSchema: z.ZodType<ClusterHorizon> = z.strictObject({
+  epoch: count,
+  time: digits,
+  idsFromMs: count,
+  idsToMs: count,
+  rules: list(
+    z.strictObject({
+      accountFrom: count,
+      accountTo: count,
+      codeFrom: count,
+      codeTo: count,
+      since: digits,
+    }),
+  ),
+  units: list(z.strictObject({ row: digits, root: hex })),
+  baseHash: hex,
+});
+
 /** The file cut.json of a backup's cut. */
 export const cutAboutSchema = z.strictObject({
-  format: z.literal([BackupFormat.first, BackupFormat.notes]),
+  format: z.literal([BackupFormat.first, BackupFormat.notes, BackupFormat.horizon]),
   cluster: z.string(),
   /** The cut before this one has this epoch; 0 if there is none. */
   fromEpoch: count,
@@ -49,6 +71,7 @@ export const cutAboutSchema = z.strictObject({
     ),
     fourEyes: z.boolean(),
     grants: list(grantSchema),
+    horizon: horizonSchema.optional(),
   }),
 });
 

@@ -77,7 +77,8 @@ export class Exports {
     assertEpochs();
     const { fourEyes, grants } = registry.access;
     const { ledgers } = registry.topology!;
-    const cut = { fromEpoch, epoch, registry: { ledgers, fourEyes, grants } };
+    const horizon = registry.horizon ?? undefined;
+    const cut = { fromEpoch, epoch, registry: { ledgers, fourEyes, grants, horizon } };
     const settings = withSettings
       ? cutSettingsOf(config, registry.topology!, registry.access, Date.now())
       : undefined;
