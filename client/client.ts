@@ -557,7 +557,7 @@ export class EvenkeelClient {
     return this.#write('Cluster/BalanceUnits', encode, decodePlan, options);
   }
 
-  /** Chooses the two servers that hold a full replica of all units. One must hold one already. */
+  /** Chooses up to two servers that hold every unit, and so can be promoted or salvaged. */
   setKeepers(ids: readonly number[], options: CallOptions = {}): Promise<void> {
     return this.#change('SetKeepers', () => encodeKeepers(ids), options);
   }

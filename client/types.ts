@@ -215,7 +215,7 @@ export interface Topology {
   readonly arbiter?: ArbiterStatus | undefined;
   /** A unit with a placement has this many voting replicas. A server of 0.1.0 says 0. */
   readonly copies: number;
-  /** These two servers hold every unit. The list is empty while all servers do. */
+  /** These servers, at most two, hold every unit whatever its placement. */
   readonly keepers: readonly number[];
   /** The free space on the answering server's disk, beyond its reserve. */
   readonly roomBytes: number;

@@ -30,18 +30,18 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
 }
 
 /**
- * Finds a keeper that is not cut off, if there is one. The call itself is never repeated at another
- * server: after an unknown outcome that could take a second key.
+ * Finds a server that is not cut off, if there is one. Keepers come first, for older releases let no
+ * other do it. The call is never repeated at another server: after an unknown outcome that could
+ * take a second key.
  */
 async function serverInTouch(flags: ServersFlags): Promise<string> {
   const answers = await askAll(flags);
   // This fails if no server answers.
   viewsOf(answers);
-  const inTouch = answers.find((answer) => {
-    if (!('topology' in answer)) return false;
-    const { keepers, serverId, units } = answer.topology;
-    const isKeeper = keepers.length === 0 || keepers.includes(serverId);
-    return isKeeper && units.every(({ leaderServerId }) => leaderServerId !== 0);
-  });
-  return (inTouch ?? answers.find((answer) => 'topology' in answer)!).address;
+  const views = answers.filter((answer) => 'topology' in answer);
+  const inTouch = views.filter(({ topology }) =>
+    topology.units.every(({ leaderServerId }) => leaderServerId !== 0),
+  );
+  const keeper = inTouch.find(({ topology }) => topology.keepers.includes(topology.serverId));
+  return (keeper ?? inTouch[0] ?? views[0]!).address;
 }

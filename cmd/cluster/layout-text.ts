@@ -63,7 +63,7 @@ export function layoutLines(report: LayoutReport): string[] {
   return [
     '',
     table([['unit', 'servers', 'limited to', 'moving to'], ...rows]),
-    `keepers (full replicas): ${keepers.map((id) => `server ${id}`).join(' and ')}`,
+    `keepers (full replicas): ${keepers.map((id) => `server ${id}`).join(' and ') || 'none'}`,
     ruleText(report),
   ];
 }

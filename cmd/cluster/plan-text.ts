@@ -14,8 +14,13 @@ export function planText(
     named(move.toServerIds),
     changeText(move),
   ]);
-  const kept = keepers.length === 0 ? [] : [`servers ${keepers.join(' and ')} keep every unit`];
+  const keep = keepers.length === 1 ? 'keeps' : 'keep';
+  const kept = keepers.length === 0 ? [] : [`${serversText(keepers)} ${keep} every unit`];
   return [table([['unit', 'from', 'to (the first leads)', 'change'], ...rows]), ...kept].join('\n');
+}
+
+export function serversText(ids: readonly number[]): string {
+  return `server${ids.length === 1 ? '' : 's'} ${ids.join(' and ')}`;
 }
 
 function changeText({ fromServerIds: from, toServerIds: to }: UnitMove): string {

@@ -10,7 +10,7 @@ import {
   report,
   withChange,
 } from './change.ts';
-import { planText } from './plan-text.ts';
+import { planText, serversText } from './plan-text.ts';
 import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
 
 const UNIT_MAX = 65_535;
@@ -60,7 +60,7 @@ export function registerMoves(unit: Command): void {
         ]),
       ),
   ).action(balance);
-  moving(unit.command('keepers <server> <other-server>')).action(keepers);
+  moving(unit.command('keepers <server> [other-server]')).action(keepers);
 }
 
 function move(unitText: string, flags: MoveFlags): Promise<void> {
@@ -110,8 +110,9 @@ function balance(flags: BalanceFlags): Promise<void> {
   });
 }
 
-function keepers(one: string, other: string, flags: ChangeFlags): Promise<void> {
-  const ids = [one, other].map((text) => parseServerId('server', text));
+function keepers(one: string, other: string | undefined, flags: ChangeFlags): Promise<void> {
+  const named = other === undefined ? [one].filter((text) => text !== 'none') : [one, other];
+  const ids = named.map((text) => parseServerId('server', text));
   return changingLayout(flags, async (client) => {
     await client.setKeepers(ids);
     const text = await followKeepers(client, ids, flags);
@@ -125,15 +126,16 @@ export async function followKeepers(
   ids: readonly number[],
   flags: ChangeFlags,
 ): Promise<string> {
-  const who = `servers ${ids.join(' and ')}`;
-  const seen = await watchCluster(client, flags, `${who} get all units`, (look) =>
+  if (ids.length === 0) return 'there are no keepers: each server holds only its own units';
+  const [who, s] = [serversText(ids), ids.length === 1 ? 's' : ''];
+  const seen = await watchCluster(client, flags, `${who} get${s} all units`, (look) =>
     unitsLeft(
       look,
       'are missing',
       (unit) => !isSettledIn(look, unit) || ids.some((id) => !unit.level.includes(id)),
     ),
   );
-  return `${who} ${seen === null ? 'are getting' : 'hold'} every unit`;
+  return `${who} ${seen === null ? `${s ? 'is' : 'are'} getting` : `hold${s}`} every unit`;
 }
 
 /** Waits until these units have their servers. Gives false if it was told not to wait. */

@@ -129,9 +129,10 @@ export const CLUSTER: Readonly<Record<string, HelpText>> = {
     'unit balance --apply',
   ],
   'unit keepers': [
-    'choose the two full replicas',
-    'Choose the keepers: two servers that are full replicas. They hold every unit, and serve audit exports and backups.',
-    'unit keepers 1 3',
+    'choose the servers that hold every unit',
+    'Choose the keepers: none, one or two servers that hold every unit, so that they can be promoted or salvaged.',
+    'unit keepers 5',
+    'unit keepers none',
   ],
   survive: [
     'choose to survive the loss of a zone or a city',

@@ -22,6 +22,10 @@ export function epochEntry(epoch: number, heads: readonly TreeHead[]): Uint8Arra
   return entry;
 }
 
+export function epochOf(entry: Uint8Array): number {
+  return new DataView(entry.buffer, entry.byteOffset, entry.length).getUint32(4, true);
+}
+
 /** Gives the heads in an entry of the log of epochs, from unit 1 on. */
 export function headsIn(entry: Uint8Array): TreeHead[] {
   const bytes = Buffer.from(entry.buffer, entry.byteOffset, entry.length);

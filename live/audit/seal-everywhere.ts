@@ -5,7 +5,7 @@ const PAUSE_MS = 100;
 
 /**
  * Comes back once the servers at all these addresses have signed checkpoints of all that was
- * answered. A keeper answers for a server that is none. Any of them may begin, for one that has just
+ * answered. Another server answers for one that lacks the log of epochs. Any of them may begin, for one that has just
  * lost its leaders can't. Throws if it takes longer.
  */
 export async function sealEverywhere(

@@ -47,11 +47,13 @@ export type Survives = 'zone' | 'city';
 /** Where units live, and what their commits rest on. */
 export interface Layout {
   readonly survives: Survives;
-  /**
-   * These two servers hold every unit, where need be without a vote. There are none while all units
-   * are on all servers.
-   */
+  /** These servers, at most two, hold every unit, where need be without a vote. */
   readonly keepers: readonly ServerId[];
+  /**
+   * Every server keeps the log of epochs. This is set once all know RuleVersion.horizon. Until then
+   * placed units need two keepers, which alone have that log.
+   */
+  readonly sharesEpochs?: true;
   /** A unit without a placement is on all servers. */
   readonly placements: readonly Placement[];
   /** Only servers that know RuleVersion.arbiter read this. `survives` is `city` while it is set. */

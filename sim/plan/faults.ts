@@ -116,7 +116,7 @@ const ORDERS = [
   }),
   fault('balance', { copies: COPIES.optional() }),
   fault('limit', { unit: UNIT, zones: z.array(z.string()) }),
-  // The server takes the place of one of the two that keep all units.
+  // The server becomes a keeper, in place of another if there are two, or stops being one.
   fault('keeper', SERVER),
   fault('survive', { survives: z.enum(['zone', 'city']), arbiter: z.literal(true).optional() }),
 ] as const;

@@ -176,6 +176,27 @@ it('gives a removed keeper a successor while all units are on all servers', () =
   expect(rooms.topology.layout!.keepers).toEqual([1, 3]);
 });
 
+it('keeps two keepers until all servers are upgraded and an operator names fewer', () => {
+  const release = { ...RELEASE, ruleVersion: RuleVersion.horizon - 1 };
+  const servers = ['hz1', 'hz2', 'sh1', 'hz2'].map((zone, i) => ({ id: i + 1, zone }));
+  const rooms = new RoomsWorld({ seed, units: 2, servers, copies: 3, server: { release } }, 0);
+  rooms.until('spread', () => rooms.serversOf(2).length === 3);
+  const none = { change: 'setKeepers', keepers: [] } as const;
+  for (const { id } of servers) {
+    expect(rooms.change(none)).toBe('release_too_old');
+    expect(rooms.topology.layout).not.toHaveProperty('sharesEpochs');
+    rooms.world.kill(id);
+    rooms.world.host(id).release = RELEASE;
+    rooms.world.host(id).start();
+    rooms.pause(3);
+  }
+  expect(rooms.topology.layout).toMatchObject({ keepers: [1, 3], sharesEpochs: true });
+  expect(rooms.change(none)).toBe('done');
+  rooms.settle();
+  expect(rooms.topology.layout!.keepers).toEqual([]);
+  expect(rooms.finish()).toEqual([]);
+});
+
 it('writes nothing about the layout beside an older release', () => {
   const rooms = new RoomsWorld({ seed, units: 1, server: { release: OLDER_RELEASE } }, 0);
   expect(rooms.addZone({ name: 'sh2', city: 'sh', leaderWeight: 0 })).toBe('release_too_old');

@@ -62,7 +62,7 @@ test('a lender repays through a kill, and while another unit is down', async () 
   const down = units.find(({ id }) => votersOf(id).includes(victim))!.id;
   const survivors = [1, 2, 3, 4].filter((server) => server !== victim);
 
-  // To cut a date at its midnight, a server reads the events of all units.
+  // To cut a date at its midnight, a server reads the events of all units, also of those it lacks.
   const day = new Date(Date.now() - 2 * 86_400_000).toISOString().slice(0, 10);
   const terms = [{ ...TERMS, from: day }];
   await (await newBank(ann, LEDGER + 1, { firstDay: day, timeZone: 'UTC', terms })).lend(1n);
@@ -73,8 +73,7 @@ test('a lender repays through a kill, and while another unit is down', async () 
     .poll(() => at(partial.serverId).call(method.closeDay, closing).catch(String), {
       timeout: WAIT_MS,
     })
-    .toMatch(/UNAVAILABLE.*no replica/);
-  expect((await at(FAR).call(method.closeDay, closing)).status).toBe(BankStatus.CREATED);
+    .toMatchObject({ status: BankStatus.CREATED });
 
   const loan = { ledger: LEDGER, borrower: `${await ann.partyIn(home)}` };
   const order = (amount: string) => ({ ...loan, id: `${id()}`, amount });

@@ -1,9 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { appendFileSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { id } from '../../client/index.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
+import { sealEverywhere } from '../../live/audit/seal-everywhere.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
@@ -15,7 +16,9 @@ import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 
 const WAIT_MS = 60_000;
-const ZONES = ['hz1', 'hz1', 'hz2', 'hz2', 'sh1'];
+const ZONES = ['hz1', 'hz1', 'hz2', 'hz2', 'sh1', 'sh1'];
+const SERVERS = ZONES.map((_, i) => i + 1);
+const UNITS = 4;
 
 async function evenkeel(...args: string[]): Promise<string> {
   const end = await run(onTestFinished, args);
@@ -23,13 +26,19 @@ async function evenkeel(...args: string[]): Promise<string> {
   return end.stdout;
 }
 
-test('streams, exports and backups find a unit that lives on some servers, and moves', async () => {
+/** Gives the name and the id of each key that has signed a checkpoint, that of the log first. */
+function signersOf(note: string | null): string[] {
+  const lines = note!.split('\n').filter((line) => line.startsWith('— '));
+  return lines.map((line) => line.slice(0, line.lastIndexOf(' ') + 6));
+}
+
+test('streams, epochs, new keys, exports and backups need no server with all units', async () => {
   const root = tempFolder(onTestFinished);
   const cluster = await LocalCluster.create({
     dataDir: join(root, 'cluster'),
-    units: 2,
+    units: UNITS,
     zones: 3,
-    serversPerZone: [2, 2, 1],
+    serversPerZone: [2, 2, 2],
     command: SERVER_COMMAND,
     overrides: { consensus: TOLERANT },
   });
@@ -40,15 +49,15 @@ test('streams, exports and backups find a unit that lives on some servers, and m
   onTestFinished(() => calls.close());
   const addressOf = (server: number) => cluster.addresses[server - 1]!;
   const viewOf = (server: number) => direct.call(addressOf(server), Cluster.method.getTopology, {});
+  const dataOf = (server: number) =>
+    join(root, 'cluster', `${ZONES[server - 1]}-${server}`, 'data');
   const filesOf = (server: number, unit: number) =>
     ['books', 'audit'].flatMap((folder) =>
-      readdirSync(join(root, 'cluster', `${ZONES[server - 1]}-${server}`, 'data', folder)).filter(
-        (name) => name.startsWith(`unit-${unit}.`),
-      ),
+      readdirSync(join(dataOf(server), folder)).filter((name) => name.startsWith(`unit-${unit}.`)),
     );
   const atRest = () =>
     until('the units to rest', WAIT_MS, async () => {
-      const views = await Promise.all(ZONES.map((_, i) => viewOf(i + 1)));
+      const views = await Promise.all(SERVERS.map(viewOf));
       return views.every(({ serverId, keepers, units }) =>
         units.every(
           ({ placement, hasCopy }) =>
@@ -60,11 +69,21 @@ test('streams, exports and backups find a unit that lives on some servers, and m
     });
   await atRest();
 
-  // The unit moves within a zone, from a server that is no keeper, and back.
-  const { keepers, units } = await viewOf(1);
-  const [unit, from] = units
-    .flatMap(({ id, placement }) => placement!.servers.map((server) => [id, server] as const))
-    .find(([, server]) => server < 5 && !keepers.includes(server))!;
+  // Two cities begin with one keeper, in the far one.
+  expect((await viewOf(1)).keepers).toEqual([expect.toBeOneOf([5, 6])]);
+  await cluster.seal(WAIT_MS);
+  const all = `--servers=${cluster.addresses.join()}`;
+  expect(await evenkeel('unit', 'keepers', 'none', all)).toContain('there are no keepers');
+  await until('all servers to know it', WAIT_MS, async () =>
+    (await Promise.all(SERVERS.map(viewOf))).every(({ keepers }) => keepers.length === 0),
+  );
+  await atRest();
+  for (const { units } of await Promise.all(SERVERS.map(viewOf)))
+    expect(units.filter(({ hasCopy }) => hasCopy)).toHaveLength(UNITS / 2);
+
+  // The unit moves within a zone, and back.
+  const unit = 1;
+  const from = (await viewOf(1)).units.find(({ id }) => id === unit)!.placement!.servers[0]!;
   const to = from % 2 === 0 ? from - 1 : from + 1;
   const move = async (fromServerId: number, toServerId: number) => {
     const request = { unitId: unit, fromServerId, toServerId };
@@ -78,15 +97,13 @@ test('streams, exports and backups find a unit that lives on some servers, and m
         },
       ),
     );
-    await until('the old copy to go', WAIT_MS, () => {
-      return keepers.includes(fromServerId) || filesOf(fromServerId, unit).length === 0;
-    });
+    await until('the old copy to go', WAIT_MS, () => filesOf(fromServerId, unit).length === 0);
     await atRest();
   };
 
   const client = connect(onTestFinished, [addressOf(from)]);
-  // Numbers one after the other lie in one unit after the other, so each transfer is in both.
-  const [debitAccountId, creditAccountId] = [(1n << 64n) | 1n, (2n << 64n) | 1n];
+  const accountIn = async (one: number) => ((await client.partyIn(one)) << 64n) | 1n;
+  const [debitAccountId, creditAccountId] = [await accountIn(unit), await accountIn(unit + 1)];
   const kind = { ledger: 978, code: 1 };
   await client.createAccounts([debitAccountId, creditAccountId].map((id) => ({ id, ...kind })));
   const [booked, seen]: [bigint[], bigint[]] = [[], []];
@@ -117,7 +134,6 @@ test('streams, exports and backups find a unit that lives on some servers, and m
   await watching;
   expect(seen).toEqual(booked);
 
-  await expect(calls.seal(addressOf(from), 0, WAIT_MS)).rejects.toThrow('not_keeper');
   await expect(calls.checkpoint(addressOf(from), unit)).rejects.toThrow('no_copy');
   const [bundle, servers] = [join(root, 'bundle'), `--servers=${addressOf(from)}`];
   await evenkeel('audit', 'export', bundle, servers);
@@ -129,11 +145,23 @@ test('streams, exports and backups find a unit that lives on some servers, and m
   expect(JSON.parse(backup).records).toBeGreaterThan(booked.length);
 
   await move(to, from);
-  await book();
-  await cluster.seal(WAIT_MS);
-  await until('a checkpoint of the copy that came back', WAIT_MS, async () => {
-    const asked = [from, keepers[0]!].map((server) => calls.checkpoint(addressOf(server), unit));
-    const [own, kept] = await Promise.all(asked);
-    return own === kept;
-  });
-}, 180_000);
+  appendFileSync(join(root, 'cluster', 'audit-secret.txt'), `${'7'.repeat(64)}\n`);
+  const [before] = signersOf(await calls.checkpoint(addressOf(from), 0));
+  expect(await evenkeel('audit', 'rotate-keys', servers)).toContain('line 2 of the secret file');
+  expect(signersOf(await calls.checkpoint(addressOf(from), 0))[0]).not.toBe(before);
+
+  // Each server is gone in turn, and comes back without its log of epochs.
+  for (const gone of SERVERS) {
+    cluster.kill(gone, 'SIGKILL', { hold: true });
+    const other = addressOf((gone % SERVERS.length) + 1);
+    await sealEverywhere(calls, [other], WAIT_MS);
+    const note = await calls.checkpoint(other, 0);
+    for (const name of readdirSync(join(dataOf(gone), 'audit')))
+      if (name.startsWith('epochs.')) rmSync(join(dataOf(gone), 'audit', name));
+    await cluster.restart(gone);
+    await until('the same log of epochs', WAIT_MS, async () => {
+      const own = await calls.checkpoint(addressOf(gone), 0).catch(() => null);
+      return own?.split('\n\n')[0] === note!.split('\n\n')[0];
+    });
+  }
+}, 300_000);

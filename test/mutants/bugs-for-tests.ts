@@ -467,5 +467,23 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'is never short or mixed if a holder loses its replica in the middle',
     },
   ],
+  'the log of epochs': [
+    {
+      name: 'head-of-one-zone',
+      fault: "A unit's head counts once two servers agree, though they stand in one zone.",
+      in: 'agreedHeads',
+      find: 'new Set(same.map(({ zone }) => zone)).size',
+      replace: 'same.length',
+      test: 'takes no head from one zone alone',
+    },
+    {
+      name: 'head-of-later-seal',
+      fault: 'A store that begins behind a horizon gives its first seal for all epochs before.',
+      in: 'sealsOf',
+      find: '&& seal.after < epoch',
+      replace: '',
+      test: 'takes no head of a later seal for an epoch behind the horizon',
+    },
+  ],
   'the loss of a city': CITY_TEST_BUGS,
 });

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/audit.proto.
  */
 export const file_evenkeel_v1_audit: GenFile = /*@__PURE__*/
-  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QipQEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNIo8CCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCEIHCgVzY29wZSI8CgtFeHBvcnRQb2ludBIPCgVlcG9jaBgBIAEoDUgAEhMKCXRpbWVzdGFtcBgCIAEoBkgAQgcKBXBvaW50Ii8KDkV4cG9ydFJlc3BvbnNlEgwKBHBhdGgYASABKAkSDwoHY29udGVudBgCIAEoDCJPCg1CYWNrdXBSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSEgoKZnJvbV9lcG9jaBgCIAEoDRIWCg13aXRoX3NldHRpbmdzGOkHIAEoCCIzChFFeHBvcnRVbml0UmVxdWVzdBIMCgR1bml0GAEgASgNEhAKCHF1ZXN0aW9uGAIgASgMIhMKEVJvdGF0ZUtleXNSZXF1ZXN0IigKElJvdGF0ZUtleXNSZXNwb25zZRISCgpnZW5lcmF0aW9uGAEgASgNIjIKB0xvZ0hlYWQSCwoDbG9nGAEgASgNEgwKBHNpemUYAiABKAQSDAoEcm9vdBgDIAEoDCI0Cg1Db3NpZ25SZXF1ZXN0EiMKBWhlYWRzGAEgAygLMhQuZXZlbmtlZWwudjEuTG9nSGVhZCJACg5Db3NpZ25SZXNwb25zZRIuCgxjb3NpZ25hdHVyZXMYASADKAsyGC5ldmVua2VlbC52MS5Db3NpZ25hdHVyZSJOCgtDb3NpZ25hdHVyZRIMCgRsaW5lGAEgASgJEg8KB2RpZmZlcnMYAiABKAgSCwoDa2V5GAMgASgJEhMKC3NpZ25lZF9zaXplGAQgASgEIicKFktlZXBDaGVja3BvaW50c1JlcXVlc3QSDQoFbm90ZXMYASADKAkiGQoXS2VlcENoZWNrcG9pbnRzUmVzcG9uc2UyuAUKBUF1ZGl0ElYKDUdldENoZWNrcG9pbnQSIS5ldmVua2VlbC52MS5HZXRDaGVja3BvaW50UmVxdWVzdBoiLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXNwb25zZRJTCgxHZXRBdWRpdEtleXMSIC5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuR2V0QXVkaXRLZXlzUmVzcG9uc2USOwoEU2VhbBIYLmV2ZW5rZWVsLnYxLlNlYWxSZXF1ZXN0GhkuZXZlbmtlZWwudjEuU2VhbFJlc3BvbnNlEkMKBkV4cG9ydBIaLmV2ZW5rZWVsLnYxLkV4cG9ydFJlcXVlc3QaGy5ldmVua2VlbC52MS5FeHBvcnRSZXNwb25zZTABEkMKBkJhY2t1cBIaLmV2ZW5rZWVsLnYxLkJhY2t1cFJlcXVlc3QaGy5ldmVua2VlbC52MS5FeHBvcnRSZXNwb25zZTABEksKCkV4cG9ydFVuaXQSHi5ldmVua2VlbC52MS5FeHBvcnRVbml0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESTQoKUm90YXRlS2V5cxIeLmV2ZW5rZWVsLnYxLlJvdGF0ZUtleXNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUm90YXRlS2V5c1Jlc3BvbnNlEkEKBkNvc2lnbhIaLmV2ZW5rZWVsLnYxLkNvc2lnblJlcXVlc3QaGy5ldmVua2VlbC52MS5Db3NpZ25SZXNwb25zZRJcCg9LZWVwQ2hlY2twb2ludHMSIy5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVzcG9uc2VCMwoLZXZlbmtlZWwudjFCCkF1ZGl0UHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
+  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QipQEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNIo8CCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCEIHCgVzY29wZSI8CgtFeHBvcnRQb2ludBIPCgVlcG9jaBgBIAEoDUgAEhMKCXRpbWVzdGFtcBgCIAEoBkgAQgcKBXBvaW50Ii8KDkV4cG9ydFJlc3BvbnNlEgwKBHBhdGgYASABKAkSDwoHY29udGVudBgCIAEoDCJPCg1CYWNrdXBSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSEgoKZnJvbV9lcG9jaBgCIAEoDRIWCg13aXRoX3NldHRpbmdzGOkHIAEoCCIzChFFeHBvcnRVbml0UmVxdWVzdBIMCgR1bml0GAEgASgNEhAKCHF1ZXN0aW9uGAIgASgMIhMKEVJvdGF0ZUtleXNSZXF1ZXN0IigKElJvdGF0ZUtleXNSZXNwb25zZRISCgpnZW5lcmF0aW9uGAEgASgNIjIKB0xvZ0hlYWQSCwoDbG9nGAEgASgNEgwKBHNpemUYAiABKAQSDAoEcm9vdBgDIAEoDCI0Cg1Db3NpZ25SZXF1ZXN0EiMKBWhlYWRzGAEgAygLMhQuZXZlbmtlZWwudjEuTG9nSGVhZCJACg5Db3NpZ25SZXNwb25zZRIuCgxjb3NpZ25hdHVyZXMYASADKAsyGC5ldmVua2VlbC52MS5Db3NpZ25hdHVyZSJOCgtDb3NpZ25hdHVyZRIMCgRsaW5lGAEgASgJEg8KB2RpZmZlcnMYAiABKAgSCwoDa2V5GAMgASgJEhMKC3NpZ25lZF9zaXplGAQgASgEIiUKE0dldFNlYWxIZWFkc1JlcXVlc3QSDgoGZXBvY2hzGAEgAygNIk4KFEdldFNlYWxIZWFkc1Jlc3BvbnNlEg8KB2VudHJpZXMYASADKAwSEwoLZ2VuZXJhdGlvbnMYAiADKA0SEAoIaGFzX25ld3MYAyABKAgiJwoWS2VlcENoZWNrcG9pbnRzUmVxdWVzdBINCgVub3RlcxgBIAMoCSIZChdLZWVwQ2hlY2twb2ludHNSZXNwb25zZTKNBgoFQXVkaXQSVgoNR2V0Q2hlY2twb2ludBIhLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXF1ZXN0GiIuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlc3BvbnNlElMKDEdldEF1ZGl0S2V5cxIgLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXNwb25zZRI7CgRTZWFsEhguZXZlbmtlZWwudjEuU2VhbFJlcXVlc3QaGS5ldmVua2VlbC52MS5TZWFsUmVzcG9uc2USQwoGRXhwb3J0EhouZXZlbmtlZWwudjEuRXhwb3J0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESQwoGQmFja3VwEhouZXZlbmtlZWwudjEuQmFja3VwUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESSwoKRXhwb3J0VW5pdBIeLmV2ZW5rZWVsLnYxLkV4cG9ydFVuaXRSZXF1ZXN0GhsuZXZlbmtlZWwudjEuRXhwb3J0UmVzcG9uc2UwARJNCgpSb3RhdGVLZXlzEh4uZXZlbmtlZWwudjEuUm90YXRlS2V5c1JlcXVlc3QaHy5ldmVua2VlbC52MS5Sb3RhdGVLZXlzUmVzcG9uc2USQQoGQ29zaWduEhouZXZlbmtlZWwudjEuQ29zaWduUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkNvc2lnblJlc3BvbnNlElMKDEdldFNlYWxIZWFkcxIgLmV2ZW5rZWVsLnYxLkdldFNlYWxIZWFkc1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRTZWFsSGVhZHNSZXNwb25zZRJcCg9LZWVwQ2hlY2twb2ludHMSIy5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVzcG9uc2VCMwoLZXZlbmtlZWwudjFCCkF1ZGl0UHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
 
 /**
  * @generated from message evenkeel.v1.GetCheckpointRequest
@@ -512,6 +512,58 @@ export const CosignatureSchema: GenMessage<Cosignature> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_audit, 16);
 
 /**
+ * @generated from message evenkeel.v1.GetSealHeadsRequest
+ */
+export type GetSealHeadsRequest = Message<"evenkeel.v1.GetSealHeadsRequest"> & {
+  /**
+   * The most urgent epoch comes first. The answer may leave out later ones.
+   *
+   * @generated from field: repeated uint32 epochs = 1;
+   */
+  epochs: number[];
+};
+
+/**
+ * Describes the message evenkeel.v1.GetSealHeadsRequest.
+ * Use `create(GetSealHeadsRequestSchema)` to create a new message.
+ */
+export const GetSealHeadsRequestSchema: GenMessage<GetSealHeadsRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_audit, 17);
+
+/**
+ * @generated from message evenkeel.v1.GetSealHeadsResponse
+ */
+export type GetSealHeadsResponse = Message<"evenkeel.v1.GetSealHeadsResponse"> & {
+  /**
+   * Entries of the log of epochs, in which the head of a unit has the size 0 if it is not known.
+   *
+   * @generated from field: repeated bytes entries = 1;
+   */
+  entries: Uint8Array[];
+
+  /**
+   * How many keys the log of each unit has had, from unit 1 on; 0 if that is not known.
+   *
+   * @generated from field: repeated uint32 generations = 2;
+   */
+  generations: number[];
+
+  /**
+   * One of this server's units has records that no seal covers.
+   *
+   * @generated from field: bool has_news = 3;
+   */
+  hasNews: boolean;
+};
+
+/**
+ * Describes the message evenkeel.v1.GetSealHeadsResponse.
+ * Use `create(GetSealHeadsResponseSchema)` to create a new message.
+ */
+export const GetSealHeadsResponseSchema: GenMessage<GetSealHeadsResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_audit, 18);
+
+/**
  * @generated from message evenkeel.v1.KeepCheckpointsRequest
  */
 export type KeepCheckpointsRequest = Message<"evenkeel.v1.KeepCheckpointsRequest"> & {
@@ -526,7 +578,7 @@ export type KeepCheckpointsRequest = Message<"evenkeel.v1.KeepCheckpointsRequest
  * Use `create(KeepCheckpointsRequestSchema)` to create a new message.
  */
 export const KeepCheckpointsRequestSchema: GenMessage<KeepCheckpointsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 17);
+  messageDesc(file_evenkeel_v1_audit, 19);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsResponse
@@ -539,7 +591,7 @@ export type KeepCheckpointsResponse = Message<"evenkeel.v1.KeepCheckpointsRespon
  * Use `create(KeepCheckpointsResponseSchema)` to create a new message.
  */
 export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 18);
+  messageDesc(file_evenkeel_v1_audit, 20);
 
 /**
  * Serves the audit logs, with which auditors can check the books without trusting the servers.
@@ -547,9 +599,10 @@ export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> 
  * server that keeps no audit logs answers FAILED_PRECONDITION (`audit_off`). Unknown fields are handled as in
  * the service Ledger.
  *
- * If units are placed on some of the servers, only those with a full replica have log 0 and serve Seal,
- * Export, Backup and RotateKeys. The others answer UNAVAILABLE (`not_keeper`), or UNAVAILABLE (`no_copy`) for
- * the checkpoint of a unit that they lack. The trailer `evenkeel-servers` then lists the servers to ask.
+ * Every server has log 0. One that is still catching up answers Seal, Export, Backup and RotateKeys with
+ * UNAVAILABLE (`not_keeper`), as do all but the two keepers before cluster version 24. The checkpoint of a unit
+ * that a server lacks is answered with UNAVAILABLE (`no_copy`). The trailer `evenkeel-servers` then lists the
+ * servers to ask.
  *
  * @generated from service evenkeel.v1.Audit
  */
@@ -575,7 +628,7 @@ export const Audit: GenService<{
     output: typeof GetAuditKeysResponseSchema;
   },
   /**
-   * Seals a new epoch, and waits until this server has checkpoints of all logs that cover it, signed by two
+   * Seals a new epoch, and waits until this server has checkpoints of its logs that cover it, signed by two
    * zones. Fails with UNAVAILABLE if that takes too long; what was sealed stays sealed.
    *
    * @generated from rpc evenkeel.v1.Audit.Seal
@@ -644,6 +697,17 @@ export const Audit: GenService<{
     methodKind: "unary";
     input: typeof CosignRequestSchema;
     output: typeof CosignResponseSchema;
+  },
+  /**
+   * Tells another server the heads of the units' logs at the seals of some epochs, as far as this one knows
+   * them. A server that lacks units makes its log of epochs from the heads on which two zones agree.
+   *
+   * @generated from rpc evenkeel.v1.Audit.GetSealHeads
+   */
+  getSealHeads: {
+    methodKind: "unary";
+    input: typeof GetSealHeadsRequestSchema;
+    output: typeof GetSealHeadsResponseSchema;
   },
   /**
    * Passes new checkpoints to this server for storage. Invalid ones are dropped.

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QigwcKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSKwoHYXJiaXRlchgbIAEoCzIaLmV2ZW5rZWVsLnYxLkFyYml0ZXJTdGF0dXMSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyEikKCXByb21vdGlvbhgaIAEoCzIWLmV2ZW5rZWVsLnYxLlByb21vdGlvbiJwCglQcm9tb3Rpb24SFgoOZmFyX3NlcnZlcl9pZHMYASADKA0SDQoFc3RhdGUYAiABKAkSDwoHbG9zc19tcxgDIAEoEhIrCgdmb3JtZXJzGAQgAygLMhouZXZlbmtlZWwudjEuRm9ybWVyQ2x1c3RlciJjCg1Gb3JtZXJDbHVzdGVyEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLcmVzZW5kX2Zyb20YAiABKAkSEwoLaXNfbG9zc2xlc3MYAyABKAgSFAoMa2VwdF90aHJvdWdoGAQgAygJIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiSgoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxIPCgdhcmJpdGVyGAIgASgJIhEKD1N1cnZpdmVSZXNwb25zZSI0ChNQcm9iZUFyYml0ZXJSZXF1ZXN0EgsKA3VybBgBIAEoCRIQCghwcm9iZV9pZBgCIAEoCSI1ChRQcm9iZUFyYml0ZXJSZXNwb25zZRIMCgR3aW5zGAEgAygNEg8KB3Byb2JsZW0YAiABKAkimAEKDUFyYml0ZXJTdGF0dXMSCwoDdXJsGAEgASgJEgwKBGNpdHkYAiABKAkSEwoLaXNfY2hhbmdpbmcYAyABKAgSDQoFc3RhdGUYBCABKAkSDgoGcmVjb3JkGAUgASgNEhUKDWZhcl9zZXJ2ZXJfaWQYBiABKA0SDwoHcHJvYmxlbRgHIAEoCRIQCghhbG9uZV9tcxgIIAEoBCJDCgpMYXlvdXRQbGFuEiQKBW1vdmVzGAEgAygLMhUuZXZlbmtlZWwudjEuVW5pdE1vdmUSDwoHa2VlcGVycxgCIAMoDSJLCghVbml0TW92ZRIPCgd1bml0X2lkGAEgASgNEhcKD2Zyb21fc2VydmVyX2lkcxgCIAMoDRIVCg10b19zZXJ2ZXJfaWRzGAMgAygNIjIKDEFjY2Vzc1N0YXR1cxIQCghpbl9mb3JjZRgBIAEoCBIQCgh0cm91YmxlcxgCIAMoCSKDAQoDVGxzEhEKCXBsYWludGV4dBgBIAEoCRIVCg1zZXJpYWxfbnVtYmVyGAIgASgJEhUKDWV4cGlyZXNfYXRfbXMYAyABKAMSFQoNZmlsZXNfcHJvYmxlbRgEIAEoCRIkCgVjaGFpbhgFIAMoCzIVLmV2ZW5rZWVsLnYxLlZhbGlkaXR5Ii0KCFZhbGlkaXR5Eg8KB2Zyb21fbXMYASABKAESEAoIdW50aWxfbXMYAiABKAEiGgoHUHJvZ3JhbRIPCgd2ZXJzaW9uGAEgASgJIj8KDEF1ZGl0VHJvdWJsZRILCgNsb2cYASABKA0SEwoLdW5zaWduZWRfbXMYAiABKAQSDQoFZXJyb3IYAyABKAkiMAoLUmVmdXNlZFBlZXISEQoJc2VydmVyX2lkGAEgASgNEg4KBnJlYXNvbhgCIAEoCSJxCghSZWNvdmVyeRIPCgd1bml0X2lkGAEgASgNEhIKCmxhc3RfaW5kZXgYAiABKAQSEgoKaGVsZF9pbmRleBgDIAEoBBISCgpnb2FsX2luZGV4GAQgASgEEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBSABKA0iSgoEWm9uZRIMCgRuYW1lGAEgASgJEhUKDWxlYWRlcl93ZWlnaHQYAiABKA0SDwoHZHJhaW5lZBgDIAEoCBIMCgRjaXR5GAQgASgJIkkKBlNlcnZlchIKCgJpZBgBIAEoDRIMCgR6b25lGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJIlQKCkxlZGdlckluZm8SDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNEhUKDWN1cnJlbmN5X2NvZGUYBCABKAkiXQoTQ3JlYXRlTGVkZ2VyUmVxdWVzdBIOCgZudW1iZXIYASABKA0SEAoIY3VycmVuY3kYAiABKAkSDQoFc2NhbGUYAyABKA0SFQoNY3VycmVuY3lfY29kZRgEIAEoCSJQChRDcmVhdGVMZWRnZXJSZXNwb25zZRInCgZsZWRnZXIYASABKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEg8KB2V4aXN0ZWQYAiABKAgiFAoSTGlzdExlZGdlcnNSZXF1ZXN0Ij8KE0xpc3RMZWRnZXJzUmVzcG9uc2USKAoHbGVkZ2VycxgBIAMoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8iSgoQQWRkU2VydmVyUmVxdWVzdBIjCgZzZXJ2ZXIYASABKAsyEy5ldmVua2VlbC52MS5TZXJ2ZXISEQoJY2VydF9uYW1lGAIgASgJIhMKEUFkZFNlcnZlclJlc3BvbnNlIj8KFFJlbW92ZVNlcnZlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0SEwoLYWNjZXB0X3Jpc2sYAiABKAgiFwoVUmVtb3ZlU2VydmVyc1Jlc3BvbnNlIiAKEERyYWluWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSITChFEcmFpblpvbmVSZXNwb25zZSIiChJSZXN0b3JlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIVChNSZXN0b3JlWm9uZVJlc3BvbnNlIk4KGExpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEhIKCm1pbl9hZ2VfbXMYAiABKA0SDQoFbGltaXQYAyABKA0iVwoZTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRIsCgljcm9zc2luZ3MYASADKAsyGS5ldmVua2VlbC52MS5PcGVuQ3Jvc3NpbmcSDAoEbW9yZRgCIAEoCCLjAQoMT3BlbkNyb3NzaW5nEgoKAmlkGAEgASgMEhgKEGRlYml0X2FjY291bnRfaWQYAiABKAwSGQoRY3JlZGl0X2FjY291bnRfaWQYAyABKAwSDgoGYW1vdW50GAQgASgMEg4KBmxlZGdlchgFIAEoDRIUCgxob21lX3VuaXRfaWQYBiABKA0SEwoLZmFyX3VuaXRfaWQYByABKA0SJwoEc3RlcBgIIAEoDjIZLmV2ZW5rZWVsLnYxLkNyb3NzaW5nU3RlcBIOCgZhZ2VfbnMYCSABKAYSDgoGaGlkZGVuGAogASgIIloKFkdldFRyaWFsQmFsYW5jZVJlcXVlc3QSDQoFZXBvY2gYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoDBIOCgZsZWRnZXIYBCABKA0ioQEKF0dldFRyaWFsQmFsYW5jZVJlc3BvbnNlEg0KBWVwb2NoGAEgASgNEisKB2xlZGdlcnMYAiADKAsyGi5ldmVua2VlbC52MS5MZWRnZXJCYWxhbmNlEg0KBXdyb25nGAMgAygJEhcKD25leHRfcGFnZV90b2tlbhgEIAEoDBIiCgRjdXRzGAUgAygLMhQuZXZlbmtlZWwudjEuVW5pdEN1dCIqCgdVbml0Q3V0EgwKBHVuaXQYASABKA0SEQoJdGltZXN0YW1wGAIgASgGIp0BCg1MZWRnZXJCYWxhbmNlEg4KBmxlZGdlchgBIAEoDRInCgVjb2RlcxgCIAMoCzIYLmV2ZW5rZWVsLnYxLkNvZGVCYWxhbmNlEigKBXBhaXJzGAMgAygLMhkuZXZlbmtlZWwudjEuQ2xlYXJpbmdQYWlyEikKB3NldHRsZWQYBCADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZSKNAQoLQ29kZUJhbGFuY2USDAoEY29kZRgBIAEoDRIQCghhY2NvdW50cxgCIAEoBBIWCg5kZWJpdHNfcGVuZGluZxgDIAEoDBIVCg1kZWJpdHNfcG9zdGVkGAQgASgMEhcKD2NyZWRpdHNfcGVuZGluZxgFIAEoDBIWCg5jcmVkaXRzX3Bvc3RlZBgGIAEoDCKpAQoMQ2xlYXJpbmdQYWlyEhQKDGZyb21fdW5pdF9pZBgBIAEoDRISCgp0b191bml0X2lkGAIgASgNEhEKCWNyb3NzaW5ncxgDIAEoBBIUCgxzZW50X3BlbmRpbmcYBCABKAwSEwoLc2VudF9wb3N0ZWQYBSABKAwSGAoQcmVjZWl2ZWRfcGVuZGluZxgGIAEoDBIXCg9yZWNlaXZlZF9wb3N0ZWQYByABKAwi+QQKBFVuaXQSCgoCaWQYASABKA0SEgoKc2xvdF9jb3VudBgCIAEoDRIlCgVzbG90cxgDIAMoCzIWLmV2ZW5rZWVsLnYxLlNsb3RSYW5nZRIYChBsZWFkZXJfc2VydmVyX2lkGAQgASgNEgwKBHRlcm0YBSABKAQSFAoMY29tbWl0X2luZGV4GAYgASgEEhUKDWFwcGxpZWRfaW5kZXgYByABKAQSEwoLYm9va3NfaW5kZXgYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIYChBleGVjdXRpb25fZGlnZXN0GAogASgJEh8KBHJvbGUYCyABKA4yES5ldmVua2VlbC52MS5Sb2xlEg4KBnZvdGVycxgMIAMoDRIQCghsZWFybmVycxgNIAMoDRIUCgxydWxlX3ZlcnNpb24YDiABKA0SFQoNZGlmZmVyc19pbmRleBgPIAEoBBIVCg10cmFuc2ZlcnNfbGVkGBAgASgEEhsKE3VuYW5zd2VyZWRfcmVxdWVzdHMYESABKA0SFgoOb3Blbl9jcm9zc2luZ3MYEiABKAQSHgoWb2xkZXN0X2Nyb3NzaW5nX2FnZV9tcxgTIAEoBBISCgpzdGFuZHN0aWxsGBQgASgJEhUKDXRpbWVfYWhlYWRfbXMYFSABKAQSEAoIc3RhbmRieXMYFiADKA0SKQoJcGxhY2VtZW50GBcgASgLMhYuZXZlbmtlZWwudjEuUGxhY2VtZW50EicKCHN1cnZpdmVzGBggASgOMhUuZXZlbmtlZWwudjEuU3Vydml2ZXMSEwoLYm9va3NfYnl0ZXMYGSABKAQSEAoIaGFzX2NvcHkYGiABKAgiKAoJU2xvdFJhbmdlEg0KBWZpcnN0GAEgASgNEgwKBGxhc3QYAiABKA0qSgoIU3Vydml2ZXMSGAoUU1VSVklWRVNfVU5TUEVDSUZJRUQQABIRCg1TVVJWSVZFU19aT05FEAESEQoNU1VSVklWRVNfQ0lUWRACKmQKDENyb3NzaW5nU3RlcBIdChlDUk9TU0lOR19TVEVQX1VOU1BFQ0lGSUVEEAASGgoWQ1JPU1NJTkdfU1RFUF9SRVNFUlZFRBABEhkKFUNST1NTSU5HX1NURVBfREVDSURFRBACKnUKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEg0KCVJPTEVfTk9ORRABEhEKDVJPTEVfRk9MTE9XRVIQAhISCg5ST0xFX0NBTkRJREFURRADEg8KC1JPTEVfTEVBREVSEAQSEAoMUk9MRV9MRUFSTkVSEAUytQsKB0NsdXN0ZXISUAoLR2V0VG9wb2xvZ3kSHy5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlcXVlc3QaIC5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlc3BvbnNlElMKDENyZWF0ZUxlZGdlchIgLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlcXVlc3QaIS5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXNwb25zZRJQCgtMaXN0TGVkZ2VycxIfLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVzcG9uc2USSgoJQWRkU2VydmVyEh0uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlc3BvbnNlElYKDVJlbW92ZVNlcnZlcnMSIS5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJKCglEcmFpblpvbmUSHS5ldmVua2VlbC52MS5EcmFpblpvbmVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVzcG9uc2USUAoLUmVzdG9yZVpvbmUSHy5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlcXVlc3QaIC5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlc3BvbnNlEkQKB0FkZFpvbmUSGy5ldmVua2VlbC52MS5BZGRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXNwb25zZRJECgdTZXRab25lEhsuZXZlbmtlZWwudjEuU2V0Wm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TZXRab25lUmVzcG9uc2USTQoKUmVtb3ZlWm9uZRIeLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlc3BvbnNlEkcKCE1vdmVVbml0EhwuZXZlbmtlZWwudjEuTW92ZVVuaXRSZXF1ZXN0Gh0uZXZlbmtlZWwudjEuTW92ZVVuaXRSZXNwb25zZRJKCglQbGFjZVVuaXQSHS5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVzcG9uc2USUwoMQmFsYW5jZVVuaXRzEiAuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1Jlc3BvbnNlEk0KClNldEtlZXBlcnMSHi5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXNwb25zZRJECgdTdXJ2aXZlEhsuZXZlbmtlZWwudjEuU3Vydml2ZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TdXJ2aXZlUmVzcG9uc2USUwoMUHJvYmVBcmJpdGVyEiAuZXZlbmtlZWwudjEuUHJvYmVBcmJpdGVyUmVxdWVzdBohLmV2ZW5rZWVsLnYxLlByb2JlQXJiaXRlclJlc3BvbnNlEmIKEUxpc3RPcGVuQ3Jvc3NpbmdzEiUuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0GiYuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRJcCg9HZXRUcmlhbEJhbGFuY2USIy5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXF1ZXN0GiQuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2VCNQoLZXZlbmtlZWwudjFCDENsdXN0ZXJQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QigwcKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSKwoHYXJiaXRlchgbIAEoCzIaLmV2ZW5rZWVsLnYxLkFyYml0ZXJTdGF0dXMSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyEikKCXByb21vdGlvbhgaIAEoCzIWLmV2ZW5rZWVsLnYxLlByb21vdGlvbiJwCglQcm9tb3Rpb24SFgoOZmFyX3NlcnZlcl9pZHMYASADKA0SDQoFc3RhdGUYAiABKAkSDwoHbG9zc19tcxgDIAEoEhIrCgdmb3JtZXJzGAQgAygLMhouZXZlbmtlZWwudjEuRm9ybWVyQ2x1c3RlciJjCg1Gb3JtZXJDbHVzdGVyEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLcmVzZW5kX2Zyb20YAiABKAkSEwoLaXNfbG9zc2xlc3MYAyABKAgSFAoMa2VwdF90aHJvdWdoGAQgAygJIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiSgoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxIPCgdhcmJpdGVyGAIgASgJIhEKD1N1cnZpdmVSZXNwb25zZSI2ChJSZWxheUV2ZW50c1JlcXVlc3QSDwoHcmVxdWVzdBgBIAEoDBIPCgdsZWRnZXJzGAIgAygNIicKE1JlbGF5RXZlbnRzUmVzcG9uc2USEAoIcmVzcG9uc2UYASABKAwiNAoTUHJvYmVBcmJpdGVyUmVxdWVzdBILCgN1cmwYASABKAkSEAoIcHJvYmVfaWQYAiABKAkiNQoUUHJvYmVBcmJpdGVyUmVzcG9uc2USDAoEd2lucxgBIAMoDRIPCgdwcm9ibGVtGAIgASgJIpgBCg1BcmJpdGVyU3RhdHVzEgsKA3VybBgBIAEoCRIMCgRjaXR5GAIgASgJEhMKC2lzX2NoYW5naW5nGAMgASgIEg0KBXN0YXRlGAQgASgJEg4KBnJlY29yZBgFIAEoDRIVCg1mYXJfc2VydmVyX2lkGAYgASgNEg8KB3Byb2JsZW0YByABKAkSEAoIYWxvbmVfbXMYCCABKAQiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkigwEKA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkSJAoFY2hhaW4YBSADKAsyFS5ldmVua2VlbC52MS5WYWxpZGl0eSItCghWYWxpZGl0eRIPCgdmcm9tX21zGAEgASgBEhAKCHVudGlsX21zGAIgASgBIhoKB1Byb2dyYW0SDwoHdmVyc2lvbhgBIAEoCSI/CgxBdWRpdFRyb3VibGUSCwoDbG9nGAEgASgNEhMKC3Vuc2lnbmVkX21zGAIgASgEEg0KBWVycm9yGAMgASgJIjAKC1JlZnVzZWRQZWVyEhEKCXNlcnZlcl9pZBgBIAEoDRIOCgZyZWFzb24YAiABKAkicQoIUmVjb3ZlcnkSDwoHdW5pdF9pZBgBIAEoDRISCgpsYXN0X2luZGV4GAIgASgEEhIKCmhlbGRfaW5kZXgYAyABKAQSEgoKZ29hbF9pbmRleBgEIAEoBBIYChBsZWFkZXJfc2VydmVyX2lkGAUgASgNIkoKBFpvbmUSDAoEbmFtZRgBIAEoCRIVCg1sZWFkZXJfd2VpZ2h0GAIgASgNEg8KB2RyYWluZWQYAyABKAgSDAoEY2l0eRgEIAEoCSJJCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSJUCgpMZWRnZXJJbmZvEg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDRIVCg1jdXJyZW5jeV9jb2RlGAQgASgJIl0KE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNEhUKDWN1cnJlbmN5X2NvZGUYBCABKAkiUAoUQ3JlYXRlTGVkZ2VyUmVzcG9uc2USJwoGbGVkZ2VyGAEgASgLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbxIPCgdleGlzdGVkGAIgASgIIhQKEkxpc3RMZWRnZXJzUmVxdWVzdCI/ChNMaXN0TGVkZ2Vyc1Jlc3BvbnNlEigKB2xlZGdlcnMYASADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvIkoKEEFkZFNlcnZlclJlcXVlc3QSIwoGc2VydmVyGAEgASgLMhMuZXZlbmtlZWwudjEuU2VydmVyEhEKCWNlcnRfbmFtZRgCIAEoCSITChFBZGRTZXJ2ZXJSZXNwb25zZSI/ChRSZW1vdmVTZXJ2ZXJzUmVxdWVzdBISCgpzZXJ2ZXJfaWRzGAEgAygNEhMKC2FjY2VwdF9yaXNrGAIgASgIIhcKFVJlbW92ZVNlcnZlcnNSZXNwb25zZSIgChBEcmFpblpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiEwoRRHJhaW5ab25lUmVzcG9uc2UiIgoSUmVzdG9yZVpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiFQoTUmVzdG9yZVpvbmVSZXNwb25zZSJOChhMaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRISCgptaW5fYWdlX21zGAIgASgNEg0KBWxpbWl0GAMgASgNIlcKGUxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USLAoJY3Jvc3NpbmdzGAEgAygLMhkuZXZlbmtlZWwudjEuT3BlbkNyb3NzaW5nEgwKBG1vcmUYAiABKAgi4wEKDE9wZW5Dcm9zc2luZxIKCgJpZBgBIAEoDBIYChBkZWJpdF9hY2NvdW50X2lkGAIgASgMEhkKEWNyZWRpdF9hY2NvdW50X2lkGAMgASgMEg4KBmFtb3VudBgEIAEoDBIOCgZsZWRnZXIYBSABKA0SFAoMaG9tZV91bml0X2lkGAYgASgNEhMKC2Zhcl91bml0X2lkGAcgASgNEicKBHN0ZXAYCCABKA4yGS5ldmVua2VlbC52MS5Dcm9zc2luZ1N0ZXASDgoGYWdlX25zGAkgASgGEg4KBmhpZGRlbhgKIAEoCCJaChZHZXRUcmlhbEJhbGFuY2VSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAwSDgoGbGVkZ2VyGAQgASgNIqEBChdHZXRUcmlhbEJhbGFuY2VSZXNwb25zZRINCgVlcG9jaBgBIAEoDRIrCgdsZWRnZXJzGAIgAygLMhouZXZlbmtlZWwudjEuTGVkZ2VyQmFsYW5jZRINCgV3cm9uZxgDIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAwSIgoEY3V0cxgFIAMoCzIULmV2ZW5rZWVsLnYxLlVuaXRDdXQiKgoHVW5pdEN1dBIMCgR1bml0GAEgASgNEhEKCXRpbWVzdGFtcBgCIAEoBiKdAQoNTGVkZ2VyQmFsYW5jZRIOCgZsZWRnZXIYASABKA0SJwoFY29kZXMYAiADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZRIoCgVwYWlycxgDIAMoCzIZLmV2ZW5rZWVsLnYxLkNsZWFyaW5nUGFpchIpCgdzZXR0bGVkGAQgAygLMhguZXZlbmtlZWwudjEuQ29kZUJhbGFuY2UijQEKC0NvZGVCYWxhbmNlEgwKBGNvZGUYASABKA0SEAoIYWNjb3VudHMYAiABKAQSFgoOZGViaXRzX3BlbmRpbmcYAyABKAwSFQoNZGViaXRzX3Bvc3RlZBgEIAEoDBIXCg9jcmVkaXRzX3BlbmRpbmcYBSABKAwSFgoOY3JlZGl0c19wb3N0ZWQYBiABKAwiqQEKDENsZWFyaW5nUGFpchIUCgxmcm9tX3VuaXRfaWQYASABKA0SEgoKdG9fdW5pdF9pZBgCIAEoDRIRCgljcm9zc2luZ3MYAyABKAQSFAoMc2VudF9wZW5kaW5nGAQgASgMEhMKC3NlbnRfcG9zdGVkGAUgASgMEhgKEHJlY2VpdmVkX3BlbmRpbmcYBiABKAwSFwoPcmVjZWl2ZWRfcG9zdGVkGAcgASgMIvkECgRVbml0EgoKAmlkGAEgASgNEhIKCnNsb3RfY291bnQYAiABKA0SJQoFc2xvdHMYAyADKAsyFi5ldmVua2VlbC52MS5TbG90UmFuZ2USGAoQbGVhZGVyX3NlcnZlcl9pZBgEIAEoDRIMCgR0ZXJtGAUgASgEEhQKDGNvbW1pdF9pbmRleBgGIAEoBBIVCg1hcHBsaWVkX2luZGV4GAcgASgEEhMKC2Jvb2tzX2luZGV4GAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSGAoQZXhlY3V0aW9uX2RpZ2VzdBgKIAEoCRIfCgRyb2xlGAsgASgOMhEuZXZlbmtlZWwudjEuUm9sZRIOCgZ2b3RlcnMYDCADKA0SEAoIbGVhcm5lcnMYDSADKA0SFAoMcnVsZV92ZXJzaW9uGA4gASgNEhUKDWRpZmZlcnNfaW5kZXgYDyABKAQSFQoNdHJhbnNmZXJzX2xlZBgQIAEoBBIbChN1bmFuc3dlcmVkX3JlcXVlc3RzGBEgASgNEhYKDm9wZW5fY3Jvc3NpbmdzGBIgASgEEh4KFm9sZGVzdF9jcm9zc2luZ19hZ2VfbXMYEyABKAQSEgoKc3RhbmRzdGlsbBgUIAEoCRIVCg10aW1lX2FoZWFkX21zGBUgASgEEhAKCHN0YW5kYnlzGBYgAygNEikKCXBsYWNlbWVudBgXIAEoCzIWLmV2ZW5rZWVsLnYxLlBsYWNlbWVudBInCghzdXJ2aXZlcxgYIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEhMKC2Jvb2tzX2J5dGVzGBkgASgEEhAKCGhhc19jb3B5GBogASgIIigKCVNsb3RSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNKkoKCFN1cnZpdmVzEhgKFFNVUlZJVkVTX1VOU1BFQ0lGSUVEEAASEQoNU1VSVklWRVNfWk9ORRABEhEKDVNVUlZJVkVTX0NJVFkQAipkCgxDcm9zc2luZ1N0ZXASHQoZQ1JPU1NJTkdfU1RFUF9VTlNQRUNJRklFRBAAEhoKFkNST1NTSU5HX1NURVBfUkVTRVJWRUQQARIZChVDUk9TU0lOR19TVEVQX0RFQ0lERUQQAip1CgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABINCglST0xFX05PTkUQARIRCg1ST0xFX0ZPTExPV0VSEAISEgoOUk9MRV9DQU5ESURBVEUQAxIPCgtST0xFX0xFQURFUhAEEhAKDFJPTEVfTEVBUk5FUhAFMocMCgdDbHVzdGVyElAKC0dldFRvcG9sb2d5Eh8uZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXF1ZXN0GiAuZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXNwb25zZRJTCgxDcmVhdGVMZWRnZXISIC5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVzcG9uc2USUAoLTGlzdExlZGdlcnMSHy5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1JlcXVlc3QaIC5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1Jlc3BvbnNlEkoKCUFkZFNlcnZlchIdLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlcXVlc3QaHi5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXNwb25zZRJWCg1SZW1vdmVTZXJ2ZXJzEiEuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1JlcXVlc3QaIi5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVzcG9uc2USSgoJRHJhaW5ab25lEh0uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlc3BvbnNlElAKC1Jlc3RvcmVab25lEh8uZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXF1ZXN0GiAuZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXNwb25zZRJECgdBZGRab25lEhsuZXZlbmtlZWwudjEuQWRkWm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5BZGRab25lUmVzcG9uc2USRAoHU2V0Wm9uZRIbLmV2ZW5rZWVsLnYxLlNldFpvbmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU2V0Wm9uZVJlc3BvbnNlEk0KClJlbW92ZVpvbmUSHi5ldmVua2VlbC52MS5SZW1vdmVab25lUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXNwb25zZRJHCghNb3ZlVW5pdBIcLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVxdWVzdBodLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVzcG9uc2USSgoJUGxhY2VVbml0Eh0uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVxdWVzdBoeLmV2ZW5rZWVsLnYxLlBsYWNlVW5pdFJlc3BvbnNlElMKDEJhbGFuY2VVbml0cxIgLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1JlcXVlc3QaIS5ldmVua2VlbC52MS5CYWxhbmNlVW5pdHNSZXNwb25zZRJNCgpTZXRLZWVwZXJzEh4uZXZlbmtlZWwudjEuU2V0S2VlcGVyc1JlcXVlc3QaHy5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVzcG9uc2USRAoHU3Vydml2ZRIbLmV2ZW5rZWVsLnYxLlN1cnZpdmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU3Vydml2ZVJlc3BvbnNlElMKDFByb2JlQXJiaXRlchIgLmV2ZW5rZWVsLnYxLlByb2JlQXJiaXRlclJlcXVlc3QaIS5ldmVua2VlbC52MS5Qcm9iZUFyYml0ZXJSZXNwb25zZRJQCgtSZWxheUV2ZW50cxIfLmV2ZW5rZWVsLnYxLlJlbGF5RXZlbnRzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLlJlbGF5RXZlbnRzUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
 
 /**
  * @generated from message evenkeel.v1.GetTopologyRequest
@@ -163,8 +163,7 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
   copies: number;
 
   /**
-   * The servers with a full replica of all units. They keep the log of epochs, and serve exports and backups.
-   * Empty if all servers do.
+   * The servers, at most two, that hold a full replica of all units whatever their placements.
    *
    * @generated from field: repeated uint32 keepers = 21;
    */
@@ -702,7 +701,7 @@ export const BalanceUnitsResponseSchema: GenMessage<BalanceUnitsResponse> = /*@_
  */
 export type SetKeepersRequest = Message<"evenkeel.v1.SetKeepersRequest"> & {
   /**
-   * Two servers, in different zones.
+   * No server, one, or two in different zones.
    *
    * @generated from field: repeated uint32 server_ids = 1;
    */
@@ -768,6 +767,51 @@ export const SurviveResponseSchema: GenMessage<SurviveResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 23);
 
 /**
+ * @generated from message evenkeel.v1.RelayEventsRequest
+ */
+export type RelayEventsRequest = Message<"evenkeel.v1.RelayEventsRequest"> & {
+  /**
+   * An encoded WatchEventsRequest.
+   *
+   * @generated from field: bytes request = 1;
+   */
+  request: Uint8Array;
+
+  /**
+   * Only the events of these ledgers are sent.
+   *
+   * @generated from field: repeated uint32 ledgers = 2;
+   */
+  ledgers: number[];
+};
+
+/**
+ * Describes the message evenkeel.v1.RelayEventsRequest.
+ * Use `create(RelayEventsRequestSchema)` to create a new message.
+ */
+export const RelayEventsRequestSchema: GenMessage<RelayEventsRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 24);
+
+/**
+ * @generated from message evenkeel.v1.RelayEventsResponse
+ */
+export type RelayEventsResponse = Message<"evenkeel.v1.RelayEventsResponse"> & {
+  /**
+   * An encoded WatchEventsResponse.
+   *
+   * @generated from field: bytes response = 1;
+   */
+  response: Uint8Array;
+};
+
+/**
+ * Describes the message evenkeel.v1.RelayEventsResponse.
+ * Use `create(RelayEventsResponseSchema)` to create a new message.
+ */
+export const RelayEventsResponseSchema: GenMessage<RelayEventsResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 25);
+
+/**
  * @generated from message evenkeel.v1.ProbeArbiterRequest
  */
 export type ProbeArbiterRequest = Message<"evenkeel.v1.ProbeArbiterRequest"> & {
@@ -789,7 +833,7 @@ export type ProbeArbiterRequest = Message<"evenkeel.v1.ProbeArbiterRequest"> & {
  * Use `create(ProbeArbiterRequestSchema)` to create a new message.
  */
 export const ProbeArbiterRequestSchema: GenMessage<ProbeArbiterRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 24);
+  messageDesc(file_evenkeel_v1_cluster, 26);
 
 /**
  * @generated from message evenkeel.v1.ProbeArbiterResponse
@@ -815,7 +859,7 @@ export type ProbeArbiterResponse = Message<"evenkeel.v1.ProbeArbiterResponse"> &
  * Use `create(ProbeArbiterResponseSchema)` to create a new message.
  */
 export const ProbeArbiterResponseSchema: GenMessage<ProbeArbiterResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 25);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * The arbiter, and what the answering server has last read from it.
@@ -881,7 +925,7 @@ export type ArbiterStatus = Message<"evenkeel.v1.ArbiterStatus"> & {
  * Use `create(ArbiterStatusSchema)` to create a new message.
  */
 export const ArbiterStatusSchema: GenMessage<ArbiterStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * @generated from message evenkeel.v1.LayoutPlan
@@ -905,7 +949,7 @@ export type LayoutPlan = Message<"evenkeel.v1.LayoutPlan"> & {
  * Use `create(LayoutPlanSchema)` to create a new message.
  */
 export const LayoutPlanSchema: GenMessage<LayoutPlan> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * @generated from message evenkeel.v1.UnitMove
@@ -934,7 +978,7 @@ export type UnitMove = Message<"evenkeel.v1.UnitMove"> & {
  * Use `create(UnitMoveSchema)` to create a new message.
  */
 export const UnitMoveSchema: GenMessage<UnitMove> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * @generated from message evenkeel.v1.AccessStatus
@@ -960,7 +1004,7 @@ export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
  * Use `create(AccessStatusSchema)` to create a new message.
  */
 export const AccessStatusSchema: GenMessage<AccessStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * @generated from message evenkeel.v1.Tls
@@ -1007,7 +1051,7 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
  * Use `create(TlsSchema)` to create a new message.
  */
 export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
  * A certificate is valid between these times, in milliseconds since 1970.
@@ -1031,7 +1075,7 @@ export type Validity = Message<"evenkeel.v1.Validity"> & {
  * Use `create(ValiditySchema)` to create a new message.
  */
 export const ValiditySchema: GenMessage<Validity> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 31);
+  messageDesc(file_evenkeel_v1_cluster, 33);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -1050,7 +1094,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 32);
+  messageDesc(file_evenkeel_v1_cluster, 34);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -1083,7 +1127,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 33);
+  messageDesc(file_evenkeel_v1_cluster, 35);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -1107,7 +1151,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 34);
+  messageDesc(file_evenkeel_v1_cluster, 36);
 
 /**
  * A replica with a corrupt log. It fetches the lost entries from its leader and recovers by itself.
@@ -1155,7 +1199,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 35);
+  messageDesc(file_evenkeel_v1_cluster, 37);
 
 /**
  * A group of servers that may fail together, usually one data centre.
@@ -1196,7 +1240,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 36);
+  messageDesc(file_evenkeel_v1_cluster, 38);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -1232,7 +1276,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 37);
+  messageDesc(file_evenkeel_v1_cluster, 39);
 
 /**
  * A ledger holds one currency, or another countable quantity such as points or pledged goods.
@@ -1274,7 +1318,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 38);
+  messageDesc(file_evenkeel_v1_cluster, 40);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -1318,7 +1362,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 39);
+  messageDesc(file_evenkeel_v1_cluster, 41);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -1342,7 +1386,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 40);
+  messageDesc(file_evenkeel_v1_cluster, 42);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -1355,7 +1399,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 41);
+  messageDesc(file_evenkeel_v1_cluster, 43);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -1372,7 +1416,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 42);
+  messageDesc(file_evenkeel_v1_cluster, 44);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -1398,7 +1442,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 43);
+  messageDesc(file_evenkeel_v1_cluster, 45);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -1411,7 +1455,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 44);
+  messageDesc(file_evenkeel_v1_cluster, 46);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -1437,7 +1481,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 45);
+  messageDesc(file_evenkeel_v1_cluster, 47);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -1450,7 +1494,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 46);
+  messageDesc(file_evenkeel_v1_cluster, 48);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -1467,7 +1511,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 47);
+  messageDesc(file_evenkeel_v1_cluster, 49);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -1480,7 +1524,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 48);
+  messageDesc(file_evenkeel_v1_cluster, 50);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -1497,7 +1541,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 49);
+  messageDesc(file_evenkeel_v1_cluster, 51);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -1510,7 +1554,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 50);
+  messageDesc(file_evenkeel_v1_cluster, 52);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -1544,7 +1588,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 51);
+  messageDesc(file_evenkeel_v1_cluster, 53);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -1568,7 +1612,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 52);
+  messageDesc(file_evenkeel_v1_cluster, 54);
 
 /**
  * A transfer between units that is not complete. Ids and the amount are encoded as in Transfer.
@@ -1640,7 +1684,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 53);
+  messageDesc(file_evenkeel_v1_cluster, 55);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -1680,7 +1724,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 54);
+  messageDesc(file_evenkeel_v1_cluster, 56);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -1724,7 +1768,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 55);
+  messageDesc(file_evenkeel_v1_cluster, 57);
 
 /**
  * @generated from message evenkeel.v1.UnitCut
@@ -1748,7 +1792,7 @@ export type UnitCut = Message<"evenkeel.v1.UnitCut"> & {
  * Use `create(UnitCutSchema)` to create a new message.
  */
 export const UnitCutSchema: GenMessage<UnitCut> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 56);
+  messageDesc(file_evenkeel_v1_cluster, 58);
 
 /**
  * Debits equal credits over all of `codes`, and over all of `settled`, posted and pending alike.
@@ -1787,7 +1831,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 57);
+  messageDesc(file_evenkeel_v1_cluster, 59);
 
 /**
  * The sums of a ledger's accounts with one code. They are encoded like amounts, but may be longer than 16
@@ -1836,7 +1880,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 58);
+  messageDesc(file_evenkeel_v1_cluster, 60);
 
 /**
  * The money moved from debit accounts in one unit to credit accounts in another. Sent and received differ by
@@ -1888,7 +1932,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 59);
+  messageDesc(file_evenkeel_v1_cluster, 61);
 
 /**
  * A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
@@ -2084,7 +2128,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 60);
+  messageDesc(file_evenkeel_v1_cluster, 62);
 
 /**
  * Both ends are included.
@@ -2108,7 +2152,7 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 61);
+  messageDesc(file_evenkeel_v1_cluster, 63);
 
 /**
  * The failure that a committed write survives.
@@ -2410,9 +2454,9 @@ export const Cluster: GenService<{
     output: typeof BalanceUnitsResponseSchema;
   },
   /**
-   * Chooses the two servers that hold a full replica of all units. One of them must hold one already. Fails
+   * Chooses up to two servers that hold a full replica of all units, and so can be promoted or salvaged. Fails
    * with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`,
-   * `zone_not_allowed` or `server_silent`.
+   * `zone_not_allowed`, `server_silent`, or `release_too_old` for fewer than two before cluster version 24.
    *
    * @generated from rpc evenkeel.v1.Cluster.SetKeepers
    */
@@ -2441,6 +2485,16 @@ export const Cluster: GenService<{
     methodKind: "unary";
     input: typeof ProbeArbiterRequestSchema;
     output: typeof ProbeArbiterResponseSchema;
+  },
+  /**
+   * Gives the first message of Ledger/WatchEvents to a server that closes a business day and lacks the unit.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.RelayEvents
+   */
+  relayEvents: {
+    methodKind: "unary";
+    input: typeof RelayEventsRequestSchema;
+    output: typeof RelayEventsResponseSchema;
   },
   /**
    * Returns the transfers between units that have started in one unit and are not complete, oldest first.

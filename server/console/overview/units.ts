@@ -74,7 +74,7 @@ function leaderText({ leader }: UnitPicture, { servers }: Picture): Markup {
   return `server ${leader} (${servers.find(({ id }) => id === leader)?.zone})`;
 }
 
-/** Asks a server that holds most logs, which is a keeper while one answers. */
+/** Asks the server that holds most logs, and others only for units that it lacks. */
 function useCheckpoints(props: Props, isWanted: boolean): ReadonlyMap<number, Checkpoint> {
   const [checkpoints, setCheckpoints] = useState(new Map<number, Checkpoint>());
   const newest = useRef(props);
@@ -85,17 +85,22 @@ function useCheckpoints(props: Props, isWanted: boolean): ReadonlyMap<number, Ch
     let isOver = false;
     const ask = async () => {
       const { session, picture, origins } = newest.current;
-      const [best] = picture.servers
+      const up = picture.servers
         .filter(({ id, state }) => state === 'up' && origins.has(id))
         .sort((a, b) => b.holds.length - a.holds.length);
-      const notes =
-        best &&
-        (await session.consoles
-          .poll<CheckpointsAnswer>(origins.get(best.id)!, 'Console/GetCheckpoints', ANSWER_MS_MAX)
-          .catch(() => undefined));
+      const asked = up.filter(({ holds }, i) =>
+        holds.some((unit) => up.findIndex((one) => one.holds.includes(unit)) === i),
+      );
+      const answers = asked.map(({ id }) =>
+        session.consoles
+          .poll<CheckpointsAnswer>(origins.get(id)!, 'Console/GetCheckpoints', ANSWER_MS_MAX)
+          .catch(() => []),
+      );
+      const notes = (await Promise.all(answers)).flat();
       if (isOver) return;
       // Each checkpoint shows its time, so the last ones may stay while no newer come.
-      if (notes) setCheckpoints(new Map(notes.map(({ log, note }) => [log, checkpointOf(note)])));
+      if (notes.length > 0)
+        setCheckpoints(new Map(notes.map(({ log, note }) => [log, checkpointOf(note)])));
       const waitMs = CHECKPOINTS_MS + CHECKPOINTS_LOG_MS * picture.units.length;
       timer = window.setTimeout(() => void ask(), waitMs);
     };

@@ -57,7 +57,7 @@ export function membersView({ format }: Session, { registry, servers, zones }: P
         ['A commit survives', `the loss of one ${survives}`],
         [
           'Full replicas (keepers)',
-          keepers.length === 0 ? 'all servers' : `servers ${keepers.join(' and ')}`,
+          keepers.map((id) => `server ${id}`).join(' and ') || 'none named',
         ],
         ['Registry leader', registryLeader === 0 ? 'none' : `server ${registryLeader}`],
         ['Rights', rightsInForce ? 'in force' : 'not in force'],

@@ -33,7 +33,6 @@ export interface Figures {
   readonly zones: readonly ZoneFigures[];
   readonly members: readonly MemberFigures[];
   readonly survives: 'zone' | 'city';
-  /** All servers are keepers if none is named. */
   readonly keepers: readonly number[];
   readonly registryLeader: number;
   readonly cpuMs: number;

@@ -9,7 +9,7 @@ import {
   unknownUnit,
   unknownZone,
 } from './decision.ts';
-import { chooseKeepers, KEEPERS } from './keepers.ts';
+import { KEEPERS_MAX, keepersFor } from './keepers.ts';
 import { swapped, without } from './lists.ts';
 import { aimOf, Planner } from './planner.ts';
 import type { LayoutChange, LayoutRefusal } from './request.ts';
@@ -72,18 +72,18 @@ export function placeUnit(situation: Situation, unit: number, zones: readonly st
   const present = topology.layout?.keepers ?? [];
   const shutOut = present.find((id) => !zones.includes(siteOf(id)!.zone));
   if (shutOut !== undefined) return keeperShutOut(situation, shutOut, unit);
-  const keepers = chooseKeepers(planned, situation);
-  const list = new Planner(revised(planned, { keepers }), siteOf, isAvailable).mended(unit);
+  const kept = keepersFor(planned, situation);
+  const list = new Planner(revised(planned, kept), siteOf, isAvailable).mended(unit);
   const next =
     placement === undefined ? placedFirst(topology, limited, list) : aimedAt(limited, list);
-  return firstSilent(situation, [next]) ?? { keepers, placements: [next] };
+  return firstSilent(situation, [next]) ?? { ...kept, placements: [next] };
 }
 
 export function balance(situation: Situation, asked: number | undefined): Decision {
   const { topology, siteOf, isAvailable } = situation;
   const copies = asked ?? topology.copies ?? COPIES_BY_DEFAULT;
-  const keepers = chooseKeepers(topology, situation);
-  const planned = revised(topology, { copies, keepers });
+  const kept = keepersFor(topology, situation);
+  const planned = revised(topology, { copies, ...kept });
   const planner = new Planner(planned, siteOf, isAvailable);
   for (let unit = 1; unit <= topology.units; unit += 1) {
     const tooFew = tooFewZones({ ...situation, topology: planned }, unit, planner);
@@ -94,22 +94,22 @@ export function balance(situation: Situation, asked: number | undefined): Decisi
     if (placement === undefined) return [placedFirst(topology, { unit, servers: [] }, list)];
     return isAimedAt(placement, list) ? [] : [aimedAt(placement, list)];
   });
-  return firstSilent(situation, placements) ?? { copies, keepers, placements };
+  return firstSilent(situation, placements) ?? { copies, ...kept, placements };
 }
 
 export function setKeepers(situation: Situation, keepers: readonly ServerId[]): Decision {
   const { topology, siteOf } = situation;
-  const unknown = unknownServer(topology, keepers[0]!) ?? unknownServer(topology, keepers[1]!);
-  if (unknown !== null) return unknown;
+  const unknown = keepers.map((id) => unknownServer(topology, id)).find(Boolean);
+  if (unknown) return unknown;
   const { keepers: present = [], placements = [] } = topology.layout ?? {};
   const [zone, otherZone] = keepers.map((id) => siteOf(id)!.zone);
-  if (zone === otherZone)
+  if (keepers.length === KEEPERS_MAX && zone === otherZone)
     return refusal(
       'zone_loss_at_risk',
       `both servers are in zone ${zone}, whose loss would leave no server with all units; choose two zones`,
     );
   const coming = without(keepers, present);
-  if (coming.length === KEEPERS && placements.length > 0)
+  if (coming.length === KEEPERS_MAX && present.length > 0 && placements.length > 0)
     return refusal(
       'quorum_at_risk',
       `for a while no server would have all units; keep one of ${present.join(' and ')}, and replace that one next`,
@@ -118,7 +118,9 @@ export function setKeepers(situation: Situation, keepers: readonly ServerId[]): 
     ...placements.map((placement) => outsideLimit(situation, placement, id)),
     silentServer(situation, id),
   ]);
-  return refusals.find((one) => one !== null) ?? { keepers: keepers.toSorted((a, b) => a - b) };
+  const sorted = keepers.toSorted((a, b) => a - b);
+  const sharing = situation.canShareEpochs === true && ({ sharesEpochs: true } as const);
+  return refusals.find((one) => one !== null) ?? { keepers: sorted, ...sharing };
 }
 
 /** Refuses a unit whose zones can't take its copies so that any one of them may be lost. */
@@ -206,6 +208,6 @@ function moreRisk(
 function keeperShutOut({ siteOf }: Situation, keeper: ServerId, unit: number): LayoutRefusal {
   return refusal(
     'keeper_shut_out',
-    `server ${keeper} in ${siteOf(keeper)!.zone} keeps all units for auditors, unit ${unit} too; add its zone, or choose another with 'evenkeel unit keepers' first`,
+    `server ${keeper} in ${siteOf(keeper)!.zone} holds all units, unit ${unit} too; add its zone, or change the keepers with 'evenkeel unit keepers' first`,
   );
 }

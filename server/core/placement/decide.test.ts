@@ -95,6 +95,7 @@ describe('a change of the layout', () => {
     move(1, 0, 2),
     place(1, 'hz1', 'hz1', 'sh1'),
     keepers(1, 1),
+    keepers(1, 2, 3),
   ])('is no request at all: %j', (change) => {
     expect(layoutRequestProblem({ id: 'a', change, isTrial: false })).not.toBeNull();
   });

@@ -10,8 +10,8 @@
  * are to survive that, then one with two replicas in a zone. The `Planner` starts from the lists
  * that units have, and swaps one server at a time while that lowers the risk, puts a replica into a
  * second city or a majority near the leader, or evens out the load. Leaders are shared out by the
- * zones' weights (lead-shares.ts). Two servers in different zones also hold every unit, for
- * auditors (keepers.ts).
+ * zones' weights (lead-shares.ts). Up to two servers also hold every unit, so that they can be
+ * promoted (keepers.ts).
  *
  * A decision mostly sets a unit's goal rather than its list. steps.ts leads there by the safest
  * single step: a list gains one server at a time, and a server takes in one replica and gives out

@@ -2,7 +2,7 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { type Placement, votersOfList } from '../topology.ts';
 import { tooFewZones } from './decide-units.ts';
 import { refusal, type Situation } from './decision.ts';
-import { chooseKeepers, KEEPERS } from './keepers.ts';
+import { chooseKeepers, KEEPERS_MAX } from './keepers.ts';
 import type { LayoutRefusal } from './request.ts';
 import { canCommit, countOf } from './risk.ts';
 
@@ -32,7 +32,8 @@ export function removalRefusal(
   const { keepers, placements } = layout;
   if (
     placements.length > 0 &&
-    keepers.length === KEEPERS &&
+    layout.sharesEpochs !== true &&
+    keepers.length === KEEPERS_MAX &&
     keepers.every((id) => ids.includes(id))
   )
     return refusal(
@@ -46,10 +47,11 @@ export function removalRefusal(
   ];
   const refused = refusals.find((one) => one !== null);
   if (refused !== undefined) return refused;
-  if (limited.length === 0 || chooseKeepers(left.topology, left).length === KEEPERS) return null;
+  const successors = chooseKeepers(left.topology, left, keepers.length);
+  if (limited.length === 0 || successors.length === keepers.length) return null;
   return refusal(
     'keeper_shut_out',
-    "the limits of the units would leave no two servers that may keep all of them; widen one with 'evenkeel unit place' first",
+    "the limits of the units would leave too few servers that may hold all of them; widen one with 'evenkeel unit place', or name fewer with 'evenkeel unit keepers' first",
   );
 }
 

@@ -1,7 +1,7 @@
 import { SERVER_ID_MAX, type ServerId } from '../../../consensus/types.ts';
 import { ARBITER_URL_CHARS_MAX, CITY_CHARS_MAX, LEADER_WEIGHT_MAX, ZONES_MAX } from '../limits.ts';
 import { type Survives, ZONE_NAME } from '../topology.ts';
-import { KEEPERS } from './keepers.ts';
+import { KEEPERS_MAX } from './keepers.ts';
 
 /** An operator's change of the zones, of where units live, or of what commits rest on. */
 export type LayoutChange =
@@ -169,9 +169,9 @@ function limitProblem(zones: readonly string[]): string | null {
 }
 
 function keepersProblem(keepers: readonly ServerId[]): string | null {
-  if (!Array.isArray(keepers) || keepers.length !== KEEPERS || keepers[0] === keepers[1])
-    return 'keepers: name two servers';
-  return serverProblem('keepers', keepers[0]) ?? serverProblem('keepers', keepers[1]);
+  if (!Array.isArray(keepers) || keepers.length > KEEPERS_MAX) return 'keepers: name at most two';
+  if (new Set(keepers).size < keepers.length) return 'keepers: one is given twice';
+  return keepers.map((id) => serverProblem('keepers', id)).find(Boolean) ?? null;
 }
 
 function isWhole(value: unknown, min: number, max: number): boolean {

@@ -15,6 +15,7 @@ export interface Revision {
   /** Null drops the arbiter. */
   readonly arbiter?: ArbiterSetting | null;
   readonly keepers?: readonly ServerId[];
+  readonly sharesEpochs?: true;
   /** Each of these replaces the placement of its unit. */
   readonly placements?: readonly Placement[];
 }
@@ -28,6 +29,7 @@ export function revised(topology: Topology, revision: Revision): Topology {
     survives = before.survives,
     keepers = before.keepers,
     arbiter = before.arbiter,
+    sharesEpochs = before.sharesEpochs,
   } = revision;
   const others = before.placements.filter(({ unit }) => changed.every((one) => one.unit !== unit));
   const placements = [...others, ...changed].sort((a, b) => a.unit - b.unit);
@@ -35,7 +37,13 @@ export function revised(topology: Topology, revision: Revision): Topology {
     ...topology,
     zones,
     ...(copies !== undefined && { copies }),
-    layout: { survives, keepers, placements, ...(arbiter && { arbiter }) },
+    layout: {
+      survives,
+      keepers,
+      placements,
+      ...(arbiter && { arbiter }),
+      ...(sharesEpochs && { sharesEpochs }),
+    },
   };
 }
 

@@ -145,7 +145,8 @@ export function describe(asked: RightsChange | Operation): string {
     case 'balance':
       return `spread the units over all servers${asked.copies ? `, with ${asked.copies} replicas each` : ''}`;
     case 'setKeepers':
-      return `keep all units on servers ${asked.keepers.join(' and ')}`;
+      if (asked.keepers.length === 0) return 'keep all units on no single server';
+      return `keep all units on server${asked.keepers.length > 1 ? 's' : ''} ${asked.keepers.join(' and ')}`;
     case 'survive':
       return `make commits survive the loss of a ${asked.survives}${asked.arbiter === undefined ? '' : `, with the arbiter ${asked.arbiter}`}`;
   }

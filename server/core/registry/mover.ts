@@ -3,7 +3,7 @@ import { MEMBERS_STEP_MS } from '../limits.ts';
 import type { Router } from '../peers/router.ts';
 import { balance } from '../placement/decide-units.ts';
 import { isRefusal, type Situation } from '../placement/decision.ts';
-import { chooseKeepers } from '../placement/keepers.ts';
+import { chooseKeepers, KEEPERS_MAX } from '../placement/keepers.ts';
 import { isSameSet } from '../placement/lists.ts';
 import { type Lists, Planner } from '../placement/planner.ts';
 import { afterMove, type Revision } from '../placement/revision.ts';
@@ -43,8 +43,9 @@ export class Mover {
   step(situation: Situation): Revision | null {
     const { topology } = situation;
     if (this.#state.isSpreadDue) return spread(situation);
-    const { keepers, placements } = topology.layout!;
-    const chosen = chooseKeepers(topology, situation);
+    const { keepers, placements, sharesEpochs = false } = topology.layout!;
+    if (!sharesEpochs && situation.canShareEpochs === true) return { sharesEpochs: true };
+    const chosen = chooseKeepers(topology, situation, sharesEpochs ? keepers.length : KEEPERS_MAX);
     if (!isSameSet(chosen, keepers)) return { keepers: chosen };
     const moving = placements.filter(({ before }) => before !== undefined);
     for (const { unit } of moving)

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { topologyOf } from '../placement/situation.fixture.ts';
-import { currencyReleaseRefusal, releaseRefusal } from './server-releases.ts';
+import { currencyReleaseRefusal, fewerKeepersRefusal, releaseRefusal } from './server-releases.ts';
 
 it.each([
   [undefined, RuleVersion.layout, false],
@@ -27,4 +27,14 @@ it.each([
   const ruleVersionOf = (server: number) => (server === 3 ? third : RuleVersion.notes);
   const known = { ruleVersionOf, hasUnitGoneOver: () => hasGoneOver };
   expect(currencyReleaseRefusal(topologyOf(['hz1', 'hz2', 'sh1']), known)?.code).toBe(code);
+});
+
+it.each([
+  [undefined, RuleVersion.horizon],
+  ['release_too_old', RuleVersion.horizon - 1],
+  ['server_silent', 0],
+])('fewer than two keepers are refused as %s beside rules %i', (code, third) => {
+  const ruleVersionOf = (server: number) => (server === 3 ? third : RuleVersion.horizon);
+  const known = { ruleVersionOf, hasUnitGoneOver: () => true };
+  expect(fewerKeepersRefusal(topologyOf(['hz1', 'hz2', 'sh1']), known)?.code).toBe(code);
 });

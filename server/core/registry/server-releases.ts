@@ -82,6 +82,21 @@ export function horizonReleaseRefusal(
   );
 }
 
+/** An older server needs two keepers: it would name them anew, and wait for them to sign epochs. */
+export function fewerKeepersRefusal(
+  { servers, layout }: Topology,
+  known: KnownReleases,
+): LayoutRefusal | null {
+  const unfit = servers.find(({ id }) => known.ruleVersionOf(id) < RuleVersion.horizon)?.id;
+  if (unfit === undefined || layout?.sharesEpochs === true) return null;
+  if (known.ruleVersionOf(unfit) === 0)
+    return refusal('server_silent', `server ${unfit} does not answer; start it, or remove it`);
+  return refusal(
+    'release_too_old',
+    `keepers: server ${unfit} is of an older release, which needs two; upgrade it first`,
+  );
+}
+
 /** An older server would take an arbiter for a plain `survive city`, and end at the first waiver. */
 export function arbiterReleaseRefusal(
   { servers }: Topology,

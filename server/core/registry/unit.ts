@@ -34,6 +34,7 @@ import { ReplyOutcome, RequestKind, type RequestMessage } from '../peers/message
 import type { Router } from '../peers/router.ts';
 import { decide, planOf } from '../placement/decide.ts';
 import { isRefusal, type Situation } from '../placement/decision.ts';
+import { KEEPERS_MAX } from '../placement/keepers.ts';
 import { removalRefusal } from '../placement/removal.ts';
 import type {
   LayoutAnswer,
@@ -61,6 +62,7 @@ import { decodeLedgers, encodeLedgers, registryRequestProblem } from './request.
 import {
   arbiterReleaseRefusal,
   currencyReleaseRefusal,
+  fewerKeepersRefusal,
   horizonReleaseRefusal,
   type KnownReleases,
   newerRolesRefusal,
@@ -224,10 +226,11 @@ export class RegistryUnit {
 
   /** Says why this change may not be asked of a leader, which could be of an older release. */
   releaseRefusalOf(change: LayoutChange): LayoutRefusal | null {
-    const { topology } = this;
-    return (
-      this.releaseRefusal ?? (topology && arbiterReleaseRefusal(topology, change, this.#options))
-    );
+    const { topology, releaseRefusal } = this;
+    if (topology === null || releaseRefusal !== null) return releaseRefusal;
+    return change.change === 'setKeepers' && change.keepers.length < KEEPERS_MAX
+      ? fewerKeepersRefusal(topology, this.#options)
+      : arbiterReleaseRefusal(topology, change, this.#options);
   }
 
   /** Says why a currency code may not be written yet, or null. */
@@ -427,7 +430,8 @@ export class RegistryUnit {
     const isAvailable = (server: ServerId) =>
       isFit(server) && topology.servers.some(({ id }) => id === server);
     const { waiver = 0 } = this.group.raft.membership;
-    return { topology, siteOf, isHeard, isAvailable, waiver };
+    const canShareEpochs = fewerKeepersRefusal(topology, this.#options) === null;
+    return { topology, siteOf, isHeard, isAvailable, canShareEpochs, waiver };
   }
 
   /** Each change of the cluster is checked against the result of the one before. */

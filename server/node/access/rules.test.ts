@@ -61,6 +61,7 @@ const TABLE = `
   Cluster/SetKeepers           .      .     .      .      x        .       .             .      .      .
   Cluster/Survive              .      .     .      .      x        .       .             .      .      .
   Cluster/ProbeArbiter         .      .     .      .      .        .       .             x      .      .
+  Cluster/RelayEvents          .      .     .      .      .        .       .             x      .      .
   Cluster/ListOpenCrossings    .      .     .      .      x        .       .             .      .      .
   Cluster/GetTrialBalance      .      .     .      x      x        x       .             .      .      .
   Audit/GetCheckpoint          .      .     .      .      .        x       .             x      .      .
@@ -71,6 +72,7 @@ const TABLE = `
   Audit/ExportUnit             .      .     .      .      .        .       .             x      .      .
   Audit/RotateKeys             .      .     .      .      .        .       x             .      .      .
   Audit/Cosign                 .      .     .      .      .        .       .             x      .      .
+  Audit/GetSealHeads           .      .     .      .      .        .       .             x      .      .
   Audit/KeepCheckpoints        .      .     .      .      .        .       .             x      .      .
   Access/WhoAmI                .      x     x      x      x        x       x             x      x      x
   Access/ListGrants            .      .     .      .      x        x       x             .      .      x

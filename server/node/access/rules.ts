@@ -78,6 +78,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     setKeepers: ['operator'],
     survive: ['operator'],
     probeArbiter: ['server'],
+    relayEvents: ['server'],
     listOpenCrossings: ['operator'],
     getTrialBalance: ['operator', 'auditor', 'writer'],
   }),
@@ -90,6 +91,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     exportUnit: ['server'],
     rotateKeys: ['administrator'],
     cosign: ['server'],
+    getSealHeads: ['server'],
     keepCheckpoints: ['server'],
   }),
   ...rows(Access, {

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { RuleVersion } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Server } from '../../core/server/server.ts';
@@ -18,17 +19,20 @@ import { MissedCheckpoints } from './missed-checkpoints.ts';
 import { OtherKeys } from './other-keys.ts';
 import { rotateKeys } from './rotate-keys.ts';
 import { Rounds } from './rounds.ts';
+import { SealHeads } from './seal-heads.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import { AuditThread } from './thread/audit-thread.ts';
-import type { AuditTask } from './thread/messages.ts';
+import type { AuditTask, KnownHeads } from './thread/messages.ts';
 
 /** The audit logs look for new commits in the books this often. */
 const NEWS_MS = 50;
 const POLL_MS = 10;
 /** Other zones get this long to sign a new epoch before the seal fails. */
 const COVER_MS_MAX = 60_000;
-/** The second keeper stands in for a first one that is silent, or signs no epoch, for this long. */
+/** Another server stands in for one that is silent, or signs no epoch, for this long. */
 const STAND_IN_MS = 2_000;
+/** A server whose log of epochs lacks more than these sends callers to another. */
+const EPOCHS_BEHIND_MAX = 1_000;
 /** A server that has been silent for this long is not asked first to cosign. */
 const HEARD_MS = 500;
 
@@ -65,15 +69,20 @@ export class Audit {
   readonly #others: () => readonly ServerRow[];
   readonly #rounds: Rounds;
   readonly #missed: MissedCheckpoints;
+  readonly #heads: SealHeads;
   readonly #calls: AuditCalls;
   readonly #newsTimer: NodeJS.Timeout;
   readonly #sealTimer: NodeJS.Timeout;
   readonly #told: number[] = [];
+  /** The books of each unit were last written for the seal of this epoch. */
+  readonly #folded: number[] = [];
   readonly #ledgers: LedgersFile;
   /** Maps the number of a log to the leaves that no checkpoint covers. */
   readonly #unsigned = new Map<number, Unsigned>();
   /** The thread was last told to keep these logs. */
   #held = '';
+  /** The sum of all sealed sizes changes whenever a log takes a seal. */
+  #sealed = 0;
   #isSealing = false;
 
   constructor(
@@ -108,8 +117,21 @@ export class Audit {
         const { topology } = core.registry;
         const cityOf = (of: number) => topology && zoneOfServer(topology, of)?.city;
         const heard = core.health.peers.find((peer) => peer.server === id)?.heardMsAgo ?? Infinity;
-        return cityOf(id) !== cityOf(server) && heard < HEARD_MS;
+        // What a far server cosigns is safe only if that server can be promoted.
+        const far = this.#keepers.filter((one) => cityOf(one) !== cityOf(server));
+        const isFar = far.length > 0 ? far.includes(id) : cityOf(id) !== cityOf(server);
+        return isFar && heard < HEARD_MS;
       },
+      log,
+    });
+    const knowsCall = () =>
+      this.#sharesEpochs ||
+      core.units.some(({ machine }) => machine.ruleVersion >= RuleVersion.horizon);
+    this.#heads = new SealHeads({
+      thread: this.thread,
+      calls,
+      others: () => (knowsCall() ? this.#others() : []),
+      isBehind: () => this.#newestEpoch === 0 || this.#newestEpoch > this.#epochs.size,
       log,
     });
     this.#missed = new MissedCheckpoints({
@@ -136,7 +158,7 @@ export class Audit {
       calls,
       epochs: () => this.progress.find(({ log }) => log === EPOCHS_LOG)?.size ?? 0,
       seal: (epoch) => this.seal(epoch),
-      assertEpochs: () => this.#assertKeeper(),
+      assertEpochs: () => this.#assertEpochs(),
     });
     this.#newsTimer = setInterval(() => this.#tellNews(), NEWS_MS);
     this.#sealTimer = setInterval(() => this.#sealIfDue(), audit.sealMs);
@@ -181,11 +203,12 @@ export class Audit {
    * off, and `not_keeper`.
    */
   async seal(asked: number): Promise<number> {
-    this.#assertKeeper();
+    this.#assertEpochs();
     const untilMs = performance.now() + COVER_MS_MAX;
     const epoch = asked === 0 ? await this.#takeEpoch() : asked;
     for (const unit of this.#core.units) unit.foldNow();
-    while (!this.#covers(epoch)) {
+    this.#heads.hurry();
+    while (!(await this.#covers(epoch))) {
       if (this.#core.isCutOff || performance.now() > untilMs) {
         const text = `epoch ${epoch} is sealed, but no other zone has signed all of it yet`;
         throw new EvenkeelError('unavailable', text);
@@ -199,9 +222,11 @@ export class Audit {
 
   /** Gives the generation of the new keys once they have signed all logs. */
   async rotateKeys(): Promise<number> {
-    this.#assertKeeper();
+    this.#assertEpochs();
+    if (!this.#holdsAll) await this.#heads.askAll();
+    const { units, changes } = this.#core;
     const generation = await rotateKeys({
-      core: this.#core,
+      core: { units: units.filter(({ machine }) => machine.initialised), changes },
       thread: this.thread,
       calls: this.#calls,
       others: this.#others(),
@@ -220,10 +245,21 @@ export class Audit {
       const own = this.progress.find((progress) => progress.log === log);
       if (own !== undefined && own.size + own.behind >= size) continue;
       // The log of epochs grows once the books of all units have the seal.
-      if (log === EPOCHS_LOG) for (const unit of this.#core.units) unit.foldNow();
-      else this.#core.unit(log)?.foldNow();
+      if (log === EPOCHS_LOG) {
+        for (const unit of this.#core.units) unit.foldNow();
+        this.#heads.hurry();
+      } else this.#core.unit(log)?.foldNow();
     }
     return this.thread.ask('cosign', heads);
+  }
+
+  /** Tells another server what this one knows of these epochs. Books with a new seal are written now. */
+  async sealHeads(epochs: readonly number[]): Promise<KnownHeads & { readonly hasNews: boolean }> {
+    for (const unit of this.#core.units) {
+      if (this.#folded[unit.unit] !== unit.machine.epoch) unit.foldNow();
+      this.#folded[unit.unit] = unit.machine.epoch;
+    }
+    return { ...(await this.thread.ask('knownHeads', epochs)), hasNews: this.#hasNews };
   }
 
   /** Nothing reads the books any more once this resolves. */
@@ -231,6 +267,7 @@ export class Audit {
     clearInterval(this.#newsTimer);
     clearInterval(this.#sealTimer);
     this.#missed.close();
+    this.#heads.close();
     this.otherKeys.close();
     const lastRound = this.#rounds.close();
     this.#calls.close();
@@ -239,31 +276,66 @@ export class Audit {
   }
 
   /** The log of epochs has one leaf for each epoch, added once all units have sealed it. */
-  #covers(epoch: number): boolean {
-    const epochs = this.progress.find(({ log }) => log === EPOCHS_LOG);
+  async #covers(epoch: number): Promise<boolean> {
+    const late = this.#holdsAll ? [] : this.#catchingUp;
+    const logs = this.progress.filter(({ log }) => !late.includes(log));
+    const units = logs.map(({ log }) => log).filter((log) => log !== EPOCHS_LOG);
     return (
-      (epochs?.checkpointSize ?? 0) >= epoch &&
-      this.progress.every(({ sealedSize, checkpointSize }) => checkpointSize >= sealedSize)
+      this.#epochs.checkpointSize >= epoch &&
+      logs.every(({ sealedSize, checkpointSize }) => checkpointSize >= sealedSize) &&
+      (await this.thread.ask('covers', { epoch, units }))
     );
   }
 
   #led(): number[] {
     const led = this.#core.units.filter(({ group }) => group.serving).map(({ unit }) => unit);
-    return this.#leadsEpochs() ? [EPOCHS_LOG, ...led] : led;
+    const standsIn = this.#sharesEpochs && this.#isEpochOverdue;
+    return this.#leadsEpochs() || standsIn ? [EPOCHS_LOG, ...led] : led;
   }
 
   /** Two servers that lead for a moment do no harm, for both sign the same tree. */
   #leadsEpochs(): boolean {
     const { registry, health } = this.#core;
     const [first] = this.#keepers;
-    if (first === undefined) return registry.group.serving;
+    if (first === undefined || this.#sharesEpochs) return registry.group.serving;
     if (first === this.#self) return true;
     if (!this.#keepsEpochs) return false;
-    const { sinceMs = Number.POSITIVE_INFINITY } = this.#unsigned.get(EPOCHS_LOG) ?? {};
     return (
-      performance.now() - sinceMs > STAND_IN_MS ||
+      this.#isEpochOverdue ||
       !health.peers.some(({ server, heardMsAgo }) => server === first && heardMsAgo < STAND_IN_MS)
     );
+  }
+
+  get #isEpochOverdue(): boolean {
+    const { sinceMs = Number.POSITIVE_INFINITY } = this.#unsigned.get(EPOCHS_LOG) ?? {};
+    return performance.now() - sinceMs > STAND_IN_MS;
+  }
+
+  get #epochs(): Pick<LogProgress, 'size' | 'checkpointSize'> {
+    return this.progress.find(({ log }) => log === EPOCHS_LOG) ?? { size: 0, checkpointSize: 0 };
+  }
+
+  get #newestEpoch(): number {
+    return Math.max(0, ...this.#core.units.map(({ machine }) => machine.epoch));
+  }
+
+  get #hasNews(): boolean {
+    return this.progress.some(({ size, sealedSize }) => size > sealedSize);
+  }
+
+  get #holdsAll(): boolean {
+    return this.#core.units.length === this.#place.units;
+  }
+
+  /** Gives the units whose books or audit logs are still being made here, which may take hours. */
+  get #catchingUp(): number[] {
+    const logs = this.progress.filter(({ wasLevel, behind }) => !wasLevel && behind > this.#lagMax);
+    const empty = this.#core.units.filter(({ machine }) => !machine.initialised);
+    return [...logs.map(({ log }) => log), ...empty.map(({ unit }) => unit)];
+  }
+
+  get #sharesEpochs(): boolean {
+    return this.#core.registry.topology?.layout?.sharesEpochs === true;
   }
 
   get #keepers(): readonly number[] {
@@ -279,16 +351,15 @@ export class Audit {
     return this.#others().filter(({ id }) => keepsLog(this.#core.registry.topology, id, log));
   }
 
-  /** A new keeper may need minutes for its copies and their logs, so callers are sent to the other. */
-  #assertKeeper(): void {
+  /** A new server may need minutes for its log of epochs, so callers are sent to another. */
+  #assertEpochs(): void {
     if (!this.#keepsEpochs) throw this.#notKeeper('is no keeper');
-    const { units } = this.#core;
-    if (units.length < this.#place.units) throw this.#notKeeper('does not have all units yet');
-    if (this.#keepers.length === 0) return;
-    const isBehind =
-      units.some(({ machine }) => !machine.initialised) ||
-      this.progress.some(({ wasLevel, behind }) => !wasLevel && behind > this.#lagMax);
-    if (isBehind) throw this.#notKeeper('is a full replica (keeper) that has not caught up yet');
+    if (this.#holdsAll) {
+      if (this.#keepers.length > 0 && this.#catchingUp.length > 0)
+        throw this.#notKeeper('is a full replica (keeper) that has not caught up yet');
+    } else if (!this.#sharesEpochs) throw this.#notKeeper('does not have all units yet');
+    else if (this.#newestEpoch - this.#epochs.size > EPOCHS_BEHIND_MAX)
+      throw this.#notKeeper('is still fetching the log of epochs');
   }
 
   #notKeeper(why: string): ElsewhereError {
@@ -329,13 +400,16 @@ export class Audit {
     }
     for (const unit of this.#core.units) unit.auditLags = lags.has(unit.unit);
     this.#rounds.progressed();
+    const sealed = this.progress.reduce((sum, { sealedSize }) => sum + sealedSize, 0);
+    if (sealed !== this.#sealed) this.#heads.hurry();
+    this.#sealed = sealed;
   }
 
   #sealIfDue(): void {
-    const hasNews = this.progress.some(({ size, sealedSize }) => size > sealedSize);
-    if (!hasNews || this.#isSealing || !this.#leadsEpochs()) return;
+    if (this.#isSealing || !this.#leadsEpochs()) return;
     this.#isSealing = true;
-    this.#takeEpoch()
+    Promise.resolve(this.#hasNews || (!this.#holdsAll && this.#heads.askAll()))
+      .then((hasNews) => (hasNews ? this.#takeEpoch() : 0))
       .catch((error: unknown) => this.#log('warn', 'no seal', { error: String(error) }))
       .finally(() => {
         this.#isSealing = false;

@@ -7,6 +7,7 @@ import { type Calls, ServerCalls } from '../net/server-calls.ts';
 import { messageOf } from './export/request.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import type { ServerKeys } from './signing/signatures.ts';
+import type { KnownHeads } from './thread/messages.ts';
 
 const { method } = Audit;
 const PASSING = [status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
@@ -71,6 +72,15 @@ export class AuditCalls {
       differs,
       signedSize: Number(signedSize),
     }));
+  }
+
+  async sealHeads(
+    address: string,
+    epochs: readonly number[],
+  ): Promise<KnownHeads & { readonly hasNews: boolean }> {
+    const answer = await this.#calls.call(address, method.getSealHeads, { epochs: [...epochs] });
+    const { entries, generations, hasNews } = answer;
+    return { entries, generations, hasNews };
   }
 
   async keep(address: string, notes: readonly string[]): Promise<void> {

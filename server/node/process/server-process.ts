@@ -282,6 +282,7 @@ export class ServerProcess {
         address === undefined
           ? probe(this.#arbiter, url, config.clusterId, probeId)
           : this.#calls.call(address, Cluster.method.probeArbiter, { url, probeId }, PROBE_MS_MAX),
+      calls: this.#calls,
       feeds: feedsOf(config, this.#core, (error) => this.#fatal(error)),
       audit: this.#audit,
       onWritten: config.consoleListen === undefined ? undefined : this.#writeTimes.add,

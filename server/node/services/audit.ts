@@ -50,6 +50,10 @@ export function auditHandlers(deps: ServiceDeps) {
         })),
       };
     }),
+    GetSealHeads: answer(method.getSealHeads, async ({ epochs }) => {
+      const { entries, generations, hasNews } = await auditOf(deps).sealHeads(epochs);
+      return { entries: [...entries], generations: [...generations], hasNews };
+    }),
     KeepCheckpoints: answer(method.keepCheckpoints, async ({ notes }) => {
       await auditOf(deps).thread.ask('keep', notes);
       return {};

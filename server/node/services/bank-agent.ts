@@ -51,6 +51,21 @@ export class BankAgent extends Caller {
   }
 }
 
+/** The bank of another server, which has judged its caller, as it reads some ledgers here. */
+export class RelayedAgent extends Caller {
+  readonly #rights: Rights;
+
+  constructor(deps: CallerDeps, server: Caller, ledgers: readonly number[]) {
+    super(deps, server.line, server.rule);
+    const reader = unlimitedGrant(server.name, 'reader');
+    this.#rights = rightsOf(ledgers.map((ledger) => ({ ...reader, ledger })));
+  }
+
+  override rights(): Rights {
+    return this.#rights;
+  }
+}
+
 /** Tells whether a call of the service Bank may book. */
 export function isWrite({ who }: Rule): boolean {
   return who.includes('writer');

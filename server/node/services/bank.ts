@@ -4,7 +4,8 @@ import type { handleUnaryCall, Metadata, ServerUnaryCall } from '@grpc/grpc-js';
 import { Bank, GetInstitutionRequestSchema } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { Trailer } from '../../../proto/trailers.ts';
+import { parseServers, Trailer } from '../../../proto/trailers.ts';
+import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { Allowances } from '../access/allowance.ts';
@@ -12,7 +13,8 @@ import type { CallerDeps } from '../access/caller.ts';
 import { Places } from '../access/places.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
-import { BankAgent, isWrite } from './bank-agent.ts';
+import type { Calls } from '../net/server-calls.ts';
+import { BankAgent, isWrite, RelayedAgent } from './bank-agent.ts';
 import { askerOf } from './doors.ts';
 import { callerOf, headersFor } from './gate.ts';
 import { BANK_CALLS_MAX, BANK_REQUEST_BYTES_MAX } from './limits.ts';
@@ -27,8 +29,12 @@ export interface BankDeps {
   readonly allowances: Allowances;
   readonly jobs: JobThread;
   readonly handlerOf: (method: DescMethod) => Handler;
+  readonly calls: Pick<Calls, 'call'>;
   readonly onDefect: Report;
 }
+
+/** Another server may read this long for the first event of a ledger. */
+const RELAY_MS_MAX = 60_000;
 
 const WRITES: readonly DescMethod[] = [Ledger.method.createAccounts, Ledger.method.createTransfers];
 /** The bank can make these calls, and no others. */
@@ -68,18 +74,25 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
   };
   const handlers = Bank.methods.map((method): [string, Handler] => [
     method.name,
-    (call, reply) => {
-      const leaving = new AbortController();
-      setMaxListeners(0, leaving.signal);
-      // grpc-js emits this when the client hangs up, when its deadline passes, and after the answer.
-      call.on('cancelled', () => leaving.abort());
-      answer(method, call, leaving.signal).then(
-        (outcome) => (Buffer.isBuffer(outcome) ? reply(null, outcome) : reply(outcome)),
-        (error: unknown) => leaving.signal.aborted || reply(toReportedStatus(error, deps.onDefect)),
-      );
-    },
+    handlerWith((call, left) => answer(method, call, left), deps.onDefect),
   ]);
   return Object.fromEntries(handlers);
+}
+
+function handlerWith(
+  answer: (call: Call, left: AbortSignal) => Promise<Buffer | CallStatus>,
+  onDefect: Report,
+): Handler {
+  return (call, reply) => {
+    const leaving = new AbortController();
+    setMaxListeners(0, leaving.signal);
+    // grpc-js emits this when the client hangs up, when its deadline passes, and after the answer.
+    call.on('cancelled', () => leaving.abort());
+    answer(call, leaving.signal).then(
+      (outcome) => (Buffer.isBuffer(outcome) ? reply(null, outcome) : reply(outcome)),
+      (error: unknown) => leaving.signal.aborted || reply(toReportedStatus(error, onDefect)),
+    );
+  };
 }
 
 /**
@@ -104,7 +117,7 @@ function ledgerOf(method: DescMethod, request: Buffer): number | null {
 }
 
 async function runJob(
-  { jobs, handlerOf, onDefect }: BankDeps,
+  { jobs, handlerOf, calls, onDefect }: BankDeps,
   { name: method }: DescMethod,
   call: Call,
   agent: BankAgent,
@@ -125,6 +138,8 @@ async function runJob(
       const request = Buffer.from(asked.request.buffer);
       const parts = { request, metadata, getDeadline: () => call.getDeadline() };
       outcome = await firstAnswer(handlerOf(wanted), parts, left);
+      if (wanted === Ledger.method.watchEvents && !Buffer.isBuffer(outcome))
+        outcome = await eventsOfHolder(calls, outcome, { request, ledgers: [...agent.ledgers] });
     } catch (error) {
       outcome = toReportedStatus(error, onDefect);
     }
@@ -137,6 +152,37 @@ async function runJob(
   if (typeof result !== 'number')
     return Buffer.from(result.buffer, result.byteOffset, result.byteLength);
   return hasWritten ? withoutNothingDone(failures[result]!) : failures[result]!;
+}
+
+/** Asks the servers that a refusal names in turn. The refusal stands if none of them answers. */
+async function eventsOfHolder(
+  calls: BankDeps['calls'],
+  refusal: CallStatus,
+  asked: { readonly request: Buffer; readonly ledgers: number[] },
+): Promise<Buffer | CallStatus> {
+  for (const address of parseServers(String(refusal.metadata?.get(Trailer.servers)[0]))) {
+    const answer = calls.call(address, Cluster.method.relayEvents, asked, RELAY_MS_MAX);
+    const relayed = await answer.catch(() => null);
+    if (relayed !== null) return Buffer.from(relayed.response);
+  }
+  return refusal;
+}
+
+/** Serves Cluster/RelayEvents, by which the bank of another server reads the events of a unit. */
+export function relayEventsHandler({ access, handlerOf, onDefect }: BankDeps): Handler {
+  const { input, output } = Cluster.method.relayEvents;
+  const answer = async (call: Call, left: AbortSignal): Promise<Buffer | CallStatus> => {
+    const { request, ledgers } = decodeRequest(input, call.request);
+    const metadata = headersFor(new RelayedAgent(access, callerOf(call), ledgers));
+    const parts = {
+      request: Buffer.from(request),
+      metadata,
+      getDeadline: () => call.getDeadline(),
+    };
+    const response = await firstAnswer(handlerOf(Ledger.method.watchEvents), parts, left);
+    return Buffer.isBuffer(response) ? encodeMessage(output, { response }) : response;
+  };
+  return handlerWith(answer, onDefect);
 }
 
 /** Calls a handler of this server. A stream is ended after its first message. */

@@ -67,10 +67,13 @@ export function layoutHandlers(deps: ServiceDeps) {
       if (apply) return planMessage(await make(change, caller, left));
       return planMessage(await ask(deps, { id: randomUUID(), change, isTrial: true }, left));
     }),
-    SetKeepers: change(method.setKeepers, ({ serverIds }) => ({
-      change: 'setKeepers',
-      keepers: serverIds,
-    })),
+    SetKeepers: answer(method.setKeepers, async ({ serverIds: keepers }, caller, left) => {
+      const change = { change: 'setKeepers', keepers } as const;
+      // A server of an older release could not read the request for an approval.
+      if (keepers.length < 2) await ask(deps, { id: randomUUID(), change, isTrial: true }, left);
+      await make(change, caller, left);
+      return {};
+    }),
     Survive: answerWithUrl(method.survive, async ({ survives, arbiter }, caller, left) => {
       if (survives !== Survives.ZONE && survives !== Survives.CITY)
         throw invalid('survives: must be zone or city');

@@ -29,7 +29,7 @@ import { plainStatuses } from '../net/plain-statuses.ts';
 import { accessHandlers } from './access.ts';
 import { accessLogHandlers } from './access-log.ts';
 import { auditHandlers } from './audit.ts';
-import { bankHandlers } from './bank.ts';
+import { type BankDeps, bankHandlers, relayEventsHandler } from './bank.ts';
 import { clusterHandlers } from './cluster.ts';
 import { clusterCheck, type Lineage } from './cluster-check.ts';
 import { definitionOf } from './definitions.ts';
@@ -84,6 +84,7 @@ export interface ServiceDeps {
   readonly askTopology: AskTopology;
   /** Runs this server's part in a check of an arbiter, or asks the server at an address for its part. */
   readonly probeArbiter: (url: string, probeId: string, address?: string) => Promise<Probed>;
+  readonly calls: BankDeps['calls'];
   readonly feeds: Feeds;
   /** A server without an audit log has null here. */
   readonly audit: Audit | null;
@@ -132,8 +133,10 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     WatchEvents: watches.open,
     EraseNotes: eraseNotesHandler(deps),
   });
-  serve(Bank, bankHandlers({ access: deps.access, allowances, jobs, handlerOf, onDefect }));
-  serve(Cluster, { ...clusterHandlers(deps), ...layoutHandlers(deps) });
+  const bank = { access: deps.access, allowances, jobs, handlerOf, calls: deps.calls, onDefect };
+  serve(Bank, bankHandlers(bank));
+  const RelayEvents = relayEventsHandler(bank);
+  serve(Cluster, { ...clusterHandlers(deps), ...layoutHandlers(deps), RelayEvents });
   serve(AuditService, auditHandlers(deps));
   serve(Access, accessHandlers(deps));
   const { accessLog, readiness } = deps.access;

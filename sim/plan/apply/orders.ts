@@ -70,9 +70,12 @@ export class Orders {
         return () => ({ change: 'placeUnit', unit: order.unit, zones: order.zones });
       case 'keeper':
         return (refusals) => {
-          const kept = this.#world.topology.layout?.keepers[refusals % 2];
-          if (kept === undefined || kept === order.server) return null;
-          return { change: 'setKeepers', keepers: [kept, order.server] };
+          const { keepers = [] } = this.#world.topology.layout ?? {};
+          const others = keepers.filter((id) => id !== order.server);
+          // A keeper that is named again stops being one, so that runs have none, one and two.
+          if (others.length < keepers.length) return { change: 'setKeepers', keepers: others };
+          const kept = others.length === 2 ? [others[refusals % 2]!] : others;
+          return { change: 'setKeepers', keepers: [...kept, order.server] };
         };
       case 'survive':
         return () => ({

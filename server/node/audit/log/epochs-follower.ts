@@ -1,3 +1,6 @@
+import { epochEntry, epochOf, headsIn } from '../../../../ledger/audit/epochs.ts';
+import type { TreeHead } from '../../../../ledger/audit/tree.ts';
+import { agreedHeads, isSealGone, ownHeads, sealsOf, type UnitStores } from './epochs-heads.ts';
 import { EpochsLog } from './epochs-log.ts';
 import { isDamage } from './follower.ts';
 import type { LogProgress } from './progress.ts';
@@ -10,16 +13,37 @@ export interface EpochsFollowerOptions {
    * another secret.
    */
   readonly firstKey: string;
+  readonly zone: string;
   readonly log: (level: 'warn' | 'error', text: string) => void;
 }
 
+/** Another server's entries, in which a head that it doesn't know has the size 0. */
+export interface HeardEntries {
+  readonly server: number;
+  readonly zone: string;
+  /** All other servers stand in this many zones. */
+  readonly zones: number;
+  readonly entries: readonly Uint8Array[];
+}
+
+/** One step computes about this many heads, each of which may take a millisecond. */
+const HEADS_A_STEP = 128;
+/** A server asks for so many heads at once, of new epochs and of old ones. */
+const HEADS_ASKED = 4_096;
+
 /**
- * Keeps the log of epochs level with the seals of all units, and makes it anew from them if it is
- * damaged.
+ * Keeps the log of epochs level with the seals of all units, and makes it anew if it is damaged.
+ *
+ * A server that holds all units goes by its own logs, so that it never signs what its books lack.
+ * Any other takes a unit's head once servers in two zones agree on it. A stored entry counts as its
+ * server's word, for that server either holds the unit or has heard two zones.
  */
 export class EpochsFollower {
   readonly #options: EpochsFollowerOptions;
   #open: { readonly store: AuditStore; readonly log: EpochsLog } | null = null;
+  /** Maps each server to its last answer, whose entries are mapped by their epochs. */
+  readonly #heard = new Map<number, { zone: string; entries: Map<number, Uint8Array> }>();
+  #zones = 0;
   #error = '';
 
   constructor(options: EpochsFollowerOptions) {
@@ -45,17 +69,51 @@ export class EpochsFollower {
     };
   }
 
+  /** Gives the epochs to ask others for: the next ones if `isBehind`, and those without an entry. */
+  lacking(units: UnitStores, isBehind: boolean): number[] {
+    if (this.#open === null) return [];
+    const { size, first } = this.#open.log;
+    const length = Math.ceil(HEADS_ASKED / units.length);
+    const next = Array.from({ length: isBehind ? length : 0 }, (_, i) => size + 1 + i);
+    const old = Array.from({ length: Math.min(length, first - 1) }, (_, i) => first - 1 - i);
+    return [next, old].filter(([epoch]) => epoch && needsOthers(epoch, units)).flat();
+  }
+
+  /** Gives what this server knows of these epochs, or of the first ones if that takes long. */
+  known(epochs: readonly number[], units: UnitStores): Uint8Array[] {
+    const newest = Math.max(...units.map((store) => store?.newestSeal()?.epoch ?? 0));
+    let left = stepOf(units);
+    return epochs.slice(0, 2 * Math.ceil(HEADS_ASKED / units.length)).flatMap((epoch) => {
+      const stored = this.#open?.store.entries.of(epoch) ?? null;
+      if (stored !== null || epoch > newest || left === 0) return stored ?? [];
+      left -= 1;
+      return epochEntry(epoch, ownHeads(epoch, units));
+    });
+  }
+
+  hear({ server, zone, zones, entries }: HeardEntries): void {
+    if (entries.length === 0) return;
+    this.#zones = zones;
+    this.#heard.set(server, { zone, entries: new Map(entries.map((one) => [epochOf(one), one])) });
+  }
+
   /**
-   * Takes in new seals of the units, whose stores begin with unit 1. Gives false if it must be
-   * tried again, for example after a full disk.
+   * Adds the next epochs, and then entries that an older release has not stored. Gives true if there
+   * may be more. After an error, such as a full disk, it must be called again.
    */
-  follow(units: readonly AuditStore[]): boolean {
+  follow(units: UnitStores): boolean {
     const { storeFile, firstKey, log } = this.#options;
     try {
       this.#open ??= open(AuditStore.openToWrite(storeFile, firstKey));
-      this.#open.log.follow(units);
+      const epochs = this.#open.log;
+      const add = (epoch: number): boolean => {
+        const heads = epoch > 0 ? this.#headsOf(epoch, units) : null;
+        return heads !== null && epochs.add(epoch, epochEntry(epoch, heads));
+      };
+      let left = stepOf(units);
+      while (left > 0 && (add(epochs.size + 1) || add(epochs.first - 1))) left -= 1;
       this.#error = '';
-      return true;
+      return left === 0;
     } catch (error) {
       this.close();
       const { message } = error as Error;
@@ -72,6 +130,29 @@ export class EpochsFollower {
     this.#open?.store.close();
     this.#open = null;
   }
+
+  #headsOf(epoch: number, units: UnitStores): TreeHead[] | null {
+    if (!needsOthers(epoch, units))
+      return sealsOf(epoch, units).includes(null) ? null : ownHeads(epoch, units);
+    const votes = [...this.#heard.values()].flatMap(({ zone, entries }) => {
+      const heads = entries.has(epoch) ? headsIn(entries.get(epoch)!) : [];
+      return heads.length === units.length ? { zone, heads } : [];
+    });
+    if (votes.length === 0) return null;
+    // With fewer than three zones only one may be left that knows an epoch behind the horizon.
+    const zones = this.#zones < 2 && isSealGone(epoch, units) ? 1 : 2;
+    const own = { zone: this.#options.zone, heads: ownHeads(epoch, units) };
+    return agreedHeads([own, ...votes], zones);
+  }
+}
+
+function needsOthers(epoch: number, units: UnitStores): boolean {
+  return units.includes(null) || isSealGone(epoch, units);
+}
+
+/** Counts the epochs of one step. */
+function stepOf(units: UnitStores): number {
+  return Math.ceil(HEADS_A_STEP / Math.max(1, units.filter(Boolean).length));
 }
 
 function open(store: AuditStore): { readonly store: AuditStore; readonly log: EpochsLog } {

@@ -1,21 +1,6 @@
-import { epochEntry } from '../../../../ledger/audit/epochs.ts';
 import { leafHash } from '../../../../ledger/audit/hash.ts';
 import { addLeaves, rootAt, type TreeHead } from '../../../../ledger/audit/tree.ts';
 import type { AuditStore, StoredSeal } from './store.ts';
-
-/**
- * Gives the head of each unit's log up to the seal of this epoch, or null while a unit has not
- * sealed it. The stores begin with unit 1.
- */
-export function headsOf(epoch: number, units: readonly AuditStore[]): TreeHead[] | null {
-  const heads: TreeHead[] = [];
-  for (const store of units) {
-    const seal = store.sealOf(epoch);
-    if (seal === null) return null;
-    heads.push(headOf(store, seal));
-  }
-  return heads;
-}
 
 /** Gives the head of a log that ends with this seal. */
 export function headOf({ tiles }: AuditStore, { leaf }: StoredSeal): TreeHead {
@@ -64,14 +49,5 @@ export class EpochsLog {
     if (isNext) this.#size = epoch;
     else this.#first = epoch;
     return true;
-  }
-
-  /** Adds the epochs that all units have sealed by now. */
-  follow(units: readonly AuditStore[]): void {
-    for (;;) {
-      const heads = headsOf(this.#size + 1, units);
-      if (heads === null) return;
-      this.add(this.#size + 1, epochEntry(this.#size + 1, heads));
-    }
   }
 }

@@ -4,7 +4,8 @@ import { Hasher } from '../../../../ledger/audit/hasher.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { booksFile } from '../../books/file/connection.ts';
 import { type Commit, release } from '../../books/storage/commit-feed.ts';
-import { EpochsFollower } from '../log/epochs-follower.ts';
+import { EpochsFollower, type HeardEntries } from '../log/epochs-follower.ts';
+import type { UnitStores } from '../log/epochs-heads.ts';
 import { type FollowedBooks, Follower } from '../log/follower.ts';
 import type { LogProgress } from '../log/progress.ts';
 import { type AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
@@ -12,7 +13,7 @@ import { Notary, type OpenLog } from '../signing/notary.ts';
 import { Signatures } from '../signing/signatures.ts';
 import { SignedSizes } from '../signing/signed-sizes.ts';
 import { lanesWith } from './lanes.ts';
-import type { AuditTask, NextKeys } from './messages.ts';
+import type { AuditTask, KnownHeads, NextKeys } from './messages.ts';
 
 export interface AuditorDeps {
   readonly openBooks: (file: string) => FollowedBooks;
@@ -40,6 +41,8 @@ export class Auditor {
   /** The followers ascend by their units. */
   #followers: readonly Follower[] = [];
   #epochs: EpochsFollower | null = null;
+  /** Counts the keys that each unit has had, from unit 1 on, as far as other servers have told. */
+  #heardGenerations: readonly number[] = [];
   #turn = 0;
   #shrunkMs = 0;
   #sealsAreDue = true;
@@ -79,6 +82,7 @@ export class Auditor {
       this.#epochs ??= new EpochsFollower({
         storeFile: storeFile(this.#task.dataDir, EPOCHS_LOG),
         firstKey: this.signatures.firstKey(EPOCHS_LOG),
+        zone: this.#task.zone,
         log: this.#deps.log,
       });
     } else {
@@ -107,6 +111,7 @@ export class Auditor {
    * nothing to do.
    */
   work(): boolean {
+    this.#followEpochs();
     this.#shrink();
     for (let tried = 0; tried < this.#followers.length; tried += 1) {
       const follower = this.#followers[this.#turn]!;
@@ -116,7 +121,10 @@ export class Auditor {
       if (follower.progress.sealedSize !== sealedSize) this.#sealsAreDue = true;
       if (isMore) return true;
     }
-    this.#catchUp();
+    this.notary.keepEarly();
+    if (this.#sealsAreDue) return true;
+    // What has failed is tried again with the next news, and not at once.
+    this.#sealsAreDue = this.#epochs?.open === null || this.#isOpening;
     return false;
   }
 
@@ -125,13 +133,39 @@ export class Auditor {
     return all.map((progress) => ({ ...progress, differs: this.notary.differs(progress.log) }));
   }
 
-  /** Throws `unavailable` while a log can't be read, for its generation is not known then. */
+  /** A checkpoint binds all epochs in it, so those of the units must cover the last of these. */
+  covers(epoch: number, units: readonly number[]): boolean {
+    const last = this.#epochs?.open?.store.checkpointOver(epoch)?.size;
+    if (last === undefined) return false;
+    return units.every((unit) => {
+      const store = this.#byUnit.get(unit)?.open?.store;
+      return store !== undefined && store.checkpointSize > (store.sealOf(last)?.leaf ?? Infinity);
+    });
+  }
+
+  lackingEpochs(isBehind: boolean): number[] {
+    return (this.#isOpening ? null : this.#epochs)?.lacking(this.#stores, isBehind) ?? [];
+  }
+
+  knownHeads(epochs: readonly number[]): KnownHeads {
+    const entries = this.#epochs?.known(epochs, this.#stores) ?? [];
+    return { entries, generations: this.#generations };
+  }
+
+  takeHeads(heard: HeardEntries & KnownHeads): null {
+    this.#heardGenerations = this.#generations.map((own, i) =>
+      Math.max(own, heard.generations[i] ?? 0),
+    );
+    this.#epochs?.hear(heard);
+    this.#sealsAreDue = true;
+    return null;
+  }
+
+  /** Throws `unavailable` while nobody can read a log, for its generation is not known then. */
   nextKeys(): NextKeys {
-    const logs = Array.from({ length: this.#task.units }, (_, i) => {
-      const unit = i + 1;
-      const open = this.#byUnit.get(unit)?.open ?? null;
-      if (open !== null) return { unit, generation: open.log.generation };
-      throw new EvenkeelError('unavailable', `the audit log of unit ${unit} is not open`);
+    const logs = this.#generations.map((count, i) => {
+      if (count > 0) return { unit: i + 1, generation: count - 1 };
+      throw new EvenkeelError('unavailable', `the audit log of unit ${i + 1} is not open`);
     });
     const generation = Math.min(...logs.map((log) => log.generation)) + 1;
     const changes = logs
@@ -171,14 +205,27 @@ export class Auditor {
     });
   }
 
-  /**
-   * Continues the log of epochs and the early checkpoints, which depend on the logs of the units.
-   */
-  #catchUp(): void {
-    this.notary.keepEarly();
-    const stores = this.#followers.flatMap(({ open }) => open?.store ?? []);
-    if (this.#epochs === null || !this.#sealsAreDue || stores.length < this.#task.units) return;
-    this.#sealsAreDue = !this.#epochs.follow(stores);
+  get #stores(): UnitStores {
+    const length = this.#task.units;
+    return Array.from({ length }, (_, i) => this.#byUnit.get(i + 1)?.open?.store ?? null);
+  }
+
+  /** A server that holds all units must not be taken for one that lacks some. */
+  get #isOpening(): boolean {
+    return this.#followers.length === this.#task.units && this.#stores.includes(null);
+  }
+
+  /** Counts the keys that each unit has had, from unit 1 on. Nothing is known of one with 0. */
+  get #generations(): number[] {
+    return Array.from({ length: this.#task.units }, (_, i) => {
+      const own = this.#byUnit.get(i + 1)?.open?.log.generation ?? -1;
+      return Math.max(own + 1, this.#heardGenerations[i] ?? 0);
+    });
+  }
+
+  #followEpochs(): void {
+    if (!this.#sealsAreDue) return;
+    this.#sealsAreDue = !this.#isOpening && this.#epochs?.follow(this.#stores) === true;
   }
 
   #openLog(number: number): OpenLog | null {
@@ -186,11 +233,10 @@ export class Auditor {
       const open = this.#byUnit.get(number)?.open ?? null;
       return open && openLog(open.store, open.log, open.log.generation);
     }
-    if (this.#epochs === null || this.#followers.length < this.#task.units) return null;
     // The log of epochs has no entries about keys. It takes the next key when the last unit does.
-    const generations = this.#followers.map(({ open }) => open?.log.generation ?? 0);
-    const { open } = this.#epochs;
-    return open && openLog(open.store, open.log, Math.min(...generations));
+    const known = this.#generations.filter((count) => count > 0);
+    const open = known.length === 0 ? null : (this.#epochs?.open ?? null);
+    return open && openLog(open.store, open.log, Math.min(...known) - 1);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { FeedEnd } from '../../books/storage/commit-feed.ts';
+import type { HeardEntries } from '../log/epochs-follower.ts';
 import type { LogProgress } from '../log/progress.ts';
 import type { Cosignature, CosignedHead, LogHead } from '../signing/cosignature.ts';
 import type { ServerKeys, Signer } from '../signing/signatures.ts';
@@ -17,6 +18,12 @@ export interface NextKeys {
   readonly changes: readonly { readonly unit: number; readonly body: Uint32Array }[];
 }
 
+/** The fields are those of GetSealHeadsResponse. */
+export interface KnownHeads {
+  readonly entries: readonly Uint8Array[];
+  readonly generations: readonly number[];
+}
+
 /** The main thread asks these questions. Each method maps a question to its answer. */
 export interface Questions {
   /** Keeps these logs from now on, which ascend. The files of all others are closed by the answer. */
@@ -29,6 +36,12 @@ export interface Questions {
   keep(notes: readonly string[]): null;
   /** Gives the newest checkpoint, or null if there is none. */
   checkpoint(log: number): string | null;
+  /** Tells whether checkpoints of the log of epochs and of these units cover an epoch. */
+  covers(asked: { readonly epoch: number; readonly units: readonly number[] }): boolean;
+  /** Gives the epochs for whose heads other servers must be asked. */
+  lackingEpochs(isBehind: boolean): readonly number[];
+  knownHeads(epochs: readonly number[]): KnownHeads;
+  takeHeads(heard: HeardEntries & KnownHeads): null;
   keys(nothing: null): ServerKeys;
   /**
    * Gives the new keys for units that lack the next generation. Fails with `no_secret` if the

@@ -32,6 +32,13 @@ const answers: { [Name in keyof Questions]: (about: never) => unknown } = {
   sign: (items: Parameters<Questions['sign']>[0]) => notary.sign(items),
   keep: (notes: Parameters<Questions['keep']>[0]) => notary.keep(notes),
   checkpoint: (log: number) => notary.checkpoint(log),
+  covers: ({ epoch, units }: Parameters<Questions['covers']>[0]) => auditor.covers(epoch, units),
+  lackingEpochs: (isBehind: boolean) => auditor.lackingEpochs(isBehind),
+  knownHeads: (epochs: readonly number[]) => auditor.knownHeads(epochs),
+  takeHeads: (heard: Parameters<Questions['takeHeads']>[0]) => {
+    workOn();
+    return auditor.takeHeads(heard);
+  },
   keys: () => auditor.signatures.view(),
   nextKeys: () => auditor.nextKeys(),
 };

@@ -111,6 +111,7 @@ export class Harness {
       topology: () => TOPOLOGY,
       askTopology: () => Promise.reject(new Error('no other server')),
       probeArbiter: () => Promise.reject(new Error('no bucket')),
+      calls: { call: () => Promise.reject(new Error('no other server')) },
       feeds: this.feeds,
       audit: null,
       onWritten: (_, messages) => {
