@@ -132,6 +132,7 @@ function logged({ unit, books, plain }: UnitUnderTest, reader: BooksReader): Uni
       const [row] = books.lookUp(idWords(id));
       return row instanceof Uint32Array ? rowTime(row) : null;
     },
+    base: () => null,
     handleOf: (id) => plain.findAccount(idWords(id), 0),
     notes: new MadeUpNotes(),
     requestedAt: (timestamps) => reader.requestedAt(timestamps),

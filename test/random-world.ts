@@ -123,6 +123,10 @@ export class BookedUnit implements UnitBooks {
     return found instanceof Uint32Array ? timeOf(found) : null;
   }
 
+  base(): null {
+    return null;
+  }
+
   handleOf(id: bigint): number | null {
     const handle = this.machine.findAccount(idWords(id), 0);
     return handle < 0 ? null : handle;

@@ -10,7 +10,7 @@ import { emptyImage } from '../../ledger/fold.ts';
 import * as layout from '../../ledger/layout.ts';
 import { Machine } from '../../ledger/machine/machine.ts';
 import { slotOf } from '../../ledger/slot.ts';
-import { dealtSlots } from '../../ledger/testing/slots.ts';
+import { slotOwners } from '../../server/core/topology.ts';
 import { concat } from '../../server/core/words.ts';
 import { AuditStore, StoreVersion } from '../../server/node/audit/log/store.ts';
 import { UnitLog } from '../../server/node/audit/log/unit-log.ts';
@@ -35,7 +35,7 @@ const [accounts, seals] = [Number(values.accounts), Number(values.seals)];
 const { OpenRowWord, RECORD_WORDS, EVENTS_PER_REQUEST_MAX: BATCH } = layout;
 const UNITS = 4;
 const SEAL_NS = 600_000_000_000n;
-const SLOTS = dealtSlots(UNITS);
+const SLOTS = slotOwners(UNITS);
 const ID_FILTER = { bytesMax: 64 << 20, windowIds: 65_536 };
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-measure-'));

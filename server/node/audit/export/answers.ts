@@ -25,6 +25,7 @@ export function* answer(logged: LoggedUnit, asked: Question, crossings?: Crossin
         generation: store.newestSeal()?.generation ?? 0,
         from: asked.fromNs === undefined ? null : store.epochAround(asked.fromNs, 'from'),
         to: asked.toNs === undefined ? null : store.epochAround(asked.toNs, 'to'),
+        base: store.base()?.reach ?? null,
       };
     case 'head': {
       const { size, root } = headOf(store, sealAt(store, asked.epoch));

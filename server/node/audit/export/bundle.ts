@@ -4,6 +4,7 @@ import type { BundlePart, BundleRequest } from '../../../../ledger/audit/bundle/
 import type { SignerKey } from '../../../../ledger/audit/key.ts';
 import { BUNDLE_README, VERIFIER } from '../../../../package/files.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { archived, type Reach } from '../log/base.ts';
 import type { LoggedUnit } from '../log/entries.ts';
 import type { AuditStore } from '../log/store.ts';
 import { LogFolder } from './log-folder.ts';
@@ -54,7 +55,7 @@ const VERSION_NOTES = 3;
  * Yields the parts of a bundle's files, where those of one file come in order. It reads as it goes,
  * so memory stays bounded. It waits for replicas that have not reached the epoch `sealed`.
  *
- * Throws `EvenkeelError`: `no_checkpoint`, `no_seal` for a time that no seal covers, `bad_range`,
+ * Throws `EvenkeelError`: `no_checkpoint`, `no_seal` for a time that no seal covers, `bad_range`, `archived`,
  * `account_not_found`, `transfer_not_found`, `ledger_not_found`, and `log_unknown` for a checkpoint
  * of another log in `since`. Throws `AuditError` if a text in `since` is no checkpoint.
  */
@@ -106,6 +107,7 @@ function* partsOf(
   const units = [];
   const notes = request.notes === true ? new NotesExport() : null;
   let version = VERSION;
+  let base: Reach | null = null;
   const question = { epoch: newest, clusterId, scope, fromEpoch, toEpoch, bound: [...bound] };
   for (const unit of asked) {
     const folder = yield* looking(
@@ -113,11 +115,16 @@ function* partsOf(
       ({ path, bytes }) => path.endsWith('/records.bin') && notes?.add(unit, bytes),
     );
     if (folder === null) continue;
+    if ('after' in folder) {
+      base = folder;
+      continue;
+    }
     if (folder.hasMoreClearing) version = VERSION_MORE_CLEARING;
     notes?.add(unit, Buffer.from(folder.transfer, 'latin1'));
     units.push({ unit, fromTime: folder.fromTime, toTime: folder.toTime });
   }
   if (units.length < (isSpread(scope) ? asked.length : 1)) {
+    if (base !== null) throw archived(base);
     const what = scope.kind === 'transfer' ? 'transfer' : 'account';
     const code = `${what}_not_found`;
     throw new EvenkeelError(code, `${code}: there was no such ${what} at epoch ${toEpoch}`);

@@ -30,6 +30,7 @@ export function* cutEnd(
   { fromEpoch, epoch }: Asked<'cutEnd'>,
   crossingsOf?: CrossingsOf,
 ): Answering<'cutEnd'> {
+  store.base()?.assertKeeps(fromEpoch, 'continue the backup in the place that has them');
   const seal = sealAt(store, epoch);
   const crossings = crossingsOf?.(unit, seal.epoch);
   if (crossings === undefined) {

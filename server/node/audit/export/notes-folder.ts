@@ -29,6 +29,7 @@ import { readSafeU64 } from '../../../../ledger/words.ts';
 import { sequenceOfNote } from '../../../core/books/notes.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { asWords } from '../../../core/words.ts';
+import { archived } from '../log/base.ts';
 import { entriesOf, type LoggedUnit, saltedEntries } from '../log/entries.ts';
 import type { Mark } from '../log/store.ts';
 import { LogFolder } from './log-folder.ts';
@@ -64,7 +65,7 @@ export class NotesFolder {
     const ids = new Set(asked);
     const found: Answers['holds'] = [];
     for (const id of ids) {
-      const row = logged.rowOf(idAt(wordsOf(id), 0))!;
+      const row = logged.rowOf(idAt(wordsOf(id), 0)) ?? 0n;
       this.#addRun(({ cursor }) => cursor.row < row);
       yield STILL_SEARCHING;
     }
@@ -167,6 +168,12 @@ export class NotesFolder {
   /** Adds the run of leaves that follows the last mark before a record. */
   #addRun(isBefore: (mark: Mark) => boolean): void {
     this.#marks ??= this.#logged.store.marks();
+    const base = isBefore(this.#marks[0]!) ? null : this.#logged.store.base();
+    if (base !== null)
+      throw archived(
+        base.reach,
+        'a note or hold of this bundle is among them, so leave out --notes',
+      );
     let [low, high] = [0, this.#marks.length];
     while (high - low > 1) {
       const middle = (low + high) >>> 1;

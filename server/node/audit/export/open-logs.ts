@@ -10,12 +10,13 @@ import { u64At } from '../../../core/words.ts';
 import { booksFile } from '../../books/file/connection.ts';
 import { AuditReader } from '../../books/read/audit-reader.ts';
 import { BooksReader } from '../../books/read/reader.ts';
-import { hashLeaves, type LoggedUnit } from '../log/entries.ts';
+import { attachBooks, type LoggedUnit } from '../log/entries.ts';
 import { AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
 import { AuditKeys, bundleName, originOf } from '../signing/keys.ts';
 import { askAtHand } from './answers.ts';
 import type { ClusterLogs, ExportedLogs } from './bundle.ts';
 import { readLedgers } from './ledgers-file.ts';
+import { wordsOfId } from './scope.ts';
 
 /** The folder of one server, and the cluster that it belongs to. */
 export interface LogsPlace {
@@ -117,7 +118,7 @@ export function openUnit(place: LogsPlace, unit: number, connect?: Connect): Clo
     store.close();
     throw error;
   }
-  store.tiles.hashLeaves = (from, to) => hashLeaves({ store, source, saltKey }, from, to);
+  attachBooks({ store, source, saltKey });
   // Only some exports look anything up.
   let reader: BooksReader | undefined;
   const books = () => (reader ??= new BooksReader(file, connect));
@@ -159,9 +160,6 @@ ${keys.map((key) => `log ${key}\n`).join('')}quorum none
 
 function rowOf(books: BooksReader, transfer: bigint): bigint | null {
   const [found] = books.lookUp(wordsOfId(transfer));
+  if (found === 'archived') return 0n;
   return found instanceof Uint32Array ? u64At(found, TransferRowWord.rowTimestamp) : null;
-}
-
-function wordsOfId(id: bigint): Uint32Array {
-  return Uint32Array.from([0n, 32n, 64n, 96n], (bits) => Number((id >> bits) & 0xffff_ffffn));
 }

@@ -3,6 +3,7 @@ import { parseCheckpoint } from '../../../../ledger/audit/checkpoint.ts';
 import { epochEntry } from '../../../../ledger/audit/epochs.ts';
 import { parseNote } from '../../../../ledger/audit/note.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { archived } from '../log/base.ts';
 import type { AuditStore, StoredSeal } from '../log/store.ts';
 import type { ClusterLogs, ExportedLogs } from './bundle.ts';
 import { whole } from './questions.ts';
@@ -20,7 +21,7 @@ export interface Period {
 
 /**
  * Gives the epochs that a request means in these units, whose replicas must have reached `sealed`.
- * Throws `no_checkpoint`, `no_seal` and `bad_range`.
+ * Throws `no_checkpoint`, `no_seal`, `archived` and `bad_range`.
  */
 export function periodOf(
   { epochs, ask }: ClusterLogs,
@@ -41,6 +42,10 @@ export function periodOf(
   };
   const to = at('to');
   const from = isPeriod && request.from !== null ? at('from') : 0;
+  const [base] = surveys.flatMap(({ base }) => base ?? []).sort((a, b) => b.epoch - a.epoch);
+  const isAtSeal = ['balance', 'trial-balance'].includes(request.scope.kind);
+  if (base !== undefined && (isPeriod ? from : to) <= base.after && (isPeriod || isAtSeal))
+    throw archived(base, `ask with ${isPeriod ? '--from' : '--at'} ${base.epoch} or later`);
   if (from > to) throw new EvenkeelError('bad_range', `bad_range: epoch ${from} is after ${to}`);
   // An empty period would verify, and look as if nothing had been booked in a time that nothing
   // covers.
@@ -151,6 +156,7 @@ function newestWithin(epochs: AuditStore, covered: number): number {
 
 /** Gives the newest epoch whose seal a checkpoint of a unit's log covers, or 0 if there is none. */
 export function coveredEpoch(store: AuditStore): number {
+  if (store.checkpointSize <= (store.base()?.seal.leaf ?? 0)) return 0;
   let epoch = store.newestSeal()?.epoch ?? 0;
   while (epoch > 0 && store.sealOf(epoch)!.leaf >= store.checkpointSize) epoch -= 1;
   return epoch;

@@ -7,6 +7,7 @@ import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { z } from 'zod';
 import type { BundlePart } from '../../../../ledger/audit/bundle/request.ts';
 import { invalid } from '../../../core/codec/reader.ts';
+import type { Reach } from '../log/base.ts';
 import type { CutAbout } from './cut-about.ts';
 
 /** The largest question lists the notes of a bundle. */
@@ -54,10 +55,22 @@ export type Asked<Kind> = Extract<Question, { kind: Kind }>;
 /** An answer follows the files that its question asks for. */
 export interface Answers {
   /** `covered` is the newest epoch under a checkpoint. `from` and `to` are as of `epochAround`. */
-  survey: { covered: number; generation: number; from: number | null; to: number | null };
+  survey: {
+    covered: number;
+    generation: number;
+    from: number | null;
+    to: number | null;
+    base: Reach | null;
+  };
   head: { size: number; root: string };
-  /** A unit that has nothing in the scope gives null, and no file. `transfer` is its entry. */
-  folder: { fromTime: string; toTime: string; hasMoreClearing: boolean; transfer: string } | null;
+  /**
+   * A unit that has nothing in the scope gives null, and no file. `transfer` is its entry. A unit
+   * that may have archived the transfer gives its base, for another one may still have it.
+   */
+  folder:
+    | { fromTime: string; toTime: string; hasMoreClearing: boolean; transfer: string }
+    | Reach
+    | null;
   holds: { leaf: number; entry: string }[];
   /** A note that the unit lacks has null. */
   sequences: (number | null)[];

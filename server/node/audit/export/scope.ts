@@ -58,3 +58,7 @@ export function isClearing(scope: BundleScope): boolean {
 export function idAt(words: Uint32Array, at: number): bigint {
   return readU64(words, at) | (readU64(words, at + 2) << 64n);
 }
+
+export function wordsOfId(id: bigint): Uint32Array {
+  return Uint32Array.from([0n, 32n, 64n, 96n], (bits) => Number((id >> bits) & 0xffff_ffffn));
+}

@@ -24,11 +24,13 @@ export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answeri
   if (!hasAccount(logged, to, scope)) return null;
   const sizes = asked.bound.map((epoch) => sealAt(store, epoch).leaf + 1);
   sizes.push(...asked.since.map((note) => sizeSince(store, asked.clusterId, note)));
+  const base = store.base();
+  for (const size of sizes) base?.assertProves(size);
   const log = new LogFolder(`unit-${unit}`, store, Math.max(...sizes));
   let transfer = '';
   if (scope.kind === 'transfer') {
     const found = findTransfer(logged, log.size, scope.transfer);
-    if (found === null) return null;
+    if (found === null || 'after' in found) return found;
     transfer = Buffer.from(found.entry).toString('latin1');
     yield log.entry('transfer-0', found.entry, found.leaf);
   }
@@ -112,7 +114,8 @@ function* seal(logged: LoggedUnit, log: LogFolder, name: string, { leaf, record 
  * its rules several times while it waits for the registry.
  */
 function* slots(logged: LoggedUnit, log: LogFolder): Generator<BundlePart> {
-  for (const { first, records, contents } of entriesOf(logged, 0, log.size)) {
+  const ofBase = logged.store.base()?.slots();
+  for (const { first, records, contents } of ofBase ? [ofBase] : entriesOf(logged, 0, log.size)) {
     for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
       if (kindAt(records, at) !== RECORD_KIND.slots) continue;
       const leaf = first + at / AUDIT_RECORD_WORDS;

@@ -1,7 +1,6 @@
 import { leafHash } from '../../../../ledger/audit/hash.ts';
 import { kindAt } from '../../../../ledger/audit/log.ts';
 import { saltsFrom } from '../../../../ledger/audit/salts.ts';
-import type { AuditSource } from '../../../../ledger/audit/source.ts';
 import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,
@@ -11,6 +10,7 @@ import {
   SealBodyWord,
 } from '../../../../ledger/audit-layout.ts';
 import type { Books } from '../../../core/books/books.ts';
+import { Base, type BooksSource } from './base.ts';
 import type { AuditStore } from './store.ts';
 
 /**
@@ -19,7 +19,7 @@ import type { AuditStore } from './store.ts';
  */
 export interface LogWithBooks {
   readonly store: AuditStore;
-  readonly source: AuditSource;
+  readonly source: BooksSource;
   readonly saltKey: Uint8Array;
 }
 
@@ -28,6 +28,7 @@ export interface LoggedUnit extends LogWithBooks {
   readonly unit: number;
   /**
    * Gives the timestamp of the row that books the transfer in this unit, or null if there is none.
+   * A row that is archived may give 0, or null if its id is retired.
    */
   rowOf(transfer: bigint): bigint | null;
   /** Gives the account's handle in the books, which is its number in the log too, or null. */
@@ -55,7 +56,15 @@ export interface LoggedEntries {
 export const RECORDS_AT_ONCE = 4_096;
 const { body } = AuditRecordWord;
 
-/** Reads the leaves [from, to) of a log from the books. */
+/** Lets a store take from the books what it does not keep itself. */
+export function attachBooks(log: LogWithBooks): void {
+  const { store, source } = log;
+  store.base = () => Base.of(source);
+  store.tiles.baseTile = (level, number) => store.base()?.tile(level, number) ?? null;
+  store.tiles.hashLeaves = (from, to) => hashLeaves(log, from, to);
+}
+
+/** Reads the leaves [from, to) of a log from the books. Throws `archived` behind their base. */
 export function* entriesOf(
   { store, source }: LogWithBooks,
   from: number,
@@ -101,7 +110,7 @@ export function saltedEntries(
 }
 
 /** Makes the hashes of the leaves [from, to) again, for a store that has not kept them. */
-export function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
+function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
   const hashes: Uint8Array[] = [];
   for (const { first, records } of entriesOf(log, from, to)) {
     const entries = saltedEntries(log, first, records);

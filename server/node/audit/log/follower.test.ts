@@ -8,7 +8,7 @@ import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { MadeUpUnit, slotsOf } from '../testing/made-up-logs.ts';
 import { Follower } from './follower.ts';
 import { PACED_ACCOUNTS_MIN, PACED_MS_MAX } from './seal-pace.ts';
-import { AuditStore } from './store.ts';
+import { AuditStore, removeStore } from './store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-follower-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -26,6 +26,7 @@ class Bank {
   isCrowded = false;
   /** Reading the books fails with this error. */
   failure: Error | null = null;
+  base = () => this.unit.base();
   #transfers = 0;
   follower = this.start();
 
@@ -59,6 +60,7 @@ class Bank {
         transfers: () => this.#transfers,
         transfersAfter: (row) => (row === 0n ? this.#transfers : 0),
         format: () => this.format,
+        base: () => this.base(),
         close: () => {},
       }),
     });
@@ -234,6 +236,122 @@ describe('a store without most of its leaves', () => {
     for (const size of [sealedSize, store.checkpointOver(sealedSize)!.size])
       expect(log.rootAt(size)).toEqual(whole.follower.open!.log.rootAt(size));
     expect(() => log.rootAt(1_000)).toThrow('disk I/O error');
+  });
+});
+
+it('thinning goes on after a kill at any step, and leaves one row of states for an old day', () => {
+  const bank = new Bank();
+  bank.format = 16;
+  for (let epoch = 2; epoch <= 9; epoch += 1) {
+    bank.book(1);
+    bank.unit.seal(epoch);
+    if (epoch % 2 === 0) bank.unit.passDays(1);
+  }
+  const level = bank.follow();
+  while (bank.follower.shrink()) {
+    for (const end of ['', '-wal'])
+      copyFileSync(`${bank.storeFile}${end}`, `${bank.storeFile}.left${end}`);
+    bank.follower.close();
+    bank.storeFile += '.left';
+    bank.follower = bank.start();
+    expect([bank.follow(), bank.told]).toEqual([level, []]);
+  }
+  const file = new Sqlite(bank.storeFile, { readonly: true });
+  onTestFinished(() => void file.close());
+  expect(file.prepare('SELECT epoch FROM states').pluck().all()).toEqual([2, 4, 6, 7, 8, 9]);
+});
+
+describe('books with a base', () => {
+  const saltKey = new Uint8Array(32);
+  const rootOf = (bank: Bank) => {
+    bank.follower.news();
+    return bank.follow();
+  };
+  const shrink = (bank: Bank, stepsMax = 100): void => {
+    bank.nowMs += 60_000;
+    for (let steps = 0; steps < stepsMax && bank.follower.shrink(); ) steps += 1;
+  };
+  const restart = (bank: Bank): void => {
+    bank.follower.close();
+    bank.follower = bank.start();
+  };
+  /** Each window has a new account, some tiles of transfers, and two seals. */
+  function addWindow(bank: Bank, window: number): void {
+    bank.format = 16;
+    bank.unit.account(BigInt(10 + window));
+    for (const epoch of [2 * window, 2 * window + 1]) {
+      bank.book(300);
+      bank.unit.seal(epoch);
+    }
+  }
+  /** This replica has the same records, and never a base. */
+  const whole = new Bank();
+  for (const window of [1, 2, 3]) addWindow(whole, window);
+  const expected = rootOf(whole);
+  const archive = ({ unit }: Bank, epoch: number) =>
+    unit.archive({ store: whole.follower.open!.store, saltKey }, epoch);
+  const countsOf = ({ storeFile }: Bank): unknown[] => {
+    const file = new Sqlite(storeFile, { readonly: true });
+    onTestFinished(() => void file.close());
+    const tables = ['seal', 'states', 'state_roots', 'mark', 'tile'];
+    return tables.map((table) => file.prepare(`SELECT count(*) FROM ${table}`).pluck().get());
+  };
+
+  it.each<[string, (bank: Bank) => void]>([
+    [
+      'a new replica',
+      (bank) => {
+        bank.follower.close();
+        removeStore(bank.storeFile);
+      },
+    ],
+    ['a store that is behind them', restart],
+    ['a log that they overtake while it is open', () => {}],
+  ])('give the same log to %s', (kind, change) => {
+    const bank = new Bank();
+    addWindow(bank, 1);
+    bank.follow();
+    bank.follower.open!.store.addCheckpoint({ size: 20, timestamp: 0, note: 'kept' });
+    for (const window of [2, 3]) addWindow(bank, window);
+    archive(bank, 5);
+    change(bank);
+    expect(rootOf(bank)).toEqual(expected);
+    expect(bank.follower.open!.store.checkpointSize).toBe(kind === 'a new replica' ? 0 : 20);
+    restart(bank);
+    expect([rootOf(bank), bank.told]).toEqual([expected, []]);
+  });
+
+  it('leave a store that does not grow with age, whenever deleting is interrupted', () => {
+    const bank = new Bank();
+    const counts = [1, 2, 3].map((window) => {
+      addWindow(bank, window);
+      const level = rootOf(bank);
+      archive(bank, 2 * window);
+      for (let steps = 1; steps < 8; steps += 1) {
+        shrink(bank, steps);
+        restart(bank);
+        expect(rootOf(bank)).toEqual(level);
+      }
+      return countsOf(bank);
+    });
+    expect(counts.map(([seals, states, roots]) => [seals, states, roots])).toEqual(
+      Array.from(counts, () => [2, 1, 2]),
+    );
+    expect(counts[2]).toEqual(counts[1]);
+    expect([rootOf(bank), bank.told]).toEqual([expected, []]);
+  });
+
+  it('that is older than what the store has deleted make it start there again', () => {
+    const bank = new Bank();
+    for (const window of [1, 2, 3]) addWindow(bank, window);
+    bank.follow();
+    archive(bank, 2);
+    const older = bank.base();
+    archive(bank, 6);
+    shrink(bank);
+    bank.base = () => older;
+    shrink(bank);
+    expect(bank.told).toEqual([expect.stringContaining("begins after the books' base")]);
   });
 });
 

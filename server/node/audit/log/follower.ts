@@ -1,9 +1,9 @@
 import { AuditError } from '../../../../ledger/audit/error.ts';
 import type { Hasher } from '../../../../ledger/audit/hasher.ts';
-import type { AuditSource } from '../../../../ledger/audit/source.ts';
-import { hasAccountChanges, isAppendOnly } from '../../books/file/schema.ts';
+import { hasAccountChanges, hasBase, isAppendOnly } from '../../books/file/schema.ts';
 import type { Commit } from '../../books/storage/commit-feed.ts';
-import { hashLeaves } from './entries.ts';
+import type { BooksSource } from './base.ts';
+import { attachBooks } from './entries.ts';
 import type { LogProgress } from './progress.ts';
 import { RecentCommits } from './recent-commits.ts';
 import { accountsDue } from './seal-pace.ts';
@@ -11,7 +11,7 @@ import { AuditStore, removeStore, StoreVersion } from './store.ts';
 import { UnitLog } from './unit-log.ts';
 
 /** The books of one unit, whichever generation of the file is in force. */
-export interface FollowedBooks extends AuditSource {
+export interface FollowedBooks extends BooksSource {
   /** Counts the rows of transfers in the books. */
   transfers(): number;
   /** Counts the rows of transfers after this timestamp. */
@@ -79,6 +79,8 @@ export class Follower {
   #error = '';
   /** The store was damaged and removed, and the new one has not been level with the books yet. */
   #isRemade = false;
+  /** The same refusal twice would mean that starting at the base has not helped. */
+  #archived = '';
   #shrunkMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: FollowerOptions) {
@@ -222,7 +224,7 @@ export class Follower {
   #openStore(source: FollowedBooks): { readonly store: AuditStore; readonly log: UnitLog } {
     const { saltKey, hasher, storeFile, firstKey } = this.#options;
     const store = AuditStore.openToWrite(storeFile, firstKey);
-    store.tiles.hashLeaves = (from, to) => hashLeaves({ store, source, saltKey }, from, to);
+    attachBooks({ store, source, saltKey });
     try {
       const log = new UnitLog(saltKey, hasher, store);
       this.#transfers = source.transfers() - source.transfersAfter(log.newestRow);
@@ -236,6 +238,12 @@ export class Follower {
   #failed(error: Error): void {
     const { unit, storeFile, log } = this.#options;
     this.close();
+    if ((error as { code?: unknown }).code === 'archived' && error.message !== this.#archived) {
+      // The books have got a base beyond the log, which starts there when it is opened again.
+      this.#archived = error.message;
+      this.#wasLevel = false;
+      return;
+    }
     if (isDamage(error) && !this.#isRemade) {
       log(
         'warn',
@@ -261,11 +269,9 @@ export class Follower {
   }
 }
 
-const THINNED_BOOKS_FORMAT = 16;
-
 /** Gives the newest version of a store that every release knows which opens books of this format. */
 function versionBeside(format: number): StoreVersion {
-  if (format >= THINNED_BOOKS_FORMAT) return StoreVersion.thinned;
+  if (hasBase(format)) return StoreVersion.thinned;
   if (isAppendOnly(format)) return StoreVersion.compact;
   return hasAccountChanges(format) ? StoreVersion.regions : StoreVersion.first;
 }

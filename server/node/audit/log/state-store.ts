@@ -6,6 +6,7 @@ import type { StateChunk } from '../../../../ledger/audit/seal-fold.ts';
 import { bytesOf } from '../../../../ledger/audit/sum-node.ts';
 import { STATE_WORDS } from '../../../../ledger/audit-layout.ts';
 import { wordsOf } from '../../books/file/sealed.ts';
+import type { Base } from './base.ts';
 
 /** Accounts form regions by their numbers. All states of a region take 1 MiB. */
 export const REGION_ACCOUNTS = 8_192;
@@ -45,18 +46,22 @@ const SINGLE_STATES = `
   WITH RECURSIVE wanted (number) AS (
     SELECT :from UNION ALL SELECT number + 1 FROM wanted WHERE number + 1 < :to
   )
-  SELECT (SELECT state FROM state WHERE account = number AND epoch <= :epoch ORDER BY epoch DESC LIMIT 1)
+  SELECT (SELECT state FROM state WHERE account = number AND epoch > :after AND epoch <= :epoch
+    ORDER BY epoch DESC LIMIT 1)
   FROM wanted
 `;
 
 /** Keeps the states of a unit's accounts at each of its seals. */
 export class StateStore {
   readonly #database: Database;
+  readonly #base: () => Base | null;
   /** The table may come into being while the file is open, so these are prepared late. */
   #writing: { readonly behind: Statement; readonly add: Statement } | null = null;
 
-  constructor(database: Database) {
+  /** Rows up to the seal of the books' base are never read, for they may be stale or half deleted. */
+  constructor(database: Database, base: () => Base | null = () => null) {
     this.#database = database;
+    this.#base = base;
   }
 
   /** The unit has `count` accounts at this seal. */
@@ -171,15 +176,19 @@ export class StateStore {
 
   #complete(region: Region, epoch: number): void {
     const database = this.#database;
-    if (this.#hasTable()) this.#collect(region, 0, epoch);
+    const base = this.#base();
+    base?.assertKeeps(epoch);
+    const after = base?.seal.epoch ?? 0;
+    if (this.#hasTable()) this.#collect(region, after, epoch);
     if (region.missing === 0) return;
-    const range = { from: region.first, to: region.first + region.size, epoch };
+    const range = { from: region.first, to: region.first + region.size, after, epoch };
+    const ofBase = base?.states(region.first, region.size) ?? new Uint32Array(0);
     const single = database.prepare(SINGLE_STATES).pluck().all(range) as (Buffer | null)[];
     for (const [i, state] of single.entries()) {
       if (region.has(i)) continue;
-      if (state?.length !== STATE_WORDS * 4)
-        throw this.#damage(`lacks account ${region.first + i}`);
-      region.states.set(wordsOf(state), i * STATE_WORDS);
+      const bytes = state ?? bytesOf(ofBase.subarray(i * STATE_WORDS, (i + 1) * STATE_WORDS));
+      if (bytes.length !== STATE_WORDS * 4) throw this.#damage(`lacks account ${region.first + i}`);
+      region.states.set(wordsOf(bytes), i * STATE_WORDS);
     }
   }
 

@@ -2,6 +2,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database, type Statement, type Transaction } from 'better-sqlite3';
+import { AuditError } from '../../../../ledger/audit/error.ts';
 import type { AuditImage, SealFold } from '../../../../ledger/audit/seal-fold.ts';
 import type { AuditCursor } from '../../../../ledger/audit/source.ts';
 import { bytesOf } from '../../../../ledger/audit/sum-node.ts';
@@ -10,10 +11,12 @@ import { invariant } from '../../../../ledger/invariant.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { takeInWal } from '../../books/file/leftover-wal.ts';
 import { wordsOf } from '../../books/file/sealed.ts';
+import { archived, type Base } from './base.ts';
 import { EpochEntries } from './epochs-entries.ts';
 import { REGION_ACCOUNTS, STATES_TABLE, StateStore } from './state-store.ts';
 import { keptUpTo, THINNED_TABLE, thin } from './thinning.ts';
 import { TileStore } from './tile-store.ts';
+import { TRIMMED_TABLE, trim } from './trimming.ts';
 
 /** A file of an unknown version is made anew from the books. */
 export const StoreVersion = {
@@ -22,7 +25,7 @@ export const StoreVersion = {
   regions: 2,
   /** Most leaves are not stored (tile-store.ts), and states are compressed. */
   compact: 3,
-  /** Old seals may lack their states (thinning.ts). The tables `thinned` and `state_roots` are added. */
+  /** Old seals may lack their states (thinning.ts), and all behind a base may be gone (trimming.ts). */
   thinned: 4,
 } as const;
 export type StoreVersion = (typeof StoreVersion)[keyof typeof StoreVersion];
@@ -135,6 +138,8 @@ export function storeFile(dataDir: string, log: number): string {
  */
 export class AuditStore {
   readonly tiles: TileStore;
+  /** Gives the base of the books as it is now (`attachBooks`). */
+  base: () => Base | null = () => null;
   readonly #database: Database;
   readonly #inTransaction: Transaction<(work: () => unknown) => unknown>;
   readonly #states: StateStore;
@@ -147,13 +152,14 @@ export class AuditStore {
   #entries: EpochEntries | null = null;
   #version: number;
   #checkpointSize: number;
+  #trimming: { readonly epoch: number; readonly steps: Generator<void> } | null = null;
   #newestRoot: TreeHead = { size: -1, root: new Uint8Array(0) };
 
   private constructor(database: Database) {
     this.#database = database;
     this.#inTransaction = database.transaction((work: () => unknown) => work());
     this.tiles = new TileStore(database);
-    this.#states = new StateStore(database);
+    this.#states = new StateStore(database, () => this.#checkedBase());
     this.#version = versionOf(database);
     this.tiles.storesAllLeaves = this.#version < StoreVersion.compact;
     this.#addMark = database.prepare('INSERT OR REPLACE INTO mark VALUES (?, ?, ?)');
@@ -238,7 +244,8 @@ export class AuditStore {
     if (version <= this.#version) return;
     this.transaction(() => {
       if (this.#version < StoreVersion.regions) this.#database.exec(STATES_TABLE);
-      if (version === StoreVersion.thinned) this.#database.exec(`${THINNED_TABLE};${ROOTS_TABLE}`);
+      if (version === StoreVersion.thinned)
+        this.#database.exec(`${THINNED_TABLE};${ROOTS_TABLE};${TRIMMED_TABLE}`);
       this.#database.pragma(`user_version = ${version}`);
     });
     this.#version = version;
@@ -251,6 +258,7 @@ export class AuditStore {
       return this.#inTransaction.immediate(work) as T;
     } catch (error) {
       this.tiles.rolledBack();
+      this.#trimming = null;
       this.#checkpointSize = this.newestCheckpoint()?.size ?? 0;
       throw error;
     }
@@ -274,20 +282,29 @@ export class AuditStore {
     this.#addMark.run(leaf, row, event);
   }
 
-  /** Gives the last mark at or before a leaf, or the beginning of the books if there is none. */
+  /** Gives the last mark at or before a leaf, or else the beginning of the books. */
   markBefore(leaf: number): Mark {
+    const first = this.#firstMark();
+    if (leaf < first.leaf) throw archived(this.base()!.reach);
     const sql = 'SELECT leaf, row, event FROM mark WHERE leaf <= ? ORDER BY leaf DESC LIMIT 1';
     const found = this.#database.prepare(sql).safeIntegers().get(leaf) as
       | Record<'leaf' | 'row' | 'event', bigint>
       | undefined;
-    if (found === undefined) return { leaf: 0, cursor: { row: 0n, event: 0 } };
+    if (found === undefined || found.leaf <= first.leaf) return first;
     return { leaf: Number(found.leaf), cursor: { row: found.row, event: Number(found.event) } };
   }
 
-  /** Gives all marks in order, the first of which is at leaf 0. */
+  /** The books begin after the seal of their base. */
+  #firstMark(): Mark {
+    const seal = this.base()?.seal;
+    return { leaf: (seal?.leaf ?? -1) + 1, cursor: seal?.cursor ?? { row: 0n, event: 0 } };
+  }
+
+  /** Gives all marks in order, the first of which is the beginning of the books. */
   marks(): Mark[] {
-    const sql = 'SELECT leaf, row, event FROM mark WHERE leaf > 0 ORDER BY leaf';
-    const rows = this.#database.prepare(sql).safeIntegers().raw().all() as [
+    const first = this.#firstMark();
+    const sql = 'SELECT leaf, row, event FROM mark WHERE leaf > ? ORDER BY leaf';
+    const rows = this.#database.prepare(sql).safeIntegers().raw().all(first.leaf) as [
       bigint,
       bigint,
       bigint,
@@ -295,13 +312,14 @@ export class AuditStore {
     const marks = rows.map(([leaf, row, event]) => {
       return { leaf: Number(leaf), cursor: { row, event: Number(event) } };
     });
-    return [this.markBefore(0), ...marks];
+    return [first, ...marks];
   }
 
   /** Gives a leaf not far before that of the row with this timestamp. */
   leafBefore(row: bigint): number {
     const sql = 'SELECT leaf FROM mark WHERE row < ? ORDER BY leaf DESC LIMIT 1';
-    return (this.#database.prepare(sql).pluck().get(row) as number | undefined) ?? 0;
+    const leaf = (this.#database.prepare(sql).pluck().get(row) as number | undefined) ?? 0;
+    return Math.max(leaf, this.#firstMark().leaf);
   }
 
   /** Also writes the hashes that a log needs to continue from here. */
@@ -328,24 +346,39 @@ export class AuditStore {
   }
 
   newestSeal(): StoredSeal | null {
-    return this.#seal('ORDER BY epoch DESC LIMIT 1');
+    const stored = this.#seal('ORDER BY epoch DESC LIMIT 1');
+    const base = this.base();
+    return base !== null && base.seal.epoch > (stored?.epoch ?? 0)
+      ? base.sealOf(base.seal.epoch)
+      : stored;
   }
 
   /** Gives the unit's first seal at or after an epoch, which is the seal of that epoch. */
   sealOf(epoch: number): StoredSeal | null {
-    return this.#seal('WHERE epoch >= ? ORDER BY epoch LIMIT 1', epoch);
+    const stored = this.#seal('WHERE epoch >= ? ORDER BY epoch LIMIT 1', epoch);
+    if (stored !== null && stored.after < epoch) return stored;
+    const base = this.base();
+    return base !== null && epoch <= base.seal.epoch ? base.sealOf(epoch) : stored;
   }
 
   /**
    * For `from`, gives the last epoch that was sealed by this time, or 0. For `to`, gives the first
    * epoch that was sealed after it, or null. A transfer at the time of a seal is behind that seal.
+   * A time whose seal is behind the base gives some epoch that is behind it too.
    */
   epochAround(timeNs: bigint, side: 'from' | 'to'): number | null {
+    const base = this.base();
+    if (base !== null && timeNs < base.seal.timestamp) {
+      const { after } = base.seal;
+      const isOfBase = side === 'to' && (after === 0 || base.sealOf(after).timestamp <= timeNs);
+      return isOfBase ? after + 1 : after;
+    }
     const sql =
       side === 'from'
-        ? 'SELECT ifnull(max(epoch), 0) FROM seal WHERE timestamp <= ?'
-        : 'SELECT min(after) + 1 FROM seal WHERE timestamp > ?';
-    return this.#database.prepare(sql).pluck().get(timeNs) as number | null;
+        ? 'SELECT max(ifnull(max(epoch), 0), :base) FROM seal WHERE timestamp <= :timeNs'
+        : 'SELECT min(after) + 1 FROM seal WHERE timestamp > :timeNs';
+    const values = { timeNs, base: base?.seal.epoch ?? 0 };
+    return this.#database.prepare(sql).pluck().get(values) as number | null;
   }
 
   #seal(which: string, ...values: number[]): StoredSeal | null {
@@ -395,7 +428,20 @@ export class AuditStore {
 
   /** Gives the newest epoch up to that of this seal whose states are stored, or 0. */
   keptUpTo(epoch: number): number {
-    return this.#mayBeThinned() ? keptUpTo(this.#database, epoch) : epoch;
+    if (!this.#mayBeThinned()) return epoch;
+    const kept = keptUpTo(this.#database, epoch);
+    const base = this.base();
+    base?.assertKeeps(epoch);
+    return Math.max(kept, base?.seal.epoch ?? 0);
+  }
+
+  /** A power cut, or a copy from a slower replica, may have given the books an older base again. */
+  #checkedBase(): Base | null {
+    if (!this.#mayBeThinned()) return this.base();
+    const trimmed = this.#database.prepare('SELECT epoch FROM trimmed').pluck().get() as number;
+    const base = this.base();
+    if (trimmed <= (base?.seal.epoch ?? 0)) return base;
+    throw new AuditError('audit_damaged', `${this.#database.name} begins after the books' base`);
   }
 
   stateRoots(epoch: number): Uint8Array | null {
@@ -409,9 +455,20 @@ export class AuditStore {
     return versionOf(this.#database) >= StoreVersion.thinned;
   }
 
-  /** Takes one step, of some milliseconds, of thinning old seals. Gives false if none is due. */
+  /**
+   * Takes one step, of some milliseconds, of deleting what is behind the base or of thinning old
+   * seals. Gives false if none is due.
+   */
   shrink(): boolean {
-    return this.#mayBeThinned() && this.transaction(() => thin(this.#database, this.#states));
+    if (!this.#mayBeThinned()) return false;
+    const seal = this.#checkedBase()?.seal;
+    if (seal !== undefined && seal.epoch !== this.#trimming?.epoch)
+      this.#trimming = { epoch: seal.epoch, steps: trim(this.#database, this.#states, seal) };
+    return this.transaction(
+      () =>
+        this.#trimming?.steps.next().done === false ||
+        thin(this.#database, this.#states, seal?.epoch ?? 0),
+    );
   }
 
   /**

@@ -22,11 +22,11 @@ type Day = Readonly<Record<'epoch' | 'after' | 'accounts' | 'region', number>>;
  * Takes one step towards a store in which each old day has the states of its last seal only. Gives
  * false if there is nothing to do. The caller makes each step a transaction.
  */
-export function thin(database: Database, states: StateStore): boolean {
+export function thin(database: Database, states: StateStore, baseEpoch: number): boolean {
   const newest = database.prepare('SELECT * FROM thinned ORDER BY epoch DESC LIMIT 1');
   const day = newest.get() as Day | undefined;
   if (day === undefined || day.region * REGION_ACCOUNTS >= day.accounts)
-    return beginDay(database, day?.epoch ?? 0);
+    return beginDay(database, Math.max(day?.epoch ?? 0, baseEpoch));
   const { epoch, after, accounts, region } = day;
   if (!states.thin(region, after, epoch, accounts))
     database.prepare('UPDATE thinned SET region = region + 1 WHERE epoch = ?').run(epoch);

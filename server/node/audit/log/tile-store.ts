@@ -32,6 +32,8 @@ export class TileStore implements HashStore {
   storesAllLeaves = true;
   /** Gives the hashes of the leaves [from, to). Without it a missing leaf is damage. */
   hashLeaves: ((from: number, to: number) => Uint8Array) | null = null;
+  /** Gives what the base of the books has of a tile, which may be more than the file has. */
+  baseTile: (level: number, number: number) => Uint8Array | null = () => null;
   /** Tiles of leaves that are not in the file are found here by their numbers. */
   readonly #recent = new Map<number, Uint8Array>();
   /** A level has no tile until it is used. */
@@ -130,6 +132,12 @@ export class TileStore implements HashStore {
   /** Makes sure that the tile has this many bytes. */
   #extend(level: number, tile: OpenTile, length: number): void {
     if (length <= tile.length) return;
+    const ofBase = this.baseTile(level, tile.number);
+    if (ofBase !== null && ofBase.length > tile.length) {
+      tile.bytes.set(ofBase);
+      tile.length = ofBase.length;
+      if (length <= tile.length) return;
+    }
     const indexAt = (byte: number): number => tile.number * TILE_HASHES + byte / HASH_BYTES;
     if (level > 0 || this.hashLeaves === null) throw gap(level, indexAt(length));
     tile.bytes.set(this.hashLeaves(indexAt(tile.length), indexAt(length)), tile.length);

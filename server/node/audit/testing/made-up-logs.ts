@@ -1,3 +1,4 @@
+import { makeBase, type ReadPart } from '../../../../ledger/audit/base.ts';
 import { formatCheckpoint } from '../../../../ledger/audit/checkpoint.ts';
 import { cosign } from '../../../../ledger/audit/cosignature.ts';
 import { epochEntry } from '../../../../ledger/audit/epochs.ts';
@@ -6,7 +7,7 @@ import { Hasher } from '../../../../ledger/audit/hasher.ts';
 import { formatVerifierKey, KEY_TYPE, signerKey } from '../../../../ledger/audit/key.ts';
 import { AuditLog } from '../../../../ledger/audit/log.ts';
 import { formatNote, signText } from '../../../../ledger/audit/note.ts';
-import type { AuditBatch, AuditCursor, AuditSource } from '../../../../ledger/audit/source.ts';
+import type { AuditBatch, AuditCursor } from '../../../../ledger/audit/source.ts';
 import { bytesOf } from '../../../../ledger/audit/sum-node.ts';
 import { addLeaves, rootAt } from '../../../../ledger/audit/tree.ts';
 import {
@@ -16,6 +17,7 @@ import {
   RECORD_KIND,
   SealBodyWord,
 } from '../../../../ledger/audit-layout.ts';
+import { Horizon } from '../../../../ledger/horizon.ts';
 import {
   AccountWord,
   DECISION_ROW_WORDS,
@@ -37,9 +39,11 @@ import { slotOf } from '../../../../ledger/slot.ts';
 import type { CrossingRows } from '../../../../ledger/state/channels.ts';
 import { packNote } from '../../../../ledger/testing/notes.ts';
 import { writeU64 } from '../../../../ledger/words.ts';
+import { EvenkeelError } from '../../../core/error.ts';
 import { askAtHand } from '../export/answers.ts';
 import type { ExportedLogs } from '../export/bundle.ts';
-import { hashLeaves, type LoggedUnit } from '../log/entries.ts';
+import type { BooksSource, HorizonBase } from '../log/base.ts';
+import { attachBooks, type LoggedUnit } from '../log/entries.ts';
 import { AuditStore, StoreVersion } from '../log/store.ts';
 import { AuditKeys, originOf } from '../signing/keys.ts';
 import { MadeUpNotes } from './made-up-notes.ts';
@@ -52,6 +56,7 @@ const CLUSTER = 'c0ffee';
 /** SQLite calls a database without a file by this name. */
 const IN_MEMORY = ':memory:';
 const { body } = AuditRecordWord;
+const hasher = new Hasher();
 
 export interface MadeUpTransfer {
   readonly id: bigint;
@@ -84,7 +89,7 @@ interface Sums {
 }
 
 /** The part of a unit's books that its audit log needs. */
-export type UnitBooks = AuditSource &
+export type UnitBooks = BooksSource &
   Pick<LoggedUnit, 'unit' | 'rowOf' | 'handleOf' | 'requestedAt' | 'transfersAfter' | 'notes'>;
 
 /** Gives records of one unit as its books would. */
@@ -98,6 +103,9 @@ export class MadeUpUnit implements UnitBooks {
   #accounts = 0;
   #epoch = 0;
   #clock = 1_000n;
+  #base: HorizonBase | null = null;
+  /** The books have the records from this one on. */
+  #first = 0;
 
   /** The unit has taken up these `rules`, one after the other, before it got its slots. */
   constructor(unit: number, slots: Uint16Array, rules: readonly number[] = []) {
@@ -213,6 +221,7 @@ export class MadeUpUnit implements UnitBooks {
 
   /** The cursor's event is the number of records before it. */
   read({ event }: AuditCursor, limit: number): AuditBatch {
+    if (event < this.#first) throw new EvenkeelError('archived', `before record ${this.#first}`);
     const taken = this.records.slice(event, event + limit);
     const seal = taken.findIndex((record) => kindOf(record) === RECORD_KIND.seal);
     if (seal >= 0) taken.length = seal + 1;
@@ -221,6 +230,32 @@ export class MadeUpUnit implements UnitBooks {
     const contents = taken.flatMap((_, i) => this.contents.get(event + i) ?? []);
     const row = taken.length === 0 ? 0n : timeOf(taken.at(-1)!);
     return { records, contents, cursor: { row, event: event + taken.length } };
+  }
+
+  base(): HorizonBase | null {
+    return this.#base;
+  }
+
+  /** Makes a base at a seal of this log of the unit. Ids from 2^80 up to 2^81 are retired. */
+  archive({ store, saltKey }: Pick<LoggedUnit, 'store' | 'saltKey'>, epoch: number): void {
+    const { leaf, cursor, timestamp: time, epoch: sealEpoch } = store.sealOf(epoch)!;
+    const ids = { idsFromMs: 1, idsToMs: 2, rules: [] };
+    const horizon = Horizon.of({
+      epoch,
+      time,
+      row: cursor.row,
+      root: store.rootAt(leaf + 1),
+      ...ids,
+    });
+    const former = this.#base;
+    const parts = new Map<string, Uint32Array>();
+    for (const some of makeBase({ saltKey, hasher, source: this }, former, horizon)) {
+      for (const { words, ...key } of some)
+        parts.set([key.kind, key.epoch, key.number].join(), words.slice());
+    }
+    const read: ReadPart = (...key) => parts.get(key.join()) ?? former?.read(...key) ?? null;
+    this.#base = { epoch, sealEpoch, horizon, read };
+    this.#first = cursor.event;
   }
 
   rowOf(transfer: bigint): bigint | null {
@@ -281,14 +316,13 @@ export function madeUpLogs(
   }: MadeUpOptions = {},
 ): ExportedLogs {
   const keys = new AuditKeys(`${secret}\n`, 'test');
-  const hasher = new Hasher();
   const logged = units.map((source): LoggedUnit => {
     const origin = originOf(CLUSTER, source.unit);
     const store = AuditStore.openToWrite(IN_MEMORY, origin);
     const saltKey = keys.saltKey(origin);
     store.upgrade(storeVersion);
-    store.tiles.hashLeaves = (from, to) => hashLeaves({ store, source, saltKey }, from, to);
-    const log = new AuditLog({ saltKey, hashes: store.tiles, hasher }, null);
+    attachBooks({ store, source, saltKey });
+    const log = new AuditLog({ saltKey, hashes: store.tiles, hasher }, store.image());
     for (;;) {
       store.addMark(log.size, log.cursor);
       const batch = source.read(log.cursor, 1_000);

@@ -1,7 +1,9 @@
 import { realpathSync } from 'node:fs';
 import type { Statement } from 'better-sqlite3';
+import type { StoredBase } from '../../../../ledger/audit/base.ts';
 import { mergeRecords } from '../../../../ledger/audit/merge.ts';
 import type { AuditBatch, AuditCursor, AuditSource } from '../../../../ledger/audit/source.ts';
+import type { Horizon } from '../../../../ledger/horizon.ts';
 import {
   EVENT_ROW_WORDS,
   EventRowWord,
@@ -74,6 +76,13 @@ export class AuditReader implements AuditSource {
   /** The result reads the generation that is in force now, so don't keep it. */
   get notes(): NoteReader {
     return this.#inForce().notes;
+  }
+
+  /** Gives the base that is in force now, or null. Don't keep it. */
+  base(): (StoredBase & { readonly horizon: Horizon }) | null {
+    const { archive } = this.#inForce();
+    const { base } = archive;
+    return base && { ...archive.stored(base), horizon: base.horizon };
   }
 
   /** Gives the handle of an account, or null if the books lack it. */
