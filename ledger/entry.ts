@@ -125,6 +125,15 @@ export function concernsNotes({ kind, flags }: Pick<SubBatch, 'kind' | 'flags'>)
   return kind === SubBatchKind.eraseNotes || (flags & SubBatchFlag.notes) !== 0;
 }
 
+/**
+ * Such a sub-batch decides whether accounts are created. That is decided already for the parts of a
+ * spread account, and for the members of a chain that a `complete` ends.
+ */
+export function mayAddAccounts(kind: number, flags: number): boolean {
+  const isAsked = kind === SubBatchKind.createAccounts && (flags & SubBatchFlag.parts) === 0;
+  return isAsked || kind === SubBatchKind.decide;
+}
+
 /** Returns where the notes start in a `createTransfers` that has some. */
 export function notesOf({ kind, count, flags, bodyAt }: SubBatch): number {
   return bodyAt + bodyWordsOf(kind, count, flags);
@@ -184,6 +193,7 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     (isClients ? SubBatchFlag.overUnits : 0) |
     (kind === SubBatchKind.createTransfers ? SubBatchFlag.long | SubBatchFlag.notes : 0) |
     (kind === SubBatchKind.createAccounts ? SubBatchFlag.parts : 0) |
+    (mayAddAccounts(kind, flags) ? SubBatchFlag.memoryFull : 0) |
     (kind === SubBatchKind.complete ? SubBatchFlag.amounts : 0);
   if ((flags & ~knownFlags) !== 0) malformed(`a sub-batch has the flags ${flags}`);
   let bodyWords = bodyWordsOf(kind, count, flags);

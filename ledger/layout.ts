@@ -282,6 +282,11 @@ export const SubBatchFlag = {
    * A `decide` has no notes. Its flag makes the far unit adopt RuleVersion.notes first.
    */
   notes: 1 << 7,
+  /**
+   * A server of the unit has no memory for more accounts, so a `createAccounts` or `decide` refuses
+   * new ones. The unit's leader sets this, from RuleVersion.horizon on.
+   */
+  memoryFull: 1 << 8,
 } as const;
 
 /** A gateway gives these hints about the transfers of a sub-batch. */

@@ -29,6 +29,7 @@ export const AccountStatus = {
   imported_event_timestamp_must_not_regress: 26,
   spread_flag_must_match_id: 128,
   crossing_chain_unsupported: 129,
+  memory_full: 130,
 } as const;
 
 /** These names and numbers of the results of create_transfers are a wire contract. */

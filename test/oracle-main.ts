@@ -59,7 +59,7 @@ const NAMES = {
   ),
 };
 const STATUSES = [...NAMES.accounts.values(), ...NAMES.transfers.values()].filter(
-  (name) => !/crossing_chain_unsupported|_note$/.test(name),
+  (name) => !/crossing_chain_unsupported|memory_full|_note$/.test(name),
 );
 /** A block never crosses. */
 const KINDS = Object.entries(Flag).filter(([name]) => !/linked|blocking/.test(name));

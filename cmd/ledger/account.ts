@@ -20,6 +20,10 @@ import { blockedText, isBlocked } from './block-text.ts';
 import { noAccount } from './refusal.ts';
 import { type UserDataFlags, userDataLines, userDataOf, withUserData } from './user-data.ts';
 
+const HINTS: Readonly<Record<string, string>> = {
+  memory_full: "'evenkeel status' names the server that needs more memory",
+};
+
 const ARGS_AT_ONCE = 32;
 
 export function register(program: Command): void {
@@ -110,7 +114,7 @@ async function create(
   if (!ok) {
     throw new FailedError(`account ${id} was refused: ${status}`, {
       code: status,
-      hint: status.startsWith('exists_') ? `'evenkeel account show ${id}' shows it` : undefined,
+      hint: status.startsWith('exists_') ? `'evenkeel account show ${id}' shows it` : HINTS[status],
       accountIds: [account.id],
     });
   }

@@ -62,6 +62,7 @@ export function createOwned(
   if (state.comingAccounts.has(words, at + AccountWord.id)) return InternalStatus.in_flight;
   const status = statusOfFields(words, at);
   if (status !== OK) return status;
+  if (state.isMemoryFull) return AccountStatus.memory_full;
   const { outcome } = state;
   if (state.isImport) {
     const imported = importedAccountStatus(state, words, at + AccountWord.timestamp, event);

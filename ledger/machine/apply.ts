@@ -71,6 +71,7 @@ export function applyEntry(
     state.ticket = 0;
     state.earlier = 0;
     state.notedFlag = (flags & SubBatchFlag.notes) === 0 ? 0 : TransferFlag.noted;
+    state.isMemoryFull = (flags & SubBatchFlag.memoryFull) !== 0;
     applySubBatch(state, subBatch, payload, event, results);
     state.deferred.clear();
     event += count;

@@ -23,6 +23,8 @@ it('the tables expect every public status', () => {
   const expected = new Set(lines.map((line) => line.expected));
   // This status takes more than one unit: chain-over-units.test.ts has it.
   expected.add('crossing_chain_unsupported');
+  // A unit's leader brings this one about: sim/scenarios/memory-full.test.ts has it.
+  expected.add('memory_full');
   // The tables have no notes: state/notes.test.ts expects this one.
   expected.add('exists_with_different_note');
   // The tables have no horizons: sim/scenarios/horizons.test.ts expects these.

@@ -116,6 +116,8 @@ export class LedgerState {
   isImport = false;
   /** The accounts to be created are parts of spread ones (SubBatchFlag.parts). */
   isParts = false;
+  /** New accounts are refused (SubBatchFlag.memoryFull). */
+  isMemoryFull = false;
   /** An imported transfer has this row timestamp (rowTime). */
   readonly importTime = new EventTime();
   wantsBalances = false;

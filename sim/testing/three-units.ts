@@ -31,7 +31,10 @@ export class ThreeUnits {
   constructor(options: Partial<WorldOptions> = {}) {
     this.world = new World({ seed: SEED, units: UNITS.length, ...options });
     this.world.start();
-    this.until(() => this.#owners() !== null && leadersAreHome(this.world));
+    this.until(() => {
+      if (options.copies !== undefined) this.world.followRegistry();
+      return this.#owners() !== null && leadersAreHome(this.world);
+    });
     this.customers = UNITS.map((unit) => this.accountIn(unit));
   }
 

@@ -54,6 +54,8 @@ export interface WorldOptions {
   readonly booksForget?: boolean;
   /** Only what differs from the usual settings is told. */
   readonly server?: Partial<ServerOptions>;
+  /** Gives the settings in which one server differs from the others. */
+  readonly serverOf?: (id: ServerId) => Partial<ServerOptions>;
   readonly watch?: Watcher;
   readonly log?: (timeUs: number, server: ServerId, level: string, text: string) => void;
   /** The process of a server has ended, however it did. */
@@ -179,11 +181,11 @@ export class World {
     topology: Topology,
     founders: readonly ServerId[] = topology.servers.map((place) => place.id),
   ): Host {
-    const { seed, server: settings, watch, log } = this.#options;
+    const { seed, server: settings, serverOf, watch, log } = this.#options;
     return new Host({
       scheduler: this.scheduler,
       seed,
-      server: { ...serverOptions(id, zone, topology), founders, ...settings },
+      server: { ...serverOptions(id, zone, topology), founders, ...settings, ...serverOf?.(id) },
       busy: this.#busy,
       bucket: this.bucket.from(id),
       promoted: ({ far }) => {

@@ -66,6 +66,10 @@ export class Health {
     return this.#peers.isInTouch(peer, this.#nowMs());
   }
 
+  isMemoryFull(peer: ServerId): boolean {
+    return this.#peers.isMemoryFull(peer);
+  }
+
   /** The newest rules that the peer can apply, as its envelopes tell (PeerViews). */
   ruleVersionOf(peer: ServerId): number {
     return this.#peers.ruleVersionOf(peer, this.#nowMs());

@@ -22,6 +22,8 @@ export interface PeerView {
   logEnd: number;
   /** The newest rules that the peer can apply. */
   ruleVersion: number;
+  /** The peer has last said that it has no memory for more accounts. This outlasts its silence. */
+  isMemoryFull: boolean;
   /** The round trip is null until the peer has answered. */
   rttMs: number | null;
   /** The peer's wall clock minus ours. */
@@ -46,6 +48,7 @@ export class PeerViews {
     view.isSick = message.isSick;
     view.stallMs = message.stoodMs;
     view.ruleVersion = message.ruleVersion;
+    view.isMemoryFull = message.isMemoryFull ?? view.isMemoryFull;
     view.logEnd = isAnother ? message.logEnd : Math.max(view.logEnd, message.logEnd);
     const sentMs = message.echoUs / 1_000;
     if (message.echoUs !== 0) view.answeredMs = nowMs;
@@ -117,6 +120,10 @@ export class PeerViews {
     return view !== undefined && isFresh(view, nowMs) ? view.ruleVersion : 0;
   }
 
+  isMemoryFull(peer: ServerId): boolean {
+    return this.#view(peer)?.isMemoryFull ?? false;
+  }
+
   #view(peer: ServerId): PeerView | undefined {
     return this.all.find(({ server }) => server === peer);
   }
@@ -131,6 +138,7 @@ export class PeerViews {
       stallMs: 0,
       logEnd: 0,
       ruleVersion: 0,
+      isMemoryFull: false,
       rttMs: null,
       clockOffsetMs: null,
     };

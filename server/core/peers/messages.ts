@@ -51,6 +51,11 @@ export interface EnvelopeMessage {
   readonly stoodMs: number;
   /** The newest rules that the sender can apply (Release). */
   readonly ruleVersion: number;
+  /**
+   * True if the sender has no memory for more accounts. Servers before RuleVersion.horizon don't
+   * tell, and must never be told: they would refuse the frame.
+   */
+  readonly isMemoryFull?: boolean;
   /** Each heartbeat is four numbers: unit, term, commit and read context. */
   readonly beats: readonly number[];
   /** Each reply to a heartbeat is three numbers: unit, term and read context. */

@@ -1,5 +1,14 @@
-import { describe, expect, it } from 'vitest';
-import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { asEntryWords } from '../../../ledger/entry.ts';
+import {
+  createAccountsSubBatch,
+  EntryBuilder,
+  unitInitSubBatch,
+} from '../../../ledger/entry-builder.ts';
+import { emptyImage } from '../../../ledger/fold.ts';
+import { AccountWord, RECORD_WORDS, SLOT_COUNT } from '../../../ledger/layout.ts';
+import { Machine } from '../../../ledger/machine/machine.ts';
+import { accountOf, packAccounts } from '../../../ledger/testing/records.ts';
 import { Scope } from '../access/scope.ts';
 import { READ_HISTORY_ROWS_MAX } from '../limits.ts';
 import { putU64 } from '../words.ts';
@@ -50,6 +59,26 @@ describe('a query of accounts', () => {
     expect(ofLedger({ toTimestamp: at(3) - 1n, reversed: true })).toEqual([2]);
     expect(ofLedger({ ledger: 1 })).toEqual([]);
     expect([...looked]).toEqual([4, 2]);
+  });
+
+  it.each([1, 999])('reads no more for one ledger than its accounts beside %i others', (others) => {
+    const idFilter = { bytesMax: 0, windowIds: 1 };
+    const machine = Machine.load(
+      { unit: 1, hashSeed: 1, residentTransfersMax: 1, idFilter },
+      emptyImage(1),
+    );
+    const accounts = Array.from({ length: 5 * (others + 1) }, (_, i) =>
+      accountOf({ id: BigInt(i + 1), ledger: 1 + (i % (others + 1)) }),
+    );
+    const builder = new EntryBuilder();
+    builder.add(unitInitSubBatch(1, new Uint16Array(SLOT_COUNT).fill(1)));
+    builder.add(createAccountsSubBatch(packAccounts(accounts), accounts.length));
+    const entry = asEntryWords(builder.finish(1n));
+    machine.missing(entry);
+    machine.apply(1, 1, entry, [], []);
+    const read = vi.spyOn(machine, 'readAccount');
+    expect(found({ ledger: 2 }, { machine, books: new ModelUnit().books })).toHaveLength(5);
+    expect([machine.accountCount, read.mock.calls.length]).toEqual([accounts.length, 5]);
   });
 
   it('leaves out accounts that were created after the time of the balances', () => {

@@ -34,6 +34,8 @@ export interface ServerOptions {
   readonly logKeepBytes: number;
   /** DiskRoom keeps this much of the disk free. */
   readonly diskReserveBytes: number;
+  /** With so many accounts in its replicas, the server's units refuse new ones. The default is no limit. */
+  readonly accountsMax?: number;
   readonly residentTransfersMax: number;
   /**
    * A voter that is silent for this long gives its vote to another server (MembershipReconciler).

@@ -31,6 +31,7 @@ import { placementOf, REGISTRY_UNIT, slotOwners } from '../topology.ts';
 import { LedgerUnit } from '../unit/unit.ts';
 import type { Environment } from './environment.ts';
 import type { Flushes } from './flushes.ts';
+import { accountsIn } from './memory.ts';
 import type { ServerOptions } from './options.ts';
 import type { Replicas } from './replicas.ts';
 import type { Rounds } from './rounds.ts';
@@ -47,12 +48,16 @@ export function openPeers(
   cluster: Cluster,
   health: Health,
   log: Log,
+  replicas: Replicas,
 ): PeerPort {
   return new PeerPort({
     self: options.self,
     clock: env.clock,
     cluster,
-    send: (to, message) => env.send(to, message),
+    send: (to, message) => {
+      const tells = message.type === 'envelope' && health.ruleVersionOf(to) >= RuleVersion.horizon;
+      env.send(to, tells ? { ...message, isMemoryFull: isFull(options, replicas) } : message);
+    },
     isInTouch: (peer) => health.isInTouch(peer),
     head: () => ({
       epoch: env.epoch,
@@ -62,6 +67,10 @@ export function openPeers(
       ruleVersion: options.release.ruleVersion,
     }),
   });
+}
+
+function isFull({ accountsMax }: ServerOptions, replicas: Replicas): boolean {
+  return accountsMax !== undefined && accountsIn(replicas.units) >= accountsMax;
 }
 
 export function openCopies(
@@ -188,6 +197,8 @@ export function openUnit(shared: SharedParts, registry: RegistryUnit, unit: numb
       doAllKnow: (ruleVersion) => doAllKnow(shared, ruleVersion),
       isRegistered: () => registry.topology !== null,
       horizon: () => registry.horizon,
+      isMemoryFull: (server) =>
+        server === options.self ? isFull(options, shared.replicas) : health.isMemoryFull(server),
       isInside: shared.isInside,
       unpacker: shared.unpacker,
       gate: shared.hold,

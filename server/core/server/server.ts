@@ -154,7 +154,7 @@ export class Server implements PeerHandlers {
       flushed: (promised, callbacks) => this.#flushed(promised, callbacks),
       failed: (error) => this.#fail(error),
     });
-    this.#peers = openPeers(options, env, cluster, health, this.#log);
+    this.#peers = openPeers(options, env, cluster, health, this.#log, replicas);
     this.#router = new Router({
       self,
       epoch: env.epoch,

@@ -35,6 +35,7 @@ function proposedRules(ruleVersion: number, peerKnows: number, allKnow = peerKno
     doAllKnow: (version: number) => version <= allKnow,
     isRegistered: () => true,
     horizon: () => null,
+    isMemoryFull: () => false,
     isFlushing: () => false,
     onWork: () => {},
   };

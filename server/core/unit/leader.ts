@@ -21,7 +21,13 @@ import type { UnitEnvironment } from './environment.ts';
 import { Expiry } from './expiry.ts';
 import { HorizonProposer } from './horizon-proposer.ts';
 import { Proposals } from './proposals.ts';
-import { hasHints, needsHints, needsNoteRules, withoutHints } from './sub-batches.ts';
+import {
+  hasHints,
+  needsHints,
+  needsNoteRules,
+  refusingAccounts,
+  withoutHints,
+} from './sub-batches.ts';
 import { GivenTurns } from './turns.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
 
@@ -41,6 +47,8 @@ export interface UnitLeaderOptions {
   readonly isRegistered: () => boolean;
   /** The horizon that this server's replica of the registry has. */
   readonly horizon: () => ClusterHorizon | null;
+  /** True if that server, which may be this one, has no memory for more accounts. */
+  readonly isMemoryFull: (server: ServerId) => boolean;
   /** True while a new entry would have to wait for the next flush of the log anyway. */
   readonly isFlushing: () => boolean;
   /** Something has come in by itself, so the unit must take part in the next round. */
@@ -271,7 +279,8 @@ export class UnitLeader {
     const all = hasTurns
       ? [{ words: turns, done: () => {}, request: null }, ...proposals]
       : proposals;
-    for (const proposal of all) builder.add(proposal.words);
+    const isFull = this.#isMemoryFull();
+    for (const { words } of all) builder.add(isFull ? refusingAccounts(words) : words);
     const payload = builder.finish(timestamp, Math.max(this.#ruleVersion, RuleVersion.common));
     const mayPack = this.#ruleVersion >= RuleVersion.packedEntries;
     const proposed = this.#group.propose(mayPack ? packEntry(payload) : payload);
@@ -283,6 +292,14 @@ export class UnitLeader {
     if (events > 0n) this.#lastStamped = timestamp + events - 1n;
     this.#proposals.proposed(proposed.index, proposed.term, all);
     return true;
+  }
+
+  /** Every replica must hold a new account, so one without memory for it is enough. */
+  #isMemoryFull(): boolean {
+    if (this.#ruleVersion < RuleVersion.horizon) return false;
+    const { voters, outgoing, learners } = this.#group.raft.membership;
+    const { isMemoryFull } = this.#options;
+    return voters.some(isMemoryFull) || outgoing.some(isMemoryFull) || learners.some(isMemoryFull);
   }
 
   #nextTimestamp(): bigint {

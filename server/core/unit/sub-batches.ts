@@ -1,4 +1,4 @@
-import { concernsNotes } from '../../../ledger/entry.ts';
+import { concernsNotes, mayAddAccounts } from '../../../ledger/entry.ts';
 import {
   HintWord,
   RECORD_WORDS,
@@ -47,6 +47,13 @@ export function withoutHints(subBatch: Uint32Array): Uint32Array {
   plain[SubBatchWord.kindAndFlags]! &= ~((SubBatchFlag.hints | SubBatchFlag.amounts) << 16);
   plain[SubBatchWord.bodyWords] = plain.length - SUB_BATCH_HEADER_WORDS;
   return plain;
+}
+
+/** Makes a sub-batch that refuses new accounts. Any other comes back as it is. */
+export function refusingAccounts(subBatch: Uint32Array): Uint32Array {
+  const word = subBatch[SubBatchWord.kindAndFlags]!;
+  if (!mayAddAccounts(word & 0xffff, word >>> 16)) return subBatch;
+  return subBatch.with(SubBatchWord.kindAndFlags, word | (SubBatchFlag.memoryFull << 16));
 }
 
 function endOfRecords(subBatch: Uint32Array): number {

@@ -1,4 +1,6 @@
+import { totalmem } from 'node:os';
 import type { Release } from '../../core/release.ts';
+import { accountsMaxOf } from '../../core/server/memory.ts';
 import type { ServerOptions } from '../../core/server/server.ts';
 import type { ServerConfig } from './config.ts';
 
@@ -34,6 +36,12 @@ export function coreOptions(
     logCacheBytes: limits.logCacheBytes,
     logKeepBytes: limits.logKeepBytes,
     diskReserveBytes: limits.diskReserveBytes,
+    accountsMax: accountsMaxOf(memoryOf(config)),
     residentTransfersMax: limits.residentTransfersMax,
   };
+}
+
+/** Without a limit a cgroup reports 0, or more than the machine has. */
+export function memoryOf({ limits }: ServerConfig): number {
+  return limits.memoryBytes || Math.min(totalmem(), process.constrainedMemory() || Infinity);
 }

@@ -175,6 +175,11 @@ const limitsSchema = z.strictObject({
       "With less free space on the log's disk, the server stops leading. With less than half of it, the server also stops accepting log entries, but still votes.",
     unit: 'bytes',
   }),
+  memoryBytes: bytes(0, 64 * 1_048_576 * MIB, 0).meta({
+    description:
+      "The memory that the server reckons with when it decides whether new accounts fit. 0 means the limit of its cgroup, or else the machine's memory. Set it if the server shares its machine.",
+    unit: 'bytes',
+  }),
   peerQueueBytes: bytes(4 * MIB, 1_024 * MIB, 32 * MIB).meta({
     description:
       'How much replication data may be queued for one peer. Beyond it the oldest messages are dropped, and sent again later.',

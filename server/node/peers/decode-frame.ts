@@ -18,8 +18,10 @@ import {
   ENTRY_NUMBERS,
   ENTRY_PAYLOAD,
   ENVELOPE_BEATS,
+  ENVELOPE_MEMORY,
   ENVELOPE_RULES,
   FRAME_MESSAGES,
+  Memory,
   NUMBERS,
   VARINT,
 } from './frame-fields.ts';
@@ -211,6 +213,7 @@ export class FrameDecoder {
       isSick: isSick !== 0,
       stoodMs,
       ruleVersion: f[ENVELOPE_RULES] ?? 0,
+      ...(f[ENVELOPE_MEMORY] && { isMemoryFull: f[ENVELOPE_MEMORY] === Memory.full }),
       beats,
       acks,
     };
@@ -244,6 +247,8 @@ export class FrameDecoder {
       const field = tag >>> 3;
       if ((tag & 7) === VARINT && field > 0 && field <= numbers) fields[field] = uint(reader);
       else if (tag === ((ENVELOPE_RULES << 3) | VARINT) && lists !== undefined)
+        fields[field] = uint(reader);
+      else if (tag === ((ENVELOPE_MEMORY << 3) | VARINT) && lists !== undefined)
         fields[field] = uint(reader);
       else if (tag === ((bytesField << 3) | BYTES) && bytesField !== 0) {
         const bytesEnd = endOf(reader, end);

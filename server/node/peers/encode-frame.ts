@@ -21,8 +21,10 @@ import {
   ENTRY_PAYLOAD,
   ENVELOPE_ACKS,
   ENVELOPE_BEATS,
+  ENVELOPE_MEMORY,
   ENVELOPE_RULES,
   FRAME_MESSAGES,
+  Memory,
   REPLY_BODY,
   REQUEST_BODY,
   SNAPSHOT_MEMBERSHIP,
@@ -98,6 +100,8 @@ function putEnvelope(writer: Writer, message: EnvelopeMessage): void {
   putPacked(writer, ENVELOPE_BEATS, message.beats);
   putPacked(writer, ENVELOPE_ACKS, message.acks);
   putUint(writer, ENVELOPE_RULES, message.ruleVersion);
+  if (message.isMemoryFull !== undefined)
+    putUint(writer, ENVELOPE_MEMORY, message.isMemoryFull ? Memory.full : Memory.free);
   writer.ldelim();
 }
 

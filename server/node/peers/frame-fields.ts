@@ -50,3 +50,5 @@ export const BYTES_FIELDS: Readonly<Record<number, number>> = {
 export const ENVELOPE_BEATS = 8;
 export const ENVELOPE_ACKS = 9;
 export const ENVELOPE_RULES = 10;
+export const ENVELOPE_MEMORY = 11;
+export const Memory = { free: 1, full: 2 } as const;

@@ -163,6 +163,15 @@ describe('every message', () => {
     });
   }
 
+  test.each([
+    [false, 1],
+    [true, 2],
+  ])('tells that memory is full: %s', (isMemoryFull, memory) => {
+    const frame = encodeFrame([{ ...ENVELOPE, isMemoryFull }], RELEASE.protocol.max);
+    expect(decode(frame)).toEqual([{ ...ENVELOPE, isMemoryFull }]);
+    expect(LaneFrame.decode(frame)).toMatchObject({ messages: [{ envelope: { memory } }] });
+  });
+
   test('is left out if the peer is too old to know it', () => {
     const cancel: PeerMessage = { ...REQUEST, kind: RequestKind.cancel };
     const relayed: PeerMessage = { type: 'relay', from: 7, to: 8, message: cancel };

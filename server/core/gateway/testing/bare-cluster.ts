@@ -328,6 +328,7 @@ export class BareCluster {
         doAllKnow: (ruleVersion) => ruleVersion <= this.ruleVersion,
         isRegistered: () => true,
         horizon: () => null,
+        isMemoryFull: () => false,
         isFlushing: () => false,
         onWork: () => {},
       },

@@ -1,0 +1,94 @@
+import { expect, it, vi } from 'vitest';
+import { AccountFlag, ResultWord, RuleVersion } from '../../ledger/layout.ts';
+import { spreadId } from '../../ledger/model/fields.ts';
+import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
+import { accountOf, packAccounts } from '../../ledger/testing/records.ts';
+import { RELEASE } from '../../server/core/release.ts';
+import { accountsMaxOf } from '../../server/core/server/memory.ts';
+import { LEDGER, statusesOf, ThreeUnits, UNITS } from '../testing/three-units.ts';
+
+const { created, exists, memory_full, linked_event_failed } = AccountStatus;
+const account = (id: bigint, flags = 0) => accountOf({ id, ledger: LEDGER, flags });
+
+it('keeps a tenth of the memory free, and leaves a small server some accounts', () => {
+  expect(accountsMaxOf(128e9)).toBe(206_526_158);
+  expect(accountsMaxOf(2 ** 30)).toBe(780_903);
+});
+
+it('refuses new accounts once a follower is full, and nothing else', () => {
+  const units = new ThreeUnits({ serverOf: (id) => (id === 3 ? { accountsMax: 3 } : {}) });
+  const machinesOf = (server: number) =>
+    units.world.host(server).server!.units.map(({ machine }) => machine);
+  pass(units, 500);
+  const first = units.customers.map((id) => account(id));
+  expect(units.create(first)).toEqual([created, created, created]);
+  pass(units, 200);
+  // Server 3 is full now, though no unit has more than one account.
+  const more = UNITS.map((unit) => account(units.accountIn(unit, 100n)));
+  const refused = [memory_full, memory_full, memory_full];
+  expect(units.create([...more, ...first])).toEqual([...refused, exists, exists, exists]);
+  expect(units.create([account(spreadId(1), AccountFlag.spread)])).toEqual([memory_full]);
+  const chain = [{ ...more[0]!, flags: AccountFlag.linked }, more[1]!];
+  expect(units.create(chain)).toEqual([memory_full, linked_event_failed]);
+
+  const [debit, credit] = units.customers as [bigint, bigint];
+  const booked = units.book({ id: 1n, debit, credit, amount: 5n });
+  expect(booked[ResultWord.status]).toBe(TransferStatus.created);
+  pass(units, 200);
+  // The transfer has made a clearing account in each of its units.
+  expect(machinesOf(3).map(({ accountCount }) => accountCount)).toEqual([2, 2, 1]);
+
+  // A server that is down needs its memory when it comes back.
+  units.world.kill(3);
+  pass(units, 2_000);
+  let statuses: number[] = [];
+  units.gateway(1).createAccounts(packAccounts(more), more.length, (_, results) => {
+    statuses = statusesOf(results);
+  });
+  units.until(() => statuses.length > 0);
+  expect(statuses).toEqual(refused);
+});
+
+it('creates a chain or a spread account whole or not at all, if only some units are full', () => {
+  const zones = ['hz1', 'hz2', 'sh1', 'hz1', 'hz2', 'sh1'];
+  const options = { copies: 3, servers: zones.map((zone, i) => ({ id: i + 1, zone })) };
+  const trial = new ThreeUnits(options);
+  pass(trial, 1_000);
+  const heldBy = (id: number) => trial.world.host(id).server!.units.map(({ unit }) => unit);
+  const roomy = trial.unitOf(spreadId(1));
+  const small = options.servers.find(
+    ({ id }) => heldBy(id).length > 0 && !heldBy(id).includes(roomy),
+  )!.id;
+  const full = heldBy(small)[0]!;
+
+  const units = new ThreeUnits({
+    ...options,
+    serverOf: (id) => (id === small ? { accountsMax: 0 } : {}),
+  });
+  pass(units, 1_000);
+  const [fits, lacks] = [units.accountIn(roomy), units.accountIn(full)];
+  const chain = [account(fits, AccountFlag.linked), account(lacks)];
+  expect(units.create(chain)).toEqual([linked_event_failed, memory_full]);
+  expect(units.create([account(fits), account(lacks)])).toEqual([created, memory_full]);
+
+  expect(units.create([account(spreadId(1), AccountFlag.spread)])).toEqual([created]);
+  pass(units, 200);
+  expect(units.world.host(small).server!.unit(full)!.machine.accountCount).toBe(1);
+});
+
+it('tells an older server nothing of memory, and refuses nothing in its units', () => {
+  const release = { ...RELEASE, ruleVersion: RuleVersion.horizon - 1 };
+  const units = new ThreeUnits({ serverOf: (id) => (id === 3 ? { release } : { accountsMax: 0 }) });
+  const spies = [2, 3].map((id) => vi.spyOn(units.world.host(id), 'receive'));
+  pass(units, 500);
+  expect(units.create([account(1n)])).toEqual([created]);
+  const told = spies.map(({ mock }) =>
+    mock.calls.some(([from, frame]) => from === 1 && frame.some((one) => 'isMemoryFull' in one)),
+  );
+  expect(told).toEqual([true, false]);
+});
+
+function pass(units: ThreeUnits, ms: number): void {
+  const untilUs = units.world.scheduler.nowUs + ms * 1_000;
+  units.until(() => units.world.scheduler.nowUs >= untilUs);
+}
