@@ -1,7 +1,7 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { GetTopologyResponseSchema, Survives } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { plain } from './messages.ts';
-import type { Ledger, Topology } from './types.ts';
+import type { Forecast, Ledger, Topology } from './types.ts';
 
 const ROLES = ['unspecified', 'none', 'follower', 'candidate', 'leader', 'learner'] as const;
 
@@ -16,7 +16,18 @@ export function decodeTopology(bytes: Uint8Array): Topology {
     hasCopy: unit.hasCopy || hasAll,
   }));
   const ledgers = topology.ledgers.map(ledgerOf);
-  return { ...topology, survives: ruleOf(topology.survives), units, ledgers };
+  const forecast = topology.forecast && { forecast: forecastOf(topology.forecast) };
+  return { ...topology, survives: ruleOf(topology.survives), units, ledgers, ...forecast };
+}
+
+/** On the wire, days that are not known are -1. */
+function forecastOf(forecast: Forecast): Forecast {
+  const known = (days: number | null) => (days === -1 ? null : days);
+  return {
+    ...forecast,
+    diskDays: known(forecast.diskDays),
+    memoryDays: known(forecast.memoryDays),
+  };
 }
 
 /** A ledger without a currency code lacks the field. */

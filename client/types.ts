@@ -234,6 +234,8 @@ export interface Topology {
         readonly keptBytes: number;
       }
     | undefined;
+  /** How long the answering server's disk and memory will last. Absent from older releases. */
+  readonly forecast?: Forecast | undefined;
   /** Browsers reach the console of the answering server at this host:port, if it has one. */
   readonly console?: { readonly address: string } | undefined;
   /** What a new server must know of the others. Servers up to 0.2.0 don't tell. */
@@ -411,4 +413,27 @@ export interface TopologyUnit {
    * it is not ahead.
    */
   readonly timeAheadMs: number;
+}
+
+/** An extrapolation from the growth of a server's replicas. */
+export interface Forecast {
+  /** Growth has been measured for this long. 0 means that it is not known yet. */
+  readonly measuredMs: number;
+  /** Null if the replicas do not grow, or their growth is not known yet. */
+  readonly diskDays: number | null;
+  /** Free space beyond the reserve, and the free pages inside books and audit logs. */
+  readonly diskRoomBytes: number;
+  readonly diskBytesPerDay: number;
+  /** Days until new accounts get `memory_full`: 0 if they do now, and null as for the disk. */
+  readonly memoryDays: number | null;
+  readonly memoryBytes: number;
+  /** The accounts in all of the server's replicas. From `accountsMax` on, new ones are refused. */
+  readonly accounts: number;
+  readonly accountsMax: number;
+  /** The pages in use of all books and audit logs of the server. */
+  readonly replicaBytes: number;
+  /** An empty server would need about this long to receive them. */
+  readonly replicaSeconds: number;
+  /** False if the server has not received a large replica yet, so that the rate is assumed. */
+  readonly isReplicaRateMeasured: boolean;
 }

@@ -65,6 +65,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "Requests are refused because a leader's disk is full"
+      - alert: EvenkeelFillsUp
+        expr: evenkeel_time_until_full_seconds < 30 * 86400
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "The {{ $labels.resource }} of {{ $labels.instance }} is full in less than 30 days"
       - alert: EvenkeelServerDown
         expr: up{job=~"evenkeel.*"} == 0
         for: 1m

@@ -12,6 +12,7 @@ import { ageText, table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { type Answer, askAll, silentTexts, topologiesOf } from './ask-servers.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 import { type ServersFlags, withServers } from './connect.ts';
+import { forecastLines } from './forecast-text.ts';
 import { isAdrift, isHealthy, lastingCopies, lookPastHandovers } from './health.ts';
 import { layoutLines, layoutReport } from './layout-text.ts';
 import { outageText } from './outage.ts';
@@ -139,6 +140,7 @@ export function describe(answers: readonly Answer[]): string {
     table(rows),
     ...(layout === null ? [] : layoutLines(layout)),
     ...(topologies.length === 0 ? [] : promotionLines(topologies)),
+    ...forecastLines(topologies),
     ...(topologies.some(({ access }) => access?.inForce) ? ['rights are in force'] : []),
     ...notes.map((text) => coloured('yellow', text)),
     ...faults.map((text) => coloured('red', text)),

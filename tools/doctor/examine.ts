@@ -1,13 +1,15 @@
 import { loadConfig, type ServerConfig } from '../../server/node/config/config.ts';
 import { membersOf } from '../../server/node/process/members.ts';
 import { visit } from '../../server/node/process/visit.ts';
+import { answersOf } from './answers.ts';
 import { clockFindings } from './clocks.ts';
 import { checkCredentials } from './credentials.ts';
 import { diskFindings, restoredFindings } from './disk.ts';
 import { encryptionFinding } from './encryption.ts';
 import { exposureFindings, settingFindings } from './exposure.ts';
 import { fileFindings } from './files.ts';
-import { type Finding, fail, reasonOf, warn } from './finding.ts';
+import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
+import { forecastFindings } from './forecast.ts';
 import { openFilesFinding, openFilesMax } from './open-files.ts';
 import { portFindings } from './ports.ts';
 import { serverFindings, versionFindings } from './servers.ts';
@@ -48,8 +50,11 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
   const rows = [here, ...members.filter((row) => row !== self || !isDirect)];
   const visits = await Promise.all(rows.map((row) => visit(row, config.server, tls)));
   const [own, ...others] = visits;
+  const forecast = answersOf(config, [own!])[0]?.topology.forecast;
+  const unknown = 'how long disk and memory last is known only while this server runs this release';
   return [
     ...onMachine,
+    ...(forecast ? forecastFindings(forecast) : [ok('disk_growth', unknown)]),
     ...(await portFindings(config, own!)),
     ...exposureFindings(config, visits),
     ...serverFindings(config, keys, own!, others),

@@ -6,6 +6,9 @@ export type Check =
   | 'files'
   | 'tokens'
   | 'disk'
+  | 'disk_growth'
+  | 'memory'
+  | 'new_replica'
   | 'encryption'
   | 'open_files'
   | 'ports'
@@ -22,6 +25,10 @@ export interface Finding {
   readonly message: string;
   /** Says what to do. Every finding but `ok` has one. */
   readonly hint?: string;
+  /** `disk_growth` and `memory` have the days left, which are null if no growth is known. */
+  readonly days?: number | null;
+  /** `new_replica` has the time that one would take. */
+  readonly seconds?: number;
 }
 
 export function ok(check: Check, message: string): Finding {

@@ -3,6 +3,7 @@ import { create } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import {
   ArbiterStatusSchema,
+  ForecastSchema,
   PromotionSchema,
   Role,
   ServerSchema,
@@ -18,6 +19,7 @@ const FIGURES: Figures = {
   issuers: [{ issuer: 'id', keys: { problem: 'HTTP 503' } }],
   topology: {
     ...TOPOLOGY,
+    forecast: create(ForecastSchema, { diskDays: 2, memoryDays: -1 }),
     promotion: create(PromotionSchema, { farServerIds: [2], state: 'promotable', lossMs: 24n }),
     arbiter: create(ArbiterStatusSchema, { state: 'alone', problem: 'timed out' }),
     tls: create(TlsSchema, {
@@ -107,6 +109,7 @@ it('and of the server itself', async () => {
     'evenkeel_peer_heard{peer="1"} 1',
     'evenkeel_peer_heard{peer="3"} 0',
     'evenkeel_peer_heard{peer="4"} 0',
+    'evenkeel_time_until_full_seconds{resource="disk"} 172800',
   ]);
 });
 

@@ -89,7 +89,7 @@ export const METRICS = {
   },
   evenkeel_unit_books_bytes: {
     type: 'gauge',
-    help: "Size of this replica's books on disk.",
+    help: "Size of this replica's books on disk, without their free pages.",
     ...ofUnits(({ booksBytes }) => booksBytes),
   },
   evenkeel_unit_open_crossings: {
@@ -253,6 +253,16 @@ export const METRICS = {
           const isHeard = peers.some((one) => one.server === id && one.heardMsAgo <= HEARD_MS);
           return [Number(isHeard), id];
         }),
+  },
+  evenkeel_time_until_full_seconds: {
+    type: 'gauge',
+    help: 'Time until the disk is full, or the memory takes no more accounts, at the measured growth. Absent while no growth is known.',
+    label: 'resource',
+    samples: ({ topology: { forecast } }) =>
+      (['disk', 'memory'] as const).flatMap((resource) => {
+        const days = forecast?.[`${resource}Days`] ?? -1;
+        return days < 0 ? [] : [[days * 86_400, resource] as const];
+      }),
   },
   process_resident_memory_bytes: {
     type: 'gauge',

@@ -231,6 +231,24 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelFillsUp: [
+    {
+      what: 'a disk that lasts a week',
+      at: '65m',
+      series: { [`evenkeel_time_until_full_seconds{${a},resource="disk"}`]: '604800x720 604800' },
+      sounds: [
+        [{ ...AT_A, resource: 'disk', ...TICKET }, 'The disk of a is full in less than 30 days'],
+      ],
+    },
+    {
+      what: 'memory that lasts a year',
+      at: '65m',
+      series: {
+        [`evenkeel_time_until_full_seconds{${a},resource="memory"}`]: '31536000x720 31536000',
+      },
+      sounds: [],
+    },
+  ],
   EvenkeelServerDown: [
     {
       what: 'a server that is down',

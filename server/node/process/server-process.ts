@@ -30,7 +30,7 @@ import { openFeed } from '../books/storage/commit-feed.ts';
 import { StorageThread } from '../books/storage/storage-thread.ts';
 import { linkProblems } from '../config/checks.ts';
 import { type ServerConfig, warningsOf } from '../config/config.ts';
-import { coreOptions } from '../config/core-options.ts';
+import { coreOptions, memoryOf } from '../config/core-options.ts';
 import { serveConsole } from '../console/console.ts';
 import { WriteTimes } from '../console/write-times.ts';
 import { type DataFolder, openDataFolder } from '../files/data-folder.ts';
@@ -52,6 +52,7 @@ import { createUserServer, registerServices, type ServicesHandle } from '../serv
 import type { ServerTls } from '../tls/server-tls.ts';
 import { type ControlStatus, type ServerWork, startControl } from './control.ts';
 import { feedsOf } from './feeds.ts';
+import { Forecaster } from './forecaster.ts';
 import { memberChannels, openTls } from './members.ts';
 import { answerProbesWhileOpening } from './opening-probes.ts';
 import { Readiness } from './readiness.ts';
@@ -97,6 +98,7 @@ export class ServerProcess {
   readonly #readiness: Readiness;
   readonly #audit: Audit | null;
   readonly #archiver: Archiver | null;
+  readonly #forecaster: Forecaster;
   readonly #calls: ServerCalls;
   readonly #flushThread = new FlushThread();
   readonly #arbiter = new ArbiterThread();
@@ -290,6 +292,7 @@ export class ServerProcess {
         log('error', 'a request failed with an internal error', { error: String(error) }),
     });
     this.#readiness = new Readiness(config.server, this.#core, this.#access.authority);
+    this.#forecaster = new Forecaster(folder.path, memoryOf(config), this.#core.units, this.#audit);
     this.#healthTimer = setInterval(() => this.#lookAtHealth(), HEALTH_MS);
     this.#cutOffTimer = setInterval(
       () => this.#input(() => this.#core.sendClientsAwayIfCutOff()),
@@ -362,6 +365,7 @@ export class ServerProcess {
     this.#arbiter.close();
     await this.#access.close();
     this.#archiver?.close();
+    await this.#forecaster.close();
     await this.#audit?.close();
     await this.#storage.close();
     await Promise.all(this.#removals);
@@ -486,8 +490,12 @@ export class ServerProcess {
 
   #topology(): GetTopologyResponse {
     const { path } = this.#folder;
-    const view = this.#view((unit) => databaseBytes(booksFile(booksFolder(path), unit)));
-    return { ...view, usage: usageOf(path, this.#core, view.units) };
+    const view = this.#view((unit) => {
+      const fileBytes = databaseBytes(booksFile(booksFolder(path), unit));
+      return Math.max(0, fileBytes - this.#forecaster.freeBytesOfBooks(unit));
+    });
+    const forecast = this.#forecaster.forecast(Number(view.roomBytes));
+    return { ...view, usage: usageOf(path, this.#core, view.units), forecast };
   }
 
   #view(booksBytes: (unit: number) => number): GetTopologyResponse {

@@ -10,6 +10,7 @@ import { rootAt, type TreeHead } from '../../../../ledger/audit/tree.ts';
 import { invariant } from '../../../../ledger/invariant.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { takeInWal } from '../../books/file/leftover-wal.ts';
+import { type Pages, pagesOf } from '../../books/file/pages.ts';
 import { wordsOf } from '../../books/file/sealed.ts';
 import { archived, type Base } from './base.ts';
 import { EpochEntries } from './epochs-entries.ts';
@@ -518,6 +519,10 @@ export class AuditStore {
 
   close(): void {
     this.#database.close();
+  }
+
+  get pages(): Pages {
+    return pagesOf(this.#database);
   }
 }
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Hasher } from '../../../../ledger/audit/hasher.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { booksFile } from '../../books/file/connection.ts';
+import type { Pages } from '../../books/file/pages.ts';
 import { type Commit, release } from '../../books/storage/commit-feed.ts';
 import { EpochsFollower, type HeardEntries } from '../log/epochs-follower.ts';
 import type { UnitStores } from '../log/epochs-heads.ts';
@@ -126,6 +127,14 @@ export class Auditor {
     // What has failed is tried again with the next news, and not at once.
     this.#sealsAreDue = this.#epochs?.open === null || this.#isOpening;
     return false;
+  }
+
+  /** Gives the sizes of the units' stores, but for those that are still being made from the books. */
+  get pages(): Map<number, Pages> {
+    const pages = new Map<number, Pages>();
+    for (const [unit, { open, progress }] of this.#byUnit)
+      if (open !== null && progress.wasLevel) pages.set(unit, open.store.pages);
+    return pages;
   }
 
   get progress(): LogProgress[] {

@@ -1,3 +1,4 @@
+import type { Pages } from '../../books/file/pages.ts';
 import type { FeedEnd } from '../../books/storage/commit-feed.ts';
 import type { HeardEntries } from '../log/epochs-follower.ts';
 import type { LogProgress } from '../log/progress.ts';
@@ -42,6 +43,7 @@ export interface Questions {
   lackingEpochs(isBehind: boolean): readonly number[];
   knownHeads(epochs: readonly number[]): KnownHeads;
   takeHeads(heard: HeardEntries & KnownHeads): null;
+  pages(nothing: null): ReadonlyMap<number, Pages>;
   keys(nothing: null): ServerKeys;
   /**
    * Gives the new keys for units that lack the next generation. Fails with `no_secret` if the

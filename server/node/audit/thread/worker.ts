@@ -39,6 +39,7 @@ const answers: { [Name in keyof Questions]: (about: never) => unknown } = {
     workOn();
     return auditor.takeHeads(heard);
   },
+  pages: () => auditor.pages,
   keys: () => auditor.signatures.view(),
   nextKeys: () => auditor.nextKeys(),
 };

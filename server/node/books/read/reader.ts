@@ -13,6 +13,7 @@ import type { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { idColumn } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
+import { type Pages, pagesOf } from '../file/pages.ts';
 import { prepared } from '../file/prepared.ts';
 import { HistoryReader } from './history-reader.ts';
 import { IdReader } from './id-reader.ts';
@@ -61,6 +62,10 @@ export class BooksReader {
     const count = () =>
       this.#file.database.prepare('SELECT transfer_count FROM meta').pluck().get();
     return this.#file.reading('meta', count) as number;
+  }
+
+  pages(): Pages {
+    return pagesOf(this.#file.database);
   }
 
   image(): BooksImage {

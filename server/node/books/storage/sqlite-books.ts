@@ -18,6 +18,7 @@ import {
 import { SqliteBuild } from '../copy/build.ts';
 import { SqliteReading } from '../copy/thread.ts';
 import { dropOtherGenerations, nextGeneration } from '../file/generation.ts';
+import type { Pages } from '../file/pages.ts';
 import { BooksReader } from '../read/reader.ts';
 
 /** What the storage thread does for one unit. */
@@ -73,6 +74,10 @@ export class SqliteBooks implements Books {
   /** The file holds this many rows of transfers. */
   get transferCount(): number {
     return this.#transferCount;
+  }
+
+  get pages(): Pages {
+    return this.#reader.pages();
   }
 
   get file(): string {

@@ -1,0 +1,14 @@
+import type { Database } from 'better-sqlite3';
+
+/** A file does not shrink when rows are deleted: SQLite keeps their pages, and uses them again. */
+export interface Pages {
+  readonly usedBytes: number;
+  readonly freeBytes: number;
+}
+
+export function pagesOf(database: Database): Pages {
+  const sql = `SELECT (page_count - freelist_count) * page_size AS usedBytes,
+    freelist_count * page_size AS freeBytes
+    FROM pragma_page_count, pragma_freelist_count, pragma_page_size`;
+  return database.prepare(sql).get() as Pages;
+}

@@ -1,0 +1,141 @@
+import { readFileSync } from 'node:fs';
+import { rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { create } from '@bufbuild/protobuf';
+import { type Forecast, ForecastSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { accountsIn, accountsMaxOf } from '../../core/server/memory.ts';
+import type { LedgerUnit } from '../../core/unit/unit.ts';
+import type { Audit } from '../audit/audit.ts';
+import type { Pages } from '../books/file/pages.ts';
+import { SqliteBooks } from '../books/storage/sqlite-books.ts';
+import { Growth, type ReplicaSize } from './growth.ts';
+
+const FILE = 'growth.json';
+const LOOK_MS = 5_000;
+/** This rate is assumed for a new replica until the server has received one. */
+const REPLICA_BYTES_PER_SECOND = 20e6;
+const NO_PAGES: Pages = { usedBytes: 0, freeBytes: 0 };
+
+interface Seen extends ReplicaSize, Pages {
+  readonly index: number;
+  readonly booksFreeBytes: number;
+}
+
+/** Looks at the sizes of a server's replicas every few seconds, and tells how long disk and memory last. */
+export class Forecaster {
+  readonly #file: string;
+  readonly #memoryBytes: number;
+  readonly #units: readonly LedgerUnit[];
+  readonly #audit: Audit | null;
+  readonly #growth: Growth;
+  readonly #timer = setInterval(() => this.#lookSoon(), LOOK_MS);
+  /** Each replica had this size and applied index at the last look. */
+  #seen = new Map<number, Seen>();
+  #isLooking = false;
+  #saving = Promise.resolve();
+  #isClosed = false;
+
+  constructor(
+    folder: string,
+    memoryBytes: number,
+    units: readonly LedgerUnit[],
+    audit: Audit | null,
+  ) {
+    this.#file = join(folder, FILE);
+    this.#memoryBytes = memoryBytes;
+    this.#units = units;
+    this.#audit = audit;
+    this.#growth = new Growth(readJson(this.#file));
+    this.#lookSoon();
+  }
+
+  /** `roomBytes` is the free space of the disk beyond its reserve. */
+  forecast(roomBytes: number): Forecast {
+    const { measuredMs, bytesPerDay, accountsPerDay } = this.#growth.rates;
+    const { receivedBytesPerSecond } = this.#growth.record;
+    const sum = (key: keyof Pages) => this.#seen.values().reduce((all, one) => all + one[key], 0);
+    const [accounts, accountsMax] = [accountsIn(this.#units), accountsMaxOf(this.#memoryBytes)];
+    const diskRoomBytes = roomBytes + sum('freeBytes');
+    return create(ForecastSchema, {
+      measuredMs,
+      diskDays: roomBytes === 0 ? 0 : daysOf(diskRoomBytes, bytesPerDay),
+      diskRoomBytes,
+      diskBytesPerDay: Math.round(bytesPerDay),
+      memoryDays: daysOf(accountsMax - accounts, accountsPerDay),
+      memoryBytes: this.#memoryBytes,
+      accounts,
+      accountsMax,
+      replicaBytes: sum('usedBytes'),
+      replicaSeconds: sum('usedBytes') / (receivedBytesPerSecond || REPLICA_BYTES_PER_SECOND),
+      isReplicaRateMeasured: receivedBytesPerSecond > 0,
+    });
+  }
+
+  freeBytesOfBooks(unit: number): number {
+    return this.#seen.get(unit)?.booksFreeBytes ?? 0;
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#isClosed = true;
+    await this.#saving;
+  }
+
+  /** A look that fails leaves the last sizes. Others report what is wrong with the files. */
+  #lookSoon(): void {
+    if (this.#isLooking) return;
+    this.#isLooking = true;
+    void this.#look()
+      .catch(() => {})
+      .finally(() => (this.#isLooking = false));
+  }
+
+  async #look(): Promise<void> {
+    const logs = await this.#audit?.thread.ask('pages', null).catch(() => new Map());
+    if (this.#isClosed) return;
+    const sizes = this.#units.map((unit) => this.#sizeOf(unit, logs));
+    this.#seen = new Map(sizes.map((size) => [size.unit, size]));
+    if (!this.#growth.observe(Date.now(), sizes)) return;
+    // There is no sync, for a file that a power cut spoils costs only the measurements.
+    const draft = `${this.#file}.tmp`;
+    this.#saving = writeFile(draft, JSON.stringify(this.#growth.record))
+      .then(() => rename(draft, this.#file))
+      .catch(() => {});
+    await this.#saving;
+  }
+
+  #sizeOf({ unit, machine, books, group }: LedgerUnit, logs?: ReadonlyMap<number, Pages>): Seen {
+    const own = books instanceof SqliteBooks ? books.pages : NO_PAGES;
+    const log = logs?.get(unit) ?? NO_PAGES;
+    const { index, lastTimestamp, initialised, accountCount } = machine;
+    // A replica that catches up applies old entries, and an idle one applies none.
+    const isRecent = Number(lastTimestamp / 1_000_000n) > Date.now() - LOOK_MS;
+    const isIdle = group.leader !== 0 && index === this.#seen.get(unit)?.index;
+    const isCurrent = (isRecent || isIdle) && (logs?.has(unit) ?? true);
+    const state = !initialised ? 'empty' : isCurrent ? 'current' : 'behind';
+    const [usedBytes, freeBytes] = [own.usedBytes + log.usedBytes, own.freeBytes + log.freeBytes];
+    return {
+      unit,
+      index,
+      state,
+      usedBytes,
+      freeBytes,
+      booksFreeBytes: own.freeBytes,
+      accounts: accountCount,
+    };
+  }
+}
+
+/** Gives -1 if there is room, and no growth is known. */
+function daysOf(room: number, perDay: number): number {
+  if (room <= 0) return 0;
+  return perDay > 0 ? room / perDay : -1;
+}
+
+function readJson(file: string): unknown {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8'));
+  } catch {
+    return null;
+  }
+}

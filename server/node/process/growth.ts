@@ -1,0 +1,122 @@
+import { z } from 'zod';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+/** Growth is that of the last week, or of the last day if that is faster, as it is after an archiving. */
+const WINDOWS_MS = [DAY_MS, 7 * DAY_MS] as const;
+/** A shorter time tells nothing of growth. */
+const MEASURED_MS_MIN = 60_000;
+/** A smaller replica tells nothing of the rate at which this server receives one. */
+const RECEIVED_BYTES_MIN = 256 << 20;
+
+/** A sample is the time in ms since 1970, the bytes in use, and the accounts. */
+const sampleSchema = z.tuple([z.number(), z.number(), z.number()]);
+type Sample = z.infer<typeof sampleSchema>;
+
+const recordSchema = z.object({
+  /** Each unit has a sample for every hour, oldest first. */
+  samples: z.record(z.string(), z.array(sampleSchema)),
+  /** These units have been receiving their replicas since that time. */
+  receiving: z.object({ sinceMs: z.number(), units: z.array(z.number()) }).nullable(),
+  /** The rate of the last replicas received, until they were up to date. 0 if there were none. */
+  receivedBytesPerSecond: z.number(),
+});
+
+export interface ReplicaSize {
+  readonly unit: number;
+  /** The pages in use of the books and the audit log. */
+  readonly usedBytes: number;
+  readonly accounts: number;
+  /** The size of a replica that is catching up says nothing of growth. */
+  readonly state: 'empty' | 'behind' | 'current';
+}
+
+export interface GrowthRates {
+  /** All replicas have been measured for this long. 0 means that the rates are not known. */
+  readonly measuredMs: number;
+  readonly bytesPerDay: number;
+  readonly accountsPerDay: number;
+}
+
+/** Measures how fast a server's replicas grow. Each counts by itself, so one that comes or goes is no growth. */
+export class Growth {
+  /** This is what must outlast a restart. */
+  readonly record: z.infer<typeof recordSchema>;
+  readonly #latest = new Map<string, Sample>();
+
+  /** `stored` is an earlier `record`. With anything else the measuring begins anew. */
+  constructor(stored: unknown) {
+    const empty = { samples: {}, receiving: null, receivedBytesPerSecond: 0 };
+    this.record = recordSchema.safeParse(stored).data ?? empty;
+  }
+
+  /** Takes the sizes of all replicas. Returns true if `record` has changed. */
+  observe(nowMs: number, replicas: readonly ReplicaSize[]): boolean {
+    const before = this.record.samples;
+    let hasChanged = this.#timeReceiving(nowMs, replicas);
+    this.record.samples = {};
+    for (const { unit, usedBytes, accounts, state } of replicas) {
+      // The clock may have been set back.
+      const past = (before[unit] ?? []).filter(([atMs]) => atMs <= nowMs);
+      const samples = past.slice(startOf(past, nowMs - WINDOWS_MS[1]));
+      this.record.samples[unit] = samples;
+      if (samples.length === 0) this.#latest.delete(`${unit}`);
+      if (state !== 'current') continue;
+      const sample: Sample = [nowMs, usedBytes, accounts];
+      this.#latest.set(`${unit}`, sample);
+      if (Math.floor(nowMs / HOUR_MS) * HOUR_MS <= (samples.at(-1)?.[0] ?? -1)) continue;
+      samples.push(sample);
+      hasChanged = true;
+    }
+    return hasChanged;
+  }
+
+  get rates(): GrowthRates {
+    const [day, week] = WINDOWS_MS.map((ms) => this.#ratesOver(ms)) as [GrowthRates, GrowthRates];
+    if (week.measuredMs < MEASURED_MS_MIN || week.measuredMs === Infinity)
+      return { measuredMs: 0, bytesPerDay: 0, accountsPerDay: 0 };
+    return {
+      measuredMs: week.measuredMs,
+      bytesPerDay: Math.max(0, day.bytesPerDay, week.bytesPerDay),
+      accountsPerDay: Math.max(0, day.accountsPerDay, week.accountsPerDay),
+    };
+  }
+
+  #ratesOver(windowMs: number): GrowthRates {
+    const rates = { measuredMs: Infinity, bytesPerDay: 0, accountsPerDay: 0 };
+    for (const [unit, samples] of Object.entries(this.record.samples)) {
+      const last = this.#latest.get(unit) ?? samples.at(-1) ?? [0, 0, 0];
+      const first = samples[startOf(samples, last[0] - windowMs)] ?? last;
+      const spanMs = last[0] - first[0];
+      rates.measuredMs = Math.min(rates.measuredMs, spanMs);
+      rates.bytesPerDay += ((last[1] - first[1]) * DAY_MS) / spanMs;
+      rates.accountsPerDay += ((last[2] - first[2]) * DAY_MS) / spanMs;
+    }
+    return rates;
+  }
+
+  #timeReceiving(nowMs: number, replicas: readonly ReplicaSize[]): boolean {
+    const { record } = this;
+    const { sinceMs = nowMs, units = [] } = record.receiving ?? {};
+    const added = replicas.filter(({ unit, state }) => state === 'empty' && !units.includes(unit));
+    if (added.length > 0) {
+      record.receiving = { sinceMs, units: [...units, ...added.map(({ unit }) => unit)] };
+      return true;
+    }
+    const received = replicas.filter(({ unit }) => units.includes(unit));
+    if (units.length === 0 || received.some(({ state }) => state !== 'current')) return false;
+    const bytes = received.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
+    if (bytes >= RECEIVED_BYTES_MIN && nowMs > sinceMs)
+      record.receivedBytesPerSecond = (bytes * 1_000) / (nowMs - sinceMs);
+    record.receiving = null;
+    return true;
+  }
+}
+
+/** Finds the newest sample that is not after that time, or else the oldest. */
+function startOf(samples: readonly Sample[], fromMs: number): number {
+  return Math.max(
+    0,
+    samples.findLastIndex(([atMs]) => atMs <= fromMs),
+  );
+}

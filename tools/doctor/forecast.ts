@@ -1,0 +1,59 @@
+import type { Answer } from '../../server/node/process/visit.ts';
+import { type Check, type Finding, ok, warn } from './finding.ts';
+
+const HOUR_MS = 3_600_000;
+/** Less than this gets a warning, once growth has been measured for an hour. */
+const DAYS_MIN = 30;
+const UNKNOWN = 'growth is not known yet: it takes a minute to measure';
+
+type Forecast = NonNullable<Answer['topology']['forecast']>;
+type Days = 'diskDays' | 'memoryDays';
+/** Days that are not known are -1 on the wire, and null in the client. */
+type Told = Omit<Forecast, '$typeName' | Days> & Readonly<Record<Days, number | null>>;
+
+/** Tells how long a server's disk and memory will last, and how long replacing it would take. */
+export function forecastFindings(forecast: Told): [Finding, Finding, Finding] {
+  const { measuredMs, accounts, accountsMax, replicaSeconds } = forecast;
+  const diskDays = forecast.diskDays === -1 ? null : forecast.diskDays;
+  const memoryDays = forecast.memoryDays === -1 ? null : forecast.memoryDays;
+  const span = durationText(measuredMs / 1_000);
+  const lasting = (check: Check, what: string, days: number | null, hint: string): Finding => {
+    let text = measuredMs === 0 ? UNKNOWN : `no growth in the last ${span}`;
+    if (days !== null) text = `lasts ${daysText(days)} at the growth of the last ${span}`;
+    if (days === 0)
+      text = check === 'memory' ? 'full, new accounts are refused (memory_full)' : 'full';
+    const isShort = days === 0 || (days !== null && days < DAYS_MIN && measuredMs >= HOUR_MS);
+    const message = `${text} (${what})`;
+    return { ...(isShort ? warn(check, message, hint) : ok(check, message)), days };
+  };
+  const perDay = diskDays ? `, ${bytesText(forecast.diskBytesPerDay)} more a day` : '';
+  const disk = `${bytesText(forecast.diskRoomBytes)} available${perDay}`;
+  const memory = `${count(accounts)} of ${count(accountsMax)} accounts in ${bytesText(forecast.memoryBytes)}`;
+  const rate = forecast.isReplicaRateMeasured ? 'the rate of its last one' : 'an assumed rate';
+  const replica = `takes about ${durationText(replicaSeconds)} (${bytesText(forecast.replicaBytes)} at ${rate})`;
+  return [
+    lasting('disk_growth', disk, diskDays, 'enlarge the disk, archive old rows, or move a unit'),
+    lasting('memory', memory, memoryDays, 'add memory and restart the server, or move a unit'),
+    { ...ok('new_replica', replica), seconds: replicaSeconds },
+  ];
+}
+
+function count(value: number): string {
+  return Math.floor(value).toLocaleString('en-US');
+}
+
+function daysText(days: number): string {
+  if (days > 3_650) return 'more than 10 years';
+  return days < 2 ? durationText(days * 86_400) : `${count(days)} days`;
+}
+
+function durationText(seconds: number): string {
+  if (seconds < 120) return `${Math.ceil(seconds)} s`;
+  if (seconds < 7_200) return `${Math.round(seconds / 60)} min`;
+  return seconds < 172_800 ? `${Math.round(seconds / 3_600)} h` : `${count(seconds / 86_400)} days`;
+}
+
+function bytesText(bytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
+  return `${Number((bytes / 1_000 ** power).toPrecision(3))} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`;
+}
