@@ -135,14 +135,18 @@ test('streams, epochs, new keys, exports and backups need no server with all uni
   expect(seen).toEqual(booked);
 
   await expect(calls.checkpoint(addressOf(from), unit)).rejects.toThrow('no_copy');
-  const [bundle, servers] = [join(root, 'bundle'), `--servers=${addressOf(from)}`];
-  await evenkeel('audit', 'export', bundle, servers);
-  const policy = join(root, 'cluster', 'policy.txt');
-  const verify = [join(bundle, 'verify.mjs'), bundle, '--policy', policy];
-  const verified = spawnSync(process.execPath, verify, { encoding: 'utf8' });
-  expect(verified.status, verified.stdout + verified.stderr).toBe(0);
-  const backup = await evenkeel('backup', join(root, 'backup'), servers, '--json');
-  expect(JSON.parse(backup).records).toBeGreaterThan(booked.length);
+  const servers = `--servers=${addressOf(from)}`;
+  const exportAndBackUp = async (address: string, name: string) => {
+    const bundle = join(root, name);
+    await evenkeel('audit', 'export', bundle, `--servers=${address}`);
+    const policy = join(root, 'cluster', 'policy.txt');
+    const verify = [join(bundle, 'verify.mjs'), bundle, '--policy', policy];
+    const verified = spawnSync(process.execPath, verify, { encoding: 'utf8' });
+    expect(verified.status, verified.stdout + verified.stderr).toBe(0);
+    const backup = await evenkeel('backup', join(root, 'backup'), `--servers=${address}`, '--json');
+    return JSON.parse(backup).records as number;
+  };
+  expect(await exportAndBackUp(addressOf(from), 'bundle')).toBeGreaterThan(booked.length);
 
   await move(to, from);
   appendFileSync(join(root, 'cluster', 'audit-secret.txt'), `${'7'.repeat(64)}\n`);
@@ -155,6 +159,7 @@ test('streams, epochs, new keys, exports and backups need no server with all uni
     cluster.kill(gone, 'SIGKILL', { hold: true });
     const other = addressOf((gone % SERVERS.length) + 1);
     await sealEverywhere(calls, [other], WAIT_MS);
+    await exportAndBackUp(other, `bundle-${gone}`);
     const note = await calls.checkpoint(other, 0);
     for (const name of readdirSync(join(dataOf(gone), 'audit')))
       if (name.startsWith('epochs.')) rmSync(join(dataOf(gone), 'audit', name));
