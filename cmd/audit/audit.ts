@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { register as exports } from './export/export.ts';
-import { register as prove } from './export/prove.ts';
 import { register as policy } from './policy.ts';
+import { register as prove } from './prove.ts';
 import { register as reports } from './reports.ts';
 import { register as rotateKeys } from './rotate-keys.ts';
 import { register as verify } from './verify.ts';

@@ -95,8 +95,9 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
   ],
   'audit prove transfer': [
     'prove that a transfer was booked',
-    'Write the proof that a transfer is in the books, exactly as it was booked.',
+    'Write the proof that a transfer is in the books, exactly as it was booked. An archived transfer needs --backup: its record is taken from there, and proved against the newest checkpoint.',
     'audit prove transfer 100 proof',
+    'audit prove transfer 100 proof --backup /backups/retail --from 2026-01-01 --to 2026-01-31',
   ],
   'audit prove balance': [
     "prove an account's balance",

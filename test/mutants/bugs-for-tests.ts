@@ -450,6 +450,15 @@ export const TEST_BUGS = allOf<TestBug>({
   ],
   exports: [
     {
+      name: 'tile-unchecked',
+      fault:
+        "A holder proves a record from a backup without holding its tile against the unit's tree.",
+      in: 'checkedTransfer',
+      find: 'Buffer.compare(rootOfAll(tile), own.read(1, number, 1)) === 0',
+      replace: 'true',
+      test: 'is refused if the backup has other records than the log',
+    },
+    {
       name: 'second-holder-appends',
       fault:
         'A holder loses its replica in the middle of an export, and the next one adds its files.',

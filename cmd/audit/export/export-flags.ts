@@ -92,7 +92,7 @@ export function periodOf({
 export async function makeBundle(
   folder: string,
   flags: ExportFlags,
-  period: Pick<BundleRequest, 'from' | 'to'>,
+  period: Pick<BundleRequest, 'from' | 'to' | 'archived'>,
   scopeOf: (source: ExportSource) => BundleScope | Promise<BundleScope>,
 ): Promise<void> {
   const source = flags.data === undefined ? runningCluster(flags) : stoppedCluster(flags.data);

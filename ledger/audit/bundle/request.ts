@@ -18,6 +18,17 @@ export interface BundleRequest {
   readonly since: readonly string[];
   /** The bundle also has the notes of its transfers. Only a scope with transfers may ask for them. */
   readonly notes?: boolean;
+  /** A backup has given these entries of the scope's transfer, which servers no longer have. */
+  readonly archived?: readonly ArchivedEntry[];
+}
+
+export interface ArchivedEntry {
+  readonly unit: number;
+  readonly leaf: number;
+  /** The entry is the salt and the record. */
+  readonly entry: Uint8Array;
+  /** The hashes of all leaves in the entry's tile, or none if the tile holds a seal. */
+  readonly tile: Uint8Array;
 }
 
 /** A part has the next bytes of a file of the bundle. */

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/audit.proto.
  */
 export const file_evenkeel_v1_audit: GenFile = /*@__PURE__*/
-  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QipQEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNIo8CCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCEIHCgVzY29wZSI8CgtFeHBvcnRQb2ludBIPCgVlcG9jaBgBIAEoDUgAEhMKCXRpbWVzdGFtcBgCIAEoBkgAQgcKBXBvaW50Ii8KDkV4cG9ydFJlc3BvbnNlEgwKBHBhdGgYASABKAkSDwoHY29udGVudBgCIAEoDCJPCg1CYWNrdXBSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSEgoKZnJvbV9lcG9jaBgCIAEoDRIWCg13aXRoX3NldHRpbmdzGOkHIAEoCCIzChFFeHBvcnRVbml0UmVxdWVzdBIMCgR1bml0GAEgASgNEhAKCHF1ZXN0aW9uGAIgASgMIhMKEVJvdGF0ZUtleXNSZXF1ZXN0IigKElJvdGF0ZUtleXNSZXNwb25zZRISCgpnZW5lcmF0aW9uGAEgASgNIjIKB0xvZ0hlYWQSCwoDbG9nGAEgASgNEgwKBHNpemUYAiABKAQSDAoEcm9vdBgDIAEoDCI0Cg1Db3NpZ25SZXF1ZXN0EiMKBWhlYWRzGAEgAygLMhQuZXZlbmtlZWwudjEuTG9nSGVhZCJACg5Db3NpZ25SZXNwb25zZRIuCgxjb3NpZ25hdHVyZXMYASADKAsyGC5ldmVua2VlbC52MS5Db3NpZ25hdHVyZSJOCgtDb3NpZ25hdHVyZRIMCgRsaW5lGAEgASgJEg8KB2RpZmZlcnMYAiABKAgSCwoDa2V5GAMgASgJEhMKC3NpZ25lZF9zaXplGAQgASgEIiUKE0dldFNlYWxIZWFkc1JlcXVlc3QSDgoGZXBvY2hzGAEgAygNIk4KFEdldFNlYWxIZWFkc1Jlc3BvbnNlEg8KB2VudHJpZXMYASADKAwSEwoLZ2VuZXJhdGlvbnMYAiADKA0SEAoIaGFzX25ld3MYAyABKAgiJwoWS2VlcENoZWNrcG9pbnRzUmVxdWVzdBINCgVub3RlcxgBIAMoCSIZChdLZWVwQ2hlY2twb2ludHNSZXNwb25zZTKNBgoFQXVkaXQSVgoNR2V0Q2hlY2twb2ludBIhLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXF1ZXN0GiIuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlc3BvbnNlElMKDEdldEF1ZGl0S2V5cxIgLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXNwb25zZRI7CgRTZWFsEhguZXZlbmtlZWwudjEuU2VhbFJlcXVlc3QaGS5ldmVua2VlbC52MS5TZWFsUmVzcG9uc2USQwoGRXhwb3J0EhouZXZlbmtlZWwudjEuRXhwb3J0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESQwoGQmFja3VwEhouZXZlbmtlZWwudjEuQmFja3VwUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESSwoKRXhwb3J0VW5pdBIeLmV2ZW5rZWVsLnYxLkV4cG9ydFVuaXRSZXF1ZXN0GhsuZXZlbmtlZWwudjEuRXhwb3J0UmVzcG9uc2UwARJNCgpSb3RhdGVLZXlzEh4uZXZlbmtlZWwudjEuUm90YXRlS2V5c1JlcXVlc3QaHy5ldmVua2VlbC52MS5Sb3RhdGVLZXlzUmVzcG9uc2USQQoGQ29zaWduEhouZXZlbmtlZWwudjEuQ29zaWduUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkNvc2lnblJlc3BvbnNlElMKDEdldFNlYWxIZWFkcxIgLmV2ZW5rZWVsLnYxLkdldFNlYWxIZWFkc1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRTZWFsSGVhZHNSZXNwb25zZRJcCg9LZWVwQ2hlY2twb2ludHMSIy5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVzcG9uc2VCMwoLZXZlbmtlZWwudjFCCkF1ZGl0UHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
+  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QipQEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNIr0CCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCBIsCghhcmNoaXZlZBgMIAMoCzIaLmV2ZW5rZWVsLnYxLkFyY2hpdmVkRW50cnlCBwoFc2NvcGUiSAoNQXJjaGl2ZWRFbnRyeRIMCgR1bml0GAEgASgNEgwKBGxlYWYYAiABKAQSDQoFZW50cnkYAyABKAwSDAoEdGlsZRgEIAEoDCI8CgtFeHBvcnRQb2ludBIPCgVlcG9jaBgBIAEoDUgAEhMKCXRpbWVzdGFtcBgCIAEoBkgAQgcKBXBvaW50Ii8KDkV4cG9ydFJlc3BvbnNlEgwKBHBhdGgYASABKAkSDwoHY29udGVudBgCIAEoDCJPCg1CYWNrdXBSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSEgoKZnJvbV9lcG9jaBgCIAEoDRIWCg13aXRoX3NldHRpbmdzGOkHIAEoCCIzChFFeHBvcnRVbml0UmVxdWVzdBIMCgR1bml0GAEgASgNEhAKCHF1ZXN0aW9uGAIgASgMIhMKEVJvdGF0ZUtleXNSZXF1ZXN0IigKElJvdGF0ZUtleXNSZXNwb25zZRISCgpnZW5lcmF0aW9uGAEgASgNIjIKB0xvZ0hlYWQSCwoDbG9nGAEgASgNEgwKBHNpemUYAiABKAQSDAoEcm9vdBgDIAEoDCI0Cg1Db3NpZ25SZXF1ZXN0EiMKBWhlYWRzGAEgAygLMhQuZXZlbmtlZWwudjEuTG9nSGVhZCJACg5Db3NpZ25SZXNwb25zZRIuCgxjb3NpZ25hdHVyZXMYASADKAsyGC5ldmVua2VlbC52MS5Db3NpZ25hdHVyZSJOCgtDb3NpZ25hdHVyZRIMCgRsaW5lGAEgASgJEg8KB2RpZmZlcnMYAiABKAgSCwoDa2V5GAMgASgJEhMKC3NpZ25lZF9zaXplGAQgASgEIiUKE0dldFNlYWxIZWFkc1JlcXVlc3QSDgoGZXBvY2hzGAEgAygNIk4KFEdldFNlYWxIZWFkc1Jlc3BvbnNlEg8KB2VudHJpZXMYASADKAwSEwoLZ2VuZXJhdGlvbnMYAiADKA0SEAoIaGFzX25ld3MYAyABKAgiJwoWS2VlcENoZWNrcG9pbnRzUmVxdWVzdBINCgVub3RlcxgBIAMoCSIZChdLZWVwQ2hlY2twb2ludHNSZXNwb25zZTKNBgoFQXVkaXQSVgoNR2V0Q2hlY2twb2ludBIhLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXF1ZXN0GiIuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlc3BvbnNlElMKDEdldEF1ZGl0S2V5cxIgLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXNwb25zZRI7CgRTZWFsEhguZXZlbmtlZWwudjEuU2VhbFJlcXVlc3QaGS5ldmVua2VlbC52MS5TZWFsUmVzcG9uc2USQwoGRXhwb3J0EhouZXZlbmtlZWwudjEuRXhwb3J0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESQwoGQmFja3VwEhouZXZlbmtlZWwudjEuQmFja3VwUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESSwoKRXhwb3J0VW5pdBIeLmV2ZW5rZWVsLnYxLkV4cG9ydFVuaXRSZXF1ZXN0GhsuZXZlbmtlZWwudjEuRXhwb3J0UmVzcG9uc2UwARJNCgpSb3RhdGVLZXlzEh4uZXZlbmtlZWwudjEuUm90YXRlS2V5c1JlcXVlc3QaHy5ldmVua2VlbC52MS5Sb3RhdGVLZXlzUmVzcG9uc2USQQoGQ29zaWduEhouZXZlbmtlZWwudjEuQ29zaWduUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkNvc2lnblJlc3BvbnNlElMKDEdldFNlYWxIZWFkcxIgLmV2ZW5rZWVsLnYxLkdldFNlYWxIZWFkc1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRTZWFsSGVhZHNSZXNwb25zZRJcCg9LZWVwQ2hlY2twb2ludHMSIy5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVzcG9uc2VCMwoLZXZlbmtlZWwudjFCCkF1ZGl0UHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
 
 /**
  * @generated from message evenkeel.v1.GetCheckpointRequest
@@ -247,6 +247,15 @@ export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
    * @generated from field: bool notes = 11;
    */
   notes: boolean;
+
+  /**
+   * With the scope `transfer`: its entries from a backup, one for each unit, after a request without them was
+   * refused with FAILED_PRECONDITION (`archived`). An entry that is not in the unit's log fails with
+   * INVALID_ARGUMENT (`backup_foreign`).
+   *
+   * @generated from field: repeated evenkeel.v1.ArchivedEntry archived = 12;
+   */
+  archived: ArchivedEntry[];
 };
 
 /**
@@ -255,6 +264,44 @@ export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
  */
 export const ExportRequestSchema: GenMessage<ExportRequest> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_audit, 6);
+
+/**
+ * @generated from message evenkeel.v1.ArchivedEntry
+ */
+export type ArchivedEntry = Message<"evenkeel.v1.ArchivedEntry"> & {
+  /**
+   * @generated from field: uint32 unit = 1;
+   */
+  unit: number;
+
+  /**
+   * The index of the entry in the unit's log.
+   *
+   * @generated from field: uint64 leaf = 2;
+   */
+  leaf: bigint;
+
+  /**
+   * The salt and the record.
+   *
+   * @generated from field: bytes entry = 3;
+   */
+  entry: Uint8Array;
+
+  /**
+   * The 256 leaf hashes of the entry's tile. They may be left out if the tile holds a seal.
+   *
+   * @generated from field: bytes tile = 4;
+   */
+  tile: Uint8Array;
+};
+
+/**
+ * Describes the message evenkeel.v1.ArchivedEntry.
+ * Use `create(ArchivedEntrySchema)` to create a new message.
+ */
+export const ArchivedEntrySchema: GenMessage<ArchivedEntry> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_audit, 7);
 
 /**
  * @generated from message evenkeel.v1.ExportPoint
@@ -286,7 +333,7 @@ export type ExportPoint = Message<"evenkeel.v1.ExportPoint"> & {
  * Use `create(ExportPointSchema)` to create a new message.
  */
 export const ExportPointSchema: GenMessage<ExportPoint> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 7);
+  messageDesc(file_evenkeel_v1_audit, 8);
 
 /**
  * The next piece of a file. A file may be empty, and pieces of different files may alternate. The last piece
@@ -311,7 +358,7 @@ export type ExportResponse = Message<"evenkeel.v1.ExportResponse"> & {
  * Use `create(ExportResponseSchema)` to create a new message.
  */
 export const ExportResponseSchema: GenMessage<ExportResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 8);
+  messageDesc(file_evenkeel_v1_audit, 9);
 
 /**
  * Both fields are left out for the first cut of a backup.
@@ -346,7 +393,7 @@ export type BackupRequest = Message<"evenkeel.v1.BackupRequest"> & {
  * Use `create(BackupRequestSchema)` to create a new message.
  */
 export const BackupRequestSchema: GenMessage<BackupRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 9);
+  messageDesc(file_evenkeel_v1_audit, 10);
 
 /**
  * @generated from message evenkeel.v1.ExportUnitRequest
@@ -370,7 +417,7 @@ export type ExportUnitRequest = Message<"evenkeel.v1.ExportUnitRequest"> & {
  * Use `create(ExportUnitRequestSchema)` to create a new message.
  */
 export const ExportUnitRequestSchema: GenMessage<ExportUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 10);
+  messageDesc(file_evenkeel_v1_audit, 11);
 
 /**
  * @generated from message evenkeel.v1.RotateKeysRequest
@@ -383,7 +430,7 @@ export type RotateKeysRequest = Message<"evenkeel.v1.RotateKeysRequest"> & {
  * Use `create(RotateKeysRequestSchema)` to create a new message.
  */
 export const RotateKeysRequestSchema: GenMessage<RotateKeysRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 11);
+  messageDesc(file_evenkeel_v1_audit, 12);
 
 /**
  * @generated from message evenkeel.v1.RotateKeysResponse
@@ -402,7 +449,7 @@ export type RotateKeysResponse = Message<"evenkeel.v1.RotateKeysResponse"> & {
  * Use `create(RotateKeysResponseSchema)` to create a new message.
  */
 export const RotateKeysResponseSchema: GenMessage<RotateKeysResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 12);
+  messageDesc(file_evenkeel_v1_audit, 13);
 
 /**
  * The Merkle root over the first `size` leaves of a log.
@@ -431,7 +478,7 @@ export type LogHead = Message<"evenkeel.v1.LogHead"> & {
  * Use `create(LogHeadSchema)` to create a new message.
  */
 export const LogHeadSchema: GenMessage<LogHead> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 13);
+  messageDesc(file_evenkeel_v1_audit, 14);
 
 /**
  * @generated from message evenkeel.v1.CosignRequest
@@ -448,7 +495,7 @@ export type CosignRequest = Message<"evenkeel.v1.CosignRequest"> & {
  * Use `create(CosignRequestSchema)` to create a new message.
  */
 export const CosignRequestSchema: GenMessage<CosignRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 14);
+  messageDesc(file_evenkeel_v1_audit, 15);
 
 /**
  * @generated from message evenkeel.v1.CosignResponse
@@ -467,7 +514,7 @@ export type CosignResponse = Message<"evenkeel.v1.CosignResponse"> & {
  * Use `create(CosignResponseSchema)` to create a new message.
  */
 export const CosignResponseSchema: GenMessage<CosignResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 15);
+  messageDesc(file_evenkeel_v1_audit, 16);
 
 /**
  * @generated from message evenkeel.v1.Cosignature
@@ -509,7 +556,7 @@ export type Cosignature = Message<"evenkeel.v1.Cosignature"> & {
  * Use `create(CosignatureSchema)` to create a new message.
  */
 export const CosignatureSchema: GenMessage<Cosignature> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 16);
+  messageDesc(file_evenkeel_v1_audit, 17);
 
 /**
  * @generated from message evenkeel.v1.GetSealHeadsRequest
@@ -528,7 +575,7 @@ export type GetSealHeadsRequest = Message<"evenkeel.v1.GetSealHeadsRequest"> & {
  * Use `create(GetSealHeadsRequestSchema)` to create a new message.
  */
 export const GetSealHeadsRequestSchema: GenMessage<GetSealHeadsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 17);
+  messageDesc(file_evenkeel_v1_audit, 18);
 
 /**
  * @generated from message evenkeel.v1.GetSealHeadsResponse
@@ -561,7 +608,7 @@ export type GetSealHeadsResponse = Message<"evenkeel.v1.GetSealHeadsResponse"> &
  * Use `create(GetSealHeadsResponseSchema)` to create a new message.
  */
 export const GetSealHeadsResponseSchema: GenMessage<GetSealHeadsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 18);
+  messageDesc(file_evenkeel_v1_audit, 19);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsRequest
@@ -578,7 +625,7 @@ export type KeepCheckpointsRequest = Message<"evenkeel.v1.KeepCheckpointsRequest
  * Use `create(KeepCheckpointsRequestSchema)` to create a new message.
  */
 export const KeepCheckpointsRequestSchema: GenMessage<KeepCheckpointsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 19);
+  messageDesc(file_evenkeel_v1_audit, 20);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsResponse
@@ -591,7 +638,7 @@ export type KeepCheckpointsResponse = Message<"evenkeel.v1.KeepCheckpointsRespon
  * Use `create(KeepCheckpointsResponseSchema)` to create a new message.
  */
 export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 20);
+  messageDesc(file_evenkeel_v1_audit, 21);
 
 /**
  * Serves the audit logs, with which auditors can check the books without trusting the servers.

@@ -110,6 +110,7 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'too_many_requests':
     case 'other_cluster':
     case 'events_lost':
+    case 'archived':
       return { code: status.FAILED_PRECONDITION, details };
     case 'account_not_found':
     case 'member_unknown':

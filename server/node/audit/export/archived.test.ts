@@ -69,8 +69,14 @@ describe.each([
     [{ from: { epoch: BASE - 1 } }, 'ask with --from 5'],
     [{ from: timeOf(1), to: timeOf(2) }, 'ask with --from 5'],
     [{ scope: { kind: 'balance', account: 2n }, to: timeOf(BASE - 2) }, 'ask with --at 5'],
-    [{ scope: { kind: 'transfer', transfer: 5_269n } }, 'restore the backup'],
-    [{ scope: { kind: 'transfer', transfer: RETIRED_ID } }, 'restore the backup'],
+    [
+      { scope: { kind: 'transfer', transfer: 5_269n } },
+      'the transfer may be among them: give --backup',
+    ],
+    [
+      { scope: { kind: 'transfer', transfer: RETIRED_ID } },
+      'the transfer may be among them: give --backup',
+    ],
   ])('refuses what reaches behind it (%#)', (request, advice) => {
     const text = `archived: the records up to 1970-01-03T00:00:00.001Z (epoch 5) are in the backup only; ${advice}`;
     expect(() => filesOf(logs, request)).toThrow(text);

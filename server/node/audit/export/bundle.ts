@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { toBase64 } from '../../../../ledger/audit/base64.ts';
 import { currencyCodeLines, Manifest } from '../../../../ledger/audit/bundle/files.ts';
 import type { BundlePart, BundleRequest } from '../../../../ledger/audit/bundle/request.ts';
 import type { SignerKey } from '../../../../ledger/audit/key.ts';
@@ -110,8 +111,17 @@ function* partsOf(
   let base: Reach | null = null;
   const question = { epoch: newest, clusterId, scope, fromEpoch, toEpoch, bound: [...bound] };
   for (const unit of asked) {
+    const given = request.archived?.find((one) => one.unit === unit);
+    const own = {
+      since: since.get(`unit-${unit}`) ?? [],
+      archived: given && {
+        leaf: given.leaf,
+        entry: toBase64(given.entry),
+        tile: toBase64(given.tile),
+      },
+    };
     const folder = yield* looking(
-      logs.ask(unit, { kind: 'folder', ...question, since: since.get(`unit-${unit}`) ?? [] }),
+      logs.ask(unit, { kind: 'folder', ...question, ...own }),
       ({ path, bytes }) => path.endsWith('/records.bin') && notes?.add(unit, bytes),
     );
     if (folder === null) continue;
@@ -124,7 +134,7 @@ function* partsOf(
     units.push({ unit, fromTime: folder.fromTime, toTime: folder.toTime });
   }
   if (units.length < (isSpread(scope) ? asked.length : 1)) {
-    if (base !== null) throw archived(base);
+    if (base !== null) throw archived(base, 'the transfer may be among them: give --backup PLACE');
     const what = scope.kind === 'transfer' ? 'transfer' : 'account';
     const code = `${what}_not_found`;
     throw new EvenkeelError(code, `${code}: there was no such ${what} at epoch ${toEpoch}`);

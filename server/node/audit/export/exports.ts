@@ -1,9 +1,8 @@
-import type { BundleRequest } from '../../../../ledger/audit/bundle/request.ts';
+import type { BundlePart, BundleRequest } from '../../../../ledger/audit/bundle/request.ts';
 import type { BackupRequest } from '../../../../ledger/backup/cut.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import type { Server } from '../../../core/server/server.ts';
 import type { ServerConfig } from '../../config/config.ts';
-import type { AuditCalls } from '../calls.ts';
 import { cutSettingsOf } from './cut-settings.ts';
 import { type ExportTask, ExportThread } from './export-thread.ts';
 import { hostOf } from './host.ts';
@@ -13,7 +12,14 @@ export interface ExportsOptions {
   readonly config: ServerConfig;
   readonly place: LogsPlace;
   readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health'>;
-  readonly calls: AuditCalls;
+  readonly calls: {
+    exportUnit(
+      address: string,
+      unit: number,
+      question: Uint8Array,
+      signal: AbortSignal,
+    ): AsyncGenerator<BundlePart>;
+  };
   /** Does what `Audit.seal` does. */
   readonly seal: (epoch: number) => Promise<number>;
   /** Throws `not_keeper` unless this server has the log of epochs. */

@@ -1,6 +1,7 @@
 import { hashLines, proofFile } from '../../../../ledger/audit/bundle/files.ts';
 import type { BundlePart } from '../../../../ledger/audit/bundle/request.ts';
 import { parseCheckpoint } from '../../../../ledger/audit/checkpoint.ts';
+import type { HashStore } from '../../../../ledger/audit/hash-store.ts';
 import { parseNote } from '../../../../ledger/audit/note.ts';
 import { consistencyProof, inclusionProof } from '../../../../ledger/audit/tree.ts';
 import { EvenkeelError } from '../../../core/error.ts';
@@ -38,8 +39,13 @@ export class LogFolder {
     return this.text('checkpoint', this.#note);
   }
 
-  entry(name: string, entry: Uint8Array, index: number): BundlePart {
-    const proof = inclusionProof(this.#store.tiles, index, this.size);
+  entry(
+    name: string,
+    entry: Uint8Array,
+    index: number,
+    tiles: HashStore = this.#store.tiles,
+  ): BundlePart {
+    const proof = inclusionProof(tiles, index, this.size);
     return this.text(`${name}.tlog-proof`, proofFile(entry, index, proof, this.#note));
   }
 

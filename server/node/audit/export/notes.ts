@@ -8,6 +8,7 @@ import type { BundlePart } from '../../../../ledger/audit/bundle/request.ts';
 import { OwedNotes } from '../../../../ledger/audit/bundle/verify.mjs';
 import { ENTRY_BYTES } from '../../../../ledger/audit-layout.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { archived } from '../log/base.ts';
 import type { ClusterLogs } from './bundle.ts';
 import { STILL_SEARCHING, wordsOf } from './notes-folder.ts';
 import { idAt } from './scope.ts';
@@ -72,8 +73,14 @@ export class NotesExport {
     // A chain may have begun in any unit.
     for (const { unit } of folders) yield* find(unit, [...left]);
     const [lost] = left;
-    if (lost !== undefined)
+    if (lost !== undefined) {
+      for (const { unit } of folders) {
+        const { base } = yield* ask(unit, { kind: 'survey', epoch });
+        if (base !== null)
+          throw archived(base, 'a note of this bundle is among them, so leave out --notes');
+      }
       throw new Error(`no unit has the note of transfer ${idAt(wordsOf(lost), 0)}`);
+    }
     const needed = folders.filter(({ holds, notes }) => holds.length + notes.length > 0);
     for (const { unit, holds, notes } of needed) {
       const [holdLeaves, sequences] = [differencesOf(holds), differencesOf(notes)];

@@ -39,6 +39,7 @@ const questionSchema = z.discriminatedUnion('kind', [
     toEpoch: count,
     bound: counts,
     since: texts,
+    archived: z.object({ leaf: count, entry: z.base64(), tile: z.base64() }).optional(),
   }),
   // Ids, keys and entries have one character for each byte.
   kind('holds', { ids: texts }),

@@ -1,9 +1,12 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type {
+  ArchivedEntry,
   BundlePoint,
   BundleRequest,
   BundleScope,
 } from '../../../../ledger/audit/bundle/request.ts';
+import { TILE_HASHES } from '../../../../ledger/audit/hash-store.ts';
+import { ENTRY_BYTES, HASH_BYTES } from '../../../../ledger/audit-layout.ts';
 import type {
   ExportPoint,
   ExportPointSchema,
@@ -22,6 +25,7 @@ export function messageOf({
   to,
   since,
   notes = false,
+  archived = [],
 }: BundleRequest): MessageInitShape<typeof ExportRequestSchema> {
   return {
     scope: scopeMessage(scope),
@@ -29,6 +33,12 @@ export function messageOf({
     ...(to !== null && { to: pointMessage(to) }),
     since: [...since],
     notes,
+    archived: archived.map(({ unit, leaf, entry, tile }) => ({
+      unit,
+      leaf: BigInt(leaf),
+      entry,
+      tile,
+    })),
   };
 }
 
@@ -55,18 +65,28 @@ function pointMessage(point: BundlePoint): MessageInitShape<typeof ExportPointSc
 }
 
 /** Throws `invalid_request` if the message asks for nothing. */
-export function requestOf({ scope, from, to, since, notes }: ExportRequest): BundleRequest {
+export function requestOf(message: ExportRequest): BundleRequest {
+  const { scope, from, to, since, notes, archived } = message;
   const asked = scopeOf(scope);
   if (notes && !['all', 'ledger', 'account', 'transfer'].includes(asked.kind)) {
     throw invalid(`notes: a bundle of the scope ${asked.kind} has no transfers; leave it out`);
   }
+  if (archived.length > (asked.kind === 'transfer' ? 2 : 0))
+    throw invalid('archived: only the scope transfer takes entries, and at most 2');
   return {
     scope: asked,
     from: pointOf('from', from),
     to: pointOf('to', to),
     since,
     ...(notes && { notes }),
+    ...(archived.length > 0 && { archived: archived.map(archivedOf) }),
   };
+}
+
+function archivedOf({ unit, leaf, entry, tile }: ExportRequest['archived'][number]): ArchivedEntry {
+  if (entry.length !== ENTRY_BYTES || ![0, TILE_HASHES * HASH_BYTES].includes(tile.length))
+    throw invalid(`archived: an entry has ${ENTRY_BYTES} bytes, and a tile ${TILE_HASHES} hashes`);
+  return { unit, leaf: Number(leaf), entry, tile };
 }
 
 function scopeOf(scope: ExportRequest['scope']): BundleScope {

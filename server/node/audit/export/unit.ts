@@ -13,7 +13,7 @@ import { sealAt, sizeSince } from './period.ts';
 import type { Answering, Asked } from './questions.ts';
 import { includedRecords } from './scope.ts';
 import { exportStates, exportTotals } from './states.ts';
-import { findTransfer } from './transfer.ts';
+import { checkedTransfer, findTransfer } from './transfer.ts';
 
 /** Yields the folder of one unit in a bundle. */
 export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answering<'folder'> {
@@ -29,10 +29,12 @@ export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answeri
   const log = new LogFolder(`unit-${unit}`, store, Math.max(...sizes));
   let transfer = '';
   if (scope.kind === 'transfer') {
-    const found = findTransfer(logged, log.size, scope.transfer);
+    const found = asked.archived
+      ? checkedTransfer(logged, log.size, scope.transfer, asked.archived)
+      : findTransfer(logged, log.size, scope.transfer);
     if (found === null || 'after' in found) return found;
     transfer = Buffer.from(found.entry).toString('latin1');
-    yield log.entry('transfer-0', found.entry, found.leaf);
+    yield log.entry('transfer-0', found.entry, found.leaf, found.tiles);
   }
   yield log.checkpoint();
   for (const one of sizes) yield* log.consistency(one);

@@ -92,7 +92,7 @@ export function* entriesOf(
 
 /** Gives the entries as they were hashed: each record follows its salt, in ENTRY_BYTES. */
 export function saltedEntries(
-  { saltKey }: LogWithBooks,
+  { saltKey }: Pick<LogWithBooks, 'saltKey'>,
   first: number,
   records: Uint32Array,
 ): Buffer {

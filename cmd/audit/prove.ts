@@ -1,8 +1,7 @@
 import type { Command } from 'commander';
-import type { BundleScope } from '../../../ledger/audit/bundle/request.ts';
-import { MisuseError } from '../../../tools/terminal/exit.ts';
-import { parseId } from '../../../tools/terminal/parse.ts';
-import { type NameFlags, parseAccount, withNameLedger } from '../../ledger/account-arg.ts';
+import type { BundleScope } from '../../ledger/audit/bundle/request.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { type NameFlags, parseAccount, withNameLedger } from '../ledger/account-arg.ts';
 import {
   type ExportFlags,
   makeBundle,
@@ -10,10 +9,10 @@ import {
   parsePoint,
   periodOf,
   withExport,
-  withNotes,
   withPeriod,
-} from './export-flags.ts';
-import type { ExportSource } from './exported-from.ts';
+} from './export/export-flags.ts';
+import type { ExportSource } from './export/exported-from.ts';
+import { registerTransfer } from './prove-transfer.ts';
 
 interface AtFlags extends ExportFlags {
   readonly at?: string;
@@ -22,10 +21,7 @@ interface AtFlags extends ExportFlags {
 /** Adds `audit prove`, which makes a small bundle for one claim. */
 export function register(audit: Command): void {
   const prove = audit.command('prove');
-  withExport(withNotes(prove.command('transfer <id> <folder>'))).action(
-    (id: string, folder: string, flags: ExportFlags) =>
-      write(folder, flags, { kind: 'transfer', transfer: parseId('id', id) }),
-  );
+  registerTransfer(prove);
   withAt(withNameLedger(prove.command('balance <account> <folder>'))).action(
     (account: string, folder: string, flags: AtFlags & NameFlags) =>
       makeBundle(folder, flags, periodAt(flags), accountScope('balance', account, flags)),

@@ -1,0 +1,153 @@
+import type { ArchivedEntry, BundleRequest } from '../../ledger/audit/bundle/request.ts';
+import { leafHash } from '../../ledger/audit/hash.ts';
+import { TILE_HASHES } from '../../ledger/audit/hash-store.ts';
+import { AUDIT_RECORD_WORDS, AuditRecordWord } from '../../ledger/audit-layout.ts';
+import { decodeBlock } from '../../ledger/backup/block.ts';
+import { blockFile } from '../../ledger/backup/cut.ts';
+import { Leg, TransferFlag, TransferWord } from '../../ledger/layout.ts';
+import { joinRows } from '../../ledger/state/seals.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
+import { isRecordOf } from '../../server/node/audit/export/transfer.ts';
+import { saltedEntries } from '../../server/node/audit/log/entries.ts';
+import type { Files, Store } from '../../server/node/store/store.ts';
+import { bytesOf64, Cut } from './cut.ts';
+import { listCuts, type NamedCut } from './cuts.ts';
+import { decrypting } from './decrypting.ts';
+import { changed } from './errors.ts';
+import type { Identities } from './keys.ts';
+import { unpack } from './unpack.ts';
+
+/** The transfer was booked between `from` and `to`, if these are known. */
+export interface TransferSearch extends Pick<BundleRequest, 'from' | 'to'> {
+  readonly store: Store;
+  readonly transfer: bigint;
+  readonly identities?: Identities | undefined;
+  /** Is told before each block that is read. */
+  readonly onProgress: (cut: number, cuts: number, path: string) => void;
+}
+
+interface Found extends ArchivedEntry {
+  /** This unit has the other side of the transfer, if it is not 0. */
+  readonly otherUnit: number;
+}
+
+const DAY_MS = 86_400_000;
+/** An id that begins with an earlier time is taken for a counter. */
+const ID_MS_MIN = Date.UTC(2020, 0);
+const { body } = AuditRecordWord;
+const RESOLVES = (TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer) << 16;
+
+/**
+ * Gives the entries of a transfer, one for each of its units. It reads the likeliest cut first, and
+ * none once it has them. The servers check the entries against their logs, so signatures are not
+ * checked here. Throws `not_in_backup`, and what reading a cut throws.
+ */
+export async function findInBackup(search: TransferSearch): Promise<ArchivedEntry[]> {
+  const { store, transfer, identities } = search;
+  const all = (await listCuts(store)).filter(({ isFinished }) => isFinished);
+  const cuts = likelyCuts(all, search);
+  for (const [i, named] of cuts.entries()) {
+    const searchIn = async (one: NamedCut, only?: number): Promise<Found | null> => {
+      const files = one.isEncrypted ? decrypting(store, one.folder, identities) : store;
+      const cut = await Cut.read(files, one);
+      for (const unit of only ? [only] : cut.about.units.map((_, i) => i + 1)) {
+        const told = (path: string) => search.onProgress(i + 1, cuts.length, path);
+        const found = await findInUnit(files, cut, unit, transfer, told);
+        if (found !== null) return found;
+      }
+      return null;
+    };
+    const found = await searchIn(named);
+    if (found === null) continue;
+    // A seal may fall between the two sides.
+    const beside = all.filter(
+      (one) => one.fromEpoch === named.epoch || one.epoch === named.fromEpoch,
+    );
+    for (const one of found.otherUnit === 0 ? [] : [named, ...beside]) {
+      const other = await searchIn(one, found.otherUnit);
+      if (other !== null) return [found, other];
+    }
+    return [found];
+  }
+  const times = cuts.map(({ time }) => time).sort();
+  const which = times.length === 0 ? '' : `, those of ${times[0]} to ${times.at(-1)}`;
+  const todo =
+    cuts.length < all.length
+      ? 'give the time of its booking with --from and --to'
+      : 'check the id and the place';
+  const text = `not_in_backup: transfer ${transfer} was not found in ${cuts.length} of the ${all.length} cuts in ${store.name}${which}; ${todo}`;
+  throw new EvenkeelError('not_in_backup', text);
+}
+
+/**
+ * Without a period, an id that begins with a time stands for a day on either side of it. The cuts
+ * nearest to that time come first, or else the newest.
+ */
+function likelyCuts(all: readonly NamedCut[], { transfer, from, to }: TransferSearch): NamedCut[] {
+  const endsMs = new Map(all.map(({ epoch, time }) => [epoch, Date.parse(time)]));
+  const newestMs = endsMs.get(all.at(-1)?.epoch ?? 0) ?? 0;
+  const idMs = Number(transfer >> 80n);
+  const isTimed = idMs >= ID_MS_MIN && idMs < newestMs + DAY_MS;
+  const likelyMs = isTimed ? idMs : newestMs;
+  const msOf = (timeNs: bigint) => Number(timeNs / 1_000_000n);
+  const spans = all.flatMap((cut) => {
+    const [startMs, endMs] = [endsMs.get(cut.fromEpoch) ?? 0, Date.parse(cut.time)];
+    const awayMs = Math.max(0, startMs - likelyMs, likelyMs - endMs);
+    const isOut =
+      (from !== null && ('epoch' in from ? cut.epoch <= from.epoch : endMs < msOf(from.timeNs))) ||
+      (to !== null && ('epoch' in to ? cut.fromEpoch >= to.epoch : startMs > msOf(to.timeNs))) ||
+      (from === null && to === null && isTimed && awayMs > DAY_MS);
+    return isOut ? [] : { cut, awayMs };
+  });
+  return spans.sort((a, b) => a.awayMs - b.awayMs).map(({ cut }) => cut);
+}
+
+async function findInUnit(
+  files: Files,
+  cut: Cut,
+  unit: number,
+  transfer: bigint,
+  told: (path: string) => void,
+): Promise<Found | null> {
+  const { saltKey, fromSize } = cut.about.units[unit - 1]!;
+  // `records` are the leaves from `first` on: the last block, and the beginning of its first tile.
+  let [first, records]: [number, Uint32Array] = [fromSize, new Uint32Array(0)];
+  let [leaf, end] = [-1, fromSize];
+  const tileOf = (index: number) => index - (index % TILE_HASHES);
+  const at = (index: number) => (index - first) * AUDIT_RECORD_WORDS;
+  for (let number = 1; leaf < 0 || end < tileOf(leaf) + TILE_HASHES; number += 1) {
+    const path = blockFile(unit, number);
+    if (!cut.files.has(path)) break;
+    told(`${cut.folder}/${path}`);
+    const block = decodeBlock(unpack(path, await cut.get(files, path)));
+    if (block === null) throw changed(`${cut.folder}/${path} is malformed`);
+    const kept = Math.max(first, tileOf(end));
+    [first, records] = [kept, joinRows([records.subarray(at(kept)), block.records])];
+    for (; at(end) < records.length; end += 1) if (isOf(transfer, records, at(end))) leaf = end;
+  }
+  if (leaf < 0) return null;
+  const entryAt = (index: number) =>
+    saltedEntries(
+      { saltKey: bytesOf64(saltKey) },
+      index,
+      records.subarray(at(index), at(index + 1)),
+    );
+  // A tile that reaches beyond the cut holds a seal, and servers keep those.
+  const isWhole = first <= tileOf(leaf) && tileOf(leaf) + TILE_HASHES <= end;
+  const length = isWhole ? TILE_HASHES : 0;
+  const tile = Buffer.concat(Array.from({ length }, (_, i) => leafHash(entryAt(tileOf(leaf) + i))));
+  const leg = records[at(leaf) + AuditRecordWord.leg]!;
+  const hasOther = (leg & 0xff) !== Leg.both && !resolves(records, at(leaf));
+  return { unit, leaf, entry: entryAt(leaf), tile, otherUnit: hasOther ? leg >>> 16 : 0 };
+}
+
+/** Holds and the far side of a post or void are not found by their ids, as in the books. */
+function isOf(transfer: bigint, records: Uint32Array, at: number): boolean {
+  const leg = records[at + AuditRecordWord.leg]! & 0xff;
+  const isFound = leg < Leg.far || (leg === Leg.far && !resolves(records, at));
+  return isFound && isRecordOf(transfer, records, at);
+}
+
+function resolves(records: Uint32Array, at: number): boolean {
+  return (records[at + body + TransferWord.codeAndFlags]! & RESOLVES) !== 0;
+}
