@@ -28,10 +28,10 @@ describe('old seals', () => {
     for (let steps = 0; units[0]!.store.shrink(); steps += 1) expect(steps).toBeLessThan(10);
   };
 
-  it('lose their states two days later, but for the last of each day', () => {
+  it('lose their states two days later, but for the first and last of each day', () => {
     const logs = madeUpLogs([unit], EPOCHS);
     thin(logs);
-    expect(keptOf(logs)).toEqual([0, 0, 3, 3, 3, 6, 7, 8, 9, 10, 11, 12]);
+    expect(keptOf(logs)).toEqual([1, 1, 3, 4, 4, 6, 7, 8, 9, 10, 11, 12]);
     const older = madeUpLogs([unit], EPOCHS, { storeVersion: StoreVersion.compact });
     thin(older);
     expect(keptOf(older)).toEqual(keptOf(whole));
@@ -39,10 +39,10 @@ describe('old seals', () => {
 
   it.each<[BundleScope, from: number, to: number]>([
     [{ kind: 'all' }, 2, 5],
-    [{ kind: 'ledger', ledger: 1 }, 4, 6],
-    [{ kind: 'account', account: 3n }, 1, 7],
-    [{ kind: 'balance', account: 100n }, 0, 4],
-    [{ kind: 'trial-balance' }, 0, 1],
+    [{ kind: 'ledger', ledger: 1 }, 5, 6],
+    [{ kind: 'account', account: 3n }, 2, 7],
+    [{ kind: 'balance', account: 100n }, 0, 5],
+    [{ kind: 'trial-balance' }, 0, 2],
   ])('give the same bundle after thinning: $0.kind', (scope, from, to) => {
     const request = { scope, from: { epoch: from }, to: { epoch: to } };
     const logs = madeUpLogs([unit], EPOCHS);
@@ -59,7 +59,7 @@ describe('old seals', () => {
       return null;
     });
     expect(manifestOf(logs, request)).toBe(manifestOf(whole, request));
-    expect(keptOf(logs)[4]).toBe(3);
+    expect(keptOf(logs)[4]).toBe(4);
   });
 });
 

@@ -239,13 +239,13 @@ describe('a store without most of its leaves', () => {
   });
 });
 
-it('thinning goes on after a kill at any step, and leaves one row of states for an old day', () => {
+it('thinning goes on after a kill at any step, and leaves two rows of states for an old day', () => {
   const bank = new Bank();
   bank.format = 16;
   for (let epoch = 2; epoch <= 9; epoch += 1) {
     bank.book(1);
     bank.unit.seal(epoch);
-    if (epoch % 2 === 0) bank.unit.passDays(1);
+    if (epoch % 4 === 0) bank.unit.passDays(1);
   }
   const level = bank.follow();
   while (bank.follower.shrink()) {
@@ -258,7 +258,7 @@ it('thinning goes on after a kill at any step, and leaves one row of states for 
   }
   const file = new Sqlite(bank.storeFile, { readonly: true });
   onTestFinished(() => void file.close());
-  expect(file.prepare('SELECT epoch FROM states').pluck().all()).toEqual([2, 4, 6, 7, 8, 9]);
+  expect(file.prepare('SELECT epoch FROM states').pluck().all()).toEqual([1, 4, 5, 6, 7, 8, 9]);
 });
 
 describe('books with a base', () => {

@@ -30,7 +30,7 @@ export class SealStates {
     if (this.#replayed !== null || kept === epoch) return;
     // The store has every hash that the replay computes.
     const hashes: HashStore = { read: (...where) => store.tiles.read(...where), write: () => {} };
-    const image = kept === 0 ? null : store.image(store.sealOf(kept));
+    const image = store.image(store.sealOf(kept));
     const log = new AuditLog({ saltKey, hashes, hasher: new Hasher() }, image);
     for (;;) {
       const batch = source.read(log.cursor, RECORDS_AT_ONCE);

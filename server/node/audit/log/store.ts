@@ -427,7 +427,7 @@ export class AuditStore {
     );
   }
 
-  /** Gives the newest epoch up to that of this seal whose states are stored, or 0. */
+  /** Gives the newest epoch up to that of this seal whose states are stored. */
   keptUpTo(epoch: number): number {
     if (!this.#mayBeThinned()) return epoch;
     const kept = keptUpTo(this.#database, epoch);
