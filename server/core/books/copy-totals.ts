@@ -31,7 +31,7 @@ export class CopyTotals {
   #lastRowTimestamp: bigint;
   /** The notes of these events have not come yet. The map leads from a sequence to the body. */
   readonly #owedNotes = new Map<number, Uint32Array>();
-  readonly #kept = new KeptTotals();
+  #kept = new KeptTotals();
   /** This base has come. If the copy had no rows before, it `isStart`, and needs what is kept. */
   base: (BooksBase & { readonly isStart: boolean }) | null = null;
 
@@ -156,6 +156,7 @@ export class CopyTotals {
   #takeBase(base: BooksBase): void {
     const isStart = this.#eventCount === 0 && this.#transferCount === 0;
     this.base = { ...base, isStart };
+    this.#kept = new KeptTotals();
     if (!isStart) {
       if (this.#eventCount >= base.eventCount && this.#lastRowTimestamp >= base.horizon.row) return;
       throw differs('the source has deleted rows that this replica lacks, so it starts anew');

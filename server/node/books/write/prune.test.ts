@@ -9,8 +9,11 @@ import { TransferStatus as S } from '../../../../ledger/status.ts';
 import { unpackNotes } from '../../../../ledger/testing/notes.ts';
 import { idWords, putWords, transferOf } from '../../../../ledger/testing/records.ts';
 import { AccountHistory } from '../../../core/reads/account-history.ts';
+import { CopyReader } from '../copy/reader.ts';
+import { CopyWriter } from '../copy/writer.ts';
 import { TIMESTAMP_MAX } from '../read/stored-rows.ts';
 import { AgingUnit, KEPT, Replica } from '../testing/aging-unit.ts';
+import { newFile } from '../testing/made-books.ts';
 import { verifyBooks } from '../verify/verify.ts';
 
 const differenceOf = ({ file }: Replica) => verifyBooks(file, () => {}).difference;
@@ -191,6 +194,26 @@ describe('a snapshot', () => {
       unit.book(300);
     },
   );
+
+  test('goes on if the source gets a newer base between two parts', async () => {
+    const { unit, replica } = archived(1, 50);
+    const next = unit.seal();
+    unit.book(50);
+    const task = { kind: 'build', file: newFile(), unit: 1, clusterId: 'c', own: null } as const;
+    const writer = await CopyWriter.begin(task);
+    const send = (partRows: number | null) => {
+      const reader = new CopyReader(replica.file, writer.has, partRows);
+      for (const chunk of reader.chunks()) writer.add(chunk);
+      reader.close();
+      return reader.offer.state;
+    };
+    writer.keep(send(100));
+    unit.adopt(next);
+    replica.makeBase();
+    replica.prune();
+    writer.finish(send(null));
+    expect(differenceOf(new Replica(0, task.file))).toBeNull();
+  });
 
   test('is refused by a replica that lacks rows which the source has deleted', async () => {
     const [behind, ahead] = [new Replica(0), new Replica(0)];
