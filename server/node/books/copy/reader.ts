@@ -17,6 +17,7 @@ import {
   copyRowsMax,
   isPartNext,
 } from '../../../core/books/copy.ts';
+import { partChunks } from '../../../core/books/new-base.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { idWords, u64Of } from '../file/columns.ts';
@@ -25,7 +26,6 @@ import { burntSeal } from '../file/sealed.ts';
 import { readAccounts, readLastRowTimestamp, readSealed, readSeals } from '../read/image-reader.ts';
 import { Kept } from '../read/kept.ts';
 import { PendingReader } from '../read/pending-reader.ts';
-import { partChunks } from './new-base.ts';
 import { CopyRows } from './rows.ts';
 
 /**

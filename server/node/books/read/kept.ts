@@ -1,17 +1,15 @@
-import type { Horizon } from '../../../../ledger/horizon.ts';
 import {
-  PendingRowWord,
   REQUESTED_ROW_WORDS,
   RequestedRowWord,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
-  TransferWord,
 } from '../../../../ledger/layout.ts';
-import { NoteWord, noteEnd } from '../../../../ledger/note.ts';
-import { type BooksBase, KEPT_ID_WORDS } from '../../../core/books/base.ts';
+import { noteEnd } from '../../../../ledger/note.ts';
+import { KEPT_ID_WORDS } from '../../../core/books/base.ts';
 import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../../core/books/copy.ts';
 import { sequenceOfNote } from '../../../core/books/notes.ts';
-import { isPendingTransfer, pick } from '../../../core/books/row.ts';
+import { type BaseExtent, Retention } from '../../../core/books/retention.ts';
+import { pick } from '../../../core/books/row.ts';
 import { concat, u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { IdReader } from './id-reader.ts';
@@ -21,50 +19,24 @@ import { StoredRows } from './stored-rows.ts';
 
 const NOTES_AT_ONCE = 1_024;
 
-/**
- * Tells what stays of all that lies behind a base. The answers are the same however much has been
- * deleted, and whatever has been booked since.
- */
-export class Kept {
+/** Reads what stays behind a base from the books' file. */
+export class Kept extends Retention {
   readonly #file: CheckedFile;
-  readonly #base: Pick<BooksBase, 'horizon' | 'eventCount' | 'notesFrom'>;
-  readonly #horizon: Horizon;
   readonly #rows: RowReader;
 
-  constructor(file: CheckedFile, base: Pick<BooksBase, 'horizon' | 'eventCount' | 'notesFrom'>) {
+  constructor(file: CheckedFile, base: BaseExtent) {
+    const rows = new RowReader(file);
+    super(base, rows, rows.pendings);
     this.#file = file;
-    this.#base = base;
-    this.#horizon = base.horizon;
-    this.#rows = new RowReader(file);
-  }
-
-  hasRow(rows: Uint32Array, at: number): boolean {
-    if (!this.#horizon.covers(rows, at) || this.#horizon.keeps(rows, at)) return true;
-    if (!isPendingTransfer(rows, at)) return false;
-    const pending = this.#rows.pendings.rowAt(u64At(rows, at + TransferRowWord.rowTimestamp));
-    if (pending === null) return false;
-    const resolved = u64At(pending, PendingRowWord.resolved);
-    return resolved === 0n || resolved > this.#horizon.row;
-  }
-
-  /** A note stays with the row of its transfer, if this unit has that. */
-  hasNote(notes: Uint32Array, at: number): boolean {
-    const timestamp = u64At(notes, at + NoteWord.timestamp);
-    const { eventCount, notesFrom } = this.#base;
-    if (sequenceOfNote(notes, at) > eventCount || timestamp >= notesFrom) return true;
-    const [row] = this.#rows.lookUp(notes.subarray(at + NoteWord.id, at + NoteWord.id + 4));
-    if (!(row instanceof Uint32Array) || u64At(row, TransferWord.timestamp) !== timestamp) {
-      return false;
-    }
-    return this.#horizon.covers(row, 0) && this.hasRow(row, 0);
+    this.#rows = rows;
   }
 
   /** Yields all that is kept. A chunk may be empty, and each takes a limited time. */
   *chunks(): Generator<BooksChunk> {
     yield* this.transfers();
-    for (const entries of new IdReader(this.#file).entries(this.#horizon.row)) {
+    for (const entries of new IdReader(this.#file).entries(this.base.horizon.row)) {
       const rows = pick(entries, KEPT_ID_WORDS, (at) => {
-        return u64At(entries, at + 4) <= this.#horizon.row && !this.#horizon.retires(entries, at);
+        return u64At(entries, at + 4) <= this.base.horizon.row && this.hasId(entries, at);
       });
       yield* rows.length > 0 ? chunksOf(CopyTable.keptIds, rows) : [empty(CopyTable.keptIds)];
     }
@@ -78,7 +50,7 @@ export class Kept {
     const stored = new StoredRows(this.#file);
     const limit = copyRowsMax(CopyTable.keptTransfers);
     for (let from = 0n; ; ) {
-      const all = stored.within({ from, to: this.#horizon.row, limit });
+      const all = stored.within({ from, to: this.base.horizon.row, limit });
       if (all.length === 0) return;
       from = u64At(all, all.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp) + 1n;
       const rows = pick(all, TRANSFER_ROW_WORDS, (at) => this.hasRow(all, at));
@@ -92,7 +64,7 @@ export class Kept {
   *notes(): Generator<Uint32Array> {
     const reader = new NoteReader(this.#file);
     for (let after = 0; ; ) {
-      const notes = reader.between(after, this.#base.eventCount, NOTES_AT_ONCE);
+      const notes = reader.between(after, this.base.eventCount, NOTES_AT_ONCE);
       if (notes.length === 0) return;
       for (let at = 0; at < notes.length; at = noteEnd(notes, at))
         after = sequenceOfNote(notes, at);

@@ -63,7 +63,7 @@ export function* pruneSteps(database: Database, file: CheckedFile, base: BooksBa
     return isGone(key[2] as bigint);
   });
   const isIdGone = (id: Uint32Array, at: number, timestamp: bigint): boolean =>
-    horizon.retires(id, at) && isGone(timestamp);
+    !kept.hasId(id, at) && isGone(timestamp);
   yield* pruneSingleIds(database, isIdGone);
   yield* pruneOlderRuns(database, isIdGone);
   for (const index of INDEXES) {
