@@ -43,7 +43,7 @@ describe('old seals', () => {
     [{ kind: 'account', account: 3n }, 2, 7],
     [{ kind: 'balance', account: 100n }, 0, 5],
     [{ kind: 'trial-balance' }, 0, 2],
-  ])('give the same bundle after thinning: $0.kind', (scope, from, to) => {
+  ])('give the same bundle after thinning (%#)', (scope, from, to) => {
     const request = { scope, from: { epoch: from }, to: { epoch: to } };
     const logs = madeUpLogs([unit], EPOCHS);
     thin(logs);
