@@ -136,13 +136,17 @@ test('streams, epochs, new keys, exports and backups need no server with all uni
 
   await expect(calls.checkpoint(addressOf(from), unit)).rejects.toThrow('no_copy');
   const servers = `--servers=${addressOf(from)}`;
-  const exportAndBackUp = async (address: string, name: string) => {
+  const verified = async (name: string, command: string[], ...flags: string[]) => {
     const bundle = join(root, name);
-    await evenkeel('audit', 'export', bundle, `--servers=${address}`);
+    await evenkeel('audit', ...command, bundle, ...flags);
     const policy = join(root, 'cluster', 'policy.txt');
     const verify = [join(bundle, 'verify.mjs'), bundle, '--policy', policy];
-    const verified = spawnSync(process.execPath, verify, { encoding: 'utf8' });
-    expect(verified.status, verified.stdout + verified.stderr).toBe(0);
+    const { status, stdout, stderr } = spawnSync(process.execPath, verify, { encoding: 'utf8' });
+    expect(status, stdout + stderr).toBe(0);
+    return stdout;
+  };
+  const exportAndBackUp = async (address: string, name: string) => {
+    await verified(name, ['export'], `--servers=${address}`);
     const backup = await evenkeel('backup', join(root, 'backup'), `--servers=${address}`, '--json');
     return JSON.parse(backup).records as number;
   };
@@ -169,4 +173,43 @@ test('streams, epochs, new keys, exports and backups need no server with all uni
       return own?.split('\n\n')[0] === note!.split('\n\n')[0];
     });
   }
-}, 300_000);
+
+  // The unit is too large for the buffers on the way, so its holder waits for the reader.
+  const inUnit = { debitAccountId, creditAccountId: debitAccountId + 1n, amount: 1n, ...kind };
+  await client.createAccounts([{ id: inUnit.creditAccountId, ...kind }]);
+  for (let batch = 0; batch < 20; batch += 1)
+    await client.createTransfers(Array.from({ length: 8_000 }, () => ({ id: id(), ...inUnit })));
+  const holdersOf = async (one: number) =>
+    (await viewOf(1)).units.find(({ id }) => id === one)!.placement!.servers;
+  const [far, mate] = (await holdersOf(unit)).includes(5) ? [5, 6] : [6, 5];
+  const interrupted = async (asked: number, holder: number, lose: () => unknown) => {
+    await cluster.seal(WAIT_MS);
+    const request = { scope: { kind: 'all' }, from: null, to: null, since: [] } as const;
+    const pieces = calls.export(addressOf(asked), request, new AbortController().signal);
+    while ((await pieces.next()).value!.path !== `unit-${unit}/records.bin`);
+    await lose();
+    await expect(Array.fromAsync(pieces)).rejects.toThrow(
+      `UNAVAILABLE: unit ${unit} was interrupted on server ${holder}`,
+    );
+  };
+  await interrupted(mate, far, () => move(far, mate));
+  await interrupted(far, mate, () => cluster.kill(mate, 'SIGKILL', { hold: true }));
+  const noted = { id: id(), ...inUnit, creditAccountId, note: { text: 'rent' } };
+  await client.transfer(noted);
+  const atFar = `--servers=${addressOf(far)}`;
+  const proof = ['prove', 'transfer', `${noted.id}`];
+  expect(await verified('noted', proof, '--notes', atFar)).toContain('rent');
+
+  // A balance needs only its own unit, so another one may have no replica left.
+  const { epoch } = await client.trialBalance();
+  const own = await holdersOf(unit);
+  const lost = (await Promise.all([2, 3, 4].map(holdersOf))).find((all) => !all.includes(own[0]!))!;
+  await calls.seal(addressOf(own[0]!), epoch, WAIT_MS);
+  for (const server of lost) if (server !== mate) cluster.kill(server, 'SIGKILL', { hold: true });
+  const balance = ['prove', 'balance', `${debitAccountId}`];
+  await verified('balance', balance, `--at=${epoch}`, `--servers=${addressOf(own[0]!)}`);
+
+  // No folder has all units either.
+  await cluster.stop();
+  await verified('stopped', ['prove', 'trial-balance'], `--data=${join(root, 'cluster')}`);
+}, 400_000);
