@@ -8,6 +8,8 @@ import { type CallEnd, GrpcStatus, type NothingDone } from './connection/call-en
  *   has changed.
  * - `already_exists`: `createLedger` got a number or a name that another ledger has.
  * - `not_found`: the account doesn't exist, or the epoch is no longer kept.
+ * - `archived`: the read needs transfers that only the backup has now. See `ArchivedError`. Don't
+ *   retry.
  * - `unauthenticated`: the server, or a proxy in between, wants a certificate or a token, or refuses
  *   the one that it got. Nothing was done. Don't retry before that has changed.
  * - `permission_denied`: the caller's grants don't allow the request, or a proxy doesn't. Nothing
@@ -34,6 +36,7 @@ export type ClientErrorCode =
   | 'failed_precondition'
   | 'already_exists'
   | 'not_found'
+  | 'archived'
   | 'unauthenticated'
   | 'permission_denied'
   | 'untrusted_server'
@@ -53,6 +56,16 @@ export class ClientError extends Error {
     super(`[${code}] ${message}`, options);
     this.name = 'ClientError';
     this.code = code;
+  }
+}
+
+export class ArchivedError extends ClientError {
+  /** All transfers after this timestamp are there. */
+  readonly horizon: bigint;
+
+  constructor(message: string, horizon: bigint) {
+    super('archived', message.replace(/^archived: /, ''));
+    this.horizon = horizon;
   }
 }
 
@@ -78,7 +91,8 @@ export function finalError(end: CallEnd, address: string, mayBeDone = false): Cl
     : error;
 }
 
-function refusalOf({ code, details }: CallEnd, address: string): ClientError | null {
+function refusalOf({ code, details, horizon }: CallEnd, address: string): ClientError | null {
+  if (horizon !== undefined) return new ArchivedError(details, horizon);
   switch (code) {
     case GrpcStatus.invalidArgument:
     case GrpcStatus.outOfRange:

@@ -3,7 +3,7 @@ export { currencyOf, formatAmount, parseAmount } from './amount.ts';
 export { block, blockAccount, liftOf, type NewBlock } from './blocks.ts';
 export { EvenkeelClient } from './client.ts';
 export type { OpenCrossing, OpenCrossings, OpenCrossingsQuery } from './crossings.ts';
-export { ClientError, type ClientErrorCode } from './error.ts';
+export { ArchivedError, ClientError, type ClientErrorCode } from './error.ts';
 export type { ClientEvent } from './events.ts';
 export { accountId, formatId, id, parseId, spreadAccountId } from './id.ts';
 export { type Json, jsonReplacer, toJson } from './json.ts';

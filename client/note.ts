@@ -28,6 +28,8 @@ export interface Note {
   readonly valueDay?: string | undefined;
   /** Only the ledger sets this. Nothing but `valueDay` is left of an erased note. */
   readonly erased?: boolean | undefined;
+  /** Only the ledger sets this. The note, or the hold whose note this would be, is only in the backup. */
+  readonly archived?: boolean | undefined;
 }
 
 export interface NoteProblem {
@@ -40,13 +42,20 @@ export interface NoteProblem {
 export interface EraseNoteResult {
   readonly id: bigint;
   /** `no_note` is also the answer for a post or void that only shows the note of its hold. */
-  readonly status: 'erased' | 'already_erased' | 'no_note' | 'not_found';
+  readonly status: 'erased' | 'already_erased' | 'no_note' | 'not_found' | 'archived';
 }
 
 /** The texts are fields 1 to 4 of the message, in this order. */
 export const NOTE_TEXTS = ['reference', 'text', 'partyName', 'partyAccount'] as const;
-const FIELDS: readonly string[] = [...NOTE_TEXTS, 'metadata', 'valueDay', 'erased'];
-const ERASURES = ['not_found', 'erased', 'already_erased', 'no_note', 'not_found'] as const;
+const FIELDS: readonly string[] = [...NOTE_TEXTS, 'metadata', 'valueDay', 'erased', 'archived'];
+const ERASURES = [
+  'not_found',
+  'erased',
+  'already_erased',
+  'no_note',
+  'not_found',
+  'archived',
+] as const;
 const PRINTABLE_ASCII = /^[ -~]*$/;
 const DATE = /^\d{4}-\d\d-\d\d$/;
 
@@ -75,6 +84,7 @@ export function noteProblem(note: Note): NoteProblem | null {
   if (valueDay !== '' && !isDate(valueDay))
     return { field: 'valueDay', text: NoteRefusal.valueDay };
   if (erased) return { field: 'erased', text: NoteRefusal.erased };
+  if (note.archived) return { field: 'archived', text: NoteRefusal.erased };
   return bytes > NOTE_BYTES_MAX ? { field: '', text: NoteRefusal.bytes(bytes) } : null;
 }
 
@@ -123,6 +133,7 @@ export function decodeNote(reader: BinaryReader, end: number): Note {
     else if (tag === 0x2a) pairs.push(decodePair(new BinaryReader(reader.bytes())));
     else if (tag === 0x32) note.valueDay = textOf(reader);
     else if (tag === 0x38) note.erased = reader.bool();
+    else if (tag === 0x40) note.archived = reader.bool();
     else reader.skip(tag & 7);
   }
   // An assignment would lose the key `__proto__`.

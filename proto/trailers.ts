@@ -3,6 +3,7 @@
  * each means.
  */
 export const Trailer = {
+  horizon: 'evenkeel-horizon',
   keyUnknown: 'evenkeel-key-unknown',
   message: 'evenkeel-message',
   nothingDone: 'evenkeel-nothing-done',

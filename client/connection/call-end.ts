@@ -42,6 +42,8 @@ export interface CallEnd {
   readonly message?: number;
   /** The server lacks what was asked for, and the servers at these addresses have it. */
   readonly servers?: readonly string[];
+  /** The read needs transfers that are archived up to this timestamp. */
+  readonly horizon?: bigint;
 }
 
 export type NothingDone = 'overloaded' | 'disk_full' | 'other_cluster';
@@ -78,6 +80,7 @@ export function endOfTrailers(trailers: Headers): CallEnd {
     ...((nothingDone === 'overloaded' || nothingDone === 'disk_full') && { nothingDone }),
     ...(REFUSALS.includes(nothingDone) && { unprocessed: true }),
     ...(Trailer.servers in trailers && { servers: parseServers(trailer(Trailer.servers)) }),
+    ...(/^\d+$/.test(trailer(Trailer.horizon)) && { horizon: BigInt(trailer(Trailer.horizon)) }),
     ...(nothingDone === 'certificate_lapsed' && { hasLapsed: true }),
     ...(Trailer.keyUnknown in trailers && { isKeyUnknown: true }),
   };

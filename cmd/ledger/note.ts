@@ -11,6 +11,7 @@ const TEXTS: Readonly<Record<EraseNoteResult['status'], string>> = {
   already_erased: 'note was erased before',
   no_note: 'has no note of its own',
   not_found: 'not found',
+  archived: 'archived: servers no longer give its note, and only the backup has it',
 };
 
 export function register(program: Command): void {
@@ -34,12 +35,17 @@ async function erase(
 ): Promise<void> {
   const results = await client.eraseNotes(ids);
   for (const { id, status } of results) {
-    const ok = status !== 'not_found';
+    const ok = status !== 'not_found' && status !== 'archived';
     console.log(
       flags.json ? toJson({ id, status, ok }) : `transfer ${formatId(id)}: ${TEXTS[status]}`,
     );
   }
   const missing = results.filter(({ status }) => status === 'not_found');
+  if (missing.length === 0 && results.some(({ status }) => status === 'archived')) {
+    const text =
+      'archived notes are not erased: they stay in the backup for as long as their cuts do';
+    throw new FailedError(text, { code: 'archived' });
+  }
   if (missing.length === 0) return;
   throw new FailedError(
     `${missing.length} of ${ids.length} transfers do not exist, or not in the ledgers of your role compliance: check the ids`,

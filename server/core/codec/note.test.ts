@@ -105,7 +105,7 @@ it.each<[string, Uint8Array[]]>([
   ['.value_day: not a date', [field(6, '2026-1-31')]],
   ['.value_day: not a date', [field(6, '2026/01/31')]],
   ['.erased: set by the ledger', [Buffer.of(0x38, 1)]],
-  [': unknown field 8: this server is older', [field(8, 'a')]],
+  [': unknown field 9: this server is older', [field(9, 'a')]],
 ])('refuses with "transfers[1].note%s"', (text, fields) => {
   expect(() => decodeCreateTransfers(raw(...fields))).toThrow(`transfers[1].note${text}`);
 });

@@ -16,6 +16,7 @@ import {
   NOTE_PAIRS_MAX,
   NoteRefusal,
 } from '../../../proto/note.ts';
+import { isArchived } from '../reads/notes.ts';
 import { fieldsOf } from './messages.ts';
 import { type Reader, SET_BY_LEDGER } from './reader.ts';
 import type { Writer } from './writer.ts';
@@ -23,9 +24,18 @@ import type { Writer } from './writer.ts';
 /** The texts are fields 1 to 4. */
 const { reference, text, partyName, partyAccount } = NOTE_CHARACTERS_MAX;
 const CHARACTERS_MAX = [reference, text, partyName, partyAccount];
-const Tag = { metadata: 0x2a, valueDay: 0x32, erased: 0x38, key: 0x0a, value: 0x12 } as const;
+const Tag = {
+  metadata: 0x2a,
+  valueDay: 0x32,
+  erased: 0x38,
+  archived: 0x40,
+  key: 0x0a,
+  value: 0x12,
+} as const;
 const NOTE = fieldsOf(NoteSchema);
-const NOTE_WIRE_TYPES = NOTE.wireTypes.with(Tag.erased >>> 3, SET_BY_LEDGER);
+const NOTE_WIRE_TYPES = NOTE.wireTypes
+  .with(Tag.erased >>> 3, SET_BY_LEDGER)
+  .with(Tag.archived >>> 3, SET_BY_LEDGER);
 const PAIR = { names: ['', 'key', 'value'], wireTypes: [-1, 2, 2] };
 const DAY_CHARACTERS = 10;
 const [ZERO, DASH] = [0x30, 0x2d];
@@ -230,7 +240,8 @@ export function writeNote(writer: Writer, note: Uint32Array): void {
   writer.bytes[writer.pos] = 0x82;
   writer.pos += 1;
   const start = writer.open(0x01);
-  if (isErased(note, 0)) writer.uint32(Tag.erased, 1);
+  if (isArchived(note)) writer.uint32(Tag.archived, 1);
+  else if (isErased(note, 0)) writer.uint32(Tag.erased, 1);
   else {
     writer.bytes.set(contentOf(note, 0), writer.pos);
     writer.pos += note[NoteWord.contentBytes]!;

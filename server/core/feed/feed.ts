@@ -2,8 +2,8 @@
  * A feed tells a client all that happens in one unit, in order: new accounts, transfers, and the
  * ends of pending transfers, with the balances after each. There is no queue or outbox behind it.
  * Events are worked out from the accounts and transfer rows that the unit keeps anyway, through the
- * same code as reads/. So a feed can begin at any time in the past, and a slow reader makes nothing
- * pile up.
+ * same code as reads/. So a feed can begin at any time since the horizon, and a slow reader makes
+ * nothing pile up.
  *
  * A position is two timestamps, those of the last account and the last row passed (cursor.ts). All
  * replicas have the same rows and apply only what is committed. So any replica can serve a feed, a
@@ -38,6 +38,7 @@ import {
 import { isHighHalfMax } from '../../../ledger/u128.ts';
 import { isExpiry } from '../books/row.ts';
 import { FEED_EVENTS_MAX, FEED_ROWS_MAX } from '../limits.ts';
+import { ArchivedError } from '../reads/archived.ts';
 import { PendingRows } from '../reads/pending-rows.ts';
 import { flagsOf, isTransfer, rowTimestampOf, type Side } from '../reads/row.ts';
 import { type Source, TIMESTAMP_MAX } from '../reads/source.ts';
@@ -110,12 +111,14 @@ export class Feed {
 
   /**
    * The next events, few enough that nothing else has to wait long. The result may be empty even if
-   * the feed has moved on, because not every row makes an event.
+   * the feed has moved on, because not every row makes an event. Throws ArchivedError if the next
+   * rows are archived.
    */
   next(): FeedEvent[] {
     const events: FeedEvent[] = [];
     const { machine } = this.#source;
-    const last = machine.lastRowTimestamp;
+    const { horizon, lastRowTimestamp: last } = machine;
+    if (horizon !== null && this.#position.row < horizon.row) throw new ArchivedError(horizon.time);
     this.#erasures?.read();
     const rows = this.#nextRows();
     const pendings = new PendingRows(this.#source);

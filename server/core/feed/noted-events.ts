@@ -4,6 +4,7 @@ import { CODE_MAX } from '../access/grant.ts';
 import type { Scope } from '../access/scope.ts';
 import type { EvenkeelError } from '../error.ts';
 import type { Gateway, RequestHandle } from '../gateway/api.ts';
+import { ArchivedError } from '../reads/archived.ts';
 import { idKey } from '../reads/unit-view.ts';
 import { concat } from '../words.ts';
 import type { FeedEvent } from './event.ts';
@@ -62,9 +63,13 @@ export function dropHiddenErasures(
   return gateway.lookupTransfers(ids, doubtful.length, (error, rows) => {
     const shown = new Set<string>();
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) shown.add(idKey(rows, at));
-    const hidden = new Set(doubtful.filter(({ erasure }) => !shown.has(idKey(erasure!, 0))));
+    // Nothing tells the accounts of an archived transfer, and the reader may still have its note.
+    const archived = error instanceof ArchivedError ? error.positions : null;
+    const hidden = new Set(
+      doubtful.filter(({ erasure }, i) => !shown.has(idKey(erasure!, 0)) && !archived?.includes(i)),
+    );
     done(
-      error,
+      archived === null ? error : null,
       events.filter((event) => !hidden.has(event)),
     );
   });

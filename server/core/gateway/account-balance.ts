@@ -2,7 +2,9 @@ import { isSpreadId } from '../../../ledger/spread.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { SentRequest } from '../peers/router.ts';
 import { BALANCE_QUERY_WORDS, BalanceQueryWord, BalanceWord } from '../reads/account-balance.ts';
-import { putU64 } from '../words.ts';
+import { ArchivedError } from '../reads/archived.ts';
+import { PAGE_HEADER_WORDS, PageWord } from '../reads/page.ts';
+import { putU64, u64At } from '../words.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { addBalances, unitsOfParts } from './spread-parts.ts';
@@ -29,7 +31,10 @@ export class AccountBalance implements RequestHandle {
     this.#sent = units.map((unit) =>
       context.router.request(unit, RequestKind.accountBalance, query, (_outcome, answer) => {
         answers.push(answer);
-        if (answers.length === units.length) done(null, sumOf(answers));
+        if (answers.length < units.length) return;
+        const archived = answers.find(({ length }) => length === PAGE_HEADER_WORDS);
+        if (archived === undefined) done(null, sumOf(answers));
+        else done(new ArchivedError(u64At(archived, PageWord.position)), new Uint32Array(0));
       }),
     );
   }

@@ -133,7 +133,13 @@ export interface StatementPage {
 }
 
 /** The numbers are those of ledger.proto. */
-export const ErasureStatus = { erased: 1, alreadyErased: 2, noNote: 3, notFound: 4 } as const;
+export const ErasureStatus = {
+  erased: 1,
+  alreadyErased: 2,
+  noNote: 3,
+  notFound: 4,
+  archived: 5,
+} as const;
 
 export interface ErasureRequest {
   /** Each id has four words. */

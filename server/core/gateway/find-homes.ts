@@ -1,7 +1,7 @@
 import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { SentRequest } from '../peers/router.ts';
-import { LOCATED_BURNT } from '../reads/look-ups.ts';
+import { LOCATED_ARCHIVED, LOCATED_BURNT } from '../reads/look-ups.ts';
 import type { GatewayContext } from './context.ts';
 
 const UNIT = 0xffff;
@@ -61,12 +61,13 @@ class Located {
     this.#words = new Uint32Array(count);
   }
 
-  /** An existing transfer counts more than a burnt id. */
+  /** An existing transfer counts more than an archived one, and that more than a burnt id. */
   add(answer: Uint32Array): void {
     for (const [i, word] of answer.entries()) {
       const known = this.#words[i]!;
-      if (word >= LOCATED_BURNT) this.#burntIn.set(i, [...this.burntIn(i), word & UNIT]);
-      if (known === 0 || (word !== 0 && word < LOCATED_BURNT)) this.#words[i] = word;
+      if ((word & LOCATED_BURNT) !== 0) this.#burntIn.set(i, [...this.burntIn(i), word & UNIT]);
+      const isBetter = word < LOCATED_BURNT || (known & LOCATED_BURNT && word & LOCATED_ARCHIVED);
+      if (known === 0 || (word !== 0 && isBetter)) this.#words[i] = word;
     }
   }
 

@@ -11,6 +11,8 @@ import { legOf, otherUnitOf, resolves } from '../../../ledger/leg.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { sameId } from '../books/row.ts';
 import { RequestKind } from '../peers/messages.ts';
+import { ArchivedError } from '../reads/archived.ts';
+import { ARCHIVED_LEG } from '../reads/look-ups.ts';
 import { rowTimestampOf } from '../reads/row.ts';
 import { concat } from '../words.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
@@ -26,6 +28,8 @@ export interface Side {
   readonly unit: number;
   readonly row: Uint32Array;
 }
+
+type SidesById = readonly (readonly Side[])[];
 
 const PENDING_ID = TransferWord.pendingId;
 
@@ -79,15 +83,17 @@ export class AccountLookup implements RequestHandle {
 
 /**
  * Finds transfers by id in one round, as the units of their debit accounts have booked them. An id
- * doesn't say in which unit the transfer is, so all units must answer.
+ * doesn't say in which unit the transfer is, so all units must answer. If some ids are archived,
+ * `done` gets the rows of the others together with the error.
  */
 export class TransferLookup implements RequestHandle {
   readonly #sent: RequestHandle;
 
   constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
-    this.#sent = findSides(context, ids, count, (sides) =>
-      done(null, join(sides.map(homeOf), TRANSFER_ROW_WORDS)),
-    );
+    this.#sent = findSides(context, ids, count, (sides, archived) => {
+      const found = sides.map((own, i) => homeOf(own) ?? outlivingOf(own, archived[i]!));
+      done(errorOf(found, archived), join(found, TRANSFER_ROW_WORDS));
+    });
   }
 
   cancel(): void {
@@ -106,6 +112,7 @@ export class AgreedTransferLookup implements RequestHandle {
   readonly #context: ReadContext;
   readonly #ids: Uint32Array;
   readonly #found: Found;
+  readonly #archived: (readonly Side[])[] = [];
   readonly #done: GatewayDone;
   #sent: RequestHandle;
   /** The ids at these positions have yet to be found in their home units. */
@@ -130,7 +137,7 @@ export class AgreedTransferLookup implements RequestHandle {
   }
 
   #ask(positions: readonly number[], ids: Uint32Array): RequestHandle {
-    return findSides(this.#context, ids, positions.length, (all) => {
+    return findSides(this.#context, ids, positions.length, (all, archived) => {
       const unsettled: number[] = [];
       const open: { position: number; pendingId: Uint32Array }[] = [];
       all.forEach((sides, i) => {
@@ -139,7 +146,9 @@ export class AgreedTransferLookup implements RequestHandle {
         const ahead = sides.find((side) => isAheadOfHome(side, sides))?.row;
         const post = sides.find(({ row }) => isFar(row) && resolves(row))?.row;
         this.#found[position] = home === undefined ? ahead : withFarState(home, sides);
-        if (ahead !== undefined) unsettled.push(position);
+        this.#archived[position] = archived[i]!;
+        if (ahead !== undefined && ahead !== outlivingOf(sides, archived[i]!))
+          unsettled.push(position);
         else if (post !== undefined && home === undefined)
           open.push({ position, pendingId: post.subarray(PENDING_ID, PENDING_ID + 4) });
       });
@@ -178,16 +187,16 @@ export class AgreedTransferLookup implements RequestHandle {
 
   #answer(): void {
     this.#waiting?.cancel();
-    this.#done(null, join(this.#found, TRANSFER_ROW_WORDS));
+    this.#done(errorOf(this.#found, this.#archived), join(this.#found, TRANSFER_ROW_WORDS));
   }
 }
 
-/** `done` gets for each id the rows that units have given, ascending by unit. */
+/** `done` gets for each id the rows that units have given, ascending by unit, and those with ARCHIVED_LEG. */
 export function findSides(
   context: ReadContext,
   ids: Uint32Array,
   count: number,
-  done: (sides: readonly (readonly Side[])[]) => void,
+  done: (sides: SidesById, archived: SidesById) => void,
 ): RequestHandle {
   const units = context.units();
   const answers: Uint32Array[] = [];
@@ -196,7 +205,12 @@ export function findSides(
     context.router.request(unit, RequestKind.lookupTransfers, ids, (_outcome, rows) => {
       answers[i] = rows;
       waiting -= 1;
-      if (waiting === 0) done(sidesIn(units, answers, ids, count));
+      if (waiting > 0) return;
+      const all = sidesIn(units, answers, ids, count);
+      done(
+        all.map((sides) => sides.filter(({ row }) => legOf(row) !== ARCHIVED_LEG)),
+        all.map((sides) => sides.filter(({ row }) => legOf(row) === ARCHIVED_LEG)),
+      );
     }),
   );
   return {
@@ -234,6 +248,17 @@ function homeOf(sides: readonly Side[]): Uint32Array | undefined {
     if (first === undefined || rowTimestampOf(row) < rowTimestampOf(first)) first = row;
   }
   return first;
+}
+
+/** The horizon may lie between the two rows of a transfer. This gives the far one if only it is left. */
+function outlivingOf(sides: readonly Side[], archived: readonly Side[]): Uint32Array | undefined {
+  return sides.find(({ row }) => isFar(row) && !resolves(row) && otherSideOf(row, archived))?.row;
+}
+
+function errorOf(found: Readonly<Found>, archived: SidesById): ArchivedError | null {
+  const positions = [...found.keys()].filter((i) => !found[i] && archived[i]!.length > 0);
+  if (positions.length === 0) return null;
+  return new ArchivedError(rowTimestampOf(archived[positions[0]!]![0]!.row), positions);
 }
 
 /** The side is a far one whose home unit has not booked it. */

@@ -3,12 +3,13 @@ import { RECORD_WORDS, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/
 import { creditHome, debitHome } from '../../../ledger/spread.ts';
 import { copy, isZero } from '../../../ledger/u128.ts';
 import { sameId } from '../books/row.ts';
-import type { RequestHandle } from './api.ts';
+import { ArchivedError } from '../reads/archived.ts';
+import type { GatewayDone, RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { findHomes } from './find-homes.ts';
 import { TransferLookup } from './lookups.ts';
 
-const { debitAccountId, creditAccountId, pendingId } = TransferWord;
+const { debitAccountId, creditAccountId, id, pendingId } = TransferWord;
 
 /**
  * Writes both accounts into the posts and voids of chains, because they tell which units take part.
@@ -17,6 +18,8 @@ const { debitAccountId, creditAccountId, pendingId } = TransferWord;
  * An event whose pending transfer nobody knows stays unnamed. The units then search for it together
  * (ledger/doubt.ts). Older rules burnt its id in the chain's first unit alone. So the event also stays
  * unnamed if its id is burnt only where it would not go once named, unless it is in `searched`.
+ *
+ * An event whose pending transfer is archived may be a repeat, and gets the accounts of its own row.
  *
  * `events` holds whole chains in ascending order. `keep` gets each request that is sent. `done` may
  * be called at once. It gets the events whose pending transfers are still on their way, which must
@@ -41,14 +44,12 @@ export function nameAccounts(
     unnamed.forEach((event, i) => {
       copy(records, event * RECORD_WORDS + pendingId, ids, i * 4);
     });
-    const lookup = new TransferLookup(context, ids, unnamed.length, (_error, rows) => {
+    const found: GatewayDone = (_error, rows) => {
       const early: number[] = [];
       let from = 0;
       for (const [i, event] of unnamed.entries()) {
         const burnt = searched?.has(event) === true ? [] : burntIn(i);
-        const isFound =
-          from < rows.length && sameId(rows, from, records, event * RECORD_WORDS + pendingId);
-        if (!isFound) {
+        if (from === rows.length || !sameId(rows, from, ids, i * 4)) {
           if (burnt.length === 0 && isPendingKnown(i)) early.push(event);
           continue;
         }
@@ -62,8 +63,14 @@ export function nameAccounts(
       // A member may name one as its pending transfer that has got its accounts only now.
       nameByChains(records, events);
       done(early);
+    };
+    const lookUp = (then: GatewayDone) =>
+      keep(new TransferLookup(context, ids, unnamed.length, then));
+    lookUp((error, rows) => {
+      if (!(error instanceof ArchivedError)) return found(error, rows);
+      for (const i of error.positions) copy(records, unnamed[i]! * RECORD_WORDS + id, ids, i * 4);
+      lookUp(found);
     });
-    keep(lookup);
   });
   for (const one of asked) keep(one);
 }
@@ -81,7 +88,7 @@ function nameByChains(records: Uint32Array, events: readonly number[]): void {
       ? made.get(idAt(at + pendingId))
       : undefined;
     if (pending !== undefined) name(records, event, records, pending);
-    made.set(idAt(at + TransferWord.id), at);
+    made.set(idAt(at + id), at);
   }
 }
 

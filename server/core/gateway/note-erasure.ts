@@ -12,6 +12,7 @@ import {
 import { NOTE_KEY_WORDS } from '../books/notes.ts';
 import { EvenkeelError } from '../error.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
+import { isArchived } from '../reads/notes.ts';
 import { concat } from '../words.ts';
 import {
   type ErasureDone,
@@ -48,11 +49,12 @@ export class NoteErasure implements RequestHandle {
       (error) => done(error, []),
     );
     this.#sent.push(waiting);
-    const sent = findSides(context, ids, ids.length / 4, (sides) => {
+    const sent = findSides(context, ids, ids.length / 4, (sides, archived) => {
       waiting.cancel();
       const isMeant = (row: Uint32Array) => hasOwnId(row) && isAllowed(row[TransferWord.ledger]!);
       this.#find(
         sides.map((own) => own.map(({ row }) => row).filter(isMeant)),
+        archived.map(({ length }) => length > 0),
         isDryRun,
       );
     });
@@ -63,12 +65,16 @@ export class NoteErasure implements RequestHandle {
     for (const sent of this.#sent) sent.cancel();
   }
 
-  #find(rowsById: readonly (readonly Uint32Array[])[], isDryRun: boolean): void {
+  #find(
+    rowsById: readonly (readonly Uint32Array[])[],
+    archived: readonly boolean[],
+    isDryRun: boolean,
+  ): void {
     const noted = rowsById.flat().filter((row) => isNoted(row, 0));
     const found = (error: EvenkeelError | null, notes: readonly StoredNote[]) => {
       if (error !== null) return this.#done(error, []);
       const stored = new Map(noted.map((row, i) => [row, notes[i]!]));
-      const results = rowsById.map((rows) => resultOf(rows, stored));
+      const results = rowsById.map((rows, i) => resultOf(rows, stored, archived[i]!));
       if (isDryRun || noted.length === 0) this.#done(null, results);
       else this.#erase(stored, results);
     };
@@ -106,9 +112,12 @@ export class NoteErasure implements RequestHandle {
 function resultOf(
   rows: readonly Uint32Array[],
   stored: ReadonlyMap<Uint32Array, StoredNote>,
+  isIdArchived: boolean,
 ): ErasureResult {
   const noted = rows.filter((row) => stored.has(row));
   const ledgers = [...new Set(noted.map((row) => row[TransferWord.ledger]!))];
+  if (rows.length === 0 ? isIdArchived : noted.some((row) => isArchived(stored.get(row)!.note)))
+    return { status: ErasureStatus.archived, ledgers };
   if (rows.length === 0) return { status: ErasureStatus.notFound, ledgers };
   if (noted.length === 0) return { status: ErasureStatus.noNote, ledgers };
   const wasErased = noted.every((row) => isErased(stored.get(row)!.note, 0));

@@ -1,7 +1,8 @@
 /**
  * Finds the notes of transfers. A note lies in the unit in which its transfer began, which the
  * transfer's accounts tell unless it was a member of a chain. So that unit is asked first, and all
- * others for what it lacks. A note is never left out: the read fails if its unit does not answer.
+ * others for what it lacks. A note is never left out: the read fails if its unit does not answer,
+ * and one that is archived says so.
  */
 import { Leg, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { isImported, legOf, resolves, startsAtCredit } from '../../../ledger/leg.ts';
@@ -14,7 +15,8 @@ import { sameId } from '../books/row.ts';
 import { EvenkeelError } from '../error.ts';
 import { NOTE_KEYS_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
-import { hasKey } from '../reads/notes.ts';
+import { ARCHIVED_LEG } from '../reads/look-ups.ts';
+import { archivedNote, hasKey, isArchived } from '../reads/notes.ts';
 import { concat } from '../words.ts';
 import type { NotesDone, RequestHandle } from './api.ts';
 import type { ReadContext } from './context.ts';
@@ -58,10 +60,11 @@ export function readNotes(
     const noted = owners.filter((owner) => isNoted(owner, 0));
     const answer: Found = (error, found) => {
       let next = 0;
-      done(
-        error,
-        error !== null ? [] : owners.map((one) => (isNoted(one, 0) ? found[next++]!.note : null)),
-      );
+      const noteOf = (owner: Uint32Array) => {
+        if (isNoted(owner, 0)) return found[next++]!.note;
+        return legOf(owner) === ARCHIVED_LEG ? archivedNote() : null;
+      };
+      done(error, error !== null ? [] : owners.map(noteOf));
     };
     if (noted.length > 0) search(context, waiting, noted, answer);
     else {
@@ -122,7 +125,9 @@ function search(
   });
   // An import that was refused leaves an erased note, and may be booked elsewhere with the same time.
   const isOpen = (i: number) =>
-    found[i] === undefined || (isErased(found[i].note, 0) && isImported(records[i]!));
+    found[i] === undefined ||
+    isArchived(found[i].note) ||
+    (isErased(found[i].note, 0) && isImported(records[i]!));
   let open = [...records.keys()];
   let [unanswered, hasAskedAll] = [0, false];
   const askAll = (isFor: (unit: number, i: number) => boolean) => {
@@ -139,7 +144,8 @@ function search(
       for (let k = 0, at = 0; k < positions.length && at < notes.length; k += 1) {
         if (!hasKey(notes, at, keys, k * NOTE_KEY_WORDS)) continue;
         const note = notes.subarray(at, noteEnd(notes, at));
-        if (isOpen(positions[k]!)) found[positions[k]!] = { unit, note };
+        const i = positions[k]!;
+        if (isArchived(note) ? !found[i] : isOpen(i)) found[i] = { unit, note };
         at += note.length;
       }
       unanswered -= 1;

@@ -28,6 +28,7 @@ export interface PageRequest {
 }
 
 const NO_TOKEN = new Uint8Array(0);
+const NO_WORDS = new Uint32Array(0);
 
 /** A page of an account's transfers, read from the unit that owns the account. */
 export class AccountPage implements RequestHandle {
@@ -46,8 +47,9 @@ export class AccountPage implements RequestHandle {
         return;
       }
       const page = unpackPage(words, RECORD_WORDS, rowWords);
-      const { cursors } = mergePages([{ cursor, page }], mergeOptions(filter, kind));
-      done(null, words.subarray(PAGE_HEADER_WORDS), tokenOf(context, kind, filter, cursors));
+      const { cursors, error } = mergePages([{ cursor, page }], mergeOptions(filter, kind));
+      if (error !== undefined) done(error, NO_WORDS, NO_TOKEN);
+      else done(null, words.subarray(PAGE_HEADER_WORDS), tokenOf(context, kind, filter, cursors));
     });
   }
 
@@ -69,8 +71,9 @@ export class UnitAccountsPage implements RequestHandle {
     this.#sent = context.router.request(unit, kind, asked, (_outcome, words) => {
       // All rows go into the page, so the header alone tells where the next one begins.
       const page = unpackPage(words.subarray(0, PAGE_HEADER_WORDS), 0, RECORD_WORDS);
-      const { cursors } = mergePages([{ cursor, page }], mergeOptions(filter, kind));
-      done(null, words.subarray(PAGE_HEADER_WORDS), tokenOf(context, kind, filter, cursors));
+      const { cursors, error } = mergePages([{ cursor, page }], mergeOptions(filter, kind));
+      if (error !== undefined) done(error, NO_WORDS, NO_TOKEN);
+      else done(null, words.subarray(PAGE_HEADER_WORDS), tokenOf(context, kind, filter, cursors));
     });
   }
 
@@ -101,6 +104,7 @@ export class QueryPage implements RequestHandle {
     let waiting = 0;
     const finish = () => {
       const merged = mergePages(parts, mergeOptions(filter, kind));
+      if (merged.error !== undefined) return done(merged.error, NO_WORDS, NO_TOKEN);
       const token = tokenOf(context, kind, filter, merged.cursors);
       const answer = (rows: readonly Uint32Array[]) => done(null, concat(rows), token);
       if (hasBit(filter, FilterBit.reference))

@@ -10,6 +10,7 @@ import type { Rights } from '../access/rights.ts';
 import type { IsInside, Scope } from '../access/scope.ts';
 import { EvenkeelError } from '../error.ts';
 import { SCOPED_PAGES_MAX } from '../limits.ts';
+import { ArchivedError } from '../reads/archived.ts';
 import type {
   AccountQuery,
   AccountsRequest,
@@ -141,12 +142,16 @@ export class ScopedGateway implements LedgerGateway {
     done: StatementsDone,
   ): RequestHandle {
     const { reads } = this.#rights;
-    return this.#gateway.consistentStatements(queries, (error, pages) =>
-      done(
-        error,
-        pages.filter(({ words }) => reads.hasAccount(words, 0)),
-      ),
-    );
+    const search = this.#search((error) => done(error, []));
+    const found: StatementsDone = (error, pages) => {
+      const shown = pages.filter(({ words }) => reads.hasAccount(words, 0));
+      this.#unlessOutside(search, queries, error, (inside) => {
+        if (inside === queries) done(error, shown);
+        else if (inside.length === 0) done(null, []);
+        else search.add(this.consistentStatements(inside, done));
+      });
+    };
+    return search.add(this.#gateway.consistentStatements(queries, found));
   }
 
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle {
@@ -157,9 +162,32 @@ export class ScopedGateway implements LedgerGateway {
     }
     const shows = (account: Uint32Array) =>
       reads.hasAccount(account, 0) || (query.blocks === true && complies.hasAccount(account, 0));
-    return this.#gateway.accountTransfers(query, (error, words, token) => {
-      if (words.length > 0 && shows(words)) done(error, words, token);
-      else done(error, NO_WORDS, NO_TOKEN);
+    const search = this.#search((error) => done(error, NO_WORDS, NO_TOKEN));
+    const found: PageDone = (error, words, token) =>
+      this.#unlessOutside(search, [query], error, (inside) => {
+        if (words.length > 0 && shows(words)) done(error, words, token);
+        else done(inside.length === 0 ? null : error, NO_WORDS, NO_TOKEN);
+      });
+    return search.add(this.#gateway.accountTransfers(query, found));
+  }
+
+  /** `archived` would tell that an account outside exists. `then` gets `queries` if none is to blame. */
+  #unlessOutside(
+    search: ScopeSearch,
+    queries: readonly AccountTransfersRequest[],
+    error: EvenkeelError | null,
+    then: (inside: readonly AccountTransfersRequest[]) => void,
+  ): void {
+    const { reads } = this.#rights;
+    if (reads.isAll || !(error instanceof ArchivedError)) {
+      then(queries);
+      return;
+    }
+    const ids = concat(queries.map(({ accountId }) => accountId.subarray(0, 4)));
+    const places = queries.map((_, i) => i * 4);
+    search.find(ids, places, () => {
+      const inside = queries.filter((_, i) => search.isInside(reads, ids, i * 4));
+      then(inside.length === queries.length ? queries : inside);
     });
   }
 

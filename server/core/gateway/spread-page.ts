@@ -7,6 +7,7 @@ import {
 import { READ_UNIT_ROWS_MIN } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { SentRequest } from '../peers/router.ts';
+import { ArchivedError } from '../reads/archived.ts';
 import {
   boundsOf,
   FilterBit,
@@ -17,6 +18,7 @@ import {
 } from '../reads/filter.ts';
 import { mergePages } from '../reads/merge.ts';
 import { PAGE_HEADER_WORDS, type UnitPage, unpackPage } from '../reads/page.ts';
+import { TIMESTAMP_MAX } from '../reads/source.ts';
 import { type Cursor, decodeToken } from '../reads/token.ts';
 import { concat, putU64 } from '../words.ts';
 import type { PageDone, RequestHandle } from './api.ts';
@@ -33,7 +35,7 @@ const NO_PAGE: UnitPage = { more: false, position: 0n, rows: [] };
 interface PartAnswer {
   /** The account's record is null if the unit has no part of it, or not yet. */
   readonly record: Uint32Array | null;
-  /** The part's balances before the oldest row of its page. */
+  /** The part's balances before the oldest row of its page. They are empty if they are archived. */
   readonly before: Uint32Array;
   /** The part's balances at the point where reading begins. */
   readonly start: Uint32Array;
@@ -48,9 +50,9 @@ const NOTHING: PartAnswer = {
 };
 
 /**
- * A page of a spread account's transfers: those of all its parts, merged by time. Each unit gives
- * all rows of its part, with the part's balances after each. So the balances after a listed row are
- * the sums over all parts at that point.
+ * A page of a spread account's transfers: those of all its parts, merged by time. If balances are
+ * asked for, each unit gives all rows of its part, with the part's balances after each. So the
+ * balances after a listed row are the sums over all parts at that point.
  */
 export class SpreadPage implements RequestHandle {
   readonly #sent: SentRequest[];
@@ -67,7 +69,7 @@ export class SpreadPage implements RequestHandle {
       const isOver = isPast(filter, cursor);
       const asked = isOver ? edgeFilter(filter) : partFilter(filter, cursor, units.length);
       return context.router.request(cursor.unit, kind, asked, (_outcome, words) => {
-        if (words.length > 0) told[i] = read(words, hasBit(filter, FilterBit.reversed), isOver);
+        if (words.length > 0) told[i] = read(words, filter, isOver);
         waiting -= 1;
         if (waiting > 0) return;
         if (told[own]!.record === null) done(null, NO_WORDS, NO_TOKEN);
@@ -87,6 +89,7 @@ export class SpreadPage implements RequestHandle {
  */
 function partFilter(filter: Uint32Array, cursor: Cursor, units: number): Uint32Array {
   const limit = unitLimit(filter[FilterWord.limit]!, units);
+  if (!hasBit(filter, FilterBit.balances)) return unitFilter(filter, cursor, limit);
   const wanted = hasConditions(filter) ? Math.max(limit, READ_UNIT_ROWS_MIN) : limit;
   const asked = unitFilter(filter, cursor, wanted);
   asked[FilterWord.bits]! |= FilterBit.part;
@@ -95,28 +98,34 @@ function partFilter(filter: Uint32Array, cursor: Cursor, units: number): Uint32A
 
 /**
  * The unit has no more rows in the range, but its part's balances at the far end of the range
- * belong to all sums.
+ * belong to all sums. Without balances only its record is needed.
  */
 function edgeFilter(filter: Uint32Array): Uint32Array {
   const { from, to } = boundsOf(filter);
   const before = from === 0n ? 0n : from - 1n;
   const asked = filter.slice();
-  putU64(asked, FilterWord.from, 0n);
-  putU64(asked, FilterWord.to, hasBit(filter, FilterBit.reversed) ? before : to);
+  const wantsBalances = hasBit(filter, FilterBit.balances);
+  const edge = hasBit(filter, FilterBit.reversed) ? before : to;
+  putU64(asked, FilterWord.from, wantsBalances ? 0n : TIMESTAMP_MAX);
+  putU64(asked, FilterWord.to, wantsBalances ? edge : TIMESTAMP_MAX);
   asked[FilterWord.limit] = 1;
-  asked[FilterWord.bits]! |= FilterBit.part | FilterBit.reversed;
+  if (wantsBalances) asked[FilterWord.bits]! |= FilterBit.part | FilterBit.reversed;
   return asked;
 }
 
-function read(words: Uint32Array, reversed: boolean, isOver: boolean): PartAnswer {
+function read(words: Uint32Array, filter: Uint32Array, isOver: boolean): PartAnswer {
   const record = words.subarray(PAGE_HEADER_WORDS, PAGE_HEADER_WORDS + RECORD_WORDS);
+  if (!hasBit(filter, FilterBit.balances)) {
+    const page = isOver ? NO_PAGE : unpackPage(words, RECORD_WORDS, TRANSFER_ROW_WORDS);
+    return { ...NOTHING, record, page };
+  }
   const beforeAt = PAGE_HEADER_WORDS + RECORD_WORDS;
   const before = words.subarray(beforeAt, beforeAt + BALANCES_WORDS);
   const page = unpackPage(words, RECORD_WORDS + BALANCES_WORDS, ROW_WORDS);
   const [first] = page.rows;
-  const isNewestFirst = reversed || isOver;
+  const isNewestFirst = hasBit(filter, FilterBit.reversed) || isOver;
   const start = isNewestFirst && first !== undefined ? balancesAfter(first) : before;
-  return { record, before, start, page: isOver ? NO_PAGE : page };
+  return { record, before, start, page: isOver && before.length > 0 ? NO_PAGE : page };
 }
 
 function finish(
@@ -131,27 +140,30 @@ function finish(
   const parts = cursors.map((cursor, i) => ({ cursor, page: told[i]!.page }));
   const options = { ...mergeOptions(filter, kind), counts: isListed.bind(null, filter) };
   const merged = mergePages(parts, options);
+  const gone = told.find(({ before }) => before.length === 0)?.page;
+  const error = gone === undefined ? merged.error : new ArchivedError(gone.position);
+  if (error !== undefined) {
+    done(error, NO_WORDS, NO_TOKEN);
+    return;
+  }
   const account = told[own]!.record!.slice();
   const { debitsPending } = AccountWord;
   for (const { record } of told) {
     if (record === null || record === told[own]!.record) continue;
     addBalances(account, debitsPending, record, debitsPending);
   }
-  const rows = withSums(filter, told, merged.rows);
+  const wantsBalances = hasBit(filter, FilterBit.balances);
+  const rows = wantsBalances ? withSums(filter, told, merged.rows) : merged.rows;
   done(null, concat([account, ...rows]), tokenOf(context, kind, filter, merged.cursors));
 }
 
-/**
- * Picks the merged rows that are to be listed, and adds the sums after each if balances were asked
- * for.
- */
+/** Picks the merged rows that are to be listed, and adds the sums after each. */
 function withSums(
   filter: Uint32Array,
   told: readonly PartAnswer[],
   merged: readonly Uint32Array[],
 ): Uint32Array[] {
   const reversed = hasBit(filter, FilterBit.reversed);
-  const wantsBalances = hasBit(filter, FilterBit.balances);
   const current = told.map(({ start }) => start);
   const placeOf = new Map(
     told.flatMap(({ page }, part) => page.rows.map((row, i) => [row, { part, i }] as const)),
@@ -161,10 +173,8 @@ function withSums(
     const { part, i } = placeOf.get(row)!;
     const { page, before } = told[part]!;
     if (!reversed) current[part] = balancesAfter(row);
-    if (isListed(filter, row)) {
-      const transfer = row.subarray(0, TRANSFER_ROW_WORDS);
-      listed.push(wantsBalances ? concat([transfer, sumOf(current)]) : transfer);
-    }
+    const transfer = row.subarray(0, TRANSFER_ROW_WORDS);
+    if (isListed(filter, row)) listed.push(concat([transfer, sumOf(current)]));
     const older = page.rows[i + 1];
     if (reversed) current[part] = older === undefined ? before : balancesAfter(older);
   }

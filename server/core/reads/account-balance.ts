@@ -1,6 +1,8 @@
 import { AccountWord, BALANCES_WORDS, RECORD_WORDS } from '../../../ledger/layout.ts';
 import { u64At } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
+import { archivedPage } from './archived.ts';
+import { packPage } from './page.ts';
 import type { Source } from './source.ts';
 
 /** The request has the account's id, a u64 timestamp (0 means now) and two zero words. */
@@ -9,7 +11,7 @@ export const BalanceQueryWord = { accountId: 0, timestamp: 4 } as const;
 
 /**
  * The answer has the balances and then these words. It is empty if there was no such account at
- * that time.
+ * that time, and the header of an archived page if the balances are archived.
  */
 export const BALANCE_WORDS = BALANCES_WORDS + 4;
 export const BalanceWord = {
@@ -38,7 +40,9 @@ export function accountBalance(source: Source, query: Uint32Array): Uint32Array 
     return answer;
   }
   if (timestamp < u64At(record, AccountWord.timestamp)) return answer.subarray(0, 0);
-  answer.set(new AccountHistory(source, accountId, handle).balancesAt(timestamp));
+  const history = new AccountHistory(source, accountId, handle);
+  if (!history.hasBalancesAt(timestamp)) return packPage(archivedPage(machine.horizon!));
+  answer.set(history.balancesAt(timestamp));
   // Row timestamps ascend strictly in the order of booking, even those of imported transfers.
   answer[BalanceWord.final] = timestamp <= machine.lastRowTimestamp ? 1 : 0;
   return answer;

@@ -8,6 +8,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { resolvesPending } from '../books/row.ts';
 import { u64At } from '../words.ts';
+import { createdAt, type Gap, gapOf } from './archived.ts';
 import { applyEffect, undoEffect } from './effects.ts';
 import type { UnitPage } from './page.ts';
 import { PendingRows } from './pending-rows.ts';
@@ -79,15 +80,53 @@ export class AccountHistory {
     return rows.concat(this.#oldestInMemory(from, to, limit - rows.length));
   }
 
-  /** The balances after all rows up to this time. */
+  /**
+   * Tells which rows with this code may be missing from that time on. Balances need all rows, and no
+   * rule keeps those before them.
+   */
+  gap(from: bigint, to: bigint, code: number | null, withBalances: boolean): Gap | null {
+    const { machine } = this.#source;
+    const { horizon } = machine;
+    const gap = withBalances ? horizon : gapOf(horizon, this.#accountId, code);
+    if (gap === null || from > gap.row) return null;
+    const created = createdAt(machine, this.#handle);
+    const latest = machine.accountLatestTransfer(this.#handle);
+    return created > gap.row || created > to || latest < from || latest === 0n ? null : gap;
+  }
+
+  /** False if the balances of this time are archived. */
+  hasBalancesAt(timestamp: bigint): boolean {
+    return this.gap(timestamp + 1n, timestamp, null, true) === null;
+  }
+
+  /** The balances after all rows up to this time, for which `hasBalancesAt` must be true. */
   balancesAt(timestamp: bigint): Uint32Array {
-    if (timestamp >= this.#memoryFrom || timestamp >= this.#source.machine.lastRowTimestamp) {
+    const { machine } = this.#source;
+    const horizonRow = machine.horizon?.row ?? 0n;
+    if (timestamp < horizonRow) {
+      const isAfterAll = timestamp >= machine.accountLatestTransfer(this.#handle);
+      return isAfterAll ? this.#undoneTo(timestamp) : new Uint32Array(BALANCES_WORDS);
+    }
+    if (timestamp >= this.#memoryFrom || timestamp >= machine.lastRowTimestamp) {
       return this.#undoneTo(timestamp);
     }
-    const start = this.#source.books.balancesAt(this.#handle, timestamp);
+    return this.#rolledTo(timestamp, horizonRow);
+  }
+
+  #rolledTo(timestamp: bigint, horizonRow: bigint): Uint32Array {
+    const { books } = this.#source;
+    const start = books.balancesAt(this.#handle, timestamp);
     const balances = start === null ? new Uint32Array(BALANCES_WORDS) : start.balances.slice();
     const from = start === null ? 0n : start.rowTimestamp + 1n;
     const rows = this.#fromBooks(from, timestamp, false, HISTORY_EVERY);
+    // Another thread may have put a base in force meanwhile, and the rows would then have gaps.
+    const isBehind = horizonRow > 0n && from <= horizonRow;
+    if (
+      isBehind &&
+      books.balancesAt(this.#handle, timestamp)?.rowTimestamp !== start?.rowTimestamp
+    ) {
+      return this.#rolledTo(timestamp, horizonRow);
+    }
     if (rows.length === HISTORY_EVERY) {
       throw new Error(
         `the sparse history of account ${this.#accountId.join()} has a gap after ${from}`,

@@ -2,10 +2,13 @@ import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { READ_SCAN_ROWS_MAX, STATEMENTS_MAX } from '../limits.ts';
 import { concat } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
-import { boundsOf, FilterBit, FilterWord, hasBit, isListed } from './filter.ts';
-import { type Candidates, collectPage, packPage } from './page.ts';
+import { pageAfterGap } from './archived.ts';
+import { boundsOf, codeOf, FilterBit, FilterWord, hasBit, isListed } from './filter.ts';
+import { type Candidates, collectPage, packPage, type UnitPage } from './page.ts';
 import { rowTimestampOf } from './row.ts';
 import type { Source } from './source.ts';
+
+const WITH_BALANCES = FilterBit.balances | FilterBit.part;
 
 /**
  * A page of an account's transfers: the page header, the account's record, and rows, each with the
@@ -13,7 +16,7 @@ import type { Source } from './source.ts';
  * such account.
  *
  * For a part of a spread account all rows of all legs are given, and before them the balances
- * before the oldest one, because the sum over the parts needs each of them.
+ * before the oldest one unless these are archived, because the sum over the parts needs each of them.
  */
 export function accountTransfers(source: Source, filter: Uint32Array): Uint32Array {
   const accountId = filter.slice(FilterWord.accountId, FilterWord.accountId + 4);
@@ -24,11 +27,22 @@ export function accountTransfers(source: Source, filter: Uint32Array): Uint32Arr
 
 /** The result is that of `accountTransfers` for an account that exists. */
 export function pageOf(history: AccountHistory, filter: Uint32Array): Uint32Array {
+  const { from, to } = boundsOf(filter);
+  const gap = hasBit(filter, FilterBit.blocks)
+    ? null
+    : history.gap(from, to, codeOf(filter), hasBit(filter, WITH_BALANCES));
+  const page = pageAfterGap(gap, filter, (start) => readPage(history, filter, start));
+  const account = history.record();
+  if (!hasBit(filter, FilterBit.part) || !history.hasBalancesAt(to)) return packPage(page, account);
+  const oldest = hasBit(filter, FilterBit.reversed) ? page.rows.at(-1) : page.rows[0];
+  return packPage(page, account, balancesBefore(history, oldest, to));
+}
+
+function readPage(history: AccountHistory, filter: Uint32Array, start: bigint): UnitPage {
   const reversed = hasBit(filter, FilterBit.reversed);
   const isPart = hasBit(filter, FilterBit.part);
-  const wantsBalances = isPart || hasBit(filter, FilterBit.balances);
-  const balances = wantsBalances ? new PageBalances(history, reversed) : null;
-  let { from, to } = boundsOf(filter);
+  const balances = hasBit(filter, WITH_BALANCES) ? new PageBalances(history, reversed) : null;
+  let [from, to] = [start, boundsOf(filter).to];
   let isOver = false;
   const limit = filter[FilterWord.limit]!;
   const all = hasBit(filter, FilterBit.blocks) ? blockRows(history) : history;
@@ -47,11 +61,7 @@ export function pageOf(history: AccountHistory, filter: Uint32Array): Uint32Arra
   };
   const briefRows = Math.max(limit, READ_SCAN_ROWS_MAX / STATEMENTS_MAX);
   const read = collectPage(candidates, hasBit(filter, FilterBit.brief) ? briefRows : undefined);
-  const page = history.endPage(read, boundsOf(filter).from, reversed);
-  const account = history.record();
-  if (!isPart) return packPage(page, account);
-  const oldest = reversed ? page.rows.at(-1) : page.rows[0];
-  return packPage(page, account, balancesBefore(history, oldest, boundsOf(filter).to));
+  return history.endPage(read, start, reversed);
 }
 
 function blockRows(history: AccountHistory): Pick<AccountHistory, 'rows'> {

@@ -12,8 +12,8 @@ import { pageOf } from './account-transfers.ts';
 import { CrossingJournal } from './crossing-journal.ts';
 import { packReport } from './crossing-report.ts';
 import { FilterWord, filterProblem } from './filter.ts';
-import { findTransfers } from './look-ups.ts';
-import { legOf, withPendingState } from './row.ts';
+import { archivedRowOf, findUnarchived } from './look-ups.ts';
+import { legOf } from './row.ts';
 import { Runs } from './runs.ts';
 import type { Source } from './source.ts';
 import { type Position, positionOf, UnitView } from './unit-view.ts';
@@ -153,6 +153,7 @@ export class ConsistentReads {
         ? new UnitView(positionIn(words))
         : this.#viewAt(machine, index, words.subarray(HEAD_WORDS, queryAt));
     if (view === null) return headOf(StepOutcome.notYet);
+    if (view.isBehind(machine.horizon)) return headOf(StepOutcome.again);
     const rows = readInView(source, view, words[HeadWord.kind]!, words.subarray(queryAt));
     return rows === null ? headOf(StepOutcome.again) : concat([headOf(StepOutcome.done), ...rows]);
   }
@@ -238,8 +239,9 @@ function answerOf(
     const found = Array.from({ length: query.length / 4 }, (_, i) => historyOf(query, i * 4));
     return found.flatMap((history) => history?.record() ?? []);
   }
-  const rows = findTransfers(source, query).filter((row) => row instanceof Uint32Array);
-  return withPendingState(source.machine, rows)
-    .filter((row) => legOf(row) !== Leg.far)
-    .flatMap((row) => historyOf(row, TransferWord.debitAccountId)?.shown(row) ?? []);
+  return findUnarchived(source, query).flatMap((row, i) => {
+    if (row === 'archived') return archivedRowOf(source.machine, query, i * 4);
+    if (!(row instanceof Uint32Array) || legOf(row) === Leg.far) return [];
+    return historyOf(row, TransferWord.debitAccountId)?.shown(row) ?? [];
+  });
 }

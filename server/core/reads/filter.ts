@@ -161,6 +161,10 @@ export function hasBit(filter: Uint32Array, bit: number): boolean {
   return (filter[FilterWord.bits]! & bit) !== 0;
 }
 
+export function codeOf(filter: Uint32Array): number | null {
+  return hasBit(filter, FilterBit.code) ? filter[FilterWord.code]! : null;
+}
+
 export function scopeOf(filter: Uint32Array): Scope | null {
   return hasBit(filter, FilterBit.scoped)
     ? new Scope(filter.subarray(FILTER_WORDS, endOfScope(filter)))

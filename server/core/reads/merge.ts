@@ -1,3 +1,4 @@
+import { ArchivedError } from './archived.ts';
 import type { UnitPage } from './page.ts';
 import type { Cursor } from './token.ts';
 
@@ -11,6 +12,8 @@ export interface MergedPage {
   readonly rows: readonly Uint32Array[];
   /** The next page begins at these cursors; null if there is none. */
   readonly cursors: readonly Cursor[] | null;
+  /** If this is set there are no rows, because the next ones are archived. */
+  readonly error?: ArchivedError;
 }
 
 export interface MergeOptions {
@@ -54,6 +57,11 @@ export function mergePages(parts: readonly Part[], options: MergeOptions): Merge
     taken.push(candidate);
     if (counts(candidate.row)) counted += 1;
   }
+  // Newest first, other units may still have rows after the horizon.
+  const stop = parts.find(({ page }) => page.isArchived && (!reversed || page.position === bound));
+  if (stop !== undefined && (!reversed || taken.length === 0)) {
+    return { rows: [], cursors: null, error: new ArchivedError(stop.page.position) };
+  }
   const left: (Candidate | undefined)[] = parts.map((_, part) =>
     candidates.slice(taken.length).find((candidate) => candidate.part === part),
   );
@@ -68,6 +76,7 @@ function cursorAfter(
   left: Candidate | undefined,
   reversed: boolean,
 ): Cursor {
+  if (page.isArchived) return cursor;
   if (left !== undefined) {
     const position = reversed ? left.timestamp + 1n : left.timestamp - 1n;
     return { ...cursor, position };

@@ -1,9 +1,10 @@
 /** Reads a unit's notes: those of the books, corrected by the notes and erasures in memory. */
-import { WORD_BYTES } from '../../../ledger/layout.ts';
+import { TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { NOTE_HEAD_WORDS, NoteForm, NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
 import { NOTE_KEY_WORDS, pageOfKeys, type ReferenceQuery } from '../books/notes.ts';
 import { sameId } from '../books/row.ts';
 import { concat, u64At } from '../words.ts';
+import { findUnarchived } from './look-ups.ts';
 import type { Source } from './source.ts';
 
 /** True if the note or key at `a` has the id and the timestamp of that at `b`. */
@@ -16,9 +17,32 @@ export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: nu
   );
 }
 
-/** The packed notes found, in the order of the keys. */
+/**
+ * The packed notes found, in the order of the keys. Up to the horizon's time a note counts only as
+ * long as this unit has the row of its transfer. Other such keys get the form `archived`.
+ */
 export function lookupNotes(source: Source, keys: Uint32Array): Uint32Array {
-  return concat(notesAt(source, keys).filter((note) => note !== null));
+  const horizon = source.machine.horizon?.time ?? -1n;
+  const notes = notesAt(source, keys).map((note, i) => {
+    const key = keys.subarray(i * NOTE_KEY_WORDS, (i + 1) * NOTE_KEY_WORDS);
+    const timestamp = u64At(key, NoteWord.timestamp);
+    if (timestamp > horizon) return note;
+    const [row] = note === null ? [] : findUnarchived(source, key.subarray(0, 4));
+    const hasRow = row instanceof Uint32Array && u64At(row, TransferWord.timestamp) === timestamp;
+    return hasRow || row === 'open' ? note : archivedNote(key);
+  });
+  return concat(notes.filter((note) => note !== null));
+}
+
+export function archivedNote(key: ArrayLike<number> = []): Uint32Array {
+  const note = new Uint32Array(NOTE_HEAD_WORDS);
+  note.set(key);
+  note[NoteWord.form] = NoteForm.archived;
+  return note;
+}
+
+export function isArchived(note: Uint32Array): boolean {
+  return note[NoteWord.form] === NoteForm.archived;
 }
 
 function notesAt({ machine, books }: Source, keys: Uint32Array): (Uint32Array | null)[] {

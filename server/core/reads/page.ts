@@ -4,8 +4,10 @@ import { concat, putU64, u64At } from '../words.ts';
 /** A unit's answer to a read that pages begins with this header. */
 export const PAGE_HEADER_WORDS = 4;
 export const PageWord = {
-  /** This is 1 if there may be more, else 0. Word 1 is zero. */
+  /** This is 1 if there may be more, else 0. */
   more: 0,
+  /** This is 1 if the next rows are archived. The position is then the horizon's time. */
+  archived: 1,
   /**
    * The timestamp of the last row that was looked at, as a u64; the next page goes on after it. It
    * is 0 if there was none.
@@ -16,6 +18,7 @@ export const PageWord = {
 /** The rows that a unit gives for one call, ascending or descending by their timestamp. */
 export interface UnitPage {
   readonly more: boolean;
+  readonly isArchived?: boolean;
   readonly position: bigint;
   readonly rows: readonly Uint32Array[];
 }
@@ -66,6 +69,7 @@ export function collectPage(candidates: Candidates, scanMax = READ_SCAN_ROWS_MAX
 export function packPage(page: UnitPage, ...head: readonly Uint32Array[]): Uint32Array {
   const header = new Uint32Array(PAGE_HEADER_WORDS);
   header[PageWord.more] = page.more ? 1 : 0;
+  header[PageWord.archived] = page.isArchived === true ? 1 : 0;
   putU64(header, PageWord.position, page.position);
   return concat([header, ...head, ...page.rows]);
 }
@@ -78,6 +82,7 @@ export function unpackPage(words: Uint32Array, headWords: number, rowWords: numb
   }
   return {
     more: words[PageWord.more] === 1,
+    ...(words[PageWord.archived] === 1 && { isArchived: true }),
     position: u64At(words, PageWord.position),
     rows,
   };

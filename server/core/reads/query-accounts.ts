@@ -10,6 +10,7 @@ import { isHighHalfMax } from '../../../ledger/u128.ts';
 import { READ_HISTORY_ROWS_MAX, READ_SCAN_ACCOUNTS_MAX } from '../limits.ts';
 import { u64At } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
+import { archivedPage } from './archived.ts';
 import { boundsOf, FilterBit, FilterWord, hasBit, meetsShared, scopeOf } from './filter.ts';
 import { packPage } from './page.ts';
 import { type MachineReads, type Source, TIMESTAMP_MAX } from './source.ts';
@@ -54,6 +55,7 @@ export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array 
       (scope?.hasAccount(record, 0) ?? true);
     if (isWanted) {
       if (at !== 0n && machine.accountLatestTransfer(handle) > at) {
+        if (at < (machine.horizon?.row ?? 0n)) return packPage(archivedPage(machine.horizon!));
         rowsRead += turnBack(source, handle, record, at);
       }
       records.set(record, found * RECORD_WORDS);

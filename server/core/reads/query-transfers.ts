@@ -11,8 +11,10 @@ import type { Scope } from '../access/scope.ts';
 import type { ScanQuery } from '../books/books.ts';
 import { NOTE_KEYS_MAX } from '../limits.ts';
 import { concat, u64At } from '../words.ts';
+import { createdAt, type Gap, gapOf, pageAfterGap } from './archived.ts';
 import {
   boundsOf,
+  codeOf,
   FilterBit,
   FilterWord,
   hasBit,
@@ -33,9 +35,30 @@ import { TimeRows } from './time-rows.ts';
  */
 export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array {
   const reference = wantedReference(filter);
-  if (reference !== null) return packPage(pageByReference(source, filter, reference));
+  const read = (from: bigint): UnitPage =>
+    reference === null
+      ? pageByTime(source, filter, from)
+      : pageByReference(source, filter, reference, from);
+  return packPage(pageAfterGap(gapOfQuery(source, filter), filter, read));
+}
+
+function gapOfQuery({ machine }: Source, filter: Uint32Array): Gap | null {
+  const { horizon } = machine;
+  if (horizon === null) return null;
+  // A note may lie in a unit that has no row of its transfer.
+  if (hasBit(filter, FilterBit.reference)) return { row: horizon.time, time: horizon.time };
+  if (filter[FilterWord.pendingState] === PendingState.pending) return null;
+  if (hasBit(filter, FilterBit.ledger)) {
+    const [oldest] = machine.accountsOfLedger(filter[FilterWord.ledger]!);
+    if (oldest === undefined || createdAt(machine, oldest) > horizon.row) return null;
+  }
+  return gapOf(horizon, null, codeOf(filter));
+}
+
+function pageByTime(source: Source, filter: Uint32Array, from: bigint): UnitPage {
   const rows = new TimeRows(source, scanSource(filter), {
-    ...boundsOf(filter),
+    from,
+    to: boundsOf(filter).to,
     reversed: hasBit(filter, FilterBit.reversed),
   });
   const scope = scopeOf(filter);
@@ -49,18 +72,23 @@ export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array
     pick: (row) => (isWanted(row) ? row : null),
     timestampOf: rowTimestampOf,
   });
-  if (scope === null || page.more) return packPage(page);
+  if (scope === null || page.more) return page;
   // The last row that was looked at may lie outside, and its time would stand in the page token.
   const last = page.rows.at(-1);
-  return packPage({ ...page, position: last === undefined ? 0n : rowTimestampOf(last) });
+  return { ...page, position: last === undefined ? 0n : rowTimestampOf(last) };
 }
 
 /**
  * Lists the transfers whose notes this unit stores, by their own timestamps. For one that another unit
  * lists, it gives a far row with only id and timestamp, which the gateway replaces.
  */
-function pageByReference(source: Source, filter: Uint32Array, reference: Uint8Array): UnitPage {
-  const { from: fromTimestamp, to: toTimestamp } = boundsOf(filter);
+function pageByReference(
+  source: Source,
+  filter: Uint32Array,
+  reference: Uint8Array,
+  fromTimestamp: bigint,
+): UnitPage {
+  const toTimestamp = boundsOf(filter).to;
   const reversed = hasBit(filter, FilterBit.reversed);
   const query = { reference, fromTimestamp, toTimestamp, reversed, limit: NOTE_KEYS_MAX };
   const { notes, next } = notesWithReference(source, query);

@@ -21,7 +21,8 @@
  * filter (token.ts), so any server can go on from it. The gateway joins the pages of several units
  * with merge.ts, and ends the result where the first unit with more rows has stopped reading.
  *
- * A consistent read is answered as of a place a little in the past (consistent-reads.ts).
+ * A consistent read is answered as of a place a little in the past (consistent-reads.ts). Rows
+ * behind a horizon count as gone (archived.ts).
  */
 import { RequestKind } from '../peers/messages.ts';
 import { accountBalance } from './account-balance.ts';

@@ -12,6 +12,7 @@ export type MachineReads = Pick<
   | 'index'
   | 'lastTimestamp'
   | 'ruleVersion'
+  | 'horizon'
   | 'owns'
   | 'accountCount'
   | 'findAccount'

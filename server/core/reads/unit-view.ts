@@ -1,4 +1,5 @@
 import { kindOf } from '../../../ledger/crossing-kind.ts';
+import type { Horizon } from '../../../ledger/horizon.ts';
 import { CrossingKind, OPEN_ROW_WORDS, OpenRowWord, TransferWord } from '../../../ledger/layout.ts';
 import { isTransfer, startsAtCredit } from '../../../ledger/leg.ts';
 import { sideOf } from '../books/row.ts';
@@ -52,6 +53,16 @@ export class UnitView {
     const rows = this.#early.get(key) ?? [];
     rows.push(words.slice(at, at + OPEN_ROW_WORDS));
     this.#early.set(key, rows);
+  }
+
+  /** True if the view would need rows that are archived. */
+  isBehind(horizon: Horizon | null): boolean {
+    if (horizon === null) return false;
+    const isOld = (opened: Uint32Array) => u64At(opened, OpenRowWord.openedAt) <= horizon.time;
+    return (
+      this.position.lastRowTimestamp < horizon.row ||
+      this.#early.values().some((rows) => rows.some(isOld))
+    );
   }
 
   hasAccount(id: Uint32Array, handle: number): boolean {

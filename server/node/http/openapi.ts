@@ -70,6 +70,7 @@ const ERROR: Schema = {
     code: { type: 'string', description: 'A stable code, such as `invalid_request`.' },
     message: { type: 'string', description: 'The cause and what to do, for people.' },
     nothingDone: { type: 'boolean', description: 'True if this attempt certainly had no effect.' },
+    horizon: { type: 'string', description: 'With `archived`: the timestamp of the horizon.' },
   },
 };
 

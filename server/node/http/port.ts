@@ -210,7 +210,8 @@ class JsonApi {
     const nothingDone =
       failed.code === status.INVALID_ARGUMENT ||
       failed.metadata?.get(Trailer.nothingDone)[0] !== undefined;
-    const problem = { code, message: failed.details, nothingDone };
+    const horizon = failed.metadata?.get(Trailer.horizon)[0]?.toString();
+    const problem = { code, message: failed.details, nothingDone, ...(horizon && { horizon }) };
     const isWhole = code !== 'request_incomplete' && (await discard(request));
     const body = await this.#translate({ kind: 'problem', problem }).catch(() => null);
     const httpStatus =

@@ -8,6 +8,7 @@ export interface Problem {
   readonly code: string;
   readonly message: string;
   readonly nothingDone: boolean;
+  readonly horizon?: string;
 }
 
 export type Translation =

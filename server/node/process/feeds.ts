@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../../core/error.ts';
 import { type LostEvents, lostEventsOf, positionAfter } from '../../core/feed/cursor.ts';
 import { Feed } from '../../core/feed/feed.ts';
+import { ArchivedError } from '../../core/reads/archived.ts';
 import type { Server } from '../../core/server/server.ts';
 import { holdersOf, placementOf } from '../../core/topology.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -54,7 +55,7 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
           try {
             return feed.next();
           } catch (error) {
-            fatal(error as Error);
+            if (!(error instanceof ArchivedError)) fatal(error as Error);
             throw error;
           }
         },

@@ -1,6 +1,7 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import { formatServers, Trailer } from '../../../proto/trailers.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { ArchivedError } from '../../core/reads/archived.ts';
 import { UnknownKeyError } from '../access/refusals.ts';
 import { ElsewhereError } from '../net/elsewhere.ts';
 
@@ -37,6 +38,11 @@ export function toCallStatus(error: unknown): CallStatus {
   if (callStatus.code !== status.INTERNAL) callStatus = { ...callStatus, errorCode: error.code };
   if (error instanceof ElsewhereError) {
     callStatus = withTrailer(callStatus, Trailer.servers, formatServers(error.addresses));
+  }
+  if (error instanceof ArchivedError) {
+    const time = new Date(Number(error.horizon / 1_000_000n)).toISOString();
+    const details = error.message.replace(/timestamp \d+/, `${time} ($&)`);
+    callStatus = withTrailer({ ...callStatus, details }, Trailer.horizon, `${error.horizon}`);
   }
   if (error instanceof UnknownKeyError)
     callStatus = withTrailer(callStatus, Trailer.keyUnknown, '1');

@@ -33,7 +33,12 @@ export function validBytes(name: string): fc.Arbitrary<Uint8Array<ArrayBuffer>> 
 }
 
 /** Only answers have these fields. */
-const SET_BY_LEDGER = ['Transfer.pendingState', 'Transfer.expiresTimestamp', 'Note.erased'];
+const SET_BY_LEDGER = [
+  'Transfer.pendingState',
+  'Transfer.expiresTimestamp',
+  'Note.erased',
+  'Note.archived',
+];
 
 function messageValue(type: protobuf.Type): fc.Arbitrary<protobuf.Message> {
   const sent = type.fieldsArray.filter(

@@ -283,6 +283,7 @@ export class ModelUnit implements Source {
       index: 1,
       lastTimestamp: 0n,
       ruleVersion: RuleVersion.last,
+      horizon: null,
       unfoldedNotes: () => [],
       blocksOf: () => [],
       owns: () => true,
