@@ -3,12 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { Access } from '../proto/evenkeel/v1/access_pb.ts';
 import {
+  ArchiveRequestSchema,
   CreateLedgerResponseSchema,
   DrainZoneRequestSchema,
   GetTrialBalanceRequestSchema,
   ListLedgersResponseSchema,
   ListOpenCrossingsRequestSchema,
   RemoveZoneRequestSchema,
+  ReportFeedRequestSchema,
   RestoreZoneRequestSchema,
   SurviveRequestSchema,
 } from '../proto/evenkeel/v1/cluster_pb.ts';
@@ -572,6 +574,35 @@ export class EvenkeelClient {
   ): Promise<void> {
     const encode = () => encodeRequest(SurviveRequestSchema, { survives, arbiter }, ['survives']);
     return this.#change('Survive', encode, options);
+  }
+
+  /**
+   * Makes all servers delete the rows up to the `horizon` that `evenkeel archive --dry-run --json` has
+   * printed. That command verifies the backup, and this call can't.
+   */
+  archive(
+    horizon: object,
+    options: CallOptions & {
+      readonly ignoredFeeds?: readonly string[];
+      readonly dryRun?: boolean;
+    } = {},
+  ): Promise<void> {
+    const encode = () =>
+      encodeRequest(ArchiveRequestSchema, { ...options, horizon: JSON.stringify(horizon) });
+    return this.#change('Archive', encode, options);
+  }
+
+  /**
+   * Tells the cluster that this reader of `watch` has stored all units' events from before a time.
+   * `archive` then refuses to pass that time, also while the reader is down.
+   */
+  reportFeed(name: string, beforeTimestamp: bigint, options: CallOptions = {}): Promise<void> {
+    const encode = () =>
+      encodeRequest(ReportFeedRequestSchema, { name, beforeTimestamp }, [
+        'name',
+        'beforeTimestamp',
+      ]);
+    return this.#change('ReportFeed', encode, options);
   }
 
   /**

@@ -288,6 +288,20 @@ export interface Topology {
   readonly ruleVersion: number;
   /** The answering server's audit logs that are lagging or have failed. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
+  /** The horizon, and this server's progress. Absent from older releases, and without an audit log. */
+  readonly archive?:
+    | {
+        readonly minimumDays: number;
+        /** Rows up to the seals of this epoch and time are archived. The epoch is 0 if none are. */
+        readonly epoch: number;
+        readonly timeMs: number;
+        readonly baseHash: string;
+        readonly adoptedUnitIds: readonly number[];
+        readonly deletingUnitIds: readonly number[];
+        /** Why deleting has failed, for each unit where it has. */
+        readonly problems: readonly string[];
+      }
+    | undefined;
   /** The state of access control on the answering server. Absent from release 0.1.0. */
   readonly access?:
     | {

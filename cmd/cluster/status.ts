@@ -9,6 +9,7 @@ import { farServerOf } from '../../server/console/wire/far-server.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { ageText, table, timeText, toJson } from '../../tools/terminal/show.ts';
+import { archiveLines } from './archive-text.ts';
 import { type Answer, askAll, silentTexts, topologiesOf } from './ask-servers.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 import { type ServersFlags, withServers } from './connect.ts';
@@ -125,8 +126,10 @@ export function describe(answers: readonly Answer[]): string {
     upgradeText(topologies),
     aheadText(topologies),
     ...certificateNotes(topologies),
-    ...topologies.flatMap(({ serverId, access }) =>
-      (access?.troubles ?? []).map((text) => `server ${serverId}: ${text}`),
+    ...topologies.flatMap(({ serverId, access, archive }) =>
+      [...(access?.troubles ?? []), ...(archive?.problems ?? [])].map(
+        (text) => `server ${serverId}: ${text}`,
+      ),
     ),
   ].filter((text) => text !== null);
   const outage = outageText(answers);
@@ -141,6 +144,7 @@ export function describe(answers: readonly Answer[]): string {
     ...(layout === null ? [] : layoutLines(layout)),
     ...(topologies.length === 0 ? [] : promotionLines(topologies)),
     ...forecastLines(topologies),
+    ...archiveLines(topologies),
     ...(topologies.some(({ access }) => access?.inForce) ? ['rights are in force'] : []),
     ...notes.map((text) => coloured('yellow', text)),
     ...faults.map((text) => coloured('red', text)),

@@ -1,4 +1,6 @@
+import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
+import { FEED_NAME_CHARS_MAX } from '../../server/core/limits.ts';
 import { FeedError } from '../../tools/feed/error.ts';
 import { EXIT_MISUSE } from '../../tools/terminal/exit.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
@@ -57,10 +59,20 @@ async function feed(address: string, flags: Flags): Promise<void> {
   const notes = flags.notes === true;
   const open = await prepareTarget(address, flags);
   const { runFeed } = await import('./run.ts');
+  // The user and the parameters of an address may hold a password.
+  const place = address.includes('://')
+    ? address.replace(/(?<=:\/\/)[^?]*@|\?.*/gs, '')
+    : resolve(address);
+  const known = `${feedName}@${place}`.slice(0, FEED_NAME_CHARS_MAX);
   await withClient(flags, (cluster) =>
     runFeed(
       { cluster, open, feedName, after, notes, acceptsLostOf, endsCaughtUp: flags.until === 'now' },
-      { json: flags.json === true, isFromGiven: from !== undefined, metricsListen },
+      {
+        json: flags.json === true,
+        isFromGiven: from !== undefined,
+        metricsListen,
+        report: (ms, signal) => cluster.reportFeed(known, BigInt(ms) * 1_000_000n, { signal }),
+      },
     ),
   );
 }

@@ -9,6 +9,8 @@ interface Display {
   readonly json: boolean;
   readonly isFromGiven: boolean;
   readonly metricsListen: string | undefined;
+  /** Tells the cluster that the target has all events from before this time. */
+  readonly report: (beforeMs: number, signal: AbortSignal) => Promise<void>;
 }
 
 const SHOW_MS = 1_000;
@@ -30,7 +32,12 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
     progress.step(`feeding the ${units.length} units of cluster ${clusterId}`);
     const startMs = performance.now();
     let before = 0;
+    // Older servers refuse this, and a report that is lost is made again.
+    const report = async ({ storedBeforeMs: ms }: Feed): Promise<void> => {
+      if (ms !== null) await display.report(ms, AbortSignal.timeout(SHOW_MS)).catch(() => {});
+    };
     const showing = setInterval(() => {
+      void report(feed);
       const { status } = feed;
       const { events, lagSeconds } = summaryOf(status);
       // A target that gathers for minutes stores in leaps, so the rate is that of reading.
@@ -42,6 +49,7 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
     }, SHOW_MS);
     try {
       const hasCaughtUp = await feed.run(signal);
+      await report(feed);
       // A job that was to catch up must not seem to have done so.
       if (options.endsCaughtUp && !hasCaughtUp) signal.throwIfAborted();
       progress.stop();

@@ -473,3 +473,7 @@ export const ACCESS_OUTCOMES_KEPT = 1_024;
 
 /** By default a horizon lies at least so many days back, so that last month's statements work. */
 export const HORIZON_DAYS_MIN = 35;
+
+/** The registry knows so many feeds, whose names have at most so many characters. */
+export const FEEDS_MAX = 256;
+export const FEED_NAME_CHARS_MAX = 256;

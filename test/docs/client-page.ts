@@ -41,6 +41,8 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
     'balanceUnits',
     'setKeepers',
     'survive',
+    'archive',
+    'reportFeed',
     'partyIn',
   ],
 };

@@ -82,6 +82,8 @@ function answerFindings(
         'see docs/operate/troubleshoot.md#servers-refuse-each-other',
       ),
     );
+  for (const problem of topology.archive?.problems ?? [])
+    findings.push(fail('servers', `${name}: ${problem}`, 'see docs/operate/troubleshoot.md'));
   if (topology.units.length !== config.units) {
     const text = `${name} has ${topology.units.length} units, and this configuration ${config.units}`;
     findings.push(fail('servers', text, 'give all servers the units that the cluster began with'));

@@ -18,6 +18,8 @@ interface UnitBacklog {
   writingSinceMs: number | null;
   /** All events up to this time have been read. */
   readToMs: number;
+  /** Until the unit is heard, `readToMs` is only a guess. */
+  isHeard?: boolean;
   state: 'reading' | 'caught_up' | 'ended';
   events: number;
 }
@@ -48,6 +50,7 @@ export class Backlog {
     for (const of of this.#units.values()) {
       of.readToMs = oldestMs(of) ?? of.readToMs;
       of.state = 'reading';
+      of.isHeard = false;
       of.waiting = [];
       of.writingSinceMs = null;
     }
@@ -63,6 +66,7 @@ export class Backlog {
     const of = this.#units.get(unit)!;
     const last = events.at(-1);
     of.state = isCaughtUp ? 'caught_up' : 'reading';
+    of.isHeard = true;
     if (isCaughtUp) of.readToMs = Date.now();
     else if (last !== undefined) of.readToMs = msOf(last);
     if (last === undefined) return;
@@ -115,6 +119,13 @@ export class Backlog {
   /** Counts the events that are being written too. */
   get waitingEvents(): number {
     return this.#count + this.#writingCount;
+  }
+
+  /** The target has all events from before this time. It is null until all units are heard. */
+  get storedBeforeMs(): number | null {
+    const units = [...this.#units.values()];
+    if (!units.every(({ isHeard }) => isHeard)) return null;
+    return Math.min(...units.map((of) => oldestMs(of) ?? of.readToMs));
   }
 
   get status(): UnitStatus[] {

@@ -75,6 +75,10 @@ export class Feed {
     };
   }
 
+  get storedBeforeMs(): number | null {
+    return this.#backlog.storedBeforeMs;
+  }
+
   get status(): FeedStatus {
     return {
       clusterId: this.#source.clusterId,

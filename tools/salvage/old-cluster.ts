@@ -171,7 +171,10 @@ async function applyLog(
   const from = kept.resendFrom > MARGIN_NS ? kept.resendFrom - MARGIN_NS : 0n;
   // Imports bear timestamps of the past, so the time alone would miss them.
   const { index: keptIndex, lastRowTimestamp, accounts } = kept.units[unit - 1]!;
-  const fromRow = lastRowTimestamp < from ? lastRowTimestamp + 1n : from;
+  const first = lastRowTimestamp < from ? lastRowTimestamp + 1n : from;
+  // Archived rows are in the backup, and may be deleted here.
+  const archived = machine.horizon?.row ?? -1n;
+  const fromRow = first > archived ? first : archived + 1n;
   const fromAccount = Math.min(accounts, machine.firstAccountFrom(from));
   const bounds = { keptIndex, fromRow, fromAccount, committedRow, committedAccounts };
   return { unit, machine, books, log, ...bounds };

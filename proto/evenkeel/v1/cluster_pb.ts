@@ -10,7 +10,92 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSIUChJHZXRUb3BvbG9neVJlcXVlc3QirAcKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSKwoHYXJiaXRlchgbIAEoCzIaLmV2ZW5rZWVsLnYxLkFyYml0ZXJTdGF0dXMSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyEikKCXByb21vdGlvbhgaIAEoCzIWLmV2ZW5rZWVsLnYxLlByb21vdGlvbhInCghmb3JlY2FzdBgoIAEoCzIVLmV2ZW5rZWVsLnYxLkZvcmVjYXN0IowCCghGb3JlY2FzdBITCgttZWFzdXJlZF9tcxgBIAEoARIRCglkaXNrX2RheXMYAiABKAESFwoPZGlza19yb29tX2J5dGVzGAMgASgBEhoKEmRpc2tfYnl0ZXNfcGVyX2RheRgEIAEoARITCgttZW1vcnlfZGF5cxgFIAEoARIUCgxtZW1vcnlfYnl0ZXMYBiABKAESEAoIYWNjb3VudHMYByABKAESFAoMYWNjb3VudHNfbWF4GAggASgBEhUKDXJlcGxpY2FfYnl0ZXMYCSABKAESFwoPcmVwbGljYV9zZWNvbmRzGAogASgBEiAKGGlzX3JlcGxpY2FfcmF0ZV9tZWFzdXJlZBgLIAEoCCJwCglQcm9tb3Rpb24SFgoOZmFyX3NlcnZlcl9pZHMYASADKA0SDQoFc3RhdGUYAiABKAkSDwoHbG9zc19tcxgDIAEoEhIrCgdmb3JtZXJzGAQgAygLMhouZXZlbmtlZWwudjEuRm9ybWVyQ2x1c3RlciJjCg1Gb3JtZXJDbHVzdGVyEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLcmVzZW5kX2Zyb20YAiABKAkSEwoLaXNfbG9zc2xlc3MYAyABKAgSFAoMa2VwdF90aHJvdWdoGAQgAygJIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiSgoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxIPCgdhcmJpdGVyGAIgASgJIhEKD1N1cnZpdmVSZXNwb25zZSI2ChJSZWxheUV2ZW50c1JlcXVlc3QSDwoHcmVxdWVzdBgBIAEoDBIPCgdsZWRnZXJzGAIgAygNIicKE1JlbGF5RXZlbnRzUmVzcG9uc2USEAoIcmVzcG9uc2UYASABKAwiNAoTUHJvYmVBcmJpdGVyUmVxdWVzdBILCgN1cmwYASABKAkSEAoIcHJvYmVfaWQYAiABKAkiNQoUUHJvYmVBcmJpdGVyUmVzcG9uc2USDAoEd2lucxgBIAMoDRIPCgdwcm9ibGVtGAIgASgJIpgBCg1BcmJpdGVyU3RhdHVzEgsKA3VybBgBIAEoCRIMCgRjaXR5GAIgASgJEhMKC2lzX2NoYW5naW5nGAMgASgIEg0KBXN0YXRlGAQgASgJEg4KBnJlY29yZBgFIAEoDRIVCg1mYXJfc2VydmVyX2lkGAYgASgNEg8KB3Byb2JsZW0YByABKAkSEAoIYWxvbmVfbXMYCCABKAQiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkigwEKA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkSJAoFY2hhaW4YBSADKAsyFS5ldmVua2VlbC52MS5WYWxpZGl0eSItCghWYWxpZGl0eRIPCgdmcm9tX21zGAEgASgBEhAKCHVudGlsX21zGAIgASgBIhoKB1Byb2dyYW0SDwoHdmVyc2lvbhgBIAEoCSI/CgxBdWRpdFRyb3VibGUSCwoDbG9nGAEgASgNEhMKC3Vuc2lnbmVkX21zGAIgASgEEg0KBWVycm9yGAMgASgJIjAKC1JlZnVzZWRQZWVyEhEKCXNlcnZlcl9pZBgBIAEoDRIOCgZyZWFzb24YAiABKAkicQoIUmVjb3ZlcnkSDwoHdW5pdF9pZBgBIAEoDRISCgpsYXN0X2luZGV4GAIgASgEEhIKCmhlbGRfaW5kZXgYAyABKAQSEgoKZ29hbF9pbmRleBgEIAEoBBIYChBsZWFkZXJfc2VydmVyX2lkGAUgASgNIkoKBFpvbmUSDAoEbmFtZRgBIAEoCRIVCg1sZWFkZXJfd2VpZ2h0GAIgASgNEg8KB2RyYWluZWQYAyABKAgSDAoEY2l0eRgEIAEoCSJJCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSJUCgpMZWRnZXJJbmZvEg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDRIVCg1jdXJyZW5jeV9jb2RlGAQgASgJIl0KE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNEhUKDWN1cnJlbmN5X2NvZGUYBCABKAkiUAoUQ3JlYXRlTGVkZ2VyUmVzcG9uc2USJwoGbGVkZ2VyGAEgASgLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbxIPCgdleGlzdGVkGAIgASgIIhQKEkxpc3RMZWRnZXJzUmVxdWVzdCI/ChNMaXN0TGVkZ2Vyc1Jlc3BvbnNlEigKB2xlZGdlcnMYASADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvIkoKEEFkZFNlcnZlclJlcXVlc3QSIwoGc2VydmVyGAEgASgLMhMuZXZlbmtlZWwudjEuU2VydmVyEhEKCWNlcnRfbmFtZRgCIAEoCSITChFBZGRTZXJ2ZXJSZXNwb25zZSI/ChRSZW1vdmVTZXJ2ZXJzUmVxdWVzdBISCgpzZXJ2ZXJfaWRzGAEgAygNEhMKC2FjY2VwdF9yaXNrGAIgASgIIhcKFVJlbW92ZVNlcnZlcnNSZXNwb25zZSIgChBEcmFpblpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiEwoRRHJhaW5ab25lUmVzcG9uc2UiIgoSUmVzdG9yZVpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiFQoTUmVzdG9yZVpvbmVSZXNwb25zZSJOChhMaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRISCgptaW5fYWdlX21zGAIgASgNEg0KBWxpbWl0GAMgASgNIlcKGUxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USLAoJY3Jvc3NpbmdzGAEgAygLMhkuZXZlbmtlZWwudjEuT3BlbkNyb3NzaW5nEgwKBG1vcmUYAiABKAgi4wEKDE9wZW5Dcm9zc2luZxIKCgJpZBgBIAEoDBIYChBkZWJpdF9hY2NvdW50X2lkGAIgASgMEhkKEWNyZWRpdF9hY2NvdW50X2lkGAMgASgMEg4KBmFtb3VudBgEIAEoDBIOCgZsZWRnZXIYBSABKA0SFAoMaG9tZV91bml0X2lkGAYgASgNEhMKC2Zhcl91bml0X2lkGAcgASgNEicKBHN0ZXAYCCABKA4yGS5ldmVua2VlbC52MS5Dcm9zc2luZ1N0ZXASDgoGYWdlX25zGAkgASgGEg4KBmhpZGRlbhgKIAEoCCJaChZHZXRUcmlhbEJhbGFuY2VSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAwSDgoGbGVkZ2VyGAQgASgNIqEBChdHZXRUcmlhbEJhbGFuY2VSZXNwb25zZRINCgVlcG9jaBgBIAEoDRIrCgdsZWRnZXJzGAIgAygLMhouZXZlbmtlZWwudjEuTGVkZ2VyQmFsYW5jZRINCgV3cm9uZxgDIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAwSIgoEY3V0cxgFIAMoCzIULmV2ZW5rZWVsLnYxLlVuaXRDdXQiKgoHVW5pdEN1dBIMCgR1bml0GAEgASgNEhEKCXRpbWVzdGFtcBgCIAEoBiKdAQoNTGVkZ2VyQmFsYW5jZRIOCgZsZWRnZXIYASABKA0SJwoFY29kZXMYAiADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZRIoCgVwYWlycxgDIAMoCzIZLmV2ZW5rZWVsLnYxLkNsZWFyaW5nUGFpchIpCgdzZXR0bGVkGAQgAygLMhguZXZlbmtlZWwudjEuQ29kZUJhbGFuY2UijQEKC0NvZGVCYWxhbmNlEgwKBGNvZGUYASABKA0SEAoIYWNjb3VudHMYAiABKAQSFgoOZGViaXRzX3BlbmRpbmcYAyABKAwSFQoNZGViaXRzX3Bvc3RlZBgEIAEoDBIXCg9jcmVkaXRzX3BlbmRpbmcYBSABKAwSFgoOY3JlZGl0c19wb3N0ZWQYBiABKAwiqQEKDENsZWFyaW5nUGFpchIUCgxmcm9tX3VuaXRfaWQYASABKA0SEgoKdG9fdW5pdF9pZBgCIAEoDRIRCgljcm9zc2luZ3MYAyABKAQSFAoMc2VudF9wZW5kaW5nGAQgASgMEhMKC3NlbnRfcG9zdGVkGAUgASgMEhgKEHJlY2VpdmVkX3BlbmRpbmcYBiABKAwSFwoPcmVjZWl2ZWRfcG9zdGVkGAcgASgMIvkECgRVbml0EgoKAmlkGAEgASgNEhIKCnNsb3RfY291bnQYAiABKA0SJQoFc2xvdHMYAyADKAsyFi5ldmVua2VlbC52MS5TbG90UmFuZ2USGAoQbGVhZGVyX3NlcnZlcl9pZBgEIAEoDRIMCgR0ZXJtGAUgASgEEhQKDGNvbW1pdF9pbmRleBgGIAEoBBIVCg1hcHBsaWVkX2luZGV4GAcgASgEEhMKC2Jvb2tzX2luZGV4GAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSGAoQZXhlY3V0aW9uX2RpZ2VzdBgKIAEoCRIfCgRyb2xlGAsgASgOMhEuZXZlbmtlZWwudjEuUm9sZRIOCgZ2b3RlcnMYDCADKA0SEAoIbGVhcm5lcnMYDSADKA0SFAoMcnVsZV92ZXJzaW9uGA4gASgNEhUKDWRpZmZlcnNfaW5kZXgYDyABKAQSFQoNdHJhbnNmZXJzX2xlZBgQIAEoBBIbChN1bmFuc3dlcmVkX3JlcXVlc3RzGBEgASgNEhYKDm9wZW5fY3Jvc3NpbmdzGBIgASgEEh4KFm9sZGVzdF9jcm9zc2luZ19hZ2VfbXMYEyABKAQSEgoKc3RhbmRzdGlsbBgUIAEoCRIVCg10aW1lX2FoZWFkX21zGBUgASgEEhAKCHN0YW5kYnlzGBYgAygNEikKCXBsYWNlbWVudBgXIAEoCzIWLmV2ZW5rZWVsLnYxLlBsYWNlbWVudBInCghzdXJ2aXZlcxgYIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEhMKC2Jvb2tzX2J5dGVzGBkgASgEEhAKCGhhc19jb3B5GBogASgIIigKCVNsb3RSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNKkoKCFN1cnZpdmVzEhgKFFNVUlZJVkVTX1VOU1BFQ0lGSUVEEAASEQoNU1VSVklWRVNfWk9ORRABEhEKDVNVUlZJVkVTX0NJVFkQAipkCgxDcm9zc2luZ1N0ZXASHQoZQ1JPU1NJTkdfU1RFUF9VTlNQRUNJRklFRBAAEhoKFkNST1NTSU5HX1NURVBfUkVTRVJWRUQQARIZChVDUk9TU0lOR19TVEVQX0RFQ0lERUQQAip1CgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABINCglST0xFX05PTkUQARIRCg1ST0xFX0ZPTExPV0VSEAISEgoOUk9MRV9DQU5ESURBVEUQAxIPCgtST0xFX0xFQURFUhAEEhAKDFJPTEVfTEVBUk5FUhAFMocMCgdDbHVzdGVyElAKC0dldFRvcG9sb2d5Eh8uZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXF1ZXN0GiAuZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXNwb25zZRJTCgxDcmVhdGVMZWRnZXISIC5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVzcG9uc2USUAoLTGlzdExlZGdlcnMSHy5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1JlcXVlc3QaIC5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1Jlc3BvbnNlEkoKCUFkZFNlcnZlchIdLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlcXVlc3QaHi5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXNwb25zZRJWCg1SZW1vdmVTZXJ2ZXJzEiEuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1JlcXVlc3QaIi5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVzcG9uc2USSgoJRHJhaW5ab25lEh0uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlc3BvbnNlElAKC1Jlc3RvcmVab25lEh8uZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXF1ZXN0GiAuZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXNwb25zZRJECgdBZGRab25lEhsuZXZlbmtlZWwudjEuQWRkWm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5BZGRab25lUmVzcG9uc2USRAoHU2V0Wm9uZRIbLmV2ZW5rZWVsLnYxLlNldFpvbmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU2V0Wm9uZVJlc3BvbnNlEk0KClJlbW92ZVpvbmUSHi5ldmVua2VlbC52MS5SZW1vdmVab25lUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXNwb25zZRJHCghNb3ZlVW5pdBIcLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVxdWVzdBodLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVzcG9uc2USSgoJUGxhY2VVbml0Eh0uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVxdWVzdBoeLmV2ZW5rZWVsLnYxLlBsYWNlVW5pdFJlc3BvbnNlElMKDEJhbGFuY2VVbml0cxIgLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1JlcXVlc3QaIS5ldmVua2VlbC52MS5CYWxhbmNlVW5pdHNSZXNwb25zZRJNCgpTZXRLZWVwZXJzEh4uZXZlbmtlZWwudjEuU2V0S2VlcGVyc1JlcXVlc3QaHy5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVzcG9uc2USRAoHU3Vydml2ZRIbLmV2ZW5rZWVsLnYxLlN1cnZpdmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU3Vydml2ZVJlc3BvbnNlElMKDFByb2JlQXJiaXRlchIgLmV2ZW5rZWVsLnYxLlByb2JlQXJiaXRlclJlcXVlc3QaIS5ldmVua2VlbC52MS5Qcm9iZUFyYml0ZXJSZXNwb25zZRJQCgtSZWxheUV2ZW50cxIfLmV2ZW5rZWVsLnYxLlJlbGF5RXZlbnRzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLlJlbGF5RXZlbnRzUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSJJCg5BcmNoaXZlUmVxdWVzdBIPCgdob3Jpem9uGAEgASgJEhUKDWlnbm9yZWRfZmVlZHMYAiADKAkSDwoHZHJ5X3J1bhgDIAEoCCIRCg9BcmNoaXZlUmVzcG9uc2UiOwoRUmVwb3J0RmVlZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIYChBiZWZvcmVfdGltZXN0YW1wGAIgASgGIhQKElJlcG9ydEZlZWRSZXNwb25zZSIUChJHZXRUb3BvbG9neVJlcXVlc3Qi2QcKE0dldFRvcG9sb2d5UmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIYChBwcm90b2NvbF92ZXJzaW9uGAIgASgNEhEKCXNlcnZlcl9pZBgDIAEoDRIMCgR6b25lGAQgASgJEiAKBXpvbmVzGAUgAygLMhEuZXZlbmtlZWwudjEuWm9uZRIkCgdzZXJ2ZXJzGAYgAygLMhMuZXZlbmtlZWwudjEuU2VydmVyEigKB2xlZGdlcnMYByADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEiAKBXVuaXRzGAggAygLMhEuZXZlbmtlZWwudjEuVW5pdBIhChlyZWdpc3RyeV9sZWFkZXJfc2VydmVyX2lkGAkgASgNEg8KB2FpbG1lbnQYCiABKAkSFgoOY2xvY2tfZXJyb3JfbXMYCyABKBISLwoNcmVmdXNlZF9wZWVycxgMIAMoCzIYLmV2ZW5rZWVsLnYxLlJlZnVzZWRQZWVyEikKCnJlY292ZXJpZXMYDSADKAsyFS5ldmVua2VlbC52MS5SZWNvdmVyeRIUCgxydWxlX3ZlcnNpb24YDiABKA0SMQoOYXVkaXRfdHJvdWJsZXMYDyADKAsyGS5ldmVua2VlbC52MS5BdWRpdFRyb3VibGUSJQoHcHJvZ3JhbRgQIAEoCzIULmV2ZW5rZWVsLnYxLlByb2dyYW0SHQoDdGxzGBEgASgLMhAuZXZlbmtlZWwudjEuVGxzEikKBmFjY2VzcxgSIAEoCzIZLmV2ZW5rZWVsLnYxLkFjY2Vzc1N0YXR1cxInCghzdXJ2aXZlcxgTIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEg4KBmNvcGllcxgUIAEoDRIPCgdrZWVwZXJzGBUgAygNEhIKCnJvb21fYnl0ZXMYFiABKAQSKwoHYXJiaXRlchgbIAEoCzIaLmV2ZW5rZWVsLnYxLkFyYml0ZXJTdGF0dXMSIQoFdXNhZ2UYFyABKAsyEi5ldmVua2VlbC52MS5Vc2FnZRIpCgdjb25zb2xlGBggASgLMhguZXZlbmtlZWwudjEuQ29uc29sZUluZm8SIwoGcm9zdGVyGBkgASgLMhMuZXZlbmtlZWwudjEuUm9zdGVyEikKCXByb21vdGlvbhgaIAEoCzIWLmV2ZW5rZWVsLnYxLlByb21vdGlvbhInCghmb3JlY2FzdBgoIAEoCzIVLmV2ZW5rZWVsLnYxLkZvcmVjYXN0EisKB2FyY2hpdmUYKSABKAsyGi5ldmVua2VlbC52MS5BcmNoaXZlU3RhdHVzIp8BCg1BcmNoaXZlU3RhdHVzEhQKDG1pbmltdW1fZGF5cxgBIAEoARINCgVlcG9jaBgCIAEoDRIPCgd0aW1lX21zGAMgASgEEhgKEGFkb3B0ZWRfdW5pdF9pZHMYBCADKA0SGQoRZGVsZXRpbmdfdW5pdF9pZHMYBSADKA0SEAoIcHJvYmxlbXMYBiADKAkSEQoJYmFzZV9oYXNoGAcgASgJIowCCghGb3JlY2FzdBITCgttZWFzdXJlZF9tcxgBIAEoARIRCglkaXNrX2RheXMYAiABKAESFwoPZGlza19yb29tX2J5dGVzGAMgASgBEhoKEmRpc2tfYnl0ZXNfcGVyX2RheRgEIAEoARITCgttZW1vcnlfZGF5cxgFIAEoARIUCgxtZW1vcnlfYnl0ZXMYBiABKAESEAoIYWNjb3VudHMYByABKAESFAoMYWNjb3VudHNfbWF4GAggASgBEhUKDXJlcGxpY2FfYnl0ZXMYCSABKAESFwoPcmVwbGljYV9zZWNvbmRzGAogASgBEiAKGGlzX3JlcGxpY2FfcmF0ZV9tZWFzdXJlZBgLIAEoCCJwCglQcm9tb3Rpb24SFgoOZmFyX3NlcnZlcl9pZHMYASADKA0SDQoFc3RhdGUYAiABKAkSDwoHbG9zc19tcxgDIAEoEhIrCgdmb3JtZXJzGAQgAygLMhouZXZlbmtlZWwudjEuRm9ybWVyQ2x1c3RlciJjCg1Gb3JtZXJDbHVzdGVyEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLcmVzZW5kX2Zyb20YAiABKAkSEwoLaXNfbG9zc2xlc3MYAyABKAgSFAoMa2VwdF90aHJvdWdoGAQgAygJIjgKBlJvc3RlchISCgpjZXJ0X25hbWVzGAEgAygJEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDSIeCgtDb25zb2xlSW5mbxIPCgdhZGRyZXNzGAEgASgJIlwKBVVzYWdlEg4KBmNwdV91cxgBIAEoBBINCgVjb3JlcxgCIAEoDRISCgpkaXNrX2J5dGVzGAMgASgEEgwKBHJvd3MYBCABKAQSEgoKa2VwdF9ieXRlcxgFIAEoBCJJCglQbGFjZW1lbnQSDwoHc2VydmVycxgBIAMoDRINCgV6b25lcxgCIAMoCRIOCgZiZWZvcmUYAyADKA0SDAoEZ29hbBgEIAMoDSJDCg5BZGRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEgwKBGNpdHkYAiABKAkSFQoNbGVhZGVyX3dlaWdodBgDIAEoDSIRCg9BZGRab25lUmVzcG9uc2UiaAoOU2V0Wm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIOCgRjaXR5GAIgASgJSAASFwoNbGVhZGVyX3dlaWdodBgDIAEoDUgBQgoKCG5ld19jaXR5QhMKEW5ld19sZWFkZXJfd2VpZ2h0IhEKD1NldFpvbmVSZXNwb25zZSIhChFSZW1vdmVab25lUmVxdWVzdBIMCgR6b25lGAEgASgJIhQKElJlbW92ZVpvbmVSZXNwb25zZSJQCg9Nb3ZlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRIWCg5mcm9tX3NlcnZlcl9pZBgCIAEoDRIUCgx0b19zZXJ2ZXJfaWQYAyABKA0iOQoQTW92ZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiIyChBQbGFjZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SDQoFem9uZXMYAiADKAkiOgoRUGxhY2VVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iNAoTQmFsYW5jZVVuaXRzUmVxdWVzdBINCgVhcHBseRgBIAEoCBIOCgZjb3BpZXMYAiABKA0iPQoUQmFsYW5jZVVuaXRzUmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iJwoRU2V0S2VlcGVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSIUChJTZXRLZWVwZXJzUmVzcG9uc2UiSgoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxIPCgdhcmJpdGVyGAIgASgJIhEKD1N1cnZpdmVSZXNwb25zZSI2ChJSZWxheUV2ZW50c1JlcXVlc3QSDwoHcmVxdWVzdBgBIAEoDBIPCgdsZWRnZXJzGAIgAygNIicKE1JlbGF5RXZlbnRzUmVzcG9uc2USEAoIcmVzcG9uc2UYASABKAwiNAoTUHJvYmVBcmJpdGVyUmVxdWVzdBILCgN1cmwYASABKAkSEAoIcHJvYmVfaWQYAiABKAkiNQoUUHJvYmVBcmJpdGVyUmVzcG9uc2USDAoEd2lucxgBIAMoDRIPCgdwcm9ibGVtGAIgASgJIpgBCg1BcmJpdGVyU3RhdHVzEgsKA3VybBgBIAEoCRIMCgRjaXR5GAIgASgJEhMKC2lzX2NoYW5naW5nGAMgASgIEg0KBXN0YXRlGAQgASgJEg4KBnJlY29yZBgFIAEoDRIVCg1mYXJfc2VydmVyX2lkGAYgASgNEg8KB3Byb2JsZW0YByABKAkSEAoIYWxvbmVfbXMYCCABKAQiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSIyCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkigwEKA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkSJAoFY2hhaW4YBSADKAsyFS5ldmVua2VlbC52MS5WYWxpZGl0eSItCghWYWxpZGl0eRIPCgdmcm9tX21zGAEgASgBEhAKCHVudGlsX21zGAIgASgBIhoKB1Byb2dyYW0SDwoHdmVyc2lvbhgBIAEoCSI/CgxBdWRpdFRyb3VibGUSCwoDbG9nGAEgASgNEhMKC3Vuc2lnbmVkX21zGAIgASgEEg0KBWVycm9yGAMgASgJIjAKC1JlZnVzZWRQZWVyEhEKCXNlcnZlcl9pZBgBIAEoDRIOCgZyZWFzb24YAiABKAkicQoIUmVjb3ZlcnkSDwoHdW5pdF9pZBgBIAEoDRISCgpsYXN0X2luZGV4GAIgASgEEhIKCmhlbGRfaW5kZXgYAyABKAQSEgoKZ29hbF9pbmRleBgEIAEoBBIYChBsZWFkZXJfc2VydmVyX2lkGAUgASgNIkoKBFpvbmUSDAoEbmFtZRgBIAEoCRIVCg1sZWFkZXJfd2VpZ2h0GAIgASgNEg8KB2RyYWluZWQYAyABKAgSDAoEY2l0eRgEIAEoCSJJCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSJUCgpMZWRnZXJJbmZvEg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDRIVCg1jdXJyZW5jeV9jb2RlGAQgASgJIl0KE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNEhUKDWN1cnJlbmN5X2NvZGUYBCABKAkiUAoUQ3JlYXRlTGVkZ2VyUmVzcG9uc2USJwoGbGVkZ2VyGAEgASgLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbxIPCgdleGlzdGVkGAIgASgIIhQKEkxpc3RMZWRnZXJzUmVxdWVzdCI/ChNMaXN0TGVkZ2Vyc1Jlc3BvbnNlEigKB2xlZGdlcnMYASADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvIkoKEEFkZFNlcnZlclJlcXVlc3QSIwoGc2VydmVyGAEgASgLMhMuZXZlbmtlZWwudjEuU2VydmVyEhEKCWNlcnRfbmFtZRgCIAEoCSITChFBZGRTZXJ2ZXJSZXNwb25zZSI/ChRSZW1vdmVTZXJ2ZXJzUmVxdWVzdBISCgpzZXJ2ZXJfaWRzGAEgAygNEhMKC2FjY2VwdF9yaXNrGAIgASgIIhcKFVJlbW92ZVNlcnZlcnNSZXNwb25zZSIgChBEcmFpblpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiEwoRRHJhaW5ab25lUmVzcG9uc2UiIgoSUmVzdG9yZVpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiFQoTUmVzdG9yZVpvbmVSZXNwb25zZSJOChhMaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRISCgptaW5fYWdlX21zGAIgASgNEg0KBWxpbWl0GAMgASgNIlcKGUxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USLAoJY3Jvc3NpbmdzGAEgAygLMhkuZXZlbmtlZWwudjEuT3BlbkNyb3NzaW5nEgwKBG1vcmUYAiABKAgi4wEKDE9wZW5Dcm9zc2luZxIKCgJpZBgBIAEoDBIYChBkZWJpdF9hY2NvdW50X2lkGAIgASgMEhkKEWNyZWRpdF9hY2NvdW50X2lkGAMgASgMEg4KBmFtb3VudBgEIAEoDBIOCgZsZWRnZXIYBSABKA0SFAoMaG9tZV91bml0X2lkGAYgASgNEhMKC2Zhcl91bml0X2lkGAcgASgNEicKBHN0ZXAYCCABKA4yGS5ldmVua2VlbC52MS5Dcm9zc2luZ1N0ZXASDgoGYWdlX25zGAkgASgGEg4KBmhpZGRlbhgKIAEoCCJaChZHZXRUcmlhbEJhbGFuY2VSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAwSDgoGbGVkZ2VyGAQgASgNIqEBChdHZXRUcmlhbEJhbGFuY2VSZXNwb25zZRINCgVlcG9jaBgBIAEoDRIrCgdsZWRnZXJzGAIgAygLMhouZXZlbmtlZWwudjEuTGVkZ2VyQmFsYW5jZRINCgV3cm9uZxgDIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAwSIgoEY3V0cxgFIAMoCzIULmV2ZW5rZWVsLnYxLlVuaXRDdXQiKgoHVW5pdEN1dBIMCgR1bml0GAEgASgNEhEKCXRpbWVzdGFtcBgCIAEoBiKdAQoNTGVkZ2VyQmFsYW5jZRIOCgZsZWRnZXIYASABKA0SJwoFY29kZXMYAiADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZRIoCgVwYWlycxgDIAMoCzIZLmV2ZW5rZWVsLnYxLkNsZWFyaW5nUGFpchIpCgdzZXR0bGVkGAQgAygLMhguZXZlbmtlZWwudjEuQ29kZUJhbGFuY2UijQEKC0NvZGVCYWxhbmNlEgwKBGNvZGUYASABKA0SEAoIYWNjb3VudHMYAiABKAQSFgoOZGViaXRzX3BlbmRpbmcYAyABKAwSFQoNZGViaXRzX3Bvc3RlZBgEIAEoDBIXCg9jcmVkaXRzX3BlbmRpbmcYBSABKAwSFgoOY3JlZGl0c19wb3N0ZWQYBiABKAwiqQEKDENsZWFyaW5nUGFpchIUCgxmcm9tX3VuaXRfaWQYASABKA0SEgoKdG9fdW5pdF9pZBgCIAEoDRIRCgljcm9zc2luZ3MYAyABKAQSFAoMc2VudF9wZW5kaW5nGAQgASgMEhMKC3NlbnRfcG9zdGVkGAUgASgMEhgKEHJlY2VpdmVkX3BlbmRpbmcYBiABKAwSFwoPcmVjZWl2ZWRfcG9zdGVkGAcgASgMIvkECgRVbml0EgoKAmlkGAEgASgNEhIKCnNsb3RfY291bnQYAiABKA0SJQoFc2xvdHMYAyADKAsyFi5ldmVua2VlbC52MS5TbG90UmFuZ2USGAoQbGVhZGVyX3NlcnZlcl9pZBgEIAEoDRIMCgR0ZXJtGAUgASgEEhQKDGNvbW1pdF9pbmRleBgGIAEoBBIVCg1hcHBsaWVkX2luZGV4GAcgASgEEhMKC2Jvb2tzX2luZGV4GAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSGAoQZXhlY3V0aW9uX2RpZ2VzdBgKIAEoCRIfCgRyb2xlGAsgASgOMhEuZXZlbmtlZWwudjEuUm9sZRIOCgZ2b3RlcnMYDCADKA0SEAoIbGVhcm5lcnMYDSADKA0SFAoMcnVsZV92ZXJzaW9uGA4gASgNEhUKDWRpZmZlcnNfaW5kZXgYDyABKAQSFQoNdHJhbnNmZXJzX2xlZBgQIAEoBBIbChN1bmFuc3dlcmVkX3JlcXVlc3RzGBEgASgNEhYKDm9wZW5fY3Jvc3NpbmdzGBIgASgEEh4KFm9sZGVzdF9jcm9zc2luZ19hZ2VfbXMYEyABKAQSEgoKc3RhbmRzdGlsbBgUIAEoCRIVCg10aW1lX2FoZWFkX21zGBUgASgEEhAKCHN0YW5kYnlzGBYgAygNEikKCXBsYWNlbWVudBgXIAEoCzIWLmV2ZW5rZWVsLnYxLlBsYWNlbWVudBInCghzdXJ2aXZlcxgYIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEhMKC2Jvb2tzX2J5dGVzGBkgASgEEhAKCGhhc19jb3B5GBogASgIIigKCVNsb3RSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNKkoKCFN1cnZpdmVzEhgKFFNVUlZJVkVTX1VOU1BFQ0lGSUVEEAASEQoNU1VSVklWRVNfWk9ORRABEhEKDVNVUlZJVkVTX0NJVFkQAipkCgxDcm9zc2luZ1N0ZXASHQoZQ1JPU1NJTkdfU1RFUF9VTlNQRUNJRklFRBAAEhoKFkNST1NTSU5HX1NURVBfUkVTRVJWRUQQARIZChVDUk9TU0lOR19TVEVQX0RFQ0lERUQQAip1CgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABINCglST0xFX05PTkUQARIRCg1ST0xFX0ZPTExPV0VSEAISEgoOUk9MRV9DQU5ESURBVEUQAxIPCgtST0xFX0xFQURFUhAEEhAKDFJPTEVfTEVBUk5FUhAFMpwNCgdDbHVzdGVyElAKC0dldFRvcG9sb2d5Eh8uZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXF1ZXN0GiAuZXZlbmtlZWwudjEuR2V0VG9wb2xvZ3lSZXNwb25zZRJTCgxDcmVhdGVMZWRnZXISIC5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVzcG9uc2USUAoLTGlzdExlZGdlcnMSHy5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1JlcXVlc3QaIC5ldmVua2VlbC52MS5MaXN0TGVkZ2Vyc1Jlc3BvbnNlEkoKCUFkZFNlcnZlchIdLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlcXVlc3QaHi5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXNwb25zZRJWCg1SZW1vdmVTZXJ2ZXJzEiEuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1JlcXVlc3QaIi5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVzcG9uc2USSgoJRHJhaW5ab25lEh0uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlc3BvbnNlElAKC1Jlc3RvcmVab25lEh8uZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXF1ZXN0GiAuZXZlbmtlZWwudjEuUmVzdG9yZVpvbmVSZXNwb25zZRJECgdBZGRab25lEhsuZXZlbmtlZWwudjEuQWRkWm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5BZGRab25lUmVzcG9uc2USRAoHU2V0Wm9uZRIbLmV2ZW5rZWVsLnYxLlNldFpvbmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU2V0Wm9uZVJlc3BvbnNlEk0KClJlbW92ZVpvbmUSHi5ldmVua2VlbC52MS5SZW1vdmVab25lUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXNwb25zZRJHCghNb3ZlVW5pdBIcLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVxdWVzdBodLmV2ZW5rZWVsLnYxLk1vdmVVbml0UmVzcG9uc2USSgoJUGxhY2VVbml0Eh0uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVxdWVzdBoeLmV2ZW5rZWVsLnYxLlBsYWNlVW5pdFJlc3BvbnNlElMKDEJhbGFuY2VVbml0cxIgLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1JlcXVlc3QaIS5ldmVua2VlbC52MS5CYWxhbmNlVW5pdHNSZXNwb25zZRJNCgpTZXRLZWVwZXJzEh4uZXZlbmtlZWwudjEuU2V0S2VlcGVyc1JlcXVlc3QaHy5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVzcG9uc2USRAoHU3Vydml2ZRIbLmV2ZW5rZWVsLnYxLlN1cnZpdmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuU3Vydml2ZVJlc3BvbnNlElMKDFByb2JlQXJiaXRlchIgLmV2ZW5rZWVsLnYxLlByb2JlQXJiaXRlclJlcXVlc3QaIS5ldmVua2VlbC52MS5Qcm9iZUFyYml0ZXJSZXNwb25zZRJQCgtSZWxheUV2ZW50cxIfLmV2ZW5rZWVsLnYxLlJlbGF5RXZlbnRzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLlJlbGF5RXZlbnRzUmVzcG9uc2USYgoRTGlzdE9wZW5Dcm9zc2luZ3MSJS5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QaJi5ldmVua2VlbC52MS5MaXN0T3BlbkNyb3NzaW5nc1Jlc3BvbnNlElwKD0dldFRyaWFsQmFsYW5jZRIjLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlcXVlc3QaJC5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXNwb25zZRJECgdBcmNoaXZlEhsuZXZlbmtlZWwudjEuQXJjaGl2ZVJlcXVlc3QaHC5ldmVua2VlbC52MS5BcmNoaXZlUmVzcG9uc2USTQoKUmVwb3J0RmVlZBIeLmV2ZW5rZWVsLnYxLlJlcG9ydEZlZWRSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUmVwb3J0RmVlZFJlc3BvbnNlQjUKC2V2ZW5rZWVsLnYxQgxDbHVzdGVyUHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
+
+/**
+ * @generated from message evenkeel.v1.ArchiveRequest
+ */
+export type ArchiveRequest = Message<"evenkeel.v1.ArchiveRequest"> & {
+  /**
+   * The horizon of a base, as the JSON that `evenkeel archive --dry-run --json` prints under this name.
+   *
+   * @generated from field: string horizon = 1;
+   */
+  horizon: string;
+
+  /**
+   * These feeds may be behind the horizon, and are then forgotten.
+   *
+   * @generated from field: repeated string ignored_feeds = 2;
+   */
+  ignoredFeeds: string[];
+
+  /**
+   * Only check the horizon.
+   *
+   * @generated from field: bool dry_run = 3;
+   */
+  dryRun: boolean;
+};
+
+/**
+ * Describes the message evenkeel.v1.ArchiveRequest.
+ * Use `create(ArchiveRequestSchema)` to create a new message.
+ */
+export const ArchiveRequestSchema: GenMessage<ArchiveRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 0);
+
+/**
+ * @generated from message evenkeel.v1.ArchiveResponse
+ */
+export type ArchiveResponse = Message<"evenkeel.v1.ArchiveResponse"> & {
+};
+
+/**
+ * Describes the message evenkeel.v1.ArchiveResponse.
+ * Use `create(ArchiveResponseSchema)` to create a new message.
+ */
+export const ArchiveResponseSchema: GenMessage<ArchiveResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 1);
+
+/**
+ * @generated from message evenkeel.v1.ReportFeedRequest
+ */
+export type ReportFeedRequest = Message<"evenkeel.v1.ReportFeedRequest"> & {
+  /**
+   * Up to 256 characters, the same at every start. The cluster puts the caller's name before it.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The reader has stored the events of all units from before this time.
+   *
+   * @generated from field: fixed64 before_timestamp = 2;
+   */
+  beforeTimestamp: bigint;
+};
+
+/**
+ * Describes the message evenkeel.v1.ReportFeedRequest.
+ * Use `create(ReportFeedRequestSchema)` to create a new message.
+ */
+export const ReportFeedRequestSchema: GenMessage<ReportFeedRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 2);
+
+/**
+ * @generated from message evenkeel.v1.ReportFeedResponse
+ */
+export type ReportFeedResponse = Message<"evenkeel.v1.ReportFeedResponse"> & {
+};
+
+/**
+ * Describes the message evenkeel.v1.ReportFeedResponse.
+ * Use `create(ReportFeedResponseSchema)` to create a new message.
+ */
+export const ReportFeedResponseSchema: GenMessage<ReportFeedResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 3);
 
 /**
  * @generated from message evenkeel.v1.GetTopologyRequest
@@ -23,7 +108,7 @@ export type GetTopologyRequest = Message<"evenkeel.v1.GetTopologyRequest"> & {
  * Use `create(GetTopologyRequestSchema)` to create a new message.
  */
 export const GetTopologyRequestSchema: GenMessage<GetTopologyRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 0);
+  messageDesc(file_evenkeel_v1_cluster, 4);
 
 /**
  * @generated from message evenkeel.v1.GetTopologyResponse
@@ -217,6 +302,13 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
    * @generated from field: evenkeel.v1.Forecast forecast = 40;
    */
   forecast?: Forecast | undefined;
+
+  /**
+   * Absent from older releases, and from a server without an audit log.
+   *
+   * @generated from field: evenkeel.v1.ArchiveStatus archive = 41;
+   */
+  archive?: ArchiveStatus | undefined;
 };
 
 /**
@@ -224,7 +316,70 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
  * Use `create(GetTopologyResponseSchema)` to create a new message.
  */
 export const GetTopologyResponseSchema: GenMessage<GetTopologyResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 1);
+  messageDesc(file_evenkeel_v1_cluster, 5);
+
+/**
+ * The horizon, and how far the answering server has come with it.
+ *
+ * @generated from message evenkeel.v1.ArchiveStatus
+ */
+export type ArchiveStatus = Message<"evenkeel.v1.ArchiveStatus"> & {
+  /**
+   * The server's setting `archive.minimumDays`.
+   *
+   * @generated from field: double minimum_days = 1;
+   */
+  minimumDays: number;
+
+  /**
+   * Rows up to the seals of this epoch are archived. 0 = none are.
+   *
+   * @generated from field: uint32 epoch = 2;
+   */
+  epoch: number;
+
+  /**
+   * The time of the last of these seals, in milliseconds since 1970.
+   *
+   * @generated from field: uint64 time_ms = 3;
+   */
+  timeMs: bigint;
+
+  /**
+   * The server's replicas that have adopted this horizon.
+   *
+   * @generated from field: repeated uint32 adopted_unit_ids = 4;
+   */
+  adoptedUnitIds: number[];
+
+  /**
+   * The server's replicas that still have rows to delete.
+   *
+   * @generated from field: repeated uint32 deleting_unit_ids = 5;
+   */
+  deletingUnitIds: number[];
+
+  /**
+   * Why deleting has failed, for each unit where it has. It is tried again every minute.
+   *
+   * @generated from field: repeated string problems = 6;
+   */
+  problems: string[];
+
+  /**
+   * The SHA-256 of the manifest of the horizon's base, in hex.
+   *
+   * @generated from field: string base_hash = 7;
+   */
+  baseHash: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.ArchiveStatus.
+ * Use `create(ArchiveStatusSchema)` to create a new message.
+ */
+export const ArchiveStatusSchema: GenMessage<ArchiveStatus> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 6);
 
 /**
  * An extrapolation from the growth of a server's replicas over the last week, or over the last day if that
@@ -312,7 +467,7 @@ export type Forecast = Message<"evenkeel.v1.Forecast"> & {
  * Use `create(ForecastSchema)` to create a new message.
  */
 export const ForecastSchema: GenMessage<Forecast> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 2);
+  messageDesc(file_evenkeel_v1_cluster, 7);
 
 /**
  * Whether a far server could carry on after the loss of the leading city, and which clusters came before.
@@ -355,7 +510,7 @@ export type Promotion = Message<"evenkeel.v1.Promotion"> & {
  * Use `create(PromotionSchema)` to create a new message.
  */
 export const PromotionSchema: GenMessage<Promotion> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 3);
+  messageDesc(file_evenkeel_v1_cluster, 8);
 
 /**
  * Timestamps are decimal strings here.
@@ -395,7 +550,7 @@ export type FormerCluster = Message<"evenkeel.v1.FormerCluster"> & {
  * Use `create(FormerClusterSchema)` to create a new message.
  */
 export const FormerClusterSchema: GenMessage<FormerCluster> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 4);
+  messageDesc(file_evenkeel_v1_cluster, 9);
 
 /**
  * What a new server must know of the others, besides their addresses.
@@ -423,7 +578,7 @@ export type Roster = Message<"evenkeel.v1.Roster"> & {
  * Use `create(RosterSchema)` to create a new message.
  */
 export const RosterSchema: GenMessage<Roster> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 5);
+  messageDesc(file_evenkeel_v1_cluster, 10);
 
 /**
  * @generated from message evenkeel.v1.ConsoleInfo
@@ -442,7 +597,7 @@ export type ConsoleInfo = Message<"evenkeel.v1.ConsoleInfo"> & {
  * Use `create(ConsoleInfoSchema)` to create a new message.
  */
 export const ConsoleInfoSchema: GenMessage<ConsoleInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 6);
+  messageDesc(file_evenkeel_v1_cluster, 11);
 
 /**
  * @generated from message evenkeel.v1.Usage
@@ -489,7 +644,7 @@ export type Usage = Message<"evenkeel.v1.Usage"> & {
  * Use `create(UsageSchema)` to create a new message.
  */
 export const UsageSchema: GenMessage<Usage> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 7);
+  messageDesc(file_evenkeel_v1_cluster, 12);
 
 /**
  * The servers that hold a unit, in addition to those with a full replica.
@@ -531,7 +686,7 @@ export type Placement = Message<"evenkeel.v1.Placement"> & {
  * Use `create(PlacementSchema)` to create a new message.
  */
 export const PlacementSchema: GenMessage<Placement> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 8);
+  messageDesc(file_evenkeel_v1_cluster, 13);
 
 /**
  * @generated from message evenkeel.v1.AddZoneRequest
@@ -564,7 +719,7 @@ export type AddZoneRequest = Message<"evenkeel.v1.AddZoneRequest"> & {
  * Use `create(AddZoneRequestSchema)` to create a new message.
  */
 export const AddZoneRequestSchema: GenMessage<AddZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 9);
+  messageDesc(file_evenkeel_v1_cluster, 14);
 
 /**
  * @generated from message evenkeel.v1.AddZoneResponse
@@ -577,7 +732,7 @@ export type AddZoneResponse = Message<"evenkeel.v1.AddZoneResponse"> & {
  * Use `create(AddZoneResponseSchema)` to create a new message.
  */
 export const AddZoneResponseSchema: GenMessage<AddZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 10);
+  messageDesc(file_evenkeel_v1_cluster, 15);
 
 /**
  * Fields that are not set stay unchanged.
@@ -618,7 +773,7 @@ export type SetZoneRequest = Message<"evenkeel.v1.SetZoneRequest"> & {
  * Use `create(SetZoneRequestSchema)` to create a new message.
  */
 export const SetZoneRequestSchema: GenMessage<SetZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 11);
+  messageDesc(file_evenkeel_v1_cluster, 16);
 
 /**
  * @generated from message evenkeel.v1.SetZoneResponse
@@ -631,7 +786,7 @@ export type SetZoneResponse = Message<"evenkeel.v1.SetZoneResponse"> & {
  * Use `create(SetZoneResponseSchema)` to create a new message.
  */
 export const SetZoneResponseSchema: GenMessage<SetZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 12);
+  messageDesc(file_evenkeel_v1_cluster, 17);
 
 /**
  * @generated from message evenkeel.v1.RemoveZoneRequest
@@ -648,7 +803,7 @@ export type RemoveZoneRequest = Message<"evenkeel.v1.RemoveZoneRequest"> & {
  * Use `create(RemoveZoneRequestSchema)` to create a new message.
  */
 export const RemoveZoneRequestSchema: GenMessage<RemoveZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 13);
+  messageDesc(file_evenkeel_v1_cluster, 18);
 
 /**
  * @generated from message evenkeel.v1.RemoveZoneResponse
@@ -661,7 +816,7 @@ export type RemoveZoneResponse = Message<"evenkeel.v1.RemoveZoneResponse"> & {
  * Use `create(RemoveZoneResponseSchema)` to create a new message.
  */
 export const RemoveZoneResponseSchema: GenMessage<RemoveZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 14);
+  messageDesc(file_evenkeel_v1_cluster, 19);
 
 /**
  * @generated from message evenkeel.v1.MoveUnitRequest
@@ -688,7 +843,7 @@ export type MoveUnitRequest = Message<"evenkeel.v1.MoveUnitRequest"> & {
  * Use `create(MoveUnitRequestSchema)` to create a new message.
  */
 export const MoveUnitRequestSchema: GenMessage<MoveUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 15);
+  messageDesc(file_evenkeel_v1_cluster, 20);
 
 /**
  * @generated from message evenkeel.v1.MoveUnitResponse
@@ -705,7 +860,7 @@ export type MoveUnitResponse = Message<"evenkeel.v1.MoveUnitResponse"> & {
  * Use `create(MoveUnitResponseSchema)` to create a new message.
  */
 export const MoveUnitResponseSchema: GenMessage<MoveUnitResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 16);
+  messageDesc(file_evenkeel_v1_cluster, 21);
 
 /**
  * @generated from message evenkeel.v1.PlaceUnitRequest
@@ -729,7 +884,7 @@ export type PlaceUnitRequest = Message<"evenkeel.v1.PlaceUnitRequest"> & {
  * Use `create(PlaceUnitRequestSchema)` to create a new message.
  */
 export const PlaceUnitRequestSchema: GenMessage<PlaceUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 17);
+  messageDesc(file_evenkeel_v1_cluster, 22);
 
 /**
  * @generated from message evenkeel.v1.PlaceUnitResponse
@@ -746,7 +901,7 @@ export type PlaceUnitResponse = Message<"evenkeel.v1.PlaceUnitResponse"> & {
  * Use `create(PlaceUnitResponseSchema)` to create a new message.
  */
 export const PlaceUnitResponseSchema: GenMessage<PlaceUnitResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 18);
+  messageDesc(file_evenkeel_v1_cluster, 23);
 
 /**
  * @generated from message evenkeel.v1.BalanceUnitsRequest
@@ -772,7 +927,7 @@ export type BalanceUnitsRequest = Message<"evenkeel.v1.BalanceUnitsRequest"> & {
  * Use `create(BalanceUnitsRequestSchema)` to create a new message.
  */
 export const BalanceUnitsRequestSchema: GenMessage<BalanceUnitsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 19);
+  messageDesc(file_evenkeel_v1_cluster, 24);
 
 /**
  * @generated from message evenkeel.v1.BalanceUnitsResponse
@@ -789,7 +944,7 @@ export type BalanceUnitsResponse = Message<"evenkeel.v1.BalanceUnitsResponse"> &
  * Use `create(BalanceUnitsResponseSchema)` to create a new message.
  */
 export const BalanceUnitsResponseSchema: GenMessage<BalanceUnitsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 20);
+  messageDesc(file_evenkeel_v1_cluster, 25);
 
 /**
  * @generated from message evenkeel.v1.SetKeepersRequest
@@ -808,7 +963,7 @@ export type SetKeepersRequest = Message<"evenkeel.v1.SetKeepersRequest"> & {
  * Use `create(SetKeepersRequestSchema)` to create a new message.
  */
 export const SetKeepersRequestSchema: GenMessage<SetKeepersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 21);
+  messageDesc(file_evenkeel_v1_cluster, 26);
 
 /**
  * @generated from message evenkeel.v1.SetKeepersResponse
@@ -821,7 +976,7 @@ export type SetKeepersResponse = Message<"evenkeel.v1.SetKeepersResponse"> & {
  * Use `create(SetKeepersResponseSchema)` to create a new message.
  */
 export const SetKeepersResponseSchema: GenMessage<SetKeepersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 22);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * @generated from message evenkeel.v1.SurviveRequest
@@ -846,7 +1001,7 @@ export type SurviveRequest = Message<"evenkeel.v1.SurviveRequest"> & {
  * Use `create(SurviveRequestSchema)` to create a new message.
  */
 export const SurviveRequestSchema: GenMessage<SurviveRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 23);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * @generated from message evenkeel.v1.SurviveResponse
@@ -859,7 +1014,7 @@ export type SurviveResponse = Message<"evenkeel.v1.SurviveResponse"> & {
  * Use `create(SurviveResponseSchema)` to create a new message.
  */
 export const SurviveResponseSchema: GenMessage<SurviveResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 24);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * @generated from message evenkeel.v1.RelayEventsRequest
@@ -885,7 +1040,7 @@ export type RelayEventsRequest = Message<"evenkeel.v1.RelayEventsRequest"> & {
  * Use `create(RelayEventsRequestSchema)` to create a new message.
  */
 export const RelayEventsRequestSchema: GenMessage<RelayEventsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 25);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * @generated from message evenkeel.v1.RelayEventsResponse
@@ -904,7 +1059,7 @@ export type RelayEventsResponse = Message<"evenkeel.v1.RelayEventsResponse"> & {
  * Use `create(RelayEventsResponseSchema)` to create a new message.
  */
 export const RelayEventsResponseSchema: GenMessage<RelayEventsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * @generated from message evenkeel.v1.ProbeArbiterRequest
@@ -928,7 +1083,7 @@ export type ProbeArbiterRequest = Message<"evenkeel.v1.ProbeArbiterRequest"> & {
  * Use `create(ProbeArbiterRequestSchema)` to create a new message.
  */
 export const ProbeArbiterRequestSchema: GenMessage<ProbeArbiterRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
  * @generated from message evenkeel.v1.ProbeArbiterResponse
@@ -954,7 +1109,7 @@ export type ProbeArbiterResponse = Message<"evenkeel.v1.ProbeArbiterResponse"> &
  * Use `create(ProbeArbiterResponseSchema)` to create a new message.
  */
 export const ProbeArbiterResponseSchema: GenMessage<ProbeArbiterResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 33);
 
 /**
  * The arbiter, and what the answering server has last read from it.
@@ -1020,7 +1175,7 @@ export type ArbiterStatus = Message<"evenkeel.v1.ArbiterStatus"> & {
  * Use `create(ArbiterStatusSchema)` to create a new message.
  */
 export const ArbiterStatusSchema: GenMessage<ArbiterStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 34);
 
 /**
  * @generated from message evenkeel.v1.LayoutPlan
@@ -1044,7 +1199,7 @@ export type LayoutPlan = Message<"evenkeel.v1.LayoutPlan"> & {
  * Use `create(LayoutPlanSchema)` to create a new message.
  */
 export const LayoutPlanSchema: GenMessage<LayoutPlan> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 35);
 
 /**
  * @generated from message evenkeel.v1.UnitMove
@@ -1073,7 +1228,7 @@ export type UnitMove = Message<"evenkeel.v1.UnitMove"> & {
  * Use `create(UnitMoveSchema)` to create a new message.
  */
 export const UnitMoveSchema: GenMessage<UnitMove> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 31);
+  messageDesc(file_evenkeel_v1_cluster, 36);
 
 /**
  * @generated from message evenkeel.v1.AccessStatus
@@ -1099,7 +1254,7 @@ export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
  * Use `create(AccessStatusSchema)` to create a new message.
  */
 export const AccessStatusSchema: GenMessage<AccessStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 32);
+  messageDesc(file_evenkeel_v1_cluster, 37);
 
 /**
  * @generated from message evenkeel.v1.Tls
@@ -1146,7 +1301,7 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
  * Use `create(TlsSchema)` to create a new message.
  */
 export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 33);
+  messageDesc(file_evenkeel_v1_cluster, 38);
 
 /**
  * A certificate is valid between these times, in milliseconds since 1970.
@@ -1170,7 +1325,7 @@ export type Validity = Message<"evenkeel.v1.Validity"> & {
  * Use `create(ValiditySchema)` to create a new message.
  */
 export const ValiditySchema: GenMessage<Validity> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 34);
+  messageDesc(file_evenkeel_v1_cluster, 39);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -1189,7 +1344,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 35);
+  messageDesc(file_evenkeel_v1_cluster, 40);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -1222,7 +1377,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 36);
+  messageDesc(file_evenkeel_v1_cluster, 41);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -1246,7 +1401,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 37);
+  messageDesc(file_evenkeel_v1_cluster, 42);
 
 /**
  * A replica with a corrupt log. It fetches the lost entries from its leader and recovers by itself.
@@ -1294,7 +1449,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 38);
+  messageDesc(file_evenkeel_v1_cluster, 43);
 
 /**
  * A group of servers that may fail together, usually one data centre.
@@ -1335,7 +1490,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 39);
+  messageDesc(file_evenkeel_v1_cluster, 44);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -1371,7 +1526,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 40);
+  messageDesc(file_evenkeel_v1_cluster, 45);
 
 /**
  * A ledger holds one currency, or another countable quantity such as points or pledged goods.
@@ -1413,7 +1568,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 41);
+  messageDesc(file_evenkeel_v1_cluster, 46);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -1457,7 +1612,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 42);
+  messageDesc(file_evenkeel_v1_cluster, 47);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -1481,7 +1636,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 43);
+  messageDesc(file_evenkeel_v1_cluster, 48);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -1494,7 +1649,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 44);
+  messageDesc(file_evenkeel_v1_cluster, 49);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -1511,7 +1666,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 45);
+  messageDesc(file_evenkeel_v1_cluster, 50);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -1537,7 +1692,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 46);
+  messageDesc(file_evenkeel_v1_cluster, 51);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -1550,7 +1705,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 47);
+  messageDesc(file_evenkeel_v1_cluster, 52);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -1576,7 +1731,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 48);
+  messageDesc(file_evenkeel_v1_cluster, 53);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -1589,7 +1744,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 49);
+  messageDesc(file_evenkeel_v1_cluster, 54);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -1606,7 +1761,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 50);
+  messageDesc(file_evenkeel_v1_cluster, 55);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -1619,7 +1774,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 51);
+  messageDesc(file_evenkeel_v1_cluster, 56);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -1636,7 +1791,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 52);
+  messageDesc(file_evenkeel_v1_cluster, 57);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -1649,7 +1804,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 53);
+  messageDesc(file_evenkeel_v1_cluster, 58);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -1683,7 +1838,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 54);
+  messageDesc(file_evenkeel_v1_cluster, 59);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -1707,7 +1862,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 55);
+  messageDesc(file_evenkeel_v1_cluster, 60);
 
 /**
  * A transfer between units that is not complete. Ids and the amount are encoded as in Transfer.
@@ -1779,7 +1934,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 56);
+  messageDesc(file_evenkeel_v1_cluster, 61);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -1819,7 +1974,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 57);
+  messageDesc(file_evenkeel_v1_cluster, 62);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -1863,7 +2018,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 58);
+  messageDesc(file_evenkeel_v1_cluster, 63);
 
 /**
  * @generated from message evenkeel.v1.UnitCut
@@ -1887,7 +2042,7 @@ export type UnitCut = Message<"evenkeel.v1.UnitCut"> & {
  * Use `create(UnitCutSchema)` to create a new message.
  */
 export const UnitCutSchema: GenMessage<UnitCut> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 59);
+  messageDesc(file_evenkeel_v1_cluster, 64);
 
 /**
  * Debits equal credits over all of `codes`, and over all of `settled`, posted and pending alike.
@@ -1926,7 +2081,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 60);
+  messageDesc(file_evenkeel_v1_cluster, 65);
 
 /**
  * The sums of a ledger's accounts with one code. They are encoded like amounts, but may be longer than 16
@@ -1975,7 +2130,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 61);
+  messageDesc(file_evenkeel_v1_cluster, 66);
 
 /**
  * The money moved from debit accounts in one unit to credit accounts in another. Sent and received differ by
@@ -2027,7 +2182,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 62);
+  messageDesc(file_evenkeel_v1_cluster, 67);
 
 /**
  * A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
@@ -2223,7 +2378,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 63);
+  messageDesc(file_evenkeel_v1_cluster, 68);
 
 /**
  * Both ends are included.
@@ -2247,7 +2402,7 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 64);
+  messageDesc(file_evenkeel_v1_cluster, 69);
 
 /**
  * The failure that a committed write survives.
@@ -2617,6 +2772,31 @@ export const Cluster: GenService<{
     methodKind: "unary";
     input: typeof GetTrialBalanceRequestSchema;
     output: typeof GetTrialBalanceResponseSchema;
+  },
+  /**
+   * Sets the horizon, after which all servers delete the rows up to it. Servers can't see the backup: the
+   * caller must have verified that it holds these rows, as `evenkeel archive` does. The call returns once the
+   * change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
+   * `horizon_too_near`, `base_differs`, `feed_behind`, `audit_off`, `release_too_old` or `server_silent`.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.Archive
+   */
+  archive: {
+    methodKind: "unary";
+    input: typeof ArchiveRequestSchema;
+    output: typeof ArchiveResponseSchema;
+  },
+  /**
+   * Tells how far a reader of WatchEvents has stored its events, so that no horizon passes it. The cluster
+   * remembers this to within a day. Fails with FAILED_PRECONDITION: `too_many_feeds`, `release_too_old` or
+   * `server_silent`.
+   *
+   * @generated from rpc evenkeel.v1.Cluster.ReportFeed
+   */
+  reportFeed: {
+    methodKind: "unary";
+    input: typeof ReportFeedRequestSchema;
+    output: typeof ReportFeedResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_evenkeel_v1_cluster, 0);

@@ -20,6 +20,7 @@ import {
   type ClusterChange,
   changeProblem,
 } from '../registry/cluster-change.ts';
+import type { FeedReport } from '../registry/feeds.ts';
 import { type ClusterHorizon, type HorizonRefusal, horizonProblem } from '../registry/horizon.ts';
 import { REGISTRY_UNIT } from '../topology.ts';
 import type { RequestHandle } from './api.ts';
@@ -29,7 +30,7 @@ type Answered<Answer> = (error: EvenkeelError | null, answer: Answer | null) => 
 
 interface Releases {
   releaseRefusalOf(change: LayoutChange): LayoutRefusal | null;
-  horizonRefusalOf(horizon: ClusterHorizon): HorizonRefusal | null;
+  horizonRefusalOf(horizon: ClusterHorizon | null): HorizonRefusal | null;
   serverBefore(rules: number): number | undefined;
   readonly newerRolesRefusal: { readonly code: string; readonly message: string } | null;
 }
@@ -118,6 +119,15 @@ export class ClusterChanges {
   ): RequestHandle {
     this.checkHorizon(horizon);
     return this.#askRegistry<HorizonRefusal>(RequestKind.changeHorizon, horizon, (error, refusal) =>
+      done(refusal === null ? error : errorOf(refusal)),
+    );
+  }
+
+  /** Throws `release_too_old` or `server_silent` if the registry's leader might never answer. */
+  reportFeed(report: FeedReport, done: (error: EvenkeelError | null) => void): RequestHandle {
+    const tooOld = this.#registry.horizonRefusalOf(null);
+    if (tooOld !== null) throw errorOf(tooOld);
+    return this.#askRegistry<HorizonRefusal>(RequestKind.reportFeed, report, (error, refusal) =>
       done(refusal === null ? error : errorOf(refusal)),
     );
   }

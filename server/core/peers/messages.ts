@@ -126,6 +126,8 @@ export const RequestKind = {
   changeLayout: 36,
   /** Asks the registry to store a ClusterHorizon, as JSON. The answer is null or a HorizonRefusal. */
   changeHorizon: 37,
+  /** Tells the registry a FeedReport, as JSON. The answer is as for `changeHorizon`. */
+  reportFeed: 38,
 } as const;
 
 /**

@@ -39,7 +39,7 @@ export function successorTopology({ self, topology }: Survivor): Topology {
  * horizon whose seal a unit has lost, for the successor will seal that epoch with other rows.
  */
 export function successionEntry(survivor: Survivor, former: Former): RegistryEntry {
-  const { access, formers, horizon } = survivor.registry;
+  const { access, formers, horizon, feeds } = survivor.registry;
   const isSealed = horizon && survivor.units.every(({ machine }) => machine.epoch >= horizon.epoch);
   return {
     entry: 'succession',
@@ -47,5 +47,6 @@ export function successionEntry(survivor: Survivor, former: Former): RegistryEnt
     access: { ...access, approvals: [], outcomes: [] },
     formers: [...formers, former],
     ...(isSealed && { horizon }),
+    ...(feeds.length > 0 && { feeds }),
   };
 }

@@ -4,6 +4,7 @@ import type { LedgerDefinition, Topology } from '../topology.ts';
 import type { AccessRequest } from './access-change.ts';
 import type { AccessState } from './access-state.ts';
 import type { ClusterChange } from './cluster-change.ts';
+import type { FeedMark } from './feeds.ts';
 import type { Former } from './former.ts';
 import type { ClusterHorizon } from './horizon.ts';
 
@@ -22,6 +23,7 @@ export type RegistryEntry =
       readonly access: AccessState;
       readonly formers: readonly Former[];
       readonly horizon?: ClusterHorizon;
+      readonly feeds?: readonly FeedMark[];
     }
   | { readonly entry: 'access'; readonly request: AccessRequest }
   /** Only servers that know RuleVersion.strictFourEyes read this. */
@@ -29,6 +31,8 @@ export type RegistryEntry =
   | { readonly entry: 'layout'; readonly revision: Revision }
   /** All units are to adopt this horizon. It needs RuleVersion.horizon on all servers. */
   | { readonly entry: 'horizon'; readonly horizon: ClusterHorizon }
+  /** This too needs RuleVersion.horizon on all servers. */
+  | { readonly entry: 'feed'; readonly mark: FeedMark }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
   /** Adds a ledger with a currency code, or gives it one. It needs RuleVersion.notes on all servers. */
   | { readonly entry: 'currency'; readonly ledger: LedgerDefinition }
@@ -49,6 +53,7 @@ function plainEntry(entry: RegistryEntry): RegistryEntry {
     case 'strictFourEyes':
     case 'layout':
     case 'horizon':
+    case 'feed':
       return entry;
     case 'ledger':
     case 'currency':
@@ -87,6 +92,7 @@ const KNOWN: readonly string[] = [
   'strictFourEyes',
   'layout',
   'horizon',
+  'feed',
 ];
 
 /**

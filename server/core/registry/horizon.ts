@@ -65,12 +65,6 @@ export function horizonProblem(horizon: ClusterHorizon): string | null {
   return `rules: at most ${KEEP_RULES_MAX}, each with a range of accounts and one of codes`;
 }
 
-export function isSameHorizon(a: ClusterHorizon, b: ClusterHorizon): boolean {
-  const wordsOf = (horizon: ClusterHorizon): string =>
-    horizon.units.map((_, i) => horizonOfUnit(horizon, i + 1).words.join()).join();
-  return a.baseHash === b.baseHash && wordsOf(a) === wordsOf(b);
-}
-
 /** Refuses a horizon that can't follow the registry's. The same one again is fine. */
 export function horizonRefusal(
   horizon: ClusterHorizon,
@@ -81,7 +75,7 @@ export function horizonRefusal(
     const message = `the base has ${horizon.units.length} units, and this cluster ${units}; give this cluster's backup`;
     return { code: 'backup_foreign', message };
   }
-  if (former === null || isSameHorizon(horizon, former)) return null;
+  if (former === null) return null;
   for (let unit = 1; unit <= units; unit += 1) {
     const refusal = unitRefusal(horizonOfUnit(horizon, unit), horizonOfUnit(former, unit));
     if (refusal !== null) return refusal;
@@ -89,9 +83,17 @@ export function horizonRefusal(
   return null;
 }
 
+export function tooNearRefusal(ms: number, nowMs: number, days: number): HorizonRefusal | null {
+  const latestMs = nowMs - days * 86_400_000;
+  if (ms <= latestMs) return null;
+  const message = `a horizon must lie at least ${days} days back; give a time up to ${new Date(latestMs).toISOString()}`;
+  return { code: 'horizon_too_near', message };
+}
+
 /** Says why a unit would not adopt this horizon, or null. */
 export function unitRefusal(horizon: Horizon, former: Horizon | null): HorizonRefusal | null {
   if (former === null || horizon.follows(former)) return null;
+  if (horizon.words.join() === former.words.join()) return null;
   const why =
     horizon.epoch <= former.epoch
       ? 'a horizon only moves forward; give a later date'

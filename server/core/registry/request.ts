@@ -5,6 +5,7 @@ import type { LedgerDefinition } from '../topology.ts';
 import { asWords } from '../words.ts';
 import { accessRequestProblem } from './access-change.ts';
 import { changeProblem } from './cluster-change.ts';
+import { feedReportProblem } from './feeds.ts';
 import { horizonProblem } from './horizon.ts';
 import { ledgerProblem } from './ledger-definition.ts';
 
@@ -76,6 +77,8 @@ export function registryRequestProblem({ kind, body }: RequestMessage): string |
       return changeBodyProblem(body, accessRequestProblem);
     case RequestKind.changeHorizon:
       return changeBodyProblem(body, horizonProblem);
+    case RequestKind.reportFeed:
+      return changeBodyProblem(body, feedReportProblem);
     default:
       return 'its kind is unknown';
   }

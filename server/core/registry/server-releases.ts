@@ -62,10 +62,10 @@ export function currencyReleaseRefusal(
   );
 }
 
-/** An older server would end at the entry that sets a horizon. After the first one all are new enough. */
+/** An older server would end at an entry about a horizon or a feed. After the first, none is older. */
 export function horizonReleaseRefusal(
   { servers }: Topology,
-  hasHorizon: boolean,
+  isProved: boolean,
   known: KnownReleases,
 ): LayoutRefusal | null {
   const unfit = servers.filter(({ id }) => known.ruleVersionOf(id) < RuleVersion.horizon);
@@ -75,7 +75,7 @@ export function horizonReleaseRefusal(
       'release_too_old',
       `horizon: server ${older.id} is of an older release, which can't archive; upgrade it first`,
     );
-  if (unfit.length === 0 || hasHorizon) return null;
+  if (unfit.length === 0 || isProved) return null;
   return refusal(
     'server_silent',
     `horizon: server ${unfit[0]!.id} does not answer, and may be of an older release; start it, or remove it`,

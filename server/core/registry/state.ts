@@ -26,6 +26,7 @@ import {
 import { refusalByState } from './change-refusal.ts';
 import { type ClusterChange, changedTopology } from './cluster-change.ts';
 import { plainTopology, type RegistryEntry } from './entry.ts';
+import { type FeedMark, isBehind } from './feeds.ts';
 import type { Former } from './former.ts';
 import { type ClusterHorizon, horizonRefusal } from './horizon.ts';
 import { comparableName, isNumberText, isSameLedger } from './ledger-definition.ts';
@@ -62,6 +63,7 @@ export class RegistryState {
   #access = UNTOUCHED;
   #formers: readonly Former[] = [];
   #horizon: ClusterHorizon | null = null;
+  #feeds: readonly FeedMark[] = [];
   /** The last entry that changed the servers, or the commit rule, has this index. */
   #serversIndex = 0;
   /** Each placed unit has the index of the last entry that changed who is to hold it, and how. */
@@ -81,6 +83,11 @@ export class RegistryState {
   /** All units are to adopt this horizon; null if nothing is archived. */
   get horizon(): ClusterHorizon | null {
     return this.#horizon;
+  }
+
+  /** Feeds that a horizon has passed are forgotten. */
+  get feeds(): readonly FeedMark[] {
+    return this.#feeds;
   }
 
   /** Tells what `apply` would make of the request, or has made of it. Nothing changes. */
@@ -188,6 +195,7 @@ export class RegistryState {
   #archive(horizon: ClusterHorizon, { units }: Topology): number {
     if (horizonRefusal(horizon, this.#horizon, units) !== null) return LedgerOutcome.differs;
     this.#horizon = horizon;
+    this.#feeds = this.#feeds.filter((mark) => !isBehind(mark, horizon));
     this.#access = closeArchiveRequests(this.#access, horizon.baseHash);
     return LedgerOutcome.created;
   }
@@ -198,12 +206,10 @@ export class RegistryState {
       if (this.#topology !== null) return LedgerOutcome.exists;
       this.#topology = entry.topology;
       if (entry.entry === 'topologyWithRights') this.#access = { ...UNTOUCHED, isInForce: true };
-      if (entry.entry === 'succession')
-        [this.#access, this.#formers, this.#horizon] = [
-          entry.access,
-          entry.formers,
-          entry.horizon ?? null,
-        ];
+      if (entry.entry === 'succession') {
+        [this.#access, this.#formers] = [entry.access, entry.formers];
+        [this.#horizon, this.#feeds] = [entry.horizon ?? null, entry.feeds ?? []];
+      }
       this.#noteServers(entry.topology, index);
       this.#isSpreadDue =
         entry.topology.servers.length > (entry.topology.copies ?? Number.POSITIVE_INFINITY);
@@ -222,6 +228,10 @@ export class RegistryState {
       return LedgerOutcome.created;
     }
     if (entry.entry === 'horizon') return this.#archive(entry.horizon, this.#topology);
+    if (entry.entry === 'feed') {
+      this.#feeds = [...this.#feeds.filter(({ name }) => name !== entry.mark.name), entry.mark];
+      return LedgerOutcome.created;
+    }
     if (entry.entry === 'strictFourEyes') {
       this.#access = { ...this.#access, isStrict: true };
       return LedgerOutcome.created;

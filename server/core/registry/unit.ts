@@ -28,6 +28,7 @@ import { membersOf } from '../../../consensus/membership.ts';
 import { type Entry, EntryKind, type ServerId } from '../../../consensus/types.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { decodeJson, encodeJson } from '../json-words.ts';
+import { FEEDS_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { LogLine } from '../log-line.ts';
 import { ReplyOutcome, RequestKind, type RequestMessage } from '../peers/messages.ts';
@@ -53,6 +54,7 @@ import { refusalByHealth, refusalByState } from './change-refusal.ts';
 import type { ClusterChange } from './cluster-change.ts';
 import { clusterHealthOf, type KnownMembers } from './cluster-health.ts';
 import { decodeRegistryEntry, encodeRegistryEntry, type RegistryEntry } from './entry.ts';
+import { type FeedMark, type FeedReport, isBehind, isWorthAnEntry } from './feeds.ts';
 import type { Former } from './former.ts';
 import { type ClusterHorizon, type HorizonRefusal, horizonRefusal } from './horizon.ts';
 import { comparableName } from './ledger-definition.ts';
@@ -181,13 +183,19 @@ export class RegistryUnit {
     return this.#state.horizon;
   }
 
-  /** Says why this horizon may not be written, as far as this replica knows, or null. */
-  horizonRefusalOf(horizon: ClusterHorizon): HorizonRefusal | null {
+  get feeds(): readonly FeedMark[] {
+    return this.#state.feeds;
+  }
+
+  /** Says why this horizon, or with null a feed's mark, may not be written. This replica may lag. */
+  horizonRefusalOf(horizon: ClusterHorizon | null): HorizonRefusal | null {
     const { topology } = this;
     if (topology === null) return { code: 'unavailable', message: 'this server is starting' };
+    const isProved =
+      this.horizon !== null || this.feeds.length > 0 || topology.layout?.sharesEpochs === true;
     return (
-      horizonReleaseRefusal(topology, this.horizon !== null, this.#options) ??
-      horizonRefusal(horizon, this.horizon, topology.units)
+      horizonReleaseRefusal(topology, isProved, this.#options) ??
+      (horizon && horizonRefusal(horizon, this.horizon, topology.units))
     );
   }
 
@@ -278,6 +286,7 @@ export class RegistryUnit {
     else if (request.kind === RequestKind.changeAccess) this.#changeAccess(asked, this.topology);
     else if (request.kind === RequestKind.changeCluster) this.#change(asked, this.topology);
     else if (request.kind === RequestKind.changeHorizon) this.#changeHorizon(asked);
+    else if (request.kind === RequestKind.reportFeed) this.#reportFeed(asked);
     else this.#create(asked);
   }
 
@@ -392,6 +401,21 @@ export class RegistryUnit {
     // A server that is being added has yet to tell its release.
     else if (this.#isChanging) this.#reply(asked, ReplyOutcome.overloaded, NO_WORDS);
     else this.#proposeFor(asked, { entry: 'horizon', horizon });
+  }
+
+  #reportFeed(asked: RegistryRequest): void {
+    const report = decodeJson(asWords(asked.request.body)) as FeedReport;
+    const { mark } = report;
+    const known = this.feeds.find(({ name }) => name === mark.name);
+    const refusal =
+      known === undefined && this.feeds.length >= FEEDS_MAX
+        ? { code: 'too_many_feeds', message: `the cluster knows ${FEEDS_MAX} feeds already` }
+        : this.horizonRefusalOf(null);
+    if (refusal !== null || isBehind(mark, this.horizon) || !isWorthAnEntry(report, known))
+      this.#reply(asked, ReplyOutcome.done, encodeJson(refusal));
+    // Each report is judged by the result of the one before.
+    else if (this.#proposed.length > 0) this.#reply(asked, ReplyOutcome.overloaded, NO_WORDS);
+    else this.#proposeFor(asked, { entry: 'feed', mark });
   }
 
   /** Proposes the entry that makes four eyes strict, if every server that would get it can read it. */

@@ -62,6 +62,8 @@ const TABLE = `
   Cluster/Survive              .      .     .      .      x        .       .             .      .      .
   Cluster/ProbeArbiter         .      .     .      .      .        .       .             x      .      .
   Cluster/RelayEvents          .      .     .      .      .        .       .             x      .      .
+  Cluster/Archive              .      .     .      .      .        .       x             .      .      .
+  Cluster/ReportFeed           .      .     x      .      .        .       .             .      .      .
   Cluster/ListOpenCrossings    .      .     .      .      x        .       .             .      .      .
   Cluster/GetTrialBalance      .      .     .      x      x        x       .             .      .      .
   Audit/GetCheckpoint          .      .     .      .      .        x       .             x      .      .

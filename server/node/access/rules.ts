@@ -78,6 +78,8 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     setKeepers: ['operator'],
     survive: ['operator'],
     probeArbiter: ['server'],
+    archive: ['administrator'],
+    reportFeed: ['reader'],
     relayEvents: ['server'],
     listOpenCrossings: ['operator'],
     getTrialBalance: ['operator', 'auditor', 'writer'],

@@ -88,6 +88,8 @@ it('and of the server itself', async () => {
     'evenkeel_gateway_bytes 640',
     'evenkeel_log_flushes_total 77',
     'evenkeel_erasures_pending 2',
+    'evenkeel_horizon_timestamp_seconds 0',
+    'evenkeel_archive_deleting_units 0',
     'evenkeel_audit_behind_transfers{log="2"} 3',
     'evenkeel_audit_unsigned_seconds{log="2"} 1.5',
     'evenkeel_audit_differs{log="2"} 1',

@@ -146,6 +146,16 @@ export const METRICS = {
     help: "Units whose erased notes may still be in this server's files. It covers the erasures that the server has applied.",
     samples: ({ erasuresPending }) => [[erasuresPending]],
   },
+  evenkeel_horizon_timestamp_seconds: {
+    type: 'gauge',
+    help: 'Rows up to this time are archived. It is 0 if none are.',
+    samples: ({ topology }) => [[Number(topology.archive?.timeMs ?? 0) / 1_000]],
+  },
+  evenkeel_archive_deleting_units: {
+    type: 'gauge',
+    help: "This server's replicas that still have archived rows to delete.",
+    samples: ({ topology }) => [[topology.archive?.deletingUnitIds.length ?? 0]],
+  },
   evenkeel_audit_behind_transfers: {
     type: 'gauge',
     help: "Transfers that are in this server's books but not yet in its audit log.",

@@ -50,6 +50,7 @@ import { Front } from '../services/front.ts';
 import { Gate } from '../services/gate.ts';
 import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
+import { Archiving } from './archiving.ts';
 import { type ControlStatus, type ServerWork, startControl } from './control.ts';
 import { feedsOf } from './feeds.ts';
 import { Forecaster } from './forecaster.ts';
@@ -99,6 +100,7 @@ export class ServerProcess {
   readonly #audit: Audit | null;
   readonly #archiver: Archiver | null;
   readonly #forecaster: Forecaster;
+  readonly #archiving: Archiving | null;
   readonly #calls: ServerCalls;
   readonly #flushThread = new FlushThread();
   readonly #arbiter = new ArbiterThread();
@@ -267,6 +269,9 @@ export class ServerProcess {
           AuditKeys.read(audit.secretFile).saltKey(originOf(config.clusterId, unit)),
         log,
       });
+    this.#archiving =
+      this.#audit &&
+      new Archiving(this.#core, this.#audit, this.#archiver!, config.archive.minimumDays);
     this.#access = openAccess({
       ...{ config, tls, issuers, log, core: this.#core, dataFolder: folder.path },
       calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
@@ -287,6 +292,7 @@ export class ServerProcess {
       calls: this.#calls,
       feeds: feedsOf(config, this.#core, (error) => this.#fatal(error)),
       audit: this.#audit,
+      archiving: this.#archiving,
       onWritten: config.consoleListen === undefined ? undefined : this.#writeTimes.add,
       onDefect: (error) =>
         log('error', 'a request failed with an internal error', { error: String(error) }),
@@ -495,7 +501,8 @@ export class ServerProcess {
       return Math.max(0, fileBytes - this.#forecaster.freeBytesOfBooks(unit));
     });
     const forecast = this.#forecaster.forecast(Number(view.roomBytes));
-    return { ...view, usage: usageOf(path, this.#core, view.units), forecast };
+    const archive = this.#archiving?.status;
+    return { ...view, usage: usageOf(path, this.#core, view.units), forecast, archive };
   }
 
   #view(booksBytes: (unit: number) => number): GetTopologyResponse {

@@ -35,6 +35,7 @@ const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {
   Survive: { survives: 'SURVIVES_CITY' },
   ProbeArbiter: { url: 's3://bucket/retail', probeId: '00000000-0000-4000-8000-000000000000' },
   RelayEvents: { request: [8, 1, 32, 1] },
+  ReportFeed: { name: 'lake' },
   Export: { all: true },
 };
 

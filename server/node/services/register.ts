@@ -19,6 +19,7 @@ import type { Gateway } from '../../core/gateway/api.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
+import type { ArchiveOperation } from '../../core/registry/access-change.ts';
 import { slotOwners } from '../../core/topology.ts';
 import type { AccessParts } from '../access/access.ts';
 import { Allowances } from '../access/allowance.ts';
@@ -28,6 +29,7 @@ import { JobThread } from '../jobs/thread.ts';
 import { plainStatuses } from '../net/plain-statuses.ts';
 import { accessHandlers } from './access.ts';
 import { accessLogHandlers } from './access-log.ts';
+import { archiveHandlers } from './archive.ts';
 import { auditHandlers } from './audit.ts';
 import { type BankDeps, bankHandlers, relayEventsHandler } from './bank.ts';
 import { clusterHandlers } from './cluster.ts';
@@ -88,6 +90,12 @@ export interface ServiceDeps {
   readonly feeds: Feeds;
   /** A server without an audit log has null here. */
   readonly audit: Audit | null;
+  /** This is null if `audit` is. */
+  readonly archiving: {
+    check(operation: ArchiveOperation): Promise<boolean>;
+    carryOut(operation: ArchiveOperation, left: AbortSignal): Promise<void>;
+    reportFeed(name: string, beforeMs: number, left: AbortSignal): Promise<void>;
+  } | null;
   /** Takes errors that clients see only as INTERNAL. */
   readonly onDefect: Report;
   /** Is told how long each answered write has taken. */
@@ -136,7 +144,12 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   const bank = { access: deps.access, allowances, jobs, handlerOf, calls: deps.calls, onDefect };
   serve(Bank, bankHandlers(bank));
   const RelayEvents = relayEventsHandler(bank);
-  serve(Cluster, { ...clusterHandlers(deps), ...layoutHandlers(deps), RelayEvents });
+  serve(Cluster, {
+    ...clusterHandlers(deps),
+    ...layoutHandlers(deps),
+    ...archiveHandlers(deps),
+    RelayEvents,
+  });
   serve(AuditService, auditHandlers(deps));
   serve(Access, accessHandlers(deps));
   const { accessLog, readiness } = deps.access;

@@ -114,6 +114,11 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'granted_everywhere':
     case 'too_many_grants':
     case 'too_many_requests':
+    case 'horizon_goes_back':
+    case 'horizon_too_near':
+    case 'base_differs':
+    case 'feed_behind':
+    case 'too_many_feeds':
     case 'other_cluster':
     case 'events_lost':
     case 'archived':

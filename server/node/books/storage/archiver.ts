@@ -18,7 +18,7 @@ export interface ArchiverOptions {
 /** Deletes the archived rows of a server's units, one unit after the other. */
 export class Archiver {
   readonly #options: ArchiverOptions;
-  readonly #failedMs = new WeakMap<SqliteBooks, number>();
+  readonly #failures = new WeakMap<SqliteBooks, { readonly ms: number; readonly text: string }>();
   readonly #timer = setInterval(() => void this.#look(), LOOK_MS).unref();
   #isWorking = false;
 
@@ -31,9 +31,15 @@ export class Archiver {
     clearInterval(this.#timer);
   }
 
+  /** Says why the last try to delete has failed, if it has and rows still wait. */
+  problemOf(books: SqliteBooks): string | undefined {
+    return books.isArchiving ? this.#failures.get(books)?.text : undefined;
+  }
+
   async #look(): Promise<void> {
     const isDue = (books: SqliteBooks): boolean =>
-      books.isArchiving && performance.now() - (this.#failedMs.get(books) ?? -RETRY_MS) >= RETRY_MS;
+      books.isArchiving &&
+      performance.now() - (this.#failures.get(books)?.ms ?? -RETRY_MS) >= RETRY_MS;
     const books = this.#isWorking ? undefined : this.#options.books().find(isDue);
     if (books === undefined) return;
     const { saltKeyOf, log } = this.#options;
@@ -41,12 +47,14 @@ export class Archiver {
     this.#isWorking = true;
     try {
       await archive(books, saltKeyOf(unit));
+      this.#failures.delete(books);
       log('info', `unit ${unit}: the archived rows are deleted`, { unit });
     } catch (error) {
       // Books that were closed or replaced meanwhile have not failed.
       if (books.generation !== generation) return;
-      this.#failedMs.set(books, performance.now());
-      log('error', `unit ${unit}: archived rows can't be deleted: ${(error as Error).message}`);
+      const text = `unit ${unit}: archived rows can't be deleted: ${(error as Error).message}`;
+      this.#failures.set(books, { ms: performance.now(), text });
+      log('error', text);
     } finally {
       this.#isWorking = false;
     }

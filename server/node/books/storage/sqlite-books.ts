@@ -48,6 +48,8 @@ export class SqliteBooks implements Books {
   generation = 0;
   /** True while rows behind the horizon wait to be deleted. */
   isArchiving: boolean;
+  /** The epoch of the horizon that the file has, or 0. */
+  horizonEpoch = 0;
   readonly #clusterId: string;
   #reader: BooksReader;
   readonly #storage: UnitStorage;
@@ -110,6 +112,7 @@ export class SqliteBooks implements Books {
         this.#index = throughIndex;
         this.#transferCount = transferCount;
         this.isArchiving ||= horizon !== undefined && this.#state === 'idle';
+        if (horizon !== undefined) this.horizonEpoch = new Horizon(horizon).epoch;
         if (erases) this.#erasedIndex = throughIndex;
       }
       done(error);
@@ -158,6 +161,8 @@ export class SqliteBooks implements Books {
   }
 
   #hasArchived(): boolean {
+    const { horizon } = this.#reader.archive;
+    this.horizonEpoch = horizon === undefined ? 0 : new Horizon(horizon).epoch;
     return this.lacksBase || !this.#reader.archive.isPruned;
   }
 

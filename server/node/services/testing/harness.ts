@@ -114,6 +114,7 @@ export class Harness {
       calls: { call: () => Promise.reject(new Error('no other server')) },
       feeds: this.feeds,
       audit: null,
+      archiving: null,
       onWritten: (_, messages) => {
         this.timedWrites += messages;
       },

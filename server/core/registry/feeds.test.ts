@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest';
+import { type FeedMark, isBehind, isWorthAnEntry } from './feeds.ts';
+import { RegistryState } from './state.ts';
+import { horizonAt } from './testing/horizon.ts';
+
+const DAY_MS = 86_400_000;
+
+/** Gives the marks that get an entry, of a feed that reports every minute for three days. */
+function logged(beforeMsAt: (nowMs: number, minute: number) => number): FeedMark[] {
+  const marks: FeedMark[] = [];
+  for (let minute = 0; minute < 3 * 1_440; minute += 1) {
+    const atMs = 1_000 * DAY_MS + minute * 60_000;
+    const mark = { name: 'lake', beforeMs: Math.min(beforeMsAt(atMs, minute), atMs), atMs };
+    if (isWorthAnEntry({ mark, stepMs: DAY_MS }, marks.at(-1))) marks.push(mark);
+  }
+  return marks;
+}
+
+it('a feed that keeps up gets an entry a day, and one that stands still gets one', () => {
+  expect(logged((nowMs) => nowMs - 300_000)).toHaveLength(3);
+  expect(logged(() => 5)).toHaveLength(1);
+});
+
+it('a feed that catches up over years gets few entries, and ends less than a day behind', () => {
+  const marks = logged((_, minute) => minute * DAY_MS);
+  expect(marks.length).toBeLessThan(15);
+  expect(marks.at(-1)!.beforeMs).toBeGreaterThanOrEqual(1_002 * DAY_MS);
+});
+
+it('a feed that jumps to and fro gets two entries an hour', () => {
+  expect(logged((nowMs, minute) => (minute % 2 === 0 ? nowMs : 0)).length).toBeLessThan(150);
+  expect(logged((nowMs, minute) => (minute === 0 ? nowMs : 0)).at(-1)!.beforeMs).toBe(0);
+});
+
+it('a horizon forgets the feeds that it passes', () => {
+  const horizon = horizonAt(5, 50_000);
+  const marks = [50_000, 50_001].map((beforeMs) => ({ name: `${beforeMs}`, beforeMs, atMs: 1 }));
+  expect(marks.map((mark) => isBehind(mark, horizon))).toEqual([true, false]);
+  const state = new RegistryState();
+  state.apply(
+    { entry: 'topology', topology: { zones: [], servers: [], ledgers: [], units: 2 } },
+    1,
+  );
+  for (const mark of [...marks, ...marks]) state.apply({ entry: 'feed', mark }, 2);
+  expect(state.feeds).toEqual(marks);
+  state.apply({ entry: 'horizon', horizon }, 3);
+  expect(state.feeds).toEqual(marks.slice(1));
+});
