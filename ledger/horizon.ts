@@ -13,6 +13,7 @@
 import { HASH_BYTES } from './audit-layout.ts';
 import { invariant } from './invariant.ts';
 import { PendingState, TransferRowWord, TransferWord } from './layout.ts';
+import { isHighHalfMax } from './u128.ts';
 import { readSafeU64, readU64, writeSafeU64, writeU64 } from './words.ts';
 
 /** Keeps the rows of some accounts that have some transfer codes. All ranges include both ends. */
@@ -143,10 +144,11 @@ export class Horizon implements HorizonFields {
 
   /**
    * All rows of this account with this code are there, if they are later than the result. Null
-   * stands for any account, or any code.
+   * stands for any account, or any code. No record names a clearing account, so no rule is for one.
    */
   completeAfter(accountId: Uint32Array | null, code: number | null): bigint {
     let after = this.row;
+    if (accountId !== null && isHighHalfMax(accountId, 0)) return after;
     for (const rule of this.rules) {
       const isOfAll = rule.accountFrom === 0 && rule.accountTo === ACCOUNT_END_MAX;
       if (accountId === null && !isOfAll) continue;

@@ -87,9 +87,13 @@ function statusOfExisting(
   event: number,
 ): number {
   const { ids } = state;
-  const pending = resolves(record, at)
-    ? ids.locateResolved(record, at + W.pendingId, event, stored, s)
-    : Known.none;
+  let pending: Known = Known.none;
+  if (resolves(record, at)) {
+    // The row of an earlier member for other units has resolved nothing here.
+    pending = touches(state, stored, s)
+      ? ids.locateResolved(record, at + W.pendingId, event, stored, s)
+      : ids.locatePending(record, at + W.pendingId, event);
+  }
   if (pending !== Known.row && pending !== Known.archived) {
     return existingTransferStatus(record, at, stored, s);
   }

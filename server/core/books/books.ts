@@ -79,7 +79,10 @@ export interface Books {
    * links from row to row. Behind the base come only those that a rule keeps for this account.
    */
   accountTransfers(query: AccountTransfersQuery): Uint32Array[];
-  /** Up to `limit` rows of all legs, in order of row timestamp. */
+  /**
+   * Up to `limit` rows of all legs, in order of row timestamp. While rows are being deleted, a scan
+   * that reaches behind the base may also give some that are not of its source.
+   */
   scan(query: ScanQuery): Uint32Array[];
   /**
    * The newest entry at or before `timestamp` in the account's sparse history, or null. `handle` is

@@ -75,12 +75,13 @@ export function* partChunks<T>(groups: Iterator<BasePart[], T>): Generator<Books
   }
 }
 
+/** A chain from another unit has its notes there, and may be older than notes that are deleted. */
 function oldestOpen(content: Uint32Array): bigint {
   const { opened } = readSeal(content);
   let oldest = 2n ** 63n - 1n;
   for (let at = 0; at < opened.length; at += OPEN_ROW_WORDS) {
     const timestamp = u64At(opened, at + OpenRowWord.record + TransferWord.timestamp);
-    if (timestamp < oldest) oldest = timestamp;
+    if (timestamp < oldest && opened[at + OpenRowWord.askedBy] === 0) oldest = timestamp;
   }
   return oldest;
 }

@@ -46,6 +46,10 @@ const TRANSFERS_TOGETHER = 32_768;
 /** Rows of these tables change, so a part of a copy has none of them. */
 const CHANGING = ['pending_row', 'opened', 'decision', 'channel', 'seal'];
 
+/** The source may have deleted the state of a lifted block whose row this replica still has. */
+const DROP_LIFTED_BLOCKS = `DELETE FROM blocking_row
+  WHERE timestamp <= ? AND timestamp NOT IN (SELECT timestamp FROM pending_row)`;
+
 /**
  * Writes a new generation of a unit's books with a rollback journal. If the copy breaks off, the
  * file is as the last `keep` left it, and the next writer continues from there.
@@ -200,6 +204,8 @@ export class CopyWriter {
     this.#insertTransfers();
     this.#totals.finish(state);
     this.#writeMeta(state);
+    const { row } = new BaseReader(this.#database);
+    if (row > 0n) this.#database.prepare(DROP_LIFTED_BLOCKS).run(row);
     this.#database.exec('COMMIT');
     this.#database.pragma('journal_mode = WAL');
     this.#database.close();

@@ -1,7 +1,8 @@
 import type { Statement } from 'better-sqlite3';
-import { PendingState } from '../../../../ledger/layout.ts';
+import { PendingState, TransferRowWord } from '../../../../ledger/layout.ts';
 import type { ScanQuery } from '../../../core/books/books.ts';
 import { assertScan, isInScan } from '../../../core/books/scan.ts';
+import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { timestampOf, USER_DATA } from '../runs/entries.ts';
 import { keyOf } from '../runs/reader.ts';
@@ -42,7 +43,6 @@ export class ScanReader {
     const range = { from: fromTimestamp, to, limit, reversed };
     const read = (): Uint32Array[] => {
       const rows: Uint32Array[] = [];
-      // Entries behind the base may have lost their rows, and don't count.
       for (let left: Range = range; ; ) {
         const found =
           source.kind === 'userData'
@@ -50,8 +50,10 @@ export class ScanReader {
             : this.#inTable(source, left);
         rows.push(...this.#rowsAt(source, found));
         if (found.length < left.limit || rows.length === limit) return rows;
-        const next = reversed ? { to: found.at(-1)! - 1n } : { from: found.at(-1)! + 1n };
-        left = { ...left, ...next, limit: limit - rows.length };
+        // Millions of entries may have lost their rows. The next row of any kind counts for them.
+        const [row] = this.#rows.rowsWithin(beyond(left, found.at(-1)!, 1));
+        if (row === undefined || rows.push(row) === limit) return rows;
+        left = beyond(left, u64At(row, TransferRowWord.rowTimestamp), limit - rows.length);
       }
     };
     return this.#file.reading(TABLES[source.kind], () => this.#rows.runs.reading(read));
@@ -117,4 +119,12 @@ export class ScanReader {
     this.#statements.set(key, statement);
     return statement;
   }
+}
+
+function beyond(range: Range, timestamp: bigint, limit: number): Range {
+  return {
+    ...range,
+    ...(range.reversed ? { to: timestamp - 1n } : { from: timestamp + 1n }),
+    limit,
+  };
 }

@@ -137,11 +137,16 @@ export class AgingUnit {
   #ms = START_MS;
   readonly #random: Random;
 
-  constructor(seed: number, replicas: Replica[], rules: number = RuleVersion.last) {
+  constructor(
+    seed: number,
+    replicas: Replica[],
+    rules: number = RuleVersion.last,
+    slots: Uint16Array = new Uint16Array(1_024).fill(1),
+  ) {
     this.#random = new Random(seed);
     this.replicas = replicas;
     this.rules = rules;
-    this.apply(unitInitSubBatch(1, new Uint16Array(1_024).fill(1)));
+    this.apply(unitInitSubBatch(1, slots));
     this.addAccounts(70);
   }
 

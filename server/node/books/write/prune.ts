@@ -50,7 +50,8 @@ export function* pruneSteps(database: Database, file: CheckedFile, base: BooksBa
   const stored = new StoredRows(file);
   const isGone = (timestamp: bigint): boolean => timestamp <= horizon.row && !stored.at(timestamp);
   const behind = `timestamp <= ${horizon.row}`;
-  for (const table of ['pending_row', 'requested_row', 'blocking_row']) {
+  // A block without a state would count as damage when the books are loaded.
+  for (const table of ['blocking_row', 'pending_row', 'requested_row']) {
     yield* pruneTable(database, table, 'timestamp', behind, ([time]) => isGone(time as bigint));
   }
   yield* pruneTable(database, 'event', 'sequence', `sequence <= ${base.eventCount}`, () => true);
