@@ -98,7 +98,7 @@ export class ServerProcess {
   readonly #access: Access;
   readonly #readiness: Readiness;
   readonly #audit: Audit | null;
-  readonly #archiver: Archiver | null;
+  readonly #archiver: Archiver;
   readonly #forecaster: Forecaster;
   readonly #archiving: Archiving | null;
   readonly #calls: ServerCalls;
@@ -261,17 +261,17 @@ export class ServerProcess {
         new AuditCalls(new ServerCalls(channels)),
         log,
       );
-    this.#archiver =
-      audit &&
-      new Archiver({
-        books: () => this.#storage.books,
-        saltKeyOf: (unit) =>
-          AuditKeys.read(audit.secretFile).saltKey(originOf(config.clusterId, unit)),
-        log,
-      });
+    this.#archiver = new Archiver({
+      books: () => this.#storage.books,
+      saltKeyOf:
+        secretFile === undefined
+          ? null
+          : (unit) => AuditKeys.read(secretFile).saltKey(originOf(config.clusterId, unit)),
+      log,
+    });
     this.#archiving =
       this.#audit &&
-      new Archiving(this.#core, this.#audit, this.#archiver!, config.archive.minimumDays);
+      new Archiving(this.#core, this.#audit, this.#archiver, config.archive.minimumDays);
     this.#access = openAccess({
       ...{ config, tls, issuers, log, core: this.#core, dataFolder: folder.path },
       calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
@@ -370,7 +370,7 @@ export class ServerProcess {
     this.#calls.close();
     this.#arbiter.close();
     await this.#access.close();
-    this.#archiver?.close();
+    this.#archiver.close();
     await this.#forecaster.close();
     await this.#audit?.close();
     await this.#storage.close();

@@ -7,11 +7,14 @@ import type { SqliteBooks } from './sqlite-books.ts';
 const LOOK_MS = 250;
 /** Work that has failed, for example on a full disk, is tried again after this time. */
 const RETRY_MS = 60_000;
+/** A step may have waited long for another program's lock. */
+const PAUSE_MS_MAX = 1_000;
 
 export interface ArchiverOptions {
   /** Gives the books of the units that the server holds now. */
   readonly books: () => readonly SqliteBooks[];
-  readonly saltKeyOf: (unit: number) => Uint8Array;
+  /** Null means that the server has no audit secret, without which it can't compute a base. */
+  readonly saltKeyOf: ((unit: number) => Uint8Array) | null;
   readonly log: LogLine;
 }
 
@@ -46,6 +49,7 @@ export class Archiver {
     const { unit, generation } = books;
     this.#isWorking = true;
     try {
+      if (saltKeyOf === null) throw new Error("set audit.secretFile to the cluster's secret");
       await archive(books, saltKeyOf(unit));
       this.#failures.delete(books);
       log('info', `unit ${unit}: the archived rows are deleted`, { unit });
@@ -80,6 +84,6 @@ export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<
   for (let isDone = false; !isDone; ) {
     const startMs = performance.now();
     isDone = await books.prune(generation);
-    await sleep(performance.now() - startMs);
+    await sleep(Math.min(performance.now() - startMs, PAUSE_MS_MAX));
   }
 }
