@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import Sqlite from 'better-sqlite3';
 import { describe, expect, test } from 'vitest';
 import { eraseNotesSubBatch } from '../../../../ledger/entry-builder.ts';
-import { Horizon } from '../../../../ledger/horizon.ts';
+import { Horizon, type HorizonFields } from '../../../../ledger/horizon.ts';
 import { PendingState, RuleVersion, TransferRowWord } from '../../../../ledger/layout.ts';
 import { ERASURE_WORDS } from '../../../../ledger/note.ts';
 import { TransferStatus as S } from '../../../../ledger/status.ts';
@@ -17,6 +17,7 @@ import { newFile } from '../testing/made-books.ts';
 import { verifyBooks } from '../verify/verify.ts';
 
 const differenceOf = ({ file }: Replica) => verifyBooks(file, () => {}).difference;
+const fieldsOf = (horizon: Horizon): HorizonFields => horizon;
 const ALL = { fromTimestamp: 0n, toTimestamp: TIMESTAMP_MAX, reversed: false, limit: 100_000 };
 const rowsOf = ({ reader }: Replica) => reader.scan({ ...ALL, source: { kind: 'all' } });
 
@@ -120,7 +121,7 @@ test('no id books twice, and what is left is what the horizon keeps', () => {
   const again = booked.map(({ id }) => transferOf({ id, debit: 1n, credit: 2n, code: KEPT.code }));
   expect(unit.send(again)).not.toContain(S.created);
   const ofOldDay = BigInt(Math.ceil(horizon.idsFromMs / 86_400_000) * 86_400_000) << 80n;
-  const wider = Horizon.of({ ...horizon, idsToMs: horizon.idsToMs + 2 * 86_400_000 });
+  const wider = Horizon.of({ ...fieldsOf(horizon), idsToMs: horizon.idsToMs + 2 * 86_400_000 });
   expect([ofOldDay, ofOldDay + (1n << 80n)].map((id) => wider.retires(idWords(id), 0))).toEqual([
     false,
     true,
@@ -132,7 +133,9 @@ test('nothing is deleted if the rows are not those of the backup', () => {
   const unit = new AgingUnit(1, [replica]);
   unit.book(50);
   const horizon = unit.seal();
-  unit.adopt(Horizon.of({ ...horizon, root: horizon.root.with(0, horizon.root[0]! ^ 1) }));
+  unit.adopt(
+    Horizon.of({ ...fieldsOf(horizon), root: horizon.root.with(0, horizon.root[0]! ^ 1) }),
+  );
   expect(() => replica.makeBase()).toThrow('are not those of the backup');
   expect(replica.reader.archive.base).toBeNull();
 });
@@ -141,11 +144,11 @@ test('a horizon that goes back, frees ids or drops a rule changes nothing', () =
   const { unit, horizon } = archived(1, 20);
   const next = unit.seal();
   for (const wrong of [
-    { ...next, epoch: horizon.epoch },
-    { ...next, epoch: next.epoch + 1 },
-    { ...next, idsToMs: horizon.idsToMs - 1 },
-    { ...next, rules: next.rules.slice(1) },
-    { ...next, rules: [...next.rules, { ...next.rules[1]!, codeTo: 20 }] },
+    { ...fieldsOf(next), epoch: horizon.epoch },
+    { ...fieldsOf(next), epoch: next.epoch + 1 },
+    { ...fieldsOf(next), idsToMs: horizon.idsToMs - 1 },
+    { ...fieldsOf(next), rules: next.rules.slice(1) },
+    { ...fieldsOf(next), rules: [...next.rules, { ...next.rules[1]!, codeTo: 20 }] },
   ]) {
     unit.adopt(Horizon.of(wrong));
     expect(unit.whole.machine.horizon).toEqual(horizon);
