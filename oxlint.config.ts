@@ -28,7 +28,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   bank: ['client'],
   sim: ['server/core', 'consensus', 'ledger', 'proto'],
   'tools/terminal': ['server/core', 'client', 'proto'],
-  'tools/backup': SERVER,
+  'tools/backup': ['package', ...SERVER],
   'tools/feed': ['tools/backup', 'server/node', 'server/core', 'client', 'proto'],
   'tools/promote': ['tools/terminal', 'package', 'proto', ...SERVER],
   'tools/migrate': ['tools/terminal', 'client'],

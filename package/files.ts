@@ -28,6 +28,7 @@ export const STORAGE_WORKER = thread('storage', 'server/node/books/storage/worke
 export const COPY_WORKER = code('server/node/books/copy/worker');
 export const AUDIT_WORKER = thread('audit', 'server/node/audit/thread/worker');
 export const EXPORT_WORKER = code('server/node/audit/export/worker');
+export const RESTORE_WORKER = code('tools/backup/replay/worker');
 export const OPENING_WORKER = code('server/node/process/opening-worker');
 export const JOBS_WORKER = code('server/node/process/jobs-worker');
 export const ARBITER_WORKER = code('server/node/arbiter/worker');

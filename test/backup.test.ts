@@ -26,17 +26,21 @@ import {
   liftOf,
   TransferFlag,
 } from '../client/index.ts';
+import { PartKind } from '../ledger/audit/base.ts';
 import type { BundlePart } from '../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
 import { formatNote, signText } from '../ledger/audit/note.ts';
 import type { BackupRequest } from '../ledger/backup/cut.ts';
-import { ACCOUNT_ROW_WORDS, TransferRowWord, TransferWord } from '../ledger/layout.ts';
+import { ACCOUNT_ROW_WORDS, AccountWord, TransferRowWord, TransferWord } from '../ledger/layout.ts';
 import { joinRows } from '../ledger/state/seals.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { getWords } from '../ledger/testing/records.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
 import { unlimitedGrant } from '../server/core/access/grant.ts';
+import { partsIn } from '../server/core/books/base.ts';
+import { type BooksChunk, CopyTable } from '../server/core/books/copy.ts';
+import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
 import { AuditCalls } from '../server/node/audit/calls.ts';
 import type { ExportedLogs } from '../server/node/audit/export/bundle.ts';
 import { exportCut } from '../server/node/audit/export/cut.ts';
@@ -52,11 +56,16 @@ import { checkConfig } from '../server/node/config/config.ts';
 import type { ConfigInput } from '../server/node/config/schema.ts';
 import { TOLERANT } from '../server/node/config/testing/stalls.ts';
 import { ServerProcess } from '../server/node/process/server-process.ts';
-import { addCut } from '../tools/backup/add-cut.ts';
-import { Chain } from '../tools/backup/chain.ts';
+import { addCut, defaultRate } from '../tools/backup/add-cut.ts';
+import { type Base, chunksIn, encodeChunks, hashOf } from '../tools/backup/base.ts';
+import { type BaseOptions, makeBase } from '../tools/backup/bases/make.ts';
+import { foldersBefore, verifiedBase, verifyBases } from '../tools/backup/bases/verify.ts';
+import { copyBase } from '../tools/backup/bases/write.ts';
+import { Chain, type ChainStart } from '../tools/backup/chain.ts';
 import { fingerprintOf } from '../tools/backup/cut.ts';
 import { type CutPoint, listCuts } from '../tools/backup/cuts.ts';
 import { identitiesOf, type Recipients, recipientsOf } from '../tools/backup/keys.ts';
+import { Place } from '../tools/backup/place.ts';
 import { restore } from '../tools/backup/restore/restore.ts';
 import { FolderStore } from '../tools/backup/store/folder-store.ts';
 import { BookedUnit, EVER, UNITS, worldAfter } from './random-world.ts';
@@ -96,9 +105,10 @@ function* piecesOf(
   { fromEpoch, withSettings }: BackupRequest,
   epoch: number,
   from = madeUpLogs(units, epoch),
+  horizon?: ClusterHorizon,
 ): Generator<BundlePart> {
   const crossings = units.map(({ machine }) => machine.sealedCrossings);
-  const registry = { ledgers: [EUR], fourEyes: false, grants: [GRANT] };
+  const registry = { ledgers: [EUR], fourEyes: false, grants: [GRANT], horizon };
   // The first cut is as a server of 0.2.0 makes it.
   const settings = withSettings && epoch > 1 ? SETTINGS : undefined;
   const task = { fromEpoch, epoch, registry, settings };
@@ -542,6 +552,287 @@ describe('a backup', () => {
   });
 });
 
+it('a run takes at most a quarter of the time since the cut before', () => {
+  const [from, to] = ['2027-01-01T00:00:00.000Z', '2027-01-01T00:01:40.000Z'];
+  expect([3e6, 1].map((records) => defaultRate(records, from, to))).toEqual([120_000, 40_000]);
+});
+
+const QUIET = { onProgress: () => {}, onWarning: (text: string) => expect.fail(text) };
+const placeOf = (folder: string) => Place.open(new FolderStore(folder), null);
+const keep = (code: number) => ({
+  accountFrom: 0,
+  accountTo: 2 ** 32 - 1,
+  codeFrom: code,
+  codeTo: code,
+});
+const baseIn = async (
+  place: Place | string,
+  epoch: number | null,
+  more: Partial<BaseOptions> = {},
+) => {
+  const options = {
+    before: epoch === null ? null : { epoch },
+    from: null,
+    rules: [],
+    keepsIds: true,
+  };
+  const opened = typeof place === 'string' ? await placeOf(place) : place;
+  return makeBase(opened, { ...options, ...QUIET, ...more });
+};
+
+describe(`a base (seed ${seed})`, () => {
+  const based = join(root, 'based');
+  const bases: Base[] = [];
+  const chainOf = (start: ChainStart, point: CutPoint = null, folder = copy) =>
+    Chain.open(new FolderStore(folder), point, null, undefined, start);
+  const verify = async (isDeep: boolean) => verifyBases(await chainOf('first'), isDeep, () => {});
+  const remove = (folders: readonly string[]) => {
+    for (const folder of folders) rmSync(join(copy, folder), { recursive: true });
+  };
+  /** The last cut is made again, by a cluster that has archived up to this base. */
+  const adopt = async ({ horizon }: Base) => {
+    remove(cutFolders().slice(-1));
+    await backUp(copy, (request) => piecesOf(request, epochs.length, logs, horizon));
+  };
+  /** Changes the chunks of unit 1, and the manifest with them. */
+  const forge = async (base: Base, change: (chunks: BooksChunk[]) => BooksChunk[]) => {
+    const [file] = await Array.fromAsync(base.filesOf(1));
+    const chunks = change(chunksIn(file!));
+    writeFileSync(join(copy, file!.path), zstdCompressSync(encodeChunks(chunks)));
+    const text = Buffer.from(base.text).toString().replace(file!.hash, hashOf(chunks));
+    writeFileSync(join(copy, base.cut.folder, 'base.json'), text);
+  };
+
+  beforeAll(async () => {
+    cpSync(sound, based, { recursive: true });
+    for (const epoch of [3, 5]) bases.push(await baseIn(based, epoch, { rules: [keep(7)] }));
+  });
+  beforeEach(() => cpSync(based, copy, { recursive: true }));
+
+  it('leads to the very books of the cluster, and no cut before it is read', async () => {
+    await adopt(bases[1]!);
+    const get = vi.spyOn(FolderStore.prototype, 'get');
+    onTestFinished(() => void vi.restoreAllMocks());
+    await restored(await open(copy));
+    const read = get.mock.calls.filter(([path]) => !path.startsWith(bases[1]!.cut.folder));
+    expect(Math.min(...read.map(([path]) => Number(/epochs-(\d+)/.exec(path)![1])))).toBe(5);
+    for (const { unit, books } of units) {
+      const file = booksFile(join(into, 'data', 'books'), unit);
+      const [reader, checked] = [new BooksReader(file), new CheckedFile(file)];
+      const [was, is] = [books.load(), reader.image()];
+      const { rowSum, keyGeneration } = units[unit - 1]!.state();
+      expect(readState(checked)).toMatchObject({ rowSum, keyGeneration, baseEpoch: 5 });
+      expect(joinRows([...is.accounts])).toEqual(joinRows([...was.accounts]));
+      expect(joinRows([...is.timeouts])).toEqual(joinRows([...was.timeouts]));
+      expect([is.seals, is.channels, is.slots]).toEqual([was.seals, was.channels, was.slots]);
+      const fromTimestamp = BigInt(bases[1]!.horizon.units[unit - 1]!.row) + 1n;
+      const later = { source: { kind: 'all' }, ...EVER, fromTimestamp } as const;
+      expect(joinRows(reader.scan(later))).toEqual(joinRows(books.scan(later)));
+      checked.database.close();
+      reader.close();
+    }
+  });
+
+  it('is where a restore starts only if it is the horizon, is asked for, or nothing is before it', async () => {
+    const startOf = async (start: ChainStart, point: CutPoint = null) =>
+      (await chainOf(start, point)).base?.epoch ?? 0;
+    expect([await startOf('horizon'), await startOf({ epoch: 3 }, { epoch: 4 })]).toEqual([0, 3]);
+    expect(await codeOf(startOf({ epoch: 5 }, { epoch: 4 }))).toBe('no_base');
+    await adopt(bases[0]!);
+    expect([await startOf('horizon'), await startOf('first')]).toEqual([3, 0]);
+    expect(await codeOf(foldersBefore(await chainOf({ epoch: 5 }), () => {}))).toBe('no_base');
+    await adopt(bases[1]!);
+    const folders = await foldersBefore(await chainOf({ epoch: 5 }), () => {});
+    expect(folders.map((name) => /epochs-(\d+-\d+(-base)?)/.exec(name)![1]).join()).toBe(
+      '0-1,1-2,2-3-base,2-3,3-4,4-5',
+    );
+    remove([folders[4]!]);
+    await expect(startOf('first')).rejects.toThrow(/^backup_cut_short.*--from 5/);
+    remove(folders.toSpliced(4, 1));
+    expect([await startOf('first'), await startOf('horizon', { epoch: 5 })]).toEqual([5, 5]);
+    await adopt(bases[1]!);
+    await (await chainOf('first')).verify(() => {});
+  });
+
+  it('inherits rules, and adds one from the beginning unless the cluster has archived', async () => {
+    const rulesOf = ({ about, horizon }: Base) => [
+      about.from?.epoch,
+      ...horizon.rules.map(({ codeFrom, since }) => `${codeFrom} ${since}`),
+    ];
+    expect(rulesOf(bases[1]!)).toEqual([3, '7 0']);
+    expect(rulesOf(await baseIn(copy, 6, { rules: [keep(8)] }))).toEqual([undefined, '7 0', '8 0']);
+    await adopt(bases[1]!);
+    expect(await codeOf(baseIn(copy, 5))).toBe('no_cut');
+    const { time } = bases[1]!.horizon;
+    expect(rulesOf(await baseIn(copy, 6, { rules: [keep(8)] }))).toEqual([5, '7 0', `8 ${time}`]);
+  });
+
+  it('is given for archiving only with all records since the present horizon', async () => {
+    const upTo = async (present: ClusterHorizon | null, point: CutPoint = null) =>
+      verifiedBase(await placeOf(copy), point, present, () => {});
+    expect(await codeOf(upTo(null, { timeNs: 1n }))).toBe('no_base');
+    const block = join(copy, cutFolders()[0]!, 'unit-1/block-1.zst');
+    truncateSync(block, 9);
+    expect(await codeOf(upTo(null))).toBe('backup_changed');
+    expect((await upTo(bases[0]!.horizon)).base.horizon).toEqual(bases[1]!.horizon);
+  });
+
+  it('is made anew by a deep check, which alone finds changed user data before it is adopted', async () => {
+    expect(await verify(true)).toEqual({ bases: 2, remade: 2 });
+    await forge(bases[1]!, (chunks) => {
+      chunks.find(({ table }) => table === CopyTable.accounts)!.rows[AccountWord.userData64]! ^= 1;
+      return chunks;
+    });
+    expect([await codeOf(verify(false)), await codeOf(verify(true))]).toEqual([
+      'taken',
+      'base_differs',
+    ]);
+    await adopt(bases[1]!);
+    expect(await codeOf(open(copy))).toBe('base_differs');
+  });
+
+  it('is refused with the states of another seal', async () => {
+    const partsOf = (chunks: BooksChunk[]) =>
+      chunks.flatMap(({ table, rows }) =>
+        table === CopyTable.baseParts ? [...partsIn(rows)] : [],
+      );
+    const [file] = await Array.fromAsync(bases[0]!.filesOf(1));
+    const older = partsOf(chunksIn(file!)).find(({ kind }) => kind === PartKind.states)!;
+    await forge(bases[1]!, (chunks) => {
+      partsOf(chunks)
+        .find(({ kind }) => kind === PartKind.states)!
+        .words.set(older.words);
+      return chunks;
+    });
+    await expect(restored(await chainOf({ epoch: 5 }))).rejects.toThrow(
+      /^base_differs.*not those of their seal/,
+    );
+    expect(existsSync(into)).toBe(false);
+  });
+
+  it('is refused if it is that of another seal', async () => {
+    const [older, { about, cut, text }] = bases as [Base, Base];
+    for (const unit of UNITS) {
+      const [from, to] = [older.cut, cut].map(({ folder }) =>
+        join(copy, folder, `unit-${unit}/books-1.zst`),
+      );
+      cpSync(from!, to!);
+    }
+    const forged = { ...about, units: older.about.units };
+    writeFileSync(join(copy, cut.folder, 'base.json'), JSON.stringify(forged));
+    await expect(verify(false)).rejects.toThrow(/^base_differs.*not the signed one/);
+    writeFileSync(join(copy, cut.folder, 'base.json'), text);
+    await expect(verify(false)).rejects.toThrow(/^base_differs.*not as base.json lists it/);
+  });
+
+  it('does not count before its last file is there', async () => {
+    rmSync(join(copy, bases[1]!.cut.folder, 'base.json'));
+    expect(await codeOf(chainOf({ epoch: 5 }))).toBe('no_base');
+    expect((await baseIn(copy, 6)).about.from?.epoch).toBe(3);
+    // Release 0.2.0 takes only names of this form for cuts.
+    const cuts = cutFolders().filter((name) => /-epochs-\d+-\d+-[0-9a-f]+$/.test(name));
+    expect(cuts).toHaveLength(epochs.length);
+  });
+
+  it('keeps closed accounts, holds and notes, and begins the backup of the restored cluster', async () => {
+    const [old, next] = [join(root, 'old'), join(root, 'next')];
+    type Work = (client: EvenkeelClient, cut: (to: string) => Promise<unknown>) => Promise<void>;
+    const on = async (chain: Chain, work: Work) => {
+      rmSync(into, { recursive: true, force: true });
+      const faults: unknown[] = [];
+      const server = await start(await restored(chain), faults);
+      const [client, calls] = [
+        new EvenkeelClient({ addresses: [server.address] }),
+        new AuditCalls(),
+      ];
+      const ask = (request: BackupRequest) =>
+        calls.backup(server.address, request, new AbortController().signal);
+      try {
+        await server.ready();
+        await work(client, (to) =>
+          addCut({ store: new FolderStore(to), ask, policy: null, ...QUIET }),
+        );
+      } finally {
+        calls.close();
+        client.close();
+        await server.stop();
+      }
+      expect(faults).toEqual([]);
+    };
+    const [a, b, closed] = [accountId(), accountId(), accountId()];
+    const move = (more: object = {}) => {
+      return {
+        id: id(),
+        debitAccountId: a,
+        creditAccountId: b,
+        amount: 5n,
+        ledger: 978,
+        code: 1,
+        ...more,
+      };
+    };
+    const { pending, closingDebit, postPendingTransfer } = TransferFlag;
+    const hold = move({ flags: pending });
+    const [plain, noted, erased] = [
+      move(),
+      move({ code: 7, note: { text: 'stays' } }),
+      move({ code: 7, note: { text: 'secret' } }),
+    ];
+    const book = async (client: EvenkeelClient, ...transfers: ReturnType<typeof move>[]) =>
+      (await client.createTransfers(transfers)).map(({ status }) => status);
+    let base!: Base;
+    await on(await open(sound, { epoch: 1 }), async (client, cut) => {
+      await client.createAccounts([a, b, closed].map((one) => ({ id: one, ledger: 978, code: 1 })));
+      const closing = move({ debitAccountId: closed, flags: pending | closingDebit });
+      await book(client, hold, plain, noted, erased, closing);
+      await book(client, ...Array.from({ length: 200 }, (_, i) => move({ id: BigInt(9e9 + i) })));
+      await cut(old);
+      expect(await codeOf(baseIn(old, null, { keepsIds: false }))).toBe('ids_not_timed');
+      await book(client, ...Array.from({ length: 500 }, () => move()));
+      await cut(old);
+      base = await baseIn(old, null, { rules: [keep(7)], keepsIds: false });
+      expect(base.horizon.idsToMs).toBe(Date.parse(base.cut.about.time) - 86_400_000);
+      await client.eraseNotes([erased.id]);
+      await cut(old);
+    });
+    const from = { epoch: base.epoch };
+    const textsIn = async (folder: string) => {
+      const { base: one } = await chainOf(from, null, folder);
+      const files = await Promise.all(UNITS.map((unit) => Array.fromAsync(one!.filesOf(unit))));
+      return Buffer.concat(files.flat().map(({ bytes }) => zstdDecompressSync(bytes)))
+        .toString('latin1')
+        .match(/stays|secret/g)!
+        .sort();
+    };
+    const expectNotes = async (client: EvenkeelClient) => {
+      const found = await client.lookupTransfers([noted.id, erased.id], { notes: true });
+      expect(found.map((one) => one?.note)).toMatchObject([{ text: 'stays' }, { erased: true }]);
+    };
+    await on(await chainOf(from, from, old), async (client, cut) => {
+      await expectNotes(client);
+      const retired = move({ id: BigInt(base.horizon.idsToMs - 1) << 80n });
+      expect(await book(client, move({ debitAccountId: closed }), plain, retired)).toEqual([
+        'debit_account_already_closed',
+        'exists_archived',
+        'id_too_old',
+      ]);
+      expect(await book(client, move({ pendingId: hold.id, flags: postPendingTransfer }))).toEqual([
+        'created',
+      ]);
+      await expect(cut(next)).rejects.toThrow(`--copy-base OLD --from ${base.epoch}`);
+      await copyBase(await chainOf(from, null, old), new FolderStore(next), undefined, QUIET);
+      await cut(next);
+    });
+    expect([await textsIn(old), await textsIn(next)]).toEqual([['secret', 'stays'], ['stays']]);
+    const chain = await open(next);
+    expect([chain.base?.horizon, chain.hasUnsignedBase]).toEqual([base.horizon, false]);
+    await on(chain, async (client) => {
+      await expectNotes(client);
+      expect((await client.trialBalance()).wrong).toEqual([]);
+    });
+  }, 60_000);
+});
+
 describe('an encrypted backup', async () => {
   const newPair = async () => {
     const secret = await generateX25519Identity();
@@ -570,6 +861,22 @@ describe('an encrypted backup', async () => {
       expect(joinRows(reader.scan(all))).toEqual(joinRows(books.scan(all)));
       reader.close();
     }
+  });
+
+  it('has bases that every reader can decrypt, and grows from one without a secret key', async () => {
+    await add(2, ann, bob);
+    const identities = await identitiesOf([{ key: ann.secret, source: '' }]);
+    const place = await Place.open(new FolderStore(copy), null, identities);
+    expect(await codeOf(baseIn(place, 2))).toBe('backup_encrypted');
+    expect(await codeOf(baseIn(place, 2, { recipients: await to([ann]) }))).toBe(
+      'other_recipients',
+    );
+    const [cut] = cutFolders();
+    await baseIn(place, 2, { recipients: await to([ann, bob]) });
+    rmSync(join(copy, cut!), { recursive: true });
+    expect(filesIn('').filter((file) => !/(\.age|index\.json)$/.test(file))).toEqual([]);
+    expect((await add(3, ann, bob)).about.fromEpoch).toBe(2);
+    await restored(await openBy(bob));
   });
 
   it('shows no more than its index, and names the key that is needed', async () => {

@@ -39,7 +39,7 @@ export function limitsOf(flags: GrantFlags): Omit<NewGrant, 'name' | 'role'> {
   const limit = (flag: string, text?: string) =>
     text === undefined ? undefined : parseWhole(flag, text, U32_MAX, 1);
   return {
-    codes: flags.codes?.flatMap((list) => list.split(',')).map(parseRange),
+    codes: flags.codes?.flatMap((list) => list.split(',')).map((text) => parseRange(text)),
     transfersPerSecond: limit('--transfers-per-second', flags.transfersPerSecond),
     connections: limit('--connections', flags.connections),
   };
@@ -49,13 +49,13 @@ export function ledgersOf({ ledger }: GrantFlags, known: readonly Ledger[]): num
   return ledger && [...new Set(ledger.map((text) => parseLedger(known, text).number))];
 }
 
-function parseRange(text: string): CodeRange {
+export function parseRange(text: string, flag = '--codes'): CodeRange {
   const [, from, to] = /^(\d+)(?:-(\d+))?$/.exec(text.trim()) ?? [];
   if (from === undefined)
-    throw new MisuseError(`--codes takes a list such as 1000-1999,4000, got '${text}'`);
-  const first = parseWhole('--codes', from, CODE_MAX, 1);
-  const last = parseWhole('--codes', to ?? from, CODE_MAX, 1);
+    throw new MisuseError(`${flag} takes a list such as 1000-1999,4000, got '${text}'`);
+  const first = parseWhole(flag, from, CODE_MAX, 1);
+  const last = parseWhole(flag, to ?? from, CODE_MAX, 1);
   if (first > last)
-    throw new MisuseError(`--codes ${text} is the wrong way round: write ${last}-${first}`);
+    throw new MisuseError(`${flag} ${text} is the wrong way round: write ${last}-${first}`);
   return { first, last };
 }

@@ -12,6 +12,7 @@ import type { IdentityFlags } from './key-flags.ts';
 
 export interface BackupFlags extends IdentityFlags {
   readonly to?: string;
+  readonly from?: string;
   readonly policy?: string;
   readonly json?: true;
 }
@@ -25,10 +26,15 @@ export const policyOption = () =>
   new Option('--policy <file>', "what 'audit policy' printed: the cut must be signed by its keys");
 
 export function withTo(command: Command, what: string): Command {
-  return command.option(
-    '--to <point>',
-    `${what} the last cut up to this time, or that of this epoch (default: the newest)`,
-  );
+  return command
+    .option(
+      '--to <point>',
+      `${what} the last cut up to this time, or that of this epoch (default: the newest)`,
+    )
+    .option(
+      '--from <base>',
+      'start from the last base up to this time, or that of this epoch; 0 is the beginning',
+    );
 }
 
 /**
@@ -36,7 +42,13 @@ export function withTo(command: Command, what: string): Command {
  * could bring the mistake along. A day includes all its cuts.
  */
 export function pointOf({ to }: BackupFlags): CutPoint {
-  return to === undefined ? null : parsePoint('--to', to, to.includes('T') ? 'start' : 'end');
+  return baseOf('--to', to) ?? null;
+}
+
+/** A base is named as a cut is. */
+export function baseOf(flag: string, text?: string): NonNullable<CutPoint> | undefined {
+  if (text === undefined) return undefined;
+  return parsePoint(flag, text, text.includes('T') ? 'start' : 'end');
 }
 
 export function policyOf({ policy }: BackupFlags): Uint8Array | null {
@@ -56,6 +68,7 @@ export interface Work {
   readonly progress: Progress;
   /** Shows how many records are done, and throws once the user has interrupted. */
   readonly onProgress: (done: number, total: number) => void;
+  readonly onWarning: (text: string) => void;
 }
 
 /** Works on the backup at `place` until that is done, or the user interrupts. */
@@ -73,7 +86,8 @@ export function onBackup<T>(
     };
     try {
       progress.step(doing);
-      const result = await work({ store, signal, progress, onProgress });
+      const onWarning = (text: string) => progress.note(text);
+      const result = await work({ store, signal, progress, onProgress, onWarning });
       progress.done();
       return result;
     } finally {

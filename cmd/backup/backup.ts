@@ -1,8 +1,9 @@
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { addCut } from '../../tools/backup/add-cut.ts';
+import { verifyBases } from '../../tools/backup/bases/verify.ts';
 import { Chain } from '../../tools/backup/chain.ts';
-import { listCuts } from '../../tools/backup/cuts.ts';
+import { listFolders } from '../../tools/backup/cuts.ts';
 import { shortKey } from '../../tools/backup/keys.ts';
 import { assertParentExists } from '../../tools/backup/store/open-store.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
@@ -11,7 +12,7 @@ import { table, toJson } from '../../tools/terminal/show.ts';
 import { auditPieces, startingOver } from '../cluster/audit-pieces.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
 import {
-  type BackupFlags,
+  baseOf,
   onBackup,
   PLACE_HELP,
   pointOf,
@@ -19,19 +20,15 @@ import {
   policyOption,
   withTo,
 } from './backup-flags.ts';
-import {
-  identitiesIn,
-  identityOption,
-  type RecipientFlags,
-  recipientOptions,
-  recipientsIn,
-} from './key-flags.ts';
+import { addBase, addCopy, type BaseFlags, forget, withBases } from './bases.ts';
+import { identitiesIn, identityOption, recipientOptions, recipientsIn } from './key-flags.ts';
 
 /** All that was answered until now is sealed and signed first, which takes a while after a rush. */
 const WAIT_SECONDS = 60;
 
-interface Flags extends BackupFlags, RecipientFlags, ConnectionFlags {
-  readonly maxRate: string;
+interface Flags extends BaseFlags, ConnectionFlags {
+  readonly maxRate?: string;
+  readonly deep?: true;
   readonly list?: true;
   readonly verify?: true;
 }
@@ -43,21 +40,33 @@ export function register(program: Command): void {
     .addOption(policyOption())
     .option(
       '--max-rate <n>',
-      'records a second, 10,000 or more; a transfer has one to three',
-      '40000',
+      'records a second, 10,000 or more; a transfer has one to three (default: 40000, or four times the rate since the last cut)',
     )
     .addOption(
-      new Option('--list', 'only list the cuts of the backup').conflicts(['verify', 'policy']),
+      new Option('--list', 'only list the cuts and bases of the backup').conflicts([
+        'verify',
+        'policy',
+      ]),
     )
     .option('--verify', 'only check every file of the backup against the signed hashes')
+    .option('--deep', 'with --verify: also make each base anew, and compare')
     .addOption(identityOption())
     .addHelpText('after', PLACE_HELP);
-  for (const option of recipientOptions()) command.addOption(option.conflicts(['list', 'verify']));
-  withConnection(withTo(command, 'with --verify:'), WAIT_SECONDS).action(
+  for (const option of recipientOptions())
+    command.addOption(option.conflicts(['list', 'verify', 'forgetBefore']));
+  withConnection(withTo(withBases(command), 'with --verify:'), WAIT_SECONDS).action(
     (place: string, flags: Flags) => {
+      if (!flags.base && (flags.before ?? flags.keepCodes ?? flags.keepIds) !== undefined)
+        throw new MisuseError('--before, --keep-codes and --keep-ids go with --base');
       if (flags.verify) return verify(place, flags);
+      if (flags.deep) throw new MisuseError('--deep goes with --verify');
       if (flags.to !== undefined)
         throw new MisuseError('--to goes with --verify: a new cut always has the current state');
+      if (flags.base) return addBase(place, flags);
+      if (flags.copyBase !== undefined) return addCopy(place, flags);
+      if (flags.forgetBefore !== undefined) return forget(place, flags);
+      if (flags.from !== undefined)
+        throw new MisuseError('--from goes with --verify, --base or --copy-base');
       if (flags.identity !== undefined)
         throw new MisuseError(
           '--identity goes with --verify: a new cut is encrypted to --recipient',
@@ -69,7 +78,10 @@ export function register(program: Command): void {
 
 async function add(place: string, flags: Flags): Promise<void> {
   const policy = policyOf(flags);
-  const recordsPerSecondMax = parseWhole('--max-rate', flags.maxRate, 1_000_000_000, 10_000);
+  const recordsPerSecondMax =
+    flags.maxRate === undefined
+      ? undefined
+      : parseWhole('--max-rate', flags.maxRate, 1_000_000_000, 10_000);
   const recipients = await recipientsIn(flags);
   assertParentExists(place);
   const pieces = auditPieces(flags);
@@ -113,14 +125,17 @@ async function add(place: string, flags: Flags): Promise<void> {
 }
 
 async function list(place: string, flags: Flags): Promise<void> {
-  const cuts = await onBackup(place, `listing ${place}`, ({ store }) => listCuts(store));
-  if (flags.json) console.log(toJson({ cuts }));
-  else if (cuts.length === 0) console.log(`${place} holds no backup`);
+  const all = await onBackup(place, `listing ${place}`, ({ store }) => listFolders(store));
+  const { cuts = [], bases = [] } = Object.groupBy(all, ({ isBase }) =>
+    isBase ? 'bases' : 'cuts',
+  );
+  if (flags.json) console.log(toJson({ cuts, bases }));
+  else if (all.length === 0) console.log(`${place} holds no backup`);
   else {
-    const rows = cuts.map(({ time, epoch, fromEpoch, isFinished, isEncrypted }) => [
+    const rows = all.map(({ time, epoch, fromEpoch, isFinished, isEncrypted, isBase }) => [
       time,
       `${epoch}`,
-      `${fromEpoch}`,
+      isBase ? 'base' : `${fromEpoch}`,
       `${isFinished ? 'finished' : 'broke off'}${isEncrypted ? ', encrypted' : ''}`,
     ]);
     console.log(table([['time', 'epoch', 'after epoch', 'state'], ...rows]));
@@ -129,27 +144,46 @@ async function list(place: string, flags: Flags): Promise<void> {
 
 async function verify(place: string, flags: Flags): Promise<void> {
   const [point, policy] = [pointOf(flags), policyOf(flags)];
+  const from = baseOf('--from', flags.from) ?? 'first';
   const identities = await identitiesIn(flags);
-  const {
-    last,
-    length: cuts,
-    records,
-    isEncrypted: encrypted,
-  } = await onBackup(place, `verifying ${place}`, async ({ store, onProgress }) => {
-    const chain = await Chain.open(store, point, policy, identities);
-    await chain.verify(onProgress);
-    return chain;
-  });
+  const { chain, bases, remade } = await onBackup(
+    place,
+    `verifying ${place}`,
+    async ({ store, onProgress }) => {
+      const chain = await Chain.open(store, point, policy, identities, from);
+      await chain.verify(onProgress);
+      return { chain, ...(await verifyBases(chain, flags.deep === true, onProgress)) };
+    },
+  );
+  const { last, length: cuts, records, isEncrypted: encrypted } = chain;
+  const fromEpoch = chain.base?.epoch ?? 0;
   const { cluster: clusterId, epoch, time } = last.about;
   if (identities !== undefined && !encrypted)
     console.error(`${place} is not encrypted: whoever can read it has all books`);
   const byPolicy = policy !== null;
   if (flags.json)
-    console.log(toJson({ ok: true, clusterId, epoch, time, cuts, records, byPolicy, encrypted }));
+    console.log(
+      toJson({
+        ok: true,
+        clusterId,
+        epoch,
+        time,
+        cuts,
+        records,
+        byPolicy,
+        encrypted,
+        fromEpoch,
+        bases,
+        remade,
+      }),
+    );
   else {
     const keys = byPolicy ? "the policy's keys" : 'the keys that the backup names itself';
     console.log(
       `${place}: ${records} records in ${cuts} cuts up to ${time} are whole, and signed by ${keys}`,
     );
+    if (fromEpoch > 0) console.log(`They begin after the base of epoch ${fromEpoch}.`);
+    if (bases > 0)
+      console.log(`${bases} bases agree with their seals, and ${remade} were made anew.`);
   }
 }

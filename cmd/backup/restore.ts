@@ -4,6 +4,7 @@ import { BackupFormat } from '../../ledger/backup/cut.ts';
 import { newClusterId } from '../../server/node/files/data-folder.ts';
 import { Chain } from '../../tools/backup/chain.ts';
 import { assertUnused, FORMER_CHECKPOINT, restore } from '../../tools/backup/restore/restore.ts';
+import type { Dropped } from '../../tools/backup/restore/settings.ts';
 import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
 import { CONFIG_DIR, DATA_DIR } from '../../tools/init/systemd-unit.ts';
 import { tokenFilesOf, tokenSettingsOf } from '../../tools/init/tokens.ts';
@@ -14,6 +15,7 @@ import { DEFAULT_ADMINISTRATOR } from '../init/questions.ts';
 import { addFounder, withServices } from '../init/service-flags.ts';
 import {
   type BackupFlags,
+  baseOf,
   onBackup,
   PLACE_HELP,
   pointOf,
@@ -26,6 +28,9 @@ import { identitiesIn, identityOption } from './key-flags.ts';
 
 const NO_POLICY =
   'the backup was checked only against its own keys, which detects corruption but not forgery: give --policy';
+
+const UNSIGNED_BASE =
+  "no signature covers the base's user data, flags and kept rows: check it with 'backup --verify --deep'";
 
 const REPEAT_ERASURES =
   "Repeat the erasures of notes that were made after the backup's newest cut.";
@@ -61,15 +66,18 @@ export function register(program: Command): void {
 async function run(place: string, flags: Flags): Promise<void> {
   const { into } = flags;
   const [point, policy, layout] = [pointOf(flags), policyOf(flags), layoutOf(flags)];
+  const from = baseOf('--from', flags.from);
   if (into === '') throw new MisuseError('--into takes the name of a folder');
   assertUnused(into);
   const { chain, founding, warnings } = await onBackup(
     place,
     `restoring into ${into}`,
     async (work) => {
-      const chain = await Chain.open(work.store, point, policy, await identitiesIn(flags));
+      const chain = await Chain.open(work.store, point, policy, await identitiesIn(flags), from);
       const { about } = chain.last;
       if (policy === null) work.progress.note(NO_POLICY);
+      for (const { text } of lostHistory(chain)) work.progress.note(`not restored: ${text}`);
+      if (policy !== null && chain.hasUnsignedBase) work.progress.note(UNSIGNED_BASE);
       const settings = await chain.settings();
       const founding =
         layout === null
@@ -83,10 +91,22 @@ async function run(place: string, flags: Flags): Promise<void> {
   );
   const { cluster: formerClusterId, epoch, time, units } = chain.last.about;
   const { clusterId, facts, nextSteps, survives } = founding;
-  const dropped = [...founding.dropped, ...warnings.map((text) => ({ what: 'erasures', text }))];
+  const dropped = [
+    ...founding.dropped,
+    ...lostHistory(chain),
+    ...warnings.map((text) => ({ what: 'erasures', text })),
+  ];
+  const baseEpoch = chain.base?.epoch ?? 0;
   const formerCheckpoint = join(into, FORMER_CHECKPOINT);
   if (flags.json) {
-    const cut = { formerClusterId, epoch, time, units: units.length, records: chain.records };
+    const cut = {
+      formerClusterId,
+      epoch,
+      time,
+      units: units.length,
+      records: chain.records,
+      baseEpoch,
+    };
     console.log(
       toJson({
         ok: true,
@@ -104,8 +124,16 @@ async function run(place: string, flags: Flags): Promise<void> {
   console.log(`cluster ${clusterId} has the books of ${formerClusterId} as of ${time}, epoch ${epoch}; commits survive the loss of a ${survives}
 ${dropped.map(({ what, text }) => `Not restored: ${what}: ${text}\n`).join('')}${nextSteps}
 Auditors tie both clusters together by ${formerCheckpoint}. Give the new one a backup of its own.${
-    chain.last.about.format === BackupFormat.first ? '' : `\n${REPEAT_ERASURES}`
-  }`);
+    chain.base === null
+      ? ''
+      : `\nIts history up to ${chain.base.cut.about.time} is archived, so begin that backup with: evenkeel backup NEW --copy-base ${place} --from ${baseEpoch}`
+  }${chain.last.about.format === BackupFormat.first ? '' : `\n${REPEAT_ERASURES}`}`);
+}
+
+function lostHistory({ base, last }: Chain): Dropped[] {
+  if (base === null || base.epoch <= (last.about.registry.horizon?.epoch ?? 0)) return [];
+  const text = `the former cluster still had rows from before the base of ${base.cut.about.time}, which count as archived now`;
+  return [{ what: 'history', text }];
 }
 
 /** Gives null for a cluster on this machine. Wrong flags are told before the backup is read. */

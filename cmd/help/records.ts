@@ -151,8 +151,9 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
   ],
   backup: [
     'back up a running cluster',
-    'Add a consistent cut of all units to a backup while the cluster runs. Only what is new since the last cut is transferred.',
+    'Add a consistent cut of all units to a backup while the cluster runs. Only what is new since the last cut is transferred. With --base, add a base instead, from which a restore can start without the cuts before it.',
     'backup /backups/retail',
+    'backup /backups/retail --base --before 2027-01-01',
     'backup s3://backups/retail --verify --policy policy.txt',
   ],
   restore: [

@@ -74,6 +74,21 @@ export function erasedNote(words: Uint32Array, at: number): Uint32Array {
   return head;
 }
 
+/** Copies stored notes, and takes the texts from those that `isGone` picks. */
+export function withoutTexts(
+  notes: Uint32Array,
+  isGone: (note: Uint32Array) => boolean,
+): Uint32Array {
+  const left: Uint32Array[] = [];
+  for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+    const note = notes.subarray(at, noteEnd(notes, at));
+    left.push(
+      isGone(note) ? note.slice(0, NOTE_HEAD_WORDS).with(NoteWord.form, NoteForm.erased) : note,
+    );
+  }
+  return joinRows(left);
+}
+
 /**
  * Lists the erasures among the records, the first of which is leaf `first`. Refused transfers may be
  * many, so theirs are left out if the block has the note, and that without a content.
@@ -106,8 +121,9 @@ export class Erasures {
   readonly #size: number;
 
   /** The restore ends with a log of `size` leaves. */
-  constructor(size: number) {
+  constructor(size: number, lists: readonly Uint32Array[] = []) {
     this.#size = size;
+    for (const listed of lists) this.add(listed);
   }
 
   /** Takes what `erasuresOf` has listed, in the order of the log. */

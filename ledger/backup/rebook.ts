@@ -35,8 +35,10 @@ export class Rebooking {
   /** The rows of pending transfers that nothing has resolved so far, by id. */
   readonly #pending = new Map<string, Uint32Array>();
 
-  constructor(state: LedgerState) {
+  /** `pending` has the rows of the transfers that are pending in this state. */
+  constructor(state: LedgerState, pending: Iterable<Uint32Array>) {
     this.#state = state;
+    for (const row of pending) this.#pending.set(keyOf(row, TransferWord.id), row);
   }
 
   book(records: Uint32Array, at: number): void {

@@ -4,8 +4,8 @@
  * over all units, and the records can be checked against signed checkpoints. This folder has the
  * format of a cut and turns records back into books. tools/backup/ stores and checks the files.
  *
- * `Rebuild` books the records on an empty `LedgerState`, with the same steps that booked them
- * first, and gives folds that any books can commit. It tests no rule (rebook.ts): the log holds
+ * `Rebuild` books the records on an empty `LedgerState`, or on that of a base, with the same steps
+ * that booked them first, and gives folds that any books can commit. It tests no rule (rebook.ts): the log holds
  * only what was allowed, so the outcome does not depend on the rules of the release that restores.
  * At each seal the totals must equal those in the seal, or it throws.
  *
@@ -17,15 +17,17 @@
  * A note that the backup knows to be erased is restored without its text. If that erasure came after
  * the cut, it is recorded again behind the last seal, so that the new log accounts for it.
  *
- * The caller gives a unit's blocks in order from the first record on, ends with a seal, and takes
+ * The caller gives a unit's blocks in order from the first record on, or from the base on, ends with a seal, and takes
  * all units to the same epoch. Otherwise their clearing accounts would not agree.
  * docs/reference/storage-formats.md describes the files.
  */
 import { kindAt } from '../audit/log.ts';
 import { bytesOf } from '../audit/sum-node.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
+import { loadState } from '../books/load.ts';
 import { slotsAt } from '../entry.ts';
-import { EMPTY_DIGEST, type Fold } from '../fold.ts';
+import { type BooksImage, EMPTY_DIGEST, type Fold } from '../fold.ts';
+import { Horizon, type HorizonFields } from '../horizon.ts';
 import type { RowRing } from '../ids/row-ring.ts';
 import { invariant } from '../invariant.ts';
 import { AccountWord, BURNT_ROW_WORDS, SealWord } from '../layout.ts';
@@ -37,7 +39,7 @@ import { readSeal } from '../state/seals.ts';
 import { LedgerState } from '../state/state.ts';
 import { noteRequested } from '../transfers/posting.ts';
 import { isZero } from '../u128.ts';
-import { copyWords, readSafeU64, WordBuffer } from '../words.ts';
+import { copyWords, readSafeU64, readU64, WordBuffer } from '../words.ts';
 import type { BlockWithNotes } from './block.ts';
 import { type Erasures, erasedNote } from './notes.ts';
 import { Rebooking } from './rebook.ts';
@@ -50,6 +52,17 @@ const NO_ROWS = new Uint32Array(0);
 const NO_CROSSINGS: CrossingRows = { channels: NO_ROWS, opened: NO_ROWS, decisions: NO_ROWS };
 /** No id is looked up, so none is kept in memory. */
 const NO_IDS = { residentTransfersMax: 0, idFilter: { bytesMax: 0, windowIds: 1 } };
+
+/** Books that were made of a base, and end with its seal. */
+export interface RebuildStart {
+  readonly image: BooksImage;
+  /** The unit's log has so many leaves. */
+  readonly size: number;
+  /** These are the rows of the transfers that are still pending. */
+  readonly pending: Iterable<Uint32Array>;
+  /** These kept notes are erased after the base, and the books got them without their texts. */
+  readonly erased: readonly Uint32Array[];
+}
 
 /**
  * Makes a unit's books anew from the records of its audit log. They end exactly at a seal, even
@@ -69,10 +82,17 @@ export class Rebuild {
   #lastSeal: Uint32Array | null = null;
 
   /** `hashSeed` is that of MachineOptions, and decides no result. */
-  constructor(unit: number, hashSeed: number, erasures: Erasures) {
+  constructor(unit: number, hashSeed: number, erasures: Erasures, start?: RebuildStart) {
     this.#erasures = erasures;
     this.#state = new LedgerState({ unit, hashSeed, ...NO_IDS });
-    this.#rebooking = new Rebooking(this.#state);
+    this.#rebooking = new Rebooking(this.#state, start?.pending ?? []);
+    if (start === undefined) return;
+    const { seals } = this.#state;
+    loadState(this.#state, start.image);
+    this.#leaf = start.size;
+    this.#index = start.image.index;
+    this.#lastSeal = seals.find(seals.epoch) as Uint32Array;
+    for (const note of start.erased) this.#oweErasure(note);
   }
 
   /** Takes the next records, and gives what the books get of them. */
@@ -105,18 +125,36 @@ export class Rebuild {
    * and the time of that seal.
    */
   finish(crossings: CrossingRows, membership: Uint8Array): Fold {
-    const seal = this.#lastSeal;
-    invariant(seal !== null, 'the records do not end with a seal');
+    const seal = this.#seal;
     const time = { lo: seal[SealWord.timestamp]!, hi: seal[SealWord.timestamp + 1]! };
     for (const erasure of this.#toErase.values()) eraseNote(this.#state, erasure, 0, time);
-    const index = Math.max(this.#index + 1, readSafeU64(seal, SealWord.index));
-    return { ...this.#fold(index, readSeal(seal).timestamp, crossings), membership };
+    return { ...this.#lastFold(crossings), membership };
+  }
+
+  /** Gives the last fold of books that are to become a base. Nothing follows their seal. */
+  finishAt(horizon: Omit<HorizonFields, 'row'>): Fold {
+    const { lastRowLo, lastRowHi } = this.#state;
+    const row = readU64(Uint32Array.of(lastRowLo, lastRowHi), 0);
+    return { ...this.#lastFold(NO_CROSSINGS), horizon: Horizon.of({ ...horizon, row }).words };
+  }
+
+  get #seal(): Uint32Array {
+    invariant(this.#lastSeal !== null, 'the records do not end with a seal');
+    return this.#lastSeal;
+  }
+
+  #lastFold(crossings: CrossingRows): Fold {
+    const index = Math.max(this.#index + 1, readSafeU64(this.#seal, SealWord.index));
+    return this.#fold(index, readSeal(this.#seal).timestamp, crossings);
   }
 
   #addNote(stored: Uint32Array): void {
     const note = this.#erasures.cover(stored, this.#leaf) ? erasedNote(stored, 0) : stored;
     restoreNote(this.#state, note);
-    if (!isErased(note, 0)) return;
+    if (isErased(note, 0)) this.#oweErasure(note);
+  }
+
+  #oweErasure(note: Uint32Array): void {
     const erasure = note.slice(0, ERASURE_WORDS);
     erasure[ERASURE_REASON_WORD] = ErasureReason.asked;
     this.#toErase.set(noteKey(note, 0), erasure);

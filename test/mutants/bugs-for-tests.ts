@@ -494,5 +494,32 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'takes no head of a later seal for an epoch behind the horizon',
     },
   ],
+  'bases in backups': [
+    {
+      name: 'base-without-pendings',
+      fault: 'A base lacks its unresolved pending transfers.',
+      in: 'inFiles',
+      find: 'chunk.rows.length > 0',
+      replace: 'chunk.rows.length > 0 && chunk.table !== CopyTable.pendings',
+      test: 'leads to the very books of the cluster, and no cut before it is read',
+    },
+    {
+      name: 'base-of-another-seal',
+      fault: 'A base is taken though its seal is not the signed one.',
+      in: 'checkSeal',
+      find: "throw new Error('its seal is not the signed one')",
+      replace: 'return',
+      test: 'is refused if it is that of another seal',
+    },
+    {
+      name: 'base-opens-accounts',
+      fault: 'An account that was closed before the base is open after it.',
+      in: 'inFiles',
+      find: 'file.push(chunk)',
+      replace:
+        'file.push(chunk.table !== CopyTable.accounts ? chunk : { ...chunk, rows: chunk.rows.map((word, i) => i % COPY_ROW_WORDS[chunk.table] === 29 ? word & ~(1 << 21) : word) })',
+      test: 'keeps closed accounts, holds and notes, and begins the backup of the restored cluster',
+    },
+  ],
   'the loss of a city': CITY_TEST_BUGS,
 });

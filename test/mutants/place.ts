@@ -7,7 +7,7 @@ import { ROOT } from './copy.ts';
 
 /** Bugs are planted in what runs in production, not in its tests. */
 const PLANTED_IN =
-  /^(?:client|consensus|ledger|server|tools\/promote)\/(?!.*(?:\/testing\/|\.test\.|\.conformance\.)).*\.ts$/;
+  /^(?:client|consensus|ledger|server|tools\/(?:backup|promote))\/(?!.*(?:\/testing\/|\.test\.|\.conformance\.)).*\.ts$/;
 
 /** The text replaces the characters from `start` to `end` of the file. */
 export interface Place {

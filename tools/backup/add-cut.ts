@@ -23,8 +23,11 @@ export interface AddCutOptions {
   readonly policy: Uint8Array | null;
   /** The cut is encrypted to these keys. A backup has such cuts only, or none. */
   readonly recipients?: Recipients | undefined;
-  /** A server makes a piece only when the last one was taken, so this spares it too. */
-  readonly recordsPerSecondMax: number;
+  /**
+   * A server makes a piece only when the last one was taken, so this spares it too. The default is
+   * that of `defaultRate`.
+   */
+  readonly recordsPerSecondMax?: number | undefined;
   readonly onProgress: (done: number, total: number) => void;
 }
 
@@ -48,7 +51,7 @@ const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block|notes|erasures)-\d+)\.z
  * to destroy them. The price is that the newest cuts can be lost without a trace.
  */
 export async function addCut(options: AddCutOptions): Promise<AddedCut> {
-  const { store, ask, policy, recipients, recordsPerSecondMax, onProgress } = options;
+  const { store, ask, policy, recipients, onProgress } = options;
   const { before, readers } = await lastCut(store, recipients?.keys ?? []);
   const files = wholeFiles(
     ask({ clusterId: before?.cluster ?? '', fromEpoch: before?.epoch ?? 0, withSettings: true }),
@@ -70,6 +73,7 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
     const hasher = new Hasher();
     const checks = about.units.map((_, i) => new RecordsCheck(hasher, i + 1, about, before));
     const records = about.units.reduce((sum, { size, fromSize }) => sum + size - fromSize, 0);
+    const rate = options.recordsPerSecondMax ?? defaultRate(records, before?.time, about.time);
     const fingerprints = new Map<string, string>();
     const startMs = performance.now();
     let [done, bytes] = [0, 0];
@@ -109,13 +113,19 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
       } else if (kind !== undefined) beside = { ...beside, [kind]: content };
       await put(path, content);
       onProgress(done, records);
-      const aheadMs = startMs + (done / recordsPerSecondMax) * 1_000 - performance.now();
+      const aheadMs = startMs + (done / rate) * 1_000 - performance.now();
       if (aheadMs > 0) await sleep(aheadMs);
     }
     throw brokeOff(CutFile.manifest);
   } finally {
     await files.return();
   }
+}
+
+/** A run takes at most a quarter of the time in which its records were made, so runs keep up. */
+export function defaultRate(records: number, from: string | undefined, to: string): number {
+  const ms = from === undefined ? Infinity : Math.max(1, Date.parse(to) - Date.parse(from));
+  return Math.max(40_000, (4 * records * 1_000) / ms);
 }
 
 /** Joins the pieces of each file, which come one after the other. */

@@ -8,79 +8,106 @@ import {
   decodeCrossings,
   erasuresFile,
 } from '../../ledger/backup/cut.ts';
-import { Erasures } from '../../ledger/backup/notes.ts';
 import type { CrossingRows } from '../../ledger/state/channels.ts';
+import type { ClusterHorizon } from '../../server/core/registry/horizon.ts';
 import type { CutSettings } from '../../server/node/audit/export/cut-settings.ts';
 import type { Files, Store } from '../../server/node/store/store.ts';
+import type { Base } from './base.ts';
 import { Cut, getFile } from './cut.ts';
 import { encodeIndex, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { parseSettings } from './cut-settings.ts';
-import { type CutPoint, chainTo, chooseCut, listCuts, type NamedCut } from './cuts.ts';
-import { decrypting } from './decrypting.ts';
+import { type CutPoint, chainTo, type NamedCut } from './cuts.ts';
 import { changed } from './errors.ts';
 import type { Identities } from './keys.ts';
-import { blocksOf } from './unit-records.ts';
+import { Place, signedHash } from './place.ts';
+import { ChainCheck, type CutPart, partsOfCuts } from './unit-records.ts';
 import { unpack } from './unpack.ts';
 
-/** The cuts of a backup that lead from the beginning of the books to one of them. */
+/**
+ * A chain starts at the base of its last cut's horizon, at the first thing that the place still has,
+ * or at a given base. The epoch 0 is the beginning of the books.
+ */
+export type ChainStart = 'horizon' | 'first' | NonNullable<CutPoint>;
+
+/** The cuts of a backup that lead from the beginning of the books, or from a base, to one of them. */
 export class Chain {
+  readonly place: Place;
+  readonly base: Base | null;
   readonly last: Cut;
   readonly isEncrypted: boolean;
-  readonly #store: Store;
   /** Gives the files of the store as the server has sent them. */
   readonly #files: Files;
   readonly #cuts: readonly Cut[];
-  /** The backup has these cuts after the last one of the chain. */
-  readonly #later: readonly NamedCut[];
-  readonly #policy: Uint8Array | null;
   readonly #hasher = new Hasher();
 
-  /**
-   * Reads the small files of all these cuts, and checks their signatures. Throws `no_cut`,
-   * `backup_cut_short`, `backup_changed`, `backup_unsigned`, `backup_foreign`, `backup_encrypted`
-   * and `store_failed`.
-   *
-   * Only the last checkpoint must satisfy `policy`: its roots cover all records, and a policy of
-   * today does not name servers that have left. What no root covers rests on each cut's manifest.
-   */
+  /** Fails as `of` does, and with `no_cut`. */
   static async open(
     store: Store,
     point: CutPoint,
     policy: Uint8Array | null,
     identities?: Identities,
+    start: ChainStart = 'horizon',
   ): Promise<Chain> {
-    const listed = await listCuts(store);
-    const chosen = chooseCut(store, listed, point);
-    const finished = listed.filter(({ isFinished }) => isFinished);
-    const files = chosen.isEncrypted ? decrypting(store, chosen.folder, identities) : store;
-    const cuts: Cut[] = [];
-    for (const one of chainTo(finished, chosen)) cuts.push(await Cut.read(files, one));
-    const last = cuts.at(-1)!;
-    await last.verify(policy);
-    for (const cut of cuts.slice(0, -1)) {
-      if (cut.about.cluster !== last.about.cluster)
-        throw changed(`${cut.folder} is of another cluster`);
-      await cut.verifyManifest(last.texts.policy, policy);
-    }
-    const later = finished.filter(({ epoch }) => epoch > chosen.epoch);
-    return new Chain(store, files, cuts, chosen.isEncrypted, later, policy);
+    const place = await Place.open(store, policy, identities);
+    return Chain.of(place, place.choose(point), start);
   }
 
-  private constructor(
-    store: Store,
-    files: Files,
-    cuts: readonly Cut[],
-    isEncrypted: boolean,
-    later: readonly NamedCut[],
-    policy: Uint8Array | null,
-  ) {
-    this.#later = later;
-    this.#policy = policy;
-    this.isEncrypted = isEncrypted;
-    this.#store = store;
+  /**
+   * Reads the small files of all these cuts, and checks their signatures. Throws `no_base`,
+   * `base_differs`, `backup_cut_short`, `backup_changed`, `backup_unsigned`, `backup_foreign`,
+   * `backup_encrypted` and `store_failed`.
+   *
+   * Only the last checkpoint must satisfy the policy: its roots cover all records, and a policy of
+   * today does not name servers that have left. What no root covers rests on each cut's manifest.
+   * The base at the epoch of an `adopted` horizon must be that horizon's.
+   */
+  static async of(
+    place: Place,
+    chosen: NamedCut,
+    start: ChainStart,
+    adopted?: ClusterHorizon | null,
+  ): Promise<Chain> {
+    const files = place.filesOf(chosen);
+    const last = await Cut.read(files, chosen);
+    await last.verify(place.policy);
+    const from = place.epochOf(start, chosen, last.about.registry.horizon?.epoch);
+    const cuts: Cut[] = [];
+    for (const named of chainTo(place.finished, chosen, from)) {
+      const cut = named === chosen ? last : await Cut.read(files, named);
+      if (cut.about.cluster !== last.about.cluster)
+        throw changed(`${cut.folder} is of another cluster`);
+      await cut.verifyManifest(last.texts.policy, place.policy);
+      cuts.push(cut);
+    }
+    const hash = adopted?.epoch === from ? adopted.baseHash : undefined;
+    const base = from === 0 ? null : await place.baseAt(from, [...cuts, last], hash);
+    return new Chain(place, files, base, cuts, last);
+  }
+
+  private constructor(place: Place, files: Files, base: Base | null, cuts: Cut[], last: Cut) {
+    this.place = place;
+    this.base = base;
+    this.last = last;
+    this.isEncrypted = files !== place.store;
     this.#files = files;
     this.#cuts = cuts;
-    this.last = cuts.at(-1)!;
+  }
+
+  /** Gives the base at an epoch of this chain. Fails as `Place.baseAt` does. */
+  baseAt(epoch: number): Promise<Base> {
+    return this.place.baseAt(epoch, [...this.#cuts, this.last]);
+  }
+
+  /** Gives the piece of this chain that leads from one base, or the beginning, to another. */
+  between(from: Base | null, to: Base): Chain {
+    const [after, through] = [from?.epoch ?? 0, to.epoch];
+    const cuts = this.#cuts.filter(({ about: { epoch } }) => epoch > after && epoch <= through);
+    return new Chain(this.place, this.#files, from, cuts, to.cut);
+  }
+
+  /** True if no signature covers the base's manifest, since the cluster has not archived up to it. */
+  get hasUnsignedBase(): boolean {
+    return this.base !== null && signedHash(this.base.epoch, this.#cuts) === undefined;
   }
 
   get length(): number {
@@ -92,39 +119,50 @@ export class Chain {
     return this.last.about.units.map((_, i) => i + 1);
   }
 
-  /** Counts the records of all units. */
+  /** Counts the records of all units after the base. */
   get records(): number {
-    return this.last.about.units.reduce((sum, { size }) => sum + size, 0);
+    return this.last.records - (this.base?.cut.records ?? 0);
+  }
+
+  /** Yields a unit's files after the base, for a `ChainCheck`. */
+  partsOf(unit: number): AsyncGenerator<CutPart> {
+    return partsOfCuts(this.#files, this.base?.cut, this.#cuts, unit);
   }
 
   /** Yields a unit's blocks, and throws as soon as they are not what was signed. */
-  blocksOf(unit: number): AsyncGenerator<BlockWithNotes> {
-    return blocksOf(this.#files, this.#cuts, unit, this.#hasher);
+  async *blocksOf(unit: number): AsyncGenerator<BlockWithNotes> {
+    const check = new ChainCheck(this.#hasher, unit);
+    for await (const part of this.partsOf(unit)) {
+      const block = check.add(part);
+      if (block !== null) yield block;
+    }
+    check.finish();
   }
 
   /**
-   * Gives the erasures of each unit's notes in the whole backup, so that going back in time brings no
+   * Lists the erasures of each unit's notes from the base on, so that going back in time brings no
    * erased text back. A later cut may be the very one that is corrupt, so it only causes a warning.
    */
-  async erasures(warn: (text: string) => void): Promise<Erasures[]> {
-    const all = this.last.about.units.map(({ size }) => new Erasures(size));
+  async erasures(warn: (text: string) => void): Promise<Uint32Array[][]> {
+    const all = this.units.map((): Uint32Array[] => []);
     const add = async (cut: Cut) => {
       for (const unit of this.units) {
         for (let block = 1; cut.files.has(blockFile(unit, block)); block += 1) {
           const path = erasuresFile(unit, block);
           if (cut.files.has(path))
-            all[unit - 1]!.add(unpack(path, await cut.get(this.#files, path)));
+            all[unit - 1]!.push(unpack(path, await cut.get(this.#files, path)));
         }
       }
     };
     for (const cut of this.#cuts) await add(cut);
     // Such a cut, and all before it, were made before there was any note.
     if (this.last.about.format === BackupFormat.first) return all;
-    for (const named of this.#later) {
+    for (const named of this.place.finished) {
+      if (named.isBase || named.epoch <= this.last.about.epoch) continue;
       try {
         const cut = await Cut.read(this.#files, named);
         if (cut.about.cluster !== this.last.about.cluster) throw new Error('of another cluster');
-        await cut.verifyManifest(cut.texts.policy, this.#policy);
+        await cut.verifyManifest(cut.texts.policy, this.place.policy);
         await add(cut);
       } catch (error) {
         const why = (error as Error).message.split('; ', 1)[0];
@@ -170,7 +208,7 @@ export class Chain {
 
   /** A restore does not use the index, but the next run does. */
   async #verifyIndex(cut: Cut): Promise<void> {
-    const bytes = await getFile(this.#store, `${cut.folder}/${INDEX_FILE}`);
+    const bytes = await getFile(this.place.store, `${cut.folder}/${INDEX_FILE}`);
     if (bytes.equals(encodeIndex(cut, parseIndex(cut.folder, bytes).readers))) return;
     throw changed(`${cut.folder}/${INDEX_FILE} does not agree with its cut`);
   }

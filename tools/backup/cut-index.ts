@@ -36,10 +36,11 @@ const indexSchema = z.strictObject({
 export function encodeIndex(
   cut: { readonly about: CutEnd; readonly files: ReadonlyMap<string, string> },
   readers: readonly string[],
+  paths: readonly string[] = [...cut.files.keys(), CutFile.manifest],
 ): Buffer {
   const { cluster, epoch } = cut.about;
   const units = cut.about.units.map(({ size, root }) => ({ size, root }));
-  const files = [...cut.files.keys(), CutFile.manifest].map((path) => path + ENCRYPTED_ENDING);
+  const files = paths.map((path) => path + ENCRYPTED_ENDING);
   const index = { format: FORMAT, cluster, epoch, units, readers, files };
   return Buffer.from(`${JSON.stringify(index, null, 2)}\n`);
 }

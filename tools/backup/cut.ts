@@ -81,6 +81,11 @@ export class Cut {
     if (!folder.startsWith(`${name}-`)) throw changed(`${folder} holds the cut ${name}`);
   }
 
+  /** The logs of all units have so many records at this cut. */
+  get records(): number {
+    return this.about.units.reduce((sum, { size }) => sum + size, 0);
+  }
+
   /** Throws `backup_changed` unless the manifest lists the file with this fingerprint. */
   check(path: string, fingerprint: string): void {
     if (this.files.get(path) === fingerprint) return;

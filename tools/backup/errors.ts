@@ -24,8 +24,17 @@ export function otherRecipients(what: string, todo: string): EvenkeelError {
   return new EvenkeelError('other_recipients', `other_recipients: ${what}; ${todo}`);
 }
 
+export function noBase(what: string, todo: string): EvenkeelError {
+  return new EvenkeelError('no_base', `no_base: ${what}; ${todo}`);
+}
+
+export function baseDiffers(folder: string, what: string, cause?: unknown): EvenkeelError {
+  const text = `base_differs: ${folder}: ${what}; put the right base back, or start from an earlier one with --from (0 is the beginning)`;
+  return new EvenkeelError('base_differs', text, { cause });
+}
+
 export function restoreFailed(what: string, cause: unknown): EvenkeelError {
-  const text = `restore_failed: ${what}: ${(cause as Error).message}; see that --into names a folder with enough free space that this user may write, and check the backup with 'evenkeel backup --verify'`;
+  const text = `restore_failed: ${what}: ${(cause as Error).message}; see that --into, or TMPDIR for bases, names a folder with enough free space that this user may write, and check the backup with 'evenkeel backup --verify'`;
   return new EvenkeelError('restore_failed', text, { cause });
 }
 

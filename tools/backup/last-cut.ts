@@ -1,13 +1,16 @@
 import type { Store } from '../../server/node/store/store.ts';
 import { Cut, getFile } from './cut.ts';
 import { type CutEnd, INDEX_FILE, parseIndex } from './cut-index.ts';
-import { chainTo, cutsNamed, lastFileOf, listCuts, type NamedCut } from './cuts.ts';
+import { basesTo, chainTo, cutsNamed, lastFileOf, listCuts, type NamedCut } from './cuts.ts';
 import { cutShort, encrypted, otherRecipients, PUT_BACK } from './errors.ts';
 import { shortKey } from './keys.ts';
 
 export interface LastCut {
-  /** This is null if the backup has no whole cut yet. */
-  readonly before: CutEnd | null;
+  /**
+   * This is null if the backup has no whole cut yet. A base names no cluster, for a restored or
+   * promoted one continues from the base of the former.
+   */
+  readonly before: (CutEnd & { readonly time: string }) | null;
   /** These of the new cut's recipients can decrypt all earlier cuts too. */
   readonly readers: readonly string[];
 }
@@ -28,7 +31,10 @@ export async function lastCut(store: Store, recipients: readonly string[]): Prom
     const paths = await pathsIfFinished(store, last);
     if (paths === null) continue;
     await assertNoGap(store, cuts, last);
-    const { folder } = last;
+    const { folder, time, isBase } = last;
+    const endOf = ({ cluster, epoch, units }: CutEnd) => {
+      return { cluster: isBase ? '' : cluster, epoch, units, time };
+    };
     const assertThere = (files: Iterable<string>) => {
       const lost = [...files].find((path) => !paths.has(`${folder}/${path}`));
       if (lost !== undefined) throw cutShort(`${folder}/${lost} is missing`, PUT_BACK);
@@ -36,12 +42,12 @@ export async function lastCut(store: Store, recipients: readonly string[]): Prom
     if (last.isEncrypted) {
       const index = parseIndex(folder, await getFile(store, `${folder}/${INDEX_FILE}`));
       assertThere(index.files);
-      return { before: index, readers: commonReaders(store, index.readers, recipients) };
+      return { before: endOf(index), readers: commonReaders(store, index.readers, recipients) };
     }
     const cut = await Cut.read(store, last);
-    assertThere(cut.files.keys());
+    if (!isBase) assertThere(cut.files.keys());
     await cut.verify(null);
-    return { before: cut.about, readers: [] };
+    return { before: endOf(cut.about), readers: [] };
   }
   return { before: null, readers: recipients };
 }
@@ -71,10 +77,13 @@ function commonReaders(
   );
 }
 
-/** Whatever removes files by their age takes the first cut first, and may leave its folder. */
+/** Whatever removes files by their age takes the first cut first, and may leave its folder. Cuts before a base may be gone. */
 async function assertNoGap(store: Store, cuts: readonly NamedCut[], last: NamedCut): Promise<void> {
+  for (const base of basesTo([...cuts, last], last).reverse()) {
+    if ((await pathsIfFinished(store, base)) !== null) return;
+  }
   const present: NamedCut[] = [];
-  for (const cut of cuts) {
+  for (const cut of cuts.filter(({ isBase }) => !isBase)) {
     if (cut.fromEpoch > 0 || (await pathsIfFinished(store, cut)) !== null) present.push(cut);
   }
   chainTo(present, last);

@@ -20,6 +20,13 @@ export interface BlockFiles {
   readonly erasures?: Uint8Array | undefined;
 }
 
+type CutSpan = Omit<CutAbout, 'registry'>;
+
+/** Each cut begins with its ends, and then come its blocks. */
+export type CutPart =
+  | { readonly about: CutSpan; readonly before: Pick<CutEnd, 'units'> | null }
+  | BlockFiles;
+
 /** Holds the blocks of one unit in one cut against the roots of its audit log at both ends. */
 export class RecordsCheck {
   readonly #name: string;
@@ -27,7 +34,7 @@ export class RecordsCheck {
   readonly #frontier: Frontier;
 
   /** `before` is the cut from which this one goes on. Throws `backup_changed` if it doesn't. */
-  constructor(hasher: Hasher, unit: number, about: CutAbout, before: CutEnd | null) {
+  constructor(hasher: Hasher, unit: number, about: CutSpan, before: Pick<CutEnd, 'units'> | null) {
     this.#name = `unit ${unit} of ${nameOf(about)}`;
     this.#end = about.units[unit - 1]!;
     const { saltKey, fromSize, frontier } = this.#end;
@@ -62,26 +69,47 @@ export class RecordsCheck {
   }
 }
 
-/**
- * Yields all blocks of a unit from the beginning of its books. Each is as its manifest lists it,
- * but only the end shows that all are what was signed: nothing made of them counts before.
- */
-export async function* blocksOf(
+/** Yields a unit's files in the cuts after `start`, each as its manifest lists it. */
+export async function* partsOfCuts(
   store: Files,
+  start: Cut | undefined,
   chain: readonly Cut[],
   unit: number,
-  hasher: Hasher,
-): AsyncGenerator<BlockWithNotes> {
+): AsyncGenerator<CutPart> {
   for (const [i, cut] of chain.entries()) {
-    const check = new RecordsCheck(hasher, unit, cut.about, chain[i - 1]?.about ?? null);
+    const { registry: _, ...about } = cut.about;
+    const before = chain[i - 1] ?? start;
+    yield { about, before: before ? { units: before.about.units } : null };
     const ifListed = (path: string) => (cut.files.has(path) ? cut.get(store, path) : undefined);
     for (let block = 1; cut.files.has(blockFile(unit, block)); block += 1) {
-      yield check.add({
+      yield {
         block: await cut.get(store, blockFile(unit, block)),
         notes: await ifListed(notesFile(unit, block)),
         erasures: await ifListed(erasuresFile(unit, block)),
-      });
+      };
     }
-    check.finish();
+  }
+}
+
+/** Only `finish` shows that all blocks are what was signed: nothing made of them counts before. */
+export class ChainCheck {
+  readonly #hasher: Hasher;
+  readonly #unit: number;
+  #check: RecordsCheck | null = null;
+
+  constructor(hasher: Hasher, unit: number) {
+    this.#hasher = hasher;
+    this.#unit = unit;
+  }
+
+  add(part: CutPart): BlockWithNotes | null {
+    if ('block' in part) return this.#check!.add(part);
+    this.finish();
+    this.#check = new RecordsCheck(this.#hasher, this.#unit, part.about, part.before);
+    return null;
+  }
+
+  finish(): void {
+    this.#check?.finish();
   }
 }

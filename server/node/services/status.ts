@@ -69,6 +69,7 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'unknown_log':
     case 'log_unknown':
     case 'backup_foreign':
+    case 'no_base':
     case 'bad_range':
       return { code: status.INVALID_ARGUMENT, details };
     case 'ledger_differs':

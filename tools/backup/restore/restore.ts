@@ -91,7 +91,8 @@ export async function restore(
       const config = checkConfig(input, 'the new cluster');
       mkdirSync(dataFolder, { mode: OWNER_ONLY });
       ours.push(dataFolder);
-      const registry = registryEntries(about, config, survives);
+      const kept = { ...about.registry, horizon: chain.base?.horizon };
+      const registry = registryEntries({ ...about, registry: kept }, config, survives);
       await writeDataFolder(dataFolder, config, { books, membership, registry });
     }
     ours.push(join(folder, FORMER_CHECKPOINT));

@@ -29,7 +29,7 @@ const grantSchema = z.strictObject({
 const digits = z.string().regex(/^\d{1,19}$/);
 const hex = z.hex().length(64);
 
-export const horizonSchema: z.ZodType<ClusterHorizon> = z.strictObject({
+export const horizonSchema = z.strictObject({
   epoch: count,
   time: digits,
   idsFromMs: count,
@@ -45,7 +45,7 @@ export const horizonSchema: z.ZodType<ClusterHorizon> = z.strictObject({
   ),
   units: list(z.strictObject({ row: digits, root: hex })),
   baseHash: hex,
-});
+}) satisfies z.ZodType<ClusterHorizon>;
 
 /** The file cut.json of a backup's cut. */
 export const cutAboutSchema = z.strictObject({

@@ -64,10 +64,11 @@ export class Exports {
     return this.#begin({ ...this.#own, request, sealed: this.#sealed });
   }
 
-  /** Seals a new epoch, and exports its cut. Throws `backup_foreign`, and what `seal` does. */
+  /** Seals a new epoch, and exports its cut. Throws `backup_foreign`, `no_base`, and what `seal` does. */
   async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<Pieces> {
     const { place, core, config, assertEpochs } = this.#options;
-    if (fromEpoch > 0 && clusterId !== place.clusterId) {
+    // A place that has only a base names no cluster. Its job compares the roots of the logs.
+    if (fromEpoch > 0 && clusterId !== '' && clusterId !== place.clusterId) {
       const isFormer = core.registry.formers.some((one) => one.clusterId === clusterId);
       const text = isFormer
         ? `backup_foreign: the backup is of cluster ${clusterId}, which this one, ${place.clusterId}, has succeeded by a promotion; keep that backup as it is, and begin a new one in an empty place now`
@@ -84,6 +85,10 @@ export class Exports {
     const { fourEyes, grants } = registry.access;
     const { ledgers } = registry.topology!;
     const horizon = registry.horizon ?? undefined;
+    if (horizon !== undefined && fromEpoch < horizon.epoch) {
+      const text = `no_base: the cluster has archived its records up to epoch ${horizon.epoch}, and this place lacks them; begin a new place with the base from the backup that has it: evenkeel backup NEW --copy-base OLD --from ${horizon.epoch}`;
+      throw new EvenkeelError('no_base', text);
+    }
     const cut = { fromEpoch, epoch, registry: { ledgers, fourEyes, grants, horizon } };
     const settings = withSettings
       ? cutSettingsOf(config, registry.topology!, registry.access, Date.now())

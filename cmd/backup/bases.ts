@@ -1,0 +1,123 @@
+import { type Command, Option } from 'commander';
+import { KEPT_HISTORY } from '../../bank/basics/kept.ts';
+import { ACCOUNT_END_MAX } from '../../ledger/horizon.ts';
+import { timeText } from '../../server/core/registry/horizon.ts';
+import type { Base } from '../../tools/backup/base.ts';
+import { makeBase } from '../../tools/backup/bases/make.ts';
+import { foldersBefore } from '../../tools/backup/bases/verify.ts';
+import { copyBase } from '../../tools/backup/bases/write.ts';
+import { Chain } from '../../tools/backup/chain.ts';
+import { Place } from '../../tools/backup/place.ts';
+import { assertParentExists, openStore } from '../../tools/backup/store/open-store.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { parseRange } from '../access/grant-flags.ts';
+import { parsePoint } from '../audit/export/export-flags.ts';
+import { type BackupFlags, baseOf, onBackup, policyOf } from './backup-flags.ts';
+import { identitiesIn, type RecipientFlags, recipientsIn } from './key-flags.ts';
+
+export interface BaseFlags extends BackupFlags, RecipientFlags {
+  readonly base?: true;
+  readonly before?: string;
+  readonly keepCodes?: string;
+  readonly keepIds?: true;
+  readonly copyBase?: string;
+  readonly forgetBefore?: string;
+}
+
+export function withBases(command: Command): Command {
+  const only = (flags: string, description: string, ...others: string[]): Option =>
+    new Option(flags, description).conflicts(['list', 'verify', 'maxRate', ...others]);
+  return command
+    .addOption(only('--base', 'only make a base, from which restores can start; asks no server'))
+    .option(
+      '--before <date>',
+      'with --base: at the last cut before this time, or that of this epoch (default: the newest)',
+    )
+    .option(
+      '--keep-codes <list>',
+      'with --base: also keep transfers with these codes, such as 6,9001-9007',
+    )
+    .option('--keep-ids', 'with --base: retire no ids; for ids that do not begin with their time')
+    .addOption(only('--copy-base <place>', "only begin this place with another's base", 'base'))
+    .addOption(
+      only(
+        '--forget-before <base>',
+        'only name the folders that this base makes unnecessary',
+        'base',
+        'copyBase',
+        'from',
+      ),
+    );
+}
+
+export async function addBase(place: string, flags: BaseFlags): Promise<void> {
+  const codes = flags.keepCodes?.split(',').map((text) => parseRange(text, '--keep-codes')) ?? [];
+  const rules = codes.map(({ first: codeFrom, last: codeTo }) => {
+    return { accountFrom: 0, accountTo: ACCOUNT_END_MAX, codeFrom, codeTo };
+  });
+  const options = {
+    before: flags.before === undefined ? null : parsePoint('--before', flags.before, 'start'),
+    from: baseOf('--from', flags.from) ?? null,
+    rules: [...KEPT_HISTORY, ...rules],
+    keepsIds: flags.keepIds === true,
+    recipients: await recipientsIn(flags),
+  };
+  const [policy, identities] = [policyOf(flags), await identitiesIn(flags)];
+  const base = await onBackup(place, `making a base in ${place}`, async (work) =>
+    makeBase(await Place.open(work.store, policy, identities), { ...options, ...work }),
+  );
+  show(place, base, flags);
+}
+
+export async function addCopy(place: string, flags: BaseFlags): Promise<void> {
+  const [policy, from] = [policyOf(flags), baseOf('--from', flags.from)];
+  const [identities, recipients] = [await identitiesIn(flags), await recipientsIn(flags)];
+  assertParentExists(place);
+  const base = await onBackup(place, `copying a base to ${place}`, async (work) => {
+    const store = await openStore(flags.copyBase!, work.signal);
+    try {
+      const old = await Place.open(store, policy, identities);
+      const chain = await Chain.of(old, old.newest, from ?? 'horizon');
+      return await copyBase(chain, work.store, recipients, work);
+    } finally {
+      store.close();
+    }
+  });
+  show(place, base, flags);
+}
+
+export async function forget(place: string, flags: BaseFlags): Promise<void> {
+  const from = baseOf('--forget-before', flags.forgetBefore)!;
+  const [policy, identities] = [policyOf(flags), await identitiesIn(flags)];
+  const folders = await onBackup(place, `verifying the base in ${place}`, async (work) => {
+    const opened = await Place.open(work.store, policy, identities);
+    const chain = await Chain.of(opened, opened.newest, from);
+    if (chain.hasUnsignedBase)
+      work.onWarning(
+        'the cluster has not archived up to this base: without these folders a restore lacks history that the servers still have',
+      );
+    return foldersBefore(chain, work.onProgress);
+  });
+  console.error(
+    `${folders.length} folders of ${place} may be deleted, in this order; nothing was deleted`,
+  );
+  if (flags.json) console.log(toJson({ folders }));
+  else for (const folder of folders) console.log(folder);
+}
+
+function show(place: string, { horizon, about: { kept } }: Base, { json }: BaseFlags): void {
+  const { epoch, idsFromMs, idsToMs } = horizon;
+  const time = timeText(horizon.time);
+  const codes = horizon.rules
+    .filter(({ accountFrom, accountTo }) => accountFrom === 0 && accountTo === ACCOUNT_END_MAX)
+    .map(({ codeFrom, codeTo, since }) => {
+      const range = codeFrom === codeTo ? codeFrom : `${codeFrom}-${codeTo}`;
+      return `${range}${since === '0' ? '' : ` (after ${timeText(since)})`}`;
+    });
+  const [from, to] = [idsFromMs, idsToMs].map((ms) => new Date(ms).toISOString());
+  if (json) console.log(toJson({ ok: true, epoch, time, kept, horizon }));
+  else
+    console.log(`${place}: the base of ${time}, epoch ${epoch}, has ${kept.accounts} accounts, ${kept.rows} rows of transfers and ${kept.ids} ids
+It keeps unresolved pending transfers, the history of the bank's loans, and the codes ${codes.join(', ')}.
+It retires ${idsToMs > idsFromMs ? `the ids from ${from} to ${to}` : 'no ids'}.`);
+}

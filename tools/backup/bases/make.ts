@@ -1,0 +1,203 @@
+import { kindAt } from '../../../ledger/audit/log.ts';
+import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../../../ledger/audit-layout.ts';
+import { KEEP_RULES_MAX, type KeepRule } from '../../../ledger/horizon.ts';
+import { AccountWord } from '../../../ledger/layout.ts';
+import { readU64 } from '../../../ledger/words.ts';
+import { type BooksChunk, COPY_ROW_WORDS, CopyTable } from '../../../server/core/books/copy.ts';
+import { asciiText, encodeState } from '../../../server/core/catch-up/state-text.ts';
+import { EvenkeelError } from '../../../server/core/error.ts';
+import { type ClusterHorizon, horizonRefusal } from '../../../server/core/registry/horizon.ts';
+import { CopyReader } from '../../../server/node/books/copy/reader.ts';
+import { BASE_FORMAT, Base, type BaseAbout, type BasePlan, hashOf } from '../base.ts';
+import { Chain } from '../chain.ts';
+import { bytesOf64, Cut, fingerprintOf } from '../cut.ts';
+import { basesTo, type CutPoint, isUpTo, lineTo, type NamedCut } from '../cuts.ts';
+import { otherRecipients } from '../errors.ts';
+import { type Recipients, shortKey } from '../keys.ts';
+import { lastCut } from '../last-cut.ts';
+import type { Place } from '../place.ts';
+import { buildUnits, inWorkFolder } from '../replay/threads.ts';
+import type { BuiltUnit } from '../replay/unit.ts';
+import { BaseWriter, type Listeners } from './write.ts';
+
+type Kept = Omit<KeepRule, 'since'>;
+
+export interface BaseOptions extends Listeners {
+  /** The base is made at the last cut up to this point. */
+  readonly before: CutPoint;
+  /** It is made from this base. With null one is chosen. */
+  readonly from: CutPoint;
+  /** These rules are added to those of the base before. */
+  readonly rules: readonly Kept[];
+  /** No further ids are retired. */
+  readonly keepsIds: boolean;
+  readonly recipients?: Recipients | undefined;
+}
+
+const DAY_MS = 86_400_000;
+const NS_PER_MS = 1_000_000n;
+/** A file ends once it has so many bytes, before compression. */
+const FILE_BYTES = 8 << 20;
+
+/**
+ * Adds a base to a backup, from its cuts alone. Throws `no_cut`, `ids_not_timed` and `too_many_rules`,
+ * and as a chain and a restore do.
+ */
+export async function makeBase(place: Place, options: BaseOptions): Promise<Base> {
+  const { recipients, onProgress } = options;
+  const { readers } = await lastCut(place.store, recipients?.keys ?? []);
+  const { chain, cut, former, rules } = await startOf(place, options);
+  const left = (await place.readersOf(place.newest)).find((key) => !readers.includes(key));
+  if (left !== undefined)
+    throw otherRecipients(`${shortKey(left)} could not restore from this base`, 'give it too');
+  const plan = await planOf(chain, former, rules, options.keepsIds);
+  const erasures = await chain.erasures(options.onWarning);
+  return inWorkFolder(async (folder) => {
+    const built = await buildUnits(chain, { folder, erasures, onProgress }, () => ({ plan }));
+    if (!options.keepsIds) assertTimedIds(built);
+    const writer = new BaseWriter(place.store, chain.last, recipients);
+    const counts = new Map<number, number>();
+    const units: BaseAbout['units'] = [];
+    for (const { unit, file } of built) {
+      const reader = new CopyReader(file, null, null);
+      const files: string[] = [];
+      try {
+        for (const chunks of inFiles(reader.chunks())) {
+          for (const { table, rows } of chunks)
+            counts.set(table, (counts.get(table) ?? 0) + rows.length / COPY_ROW_WORDS[table]!);
+          await writer.putChunks(unit, files.push(hashOf(chunks)), chunks);
+          onProgress(chain.records, chain.records);
+        }
+      } finally {
+        reader.close();
+      }
+      const state = asciiText(encodeState({ state: reader.offer.state, parts: false }));
+      units.push({ state, files });
+    }
+    const ends = chain.last.about.units.map(({ root }, i) => {
+      return { row: `${built[i]!.row}`, root: bytesOf64(root).toString('hex') };
+    });
+    const count = (table: number): number => counts.get(table) ?? 0;
+    const { accounts, keptTransfers, keptIds } = CopyTable;
+    const about: BaseAbout = {
+      format: BASE_FORMAT,
+      cut: fingerprintOf(chain.last.texts.manifest),
+      from: chain.base && { epoch: chain.base.epoch, hash: chain.base.horizon.baseHash },
+      horizon: { ...plan, units: ends },
+      kept: { accounts: count(accounts), rows: count(keptTransfers), ids: count(keptIds) },
+      units,
+    };
+    const text = Buffer.from(`${JSON.stringify(about, null, 2)}\n`);
+    const files = place.filesOf(cut);
+    await writer.finish(files, text, readers);
+    return new Base(files, new Cut(writer.folder, chain.last.texts), text, about);
+  });
+}
+
+/**
+ * A base starts from the one before. But if the cluster has not adopted that one, and it has dropped
+ * what is now to be kept, the base starts where a restore would.
+ */
+async function startOf(
+  place: Place,
+  { before, from, rules: given, keepsIds }: BaseOptions,
+): Promise<{ chain: Chain; cut: NamedCut; former?: ClusterHorizon | undefined; rules: Kept[] }> {
+  const { newest, finished } = place;
+  const adopted = (await Cut.read(place.filesOf(newest), newest)).about.registry.horizon;
+  const after = adopted?.epoch ?? 0;
+  const cut = lineTo(finished, newest).findLast((one) => one.epoch > after && isUpTo(one, before));
+  const previous = cut && basesTo(finished, cut).findLast(({ epoch }) => epoch < cut.epoch);
+  const start = cut && (from === null ? (previous?.epoch ?? 0) : place.epochOf(from, cut));
+  if (cut === undefined || start === undefined || start >= cut.epoch) {
+    const text = `no_cut: ${place.store.name} has no such cut after epoch ${start ?? after}; 'evenkeel backup --list' shows all`;
+    throw new EvenkeelError('no_cut', text);
+  }
+  let chain = await Chain.of(place, cut, { epoch: start }, adopted);
+  const last = chain.base?.horizon;
+  const rules = [...(last?.rules ?? []), ...given];
+  const fits =
+    last === undefined ||
+    (given.every((rule) => covers(last.rules, rule)) &&
+      (!keepsIds || last.idsToMs === (adopted?.idsToMs ?? last.idsFromMs)) &&
+      horizonRefusal(last, adopted ?? null, last.units.length) === null);
+  if (!fits && from === null) {
+    const epoch = Math.min(start, place.epochOf('horizon', cut, after));
+    chain = await Chain.of(place, cut, { epoch }, adopted);
+  }
+  return { chain, cut, former: chain.base?.horizon ?? adopted, rules };
+}
+
+async function planOf(
+  chain: Chain,
+  former: ClusterHorizon | undefined,
+  wanted: readonly Kept[],
+  keepsIds: boolean,
+): Promise<BasePlan> {
+  const { epoch, time } = chain.last.about;
+  const ms = Date.parse(time);
+  const rules = [...(former?.rules ?? [])];
+  for (const rule of wanted) {
+    if (!covers(rules, rule)) rules.push({ ...rule, since: former?.time ?? '0' });
+  }
+  if (rules.length > KEEP_RULES_MAX) {
+    const text = `too_many_rules: a base keeps at most ${KEEP_RULES_MAX} ranges of codes, and this one would have ${rules.length}; join some`;
+    throw new EvenkeelError('too_many_rules', text);
+  }
+  const idsFromMs = former?.idsFromMs ?? Math.max(0, (await firstAccountMs(chain, ms)) - DAY_MS);
+  const idsToMs = Math.max(former?.idsToMs ?? idsFromMs, keepsIds ? 0 : ms - DAY_MS);
+  // A cut's time is in milliseconds, and no seal may be later than the horizon.
+  return { epoch, time: `${BigInt(ms + 1) * NS_PER_MS - 1n}`, idsFromMs, idsToMs, rules };
+}
+
+function covers(
+  rules: readonly Kept[],
+  { accountFrom, accountTo, codeFrom, codeTo }: Kept,
+): boolean {
+  return rules.some(
+    (rule) =>
+      rule.accountFrom <= accountFrom &&
+      rule.accountTo >= accountTo &&
+      rule.codeFrom <= codeFrom &&
+      rule.codeTo >= codeTo,
+  );
+}
+
+/** Gives `latest` if there is no account. */
+async function firstAccountMs(chain: Chain, latest: number): Promise<number> {
+  const firstIn = async (unit: number): Promise<number> => {
+    for await (const { records } of chain.blocksOf(unit)) {
+      for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+        if (kindAt(records, at) !== RECORD_KIND.account) continue;
+        return Number(
+          readU64(records, at + AuditRecordWord.body + AccountWord.timestamp) / NS_PER_MS,
+        );
+      }
+    }
+    return latest;
+  };
+  let first = latest;
+  for (const unit of chain.units) first = Math.min(first, await firstIn(unit));
+  return first;
+}
+
+/** Retiring saves nothing then, and would still refuse the random ids that fall into its range. */
+function assertTimedIds(built: readonly BuiltUnit[]): void {
+  const ids = built.reduce((sum, unit) => sum + unit.ids, 0);
+  const others = built.reduce((sum, unit) => sum + unit.untimedIds, 0);
+  if (2 * others <= ids) return;
+  const text = `ids_not_timed: ${others} of ${ids} transfer ids don't begin with their time, so retiring ids would save little, and refuse some new ones by chance; give --keep-ids`;
+  throw new EvenkeelError('ids_not_timed', text);
+}
+
+function* inFiles(chunks: Iterable<BooksChunk>): Generator<BooksChunk[]> {
+  const file: BooksChunk[] = [];
+  let bytes = 0;
+  for (const chunk of chunks) {
+    if (chunk.rows.length > 0) file.push(chunk);
+    bytes += chunk.rows.byteLength;
+    if (bytes < FILE_BYTES) continue;
+    yield file.splice(0);
+    bytes = 0;
+  }
+  if (file.length > 0) yield file;
+}

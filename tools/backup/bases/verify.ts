@@ -1,0 +1,138 @@
+import { createHash, type Hash, hash } from 'node:crypto';
+import { KEPT_ID_WORDS } from '../../../server/core/books/base.ts';
+import { type BooksChunk, type BooksState, CopyTable } from '../../../server/core/books/copy.ts';
+import type { ClusterHorizon } from '../../../server/core/registry/horizon.ts';
+import { CopyReader } from '../../../server/node/books/copy/reader.ts';
+import { type Base, chunksIn, erasing } from '../base.ts';
+import { Chain } from '../chain.ts';
+import { basesTo, type CutPoint } from '../cuts.ts';
+import { baseDiffers, noBase } from '../errors.ts';
+import type { Place } from '../place.ts';
+import { buildUnits, inWorkFolder } from '../replay/threads.ts';
+
+type OnProgress = (done: number, total: number) => void;
+
+/**
+ * Checks each base along a chain against its seal. `isDeep` also makes each anew and compares, unless
+ * the chain lacks the cuts before it. Gives their numbers, and throws `base_differs`.
+ */
+export async function verifyBases(
+  chain: Chain,
+  isDeep: boolean,
+  onProgress: OnProgress,
+): Promise<{ bases: number; remade: number }> {
+  const { place, last } = chain;
+  const start = chain.base?.epoch ?? 0;
+  const named = basesTo(place.finished, place.choose({ epoch: last.about.epoch }));
+  const epochs = new Set(named.map(({ epoch }) => epoch).filter((epoch) => epoch >= start));
+  let remade = 0;
+  for (const epoch of epochs) {
+    const base = await chain.baseAt(epoch);
+    await checkBase(chain, base, onProgress);
+    const { from } = base.about;
+    const isThere = from === null ? start === 0 : epochs.has(from.epoch);
+    if (!isDeep || !isThere) continue;
+    const former = from && (await place.baseAt(from.epoch, [], from.hash));
+    await remake(chain.between(former, base), base, onProgress);
+    remade += 1;
+  }
+  return { bases: epochs.size, remade };
+}
+
+/**
+ * Finds the newest base up to a point, and checks it and all `records` between the cluster's present
+ * horizon and it. A base that is not later than that horizon is given unchecked. Throws `no_base`,
+ * `base_differs`, and as a chain does.
+ */
+export async function verifiedBase(
+  place: Place,
+  point: CutPoint,
+  present: ClusterHorizon | null,
+  onProgress: OnProgress,
+): Promise<{ base: Base; clusterId: string; records: number }> {
+  const { newest, finished } = place;
+  const epoch = place.epochOf(point, newest);
+  const after = Math.min(epoch, present?.epoch ?? 0);
+  const start = basesTo(finished, newest).some((base) => base.epoch === after) ? after : 0;
+  const chain = await Chain.of(place, place.choose({ epoch }), { epoch: start }, present);
+  const base = await chain.baseAt(epoch);
+  if (after < epoch) {
+    await chain.verify(onProgress);
+    await checkBase(chain, base, onProgress);
+  }
+  return { base, clusterId: chain.last.about.cluster, records: chain.records };
+}
+
+/** Checks the chain's base, and gives the folders that nothing from it on needs, oldest first. */
+export async function foldersBefore(chain: Chain, onProgress: OnProgress): Promise<string[]> {
+  const { base, place, last } = chain;
+  if (base === null) return [];
+  const horizon = last.about.registry.horizon?.epoch;
+  if (horizon !== undefined && horizon < base.epoch) {
+    const what = `the cluster has archived only up to epoch ${horizon}, and needs the cuts from there on`;
+    throw noBase(what, `give ${horizon}, or archive up to this base and back up first`);
+  }
+  await checkBase(chain, base, onProgress);
+  const older = place.listed.filter(({ epoch, isBase }) => epoch + Number(isBase) <= base.epoch);
+  return older.map(({ folder }) => folder);
+}
+
+async function checkBase(chain: Chain, base: Base, onProgress: OnProgress): Promise<void> {
+  await inWorkFolder((folder) =>
+    buildUnits(chain.between(base, base), { folder, onProgress }, () => null),
+  );
+}
+
+async function remake(chain: Chain, base: Base, onProgress: OnProgress): Promise<void> {
+  await inWorkFolder(async (folder) => {
+    const built = await buildUnits(chain, { folder, onProgress }, () => ({ plan: base.horizon }));
+    for (const { unit, file } of built) {
+      const reader = new CopyReader(file, null, null);
+      const [made, stored] = [new Digest(reader.offer.state), new Digest(base.stateOf(unit))];
+      try {
+        made.add(reader.chunks());
+      } finally {
+        reader.close();
+      }
+      for await (const one of base.filesOf(unit)) stored.add(chunksIn(one));
+      if (made.finish() === stored.finish()) continue;
+      throw baseDiffers(base.cut.folder, `unit ${unit} is not what its records lead to`);
+    }
+  });
+}
+
+/** Hashes a snapshot, whatever the sizes of its chunks, the order of its ids, and its erased texts. */
+class Digest {
+  readonly #state: string;
+  readonly #tables = new Map<number, Hash>();
+  #ids = 0n;
+
+  constructor(state: BooksState) {
+    const fields = Object.entries({ ...state, index: 0 });
+    this.#state = fields
+      .map(([name, value]) => `${name} ${String(value)}`)
+      .sort()
+      .join();
+  }
+
+  add(chunks: Iterable<BooksChunk>): void {
+    for (const { table, rows } of chunks) {
+      if (table === CopyTable.keptIds) this.#addIds(rows);
+      else if (rows.length > 0) {
+        const sum = this.#tables.get(table) ?? createHash('sha256');
+        this.#tables.set(table, sum.update(erasing({ table, rows }, () => true).rows));
+      }
+    }
+  }
+
+  finish(): string {
+    const tables = [...this.#tables].map(([table, sum]) => `${table} ${sum.digest('hex')}`);
+    return [this.#state, this.#ids, ...tables.sort()].join();
+  }
+
+  #addIds(rows: Uint32Array): void {
+    for (let at = 0; at < rows.length; at += KEPT_ID_WORDS) {
+      this.#ids += BigInt(`0x${hash('sha512', rows.subarray(at, at + KEPT_ID_WORDS))}`);
+    }
+  }
+}

@@ -1,0 +1,132 @@
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
+import { RESTORE_WORKER } from '../../../package/files.ts';
+import { EvenkeelError } from '../../../server/core/error.ts';
+import { horizonOfUnit } from '../../../server/core/registry/horizon.ts';
+import { booksFile, lockToWrite } from '../../../server/node/books/file/connection.ts';
+import type { Chain } from '../chain.ts';
+import { restoreFailed } from '../errors.ts';
+import type { BuiltUnit, UnitPart, UnitTask } from './unit.ts';
+import type { FromBuild, ToBuild } from './worker.ts';
+
+export interface BuildOptions {
+  /** The files are made in this folder. */
+  readonly folder: string;
+  readonly clusterId?: string;
+  /** These are of `Chain.erasures`. */
+  readonly erasures?: readonly Uint32Array[][];
+  /** This may throw, which ends the work. */
+  readonly onProgress: (done: number, total: number) => void;
+}
+
+/** `onProgress` is called this often while a thread works on one thing. */
+const TICK_MS = 200;
+const WORK_PREFIX = 'evenkeel-base-';
+
+/**
+ * Makes the books of all units of a chain, in a thread for each core. This thread reads the backup,
+ * one file ahead of each. Fails as the chain does, and with `base_differs` and `restore_failed`.
+ */
+export async function buildUnits(
+  chain: Chain,
+  { folder, clusterId = chain.last.about.cluster, erasures, onProgress }: BuildOptions,
+  goalOf: (unit: number) => UnitTask['goal'],
+): Promise<BuiltUnit[]> {
+  const { base, units, last, records } = chain;
+  const built: BuiltUnit[] = [];
+  let done = 0;
+  const taskOf = (unit: number): UnitTask => ({
+    unit,
+    clusterId,
+    file: booksFile(folder, unit),
+    end: last.about.units[unit - 1]!,
+    erasures: erasures?.[unit - 1] ?? [],
+    goal: goalOf(unit),
+    base: base && {
+      folder: base.cut.folder,
+      end: base.cut.about.units[unit - 1]!,
+      state: base.stateOf(unit),
+      horizon: horizonOfUnit(base.horizon, unit).words,
+    },
+  });
+  async function* partsOf(unit: number): AsyncGenerator<UnitPart> {
+    if (base !== null) yield* base.filesOf(unit);
+    yield* chain.partsOf(unit);
+  }
+  const work = async (thread: BuildThread): Promise<void> => {
+    const add = async (unit: number, part: ToBuild): Promise<void> => {
+      const records = (await thread.ask(unit, part)) as number;
+      done += records;
+    };
+    for (let unit = units.shift(); unit !== undefined; unit = units.shift()) {
+      const parts = partsOf(unit);
+      for (let part: ToBuild | undefined = taskOf(unit); part !== undefined; ) {
+        const [next] = await Promise.all([parts.next(), add(unit, part)]);
+        part = next.value as UnitPart | undefined;
+      }
+      onProgress(done, records);
+      built[unit - 1] = (await thread.ask(unit, null)) as BuiltUnit;
+    }
+  };
+  const length = Math.min(units.length, availableParallelism());
+  const threads = Array.from({ length }, () => new BuildThread());
+  const { promise: stopped, reject } = Promise.withResolvers<never>();
+  const tick = () => void Promise.try(onProgress, done, records).catch(reject);
+  const timer = setInterval(tick, TICK_MS);
+  try {
+    await Promise.race([Promise.all(threads.map(work)), stopped]);
+    return built;
+  } finally {
+    clearInterval(timer);
+    await Promise.all(threads.map((thread) => thread.close()));
+  }
+}
+
+class BuildThread {
+  readonly #stop = new Int32Array(new SharedArrayBuffer(4));
+  readonly #worker = new Worker(RESTORE_WORKER, { workerData: this.#stop });
+  #answered: Promise<[FromBuild]> | null = null;
+
+  async ask(unit: number, message: ToBuild): Promise<number | BuiltUnit> {
+    const failed = (error: unknown) => restoreFailed(`no books of unit ${unit} were made`, error);
+    if (this.#stop[0] !== 0) throw failed(new Error('the work has ended'));
+    this.#worker.postMessage(message);
+    this.#answered = once(this.#worker, 'message') as Promise<[FromBuild]>;
+    const [answer] = await this.#answered.catch((error: unknown) => Promise.reject(failed(error)));
+    if ('result' in answer) return answer.result;
+    throw answer.code === null ? failed(answer) : new EvenkeelError(answer.code, answer.message);
+  }
+
+  /** Terminating a thread within a call of SQLite can abort the process, so it is asked to stop first. */
+  async close(): Promise<void> {
+    Atomics.store(this.#stop, 0, 1);
+    await this.#answered?.catch(() => {});
+    await this.#worker.terminate();
+  }
+}
+
+/** Lends a folder for temporary books. It first removes those that killed runs have left. */
+export async function inWorkFolder<T>(work: (folder: string) => Promise<T>): Promise<T> {
+  for (const name of readdirSync(tmpdir()).filter((name) => name.startsWith(WORK_PREFIX))) {
+    const left = join(tmpdir(), name);
+    try {
+      // A run locks its folder before it makes any books.
+      if (!readdirSync(left).some((file) => file.endsWith('.sqlite'))) continue;
+      lockToWrite(join(left, 'run')).close();
+      rmSync(left, { recursive: true });
+    } catch {
+      // The folder is in use, or belongs to another user.
+    }
+  }
+  const folder = mkdtempSync(join(tmpdir(), WORK_PREFIX));
+  const lock = lockToWrite(join(folder, 'run'));
+  try {
+    return await work(folder);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+    lock.close();
+  }
+}

@@ -1,0 +1,193 @@
+import { randomInt } from 'node:crypto';
+import { Hasher } from '../../../ledger/audit/hasher.ts';
+import { AUDIT_RECORD_WORDS } from '../../../ledger/audit-layout.ts';
+import { Erasures } from '../../../ledger/backup/notes.ts';
+import { Rebuild } from '../../../ledger/backup/rebuild.ts';
+import type { Fold } from '../../../ledger/fold.ts';
+import { Horizon } from '../../../ledger/horizon.ts';
+import { RuleVersion, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import { hasOwnId } from '../../../ledger/leg.ts';
+import type { CrossingRows } from '../../../ledger/state/channels.ts';
+import { newBase } from '../../../server/node/books/copy/new-base.ts';
+import { CopyWriter } from '../../../server/node/books/copy/writer.ts';
+import { CheckedFile } from '../../../server/node/books/file/checked-file.ts';
+import { prepareFile } from '../../../server/node/books/file/connection.ts';
+import { BooksReader } from '../../../server/node/books/read/reader.ts';
+import { verifyBooks } from '../../../server/node/books/verify/verify.ts';
+import { BooksWriter } from '../../../server/node/books/write/writer.ts';
+import { type BaseFile, type BasePlan, chunksIn, erasing } from '../base.ts';
+import { bytesOf64 } from '../cut.ts';
+import { baseDiffers, restoreFailed } from '../errors.ts';
+import { ChainCheck, type CutPart } from '../unit-records.ts';
+import { checkSeal, pendingRowsOf, type UnitBase } from './from-base.ts';
+
+export interface UnitTask {
+  readonly unit: number;
+  readonly clusterId: string;
+  readonly file: string;
+  readonly base: UnitBase | null;
+  /** The unit's log ends here. */
+  readonly end: UnitBase['end'];
+  readonly erasures: readonly Uint32Array[];
+  /** The books are for a new cluster, or become a base. With null their base is only checked. */
+  readonly goal:
+    | { readonly crossings: CrossingRows; readonly membership: Uint8Array }
+    | { readonly plan: BasePlan }
+    | null;
+}
+
+/** The files of the base come first. */
+export type UnitPart = BaseFile | CutPart;
+
+export interface BuiltUnit {
+  readonly unit: number;
+  readonly file: string;
+  readonly index: number;
+  readonly keyGeneration: number;
+  /** A new base has this last row. It has added so many ids, and some don't begin with their time. */
+  readonly row: bigint;
+  readonly ids: number;
+  readonly untimedIds: number;
+}
+
+const DAY_MS = 86_400_000;
+const hasher = new Hasher();
+
+/** Makes one unit's books of a base and the cuts after it. After a failure the thread must end. */
+export class UnitBuild {
+  readonly #task: UnitTask;
+  readonly #copy: CopyWriter | null;
+  readonly #check: ChainCheck;
+  readonly #erasures: Erasures;
+  readonly #erased: Uint32Array[] = [];
+  readonly #counts = { ids: 0, untimedIds: 0 };
+  #books: { readonly rebuild: Rebuild; readonly writer: BooksWriter } | null = null;
+
+  static async begin(task: UnitTask): Promise<UnitBuild> {
+    const copy = task.base && (await CopyWriter.begin({ ...task, kind: 'build', own: null }));
+    return new UnitBuild(task, copy);
+  }
+
+  private constructor(task: UnitTask, copy: CopyWriter | null) {
+    this.#task = task;
+    this.#copy = copy;
+    this.#check = new ChainCheck(hasher, task.unit);
+    this.#erasures = new Erasures(task.end.size, task.erasures);
+  }
+
+  /** Gives the number of records that the part has added. */
+  add(part: UnitPart): number {
+    if ('hash' in part) return this.#addToBase(part);
+    this.#books ??= this.#open();
+    const { rebuild, writer } = this.#books;
+    const block = this.#check.add(part);
+    if (block === null) return 0;
+    const fold = rebuild.add(block);
+    this.#countIds(fold);
+    writer.commit(fold);
+    writer.keepUpWal();
+    return block.records.length / AUDIT_RECORD_WORDS;
+  }
+
+  /** `onStep` may throw, which ends the work. */
+  finish(onStep: () => void): BuiltUnit {
+    const { unit, file, end, goal } = this.#task;
+    const { rebuild, writer } = this.#books ?? this.#open();
+    this.#check.finish();
+    const plan = goal !== null && 'plan' in goal ? goal.plan : null;
+    let fold: Fold | undefined;
+    if (plan !== null) {
+      const rules = plan.rules.map((rule) => ({ ...rule, since: BigInt(rule.since) }));
+      fold = rebuild.finishAt({
+        ...plan,
+        time: BigInt(plan.time),
+        root: bytesOf64(end.root),
+        rules,
+      });
+    } else if (goal !== null && 'crossings' in goal)
+      fold = rebuild.finish(goal.crossings, goal.membership);
+    if (fold !== undefined) writer.commit(fold);
+    if (plan !== null) {
+      for (const chunk of newBase(file, bytesOf64(end.saltKey))) {
+        writer.addToBase(chunk);
+        onStep();
+      }
+      for (; !writer.prune(); onStep()) writer.keepUpWal();
+    }
+    writer.close();
+    if (plan === null) this.#verify(onStep);
+    const { throughIndex: index = 0, keyGeneration = 0, horizon } = fold ?? {};
+    const row = horizon === undefined ? 0n : new Horizon(horizon).row;
+    return { unit, file, index, keyGeneration, row, ...this.#counts };
+  }
+
+  #addToBase(file: BaseFile): 0 {
+    const leaf = this.#task.base!.end.size - 1;
+    const isGone = (note: Uint32Array): boolean =>
+      this.#erasures.cover(note, leaf) && this.#erased.push(note.slice()) > 0;
+    for (const chunk of chunksIn(file)) this.#ofBase(() => this.#copy!.add(erasing(chunk, isGone)));
+    return 0;
+  }
+
+  #open(): { rebuild: Rebuild; writer: BooksWriter } {
+    const { unit, file, clusterId, base } = this.#task;
+    if (base === null) prepareFile(file, unit, clusterId);
+    const rebuild =
+      base === null
+        ? new Rebuild(unit, randomInt(2 ** 31), this.#erasures)
+        : this.#ofBase(() => this.#startAt(base));
+    // Years of records may be of older rules, whose formats are many times slower to write.
+    return { rebuild, writer: new BooksWriter(file, unit, { formatRules: RuleVersion.last }) };
+  }
+
+  #startAt(base: UnitBase): Rebuild {
+    const { unit, file } = this.#task;
+    this.#copy!.finish(base.state);
+    const [checked, reader] = [new CheckedFile(file), new BooksReader(file)];
+    checkSeal(checked, hasher, base);
+    const rebuild = new Rebuild(unit, randomInt(2 ** 31), this.#erasures, {
+      image: reader.image(),
+      size: base.end.size,
+      pending: pendingRowsOf(checked),
+      erased: this.#erased,
+    });
+    reader.close();
+    checked.database.close();
+    return rebuild;
+  }
+
+  /** All failures but those of the disk are the base's. */
+  #ofBase<T>(work: () => T): T {
+    try {
+      return work();
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (/^(E[A-Z]+$|SQLITE_(FULL|IOERR|CANTOPEN))/.test(`${code}`)) throw error;
+      throw baseDiffers(this.#task.base!.folder, `unit ${this.#task.unit}: ${message}`, error);
+    }
+  }
+
+  #verify(onStep: () => void): void {
+    const { unit, file, base, goal } = this.#task;
+    const { difference } = verifyBooks(file, onStep);
+    if (difference === null) return;
+    const { table, row, expected, found } = difference;
+    const why = `${table} ${row} should be ${expected}, and is ${found}`;
+    if (goal === null) throw baseDiffers(base!.folder, `unit ${unit}: ${why}`);
+    throw restoreFailed(`the books of unit ${unit} don't verify`, new Error(why));
+  }
+
+  /** An id that names a day may be of any day. */
+  #countIds({ transfers }: Fold): void {
+    const { goal } = this.#task;
+    if (goal === null || !('plan' in goal)) return;
+    const [from, to] = [goal.plan.idsFromMs, Number(goal.plan.time) / 1e6 + DAY_MS];
+    for (let at = 0; at < transfers.length; at += TRANSFER_ROW_WORDS) {
+      if (!hasOwnId(transfers, at)) continue;
+      const ms = transfers[at + 3]! * 0x1_0000 + (transfers[at + 2]! >>> 16);
+      const isTimed = ms > 0 && ((ms >= from && ms <= to) || ms % DAY_MS === 0);
+      this.#counts.ids += 1;
+      if (!isTimed) this.#counts.untimedIds += 1;
+    }
+  }
+}
