@@ -133,7 +133,10 @@ function logged({ unit, books, plain }: UnitUnderTest, reader: BooksReader): Uni
       return row instanceof Uint32Array ? rowTime(row) : null;
     },
     base: () => null,
-    handleOf: (id) => plain.findAccount(idWords(id), 0),
+    handleOf(id) {
+      const handle = plain.findAccount(idWords(id), 0);
+      return handle < 0 ? null : handle;
+    },
     notes: new MadeUpNotes(),
     requestedAt: (timestamps) => reader.requestedAt(timestamps),
     transfersAfter: (time) => books.transfers().filter((row) => rowTime(row) > time).length,
