@@ -5,10 +5,12 @@ import { serversOf } from '../../config/servers.ts';
 import type { ExportHost } from './export-thread.ts';
 import type { ExportsOptions } from './exports.ts';
 
-/** A holder that has not been heard for this long is asked last, and not waited for. */
+/** A holder that has not been heard for this long is asked last. */
 const SILENT_MS = 3_000;
 /** A holder may take this long for a piece. The command gives up soon after. */
 const PIECE_MS_MAX = 100_000;
+/** A silent one gets less, but enough that a stall of either server does not end a long backup. */
+const SILENT_PIECE_MS_MAX = 10_000;
 const LOOK_MS = 500;
 
 /** Connects the thread of one export to its server. `close` ends the call to a holder. */
@@ -50,10 +52,10 @@ export function hostOf({ config, core, calls }: ExportsOptions): ExportHost & { 
     },
     async receive() {
       const { server, ending, pieces } = call;
-      const untilMs = performance.now() + PIECE_MS_MAX;
+      const startMs = performance.now();
       const timer = setInterval(() => {
-        if (isSilent(server) || performance.now() > untilMs)
-          ending.abort(new Error('it is silent'));
+        const limitMs = isSilent(server) ? SILENT_PIECE_MS_MAX : PIECE_MS_MAX;
+        if (performance.now() - startMs > limitMs) ending.abort(new Error('it is silent'));
       }, LOOK_MS).unref();
       const { done, value } = await pieces.next().finally(() => clearInterval(timer));
       // As a view, the bytes would take all of their buffer along to the thread.
