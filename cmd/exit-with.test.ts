@@ -131,3 +131,8 @@ it.each([
     requestNumber: 12,
   });
 });
+
+it("gives the code of an export that a server refuses as 'archived'", () => {
+  const refused = new FailedError('archived: it is old', { cause: new Error('status 9') });
+  expect(errorText(refused)).toBe('evenkeel: archived: it is old');
+});

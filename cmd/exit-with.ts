@@ -139,7 +139,7 @@ function factsOf(error: unknown): ErrorFacts {
 }
 
 /** Servers begin the text of a refusal with its reason, as in `member_exists: server 1 is...`. */
-const REASON = /^(?:\[\w+\] )?([a-z]+(?:_[a-z]+)+|unauthenticated): /;
+const REASON = /^(?:\[\w+\] )?([a-z]+(?:_[a-z]+)+|unauthenticated|archived): /;
 
 function codeOf(error: unknown): string {
   if (isMisuse(error)) return 'wrong_usage';
