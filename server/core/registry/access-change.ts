@@ -1,4 +1,5 @@
 import { type Grants, grantsProblem, hasScope, holderProblem, type Role } from '../access/grant.ts';
+import { isoTime } from '../iso-time.ts';
 import { ERASED_IDS_MAX } from '../limits.ts';
 import { type LayoutChange, layoutChangeProblem } from '../placement/request.ts';
 import { type ClusterChange, changeProblem } from './cluster-change.ts';
@@ -154,7 +155,7 @@ export function describe(asked: RightsChange | Operation): string {
 
 function archiveText({ horizon, ignoredFeeds }: ArchiveOperation): string {
   const { time, epoch, baseHash, rules, idsFromMs, idsToMs } = horizon;
-  const ids = idsToMs > idsFromMs ? `ids up to ${new Date(idsToMs).toISOString()}` : 'no ids';
+  const ids = idsToMs > idsFromMs ? `ids up to ${isoTime(idsToMs)}` : 'no ids';
   const feeds = ignoredFeeds.length > 0 ? `, ignoring the feeds ${ignoredFeeds.join(', ')}` : '';
   return `delete the rows up to ${timeText(time)} (epoch ${epoch}, base ${baseHash}, ${rules.length} keep rules) from all servers and retire ${ids}${feeds}`;
 }

@@ -5,6 +5,7 @@ import {
   KEEP_RULES_MAX,
   type KeepRule,
 } from '../../../ledger/horizon.ts';
+import { isoTime } from '../iso-time.ts';
 
 /**
  * The horizon of all units (ledger/horizon.ts), as JSON: a base in a backup states it, the registry
@@ -40,7 +41,7 @@ export function horizonOfUnit(horizon: ClusterHorizon, unit: number): Horizon {
 }
 
 export function timeText(ns: string | bigint): string {
-  return new Date(Number(BigInt(ns) / 1_000_000n)).toISOString();
+  return isoTime(Number(BigInt(ns) / 1_000_000n));
 }
 
 /** Says why this is no valid horizon, or null. Throws TypeError if whole fields are missing. */
@@ -86,7 +87,7 @@ export function horizonRefusal(
 export function tooNearRefusal(ms: number, nowMs: number, days: number): HorizonRefusal | null {
   const latestMs = nowMs - days * 86_400_000;
   if (ms <= latestMs) return null;
-  const message = `a horizon must lie at least ${days} days back; give a time up to ${new Date(latestMs).toISOString()}`;
+  const message = `a horizon must lie at least ${days} days back; give a time up to ${isoTime(Math.max(0, Math.floor(latestMs)))}`;
   return { code: 'horizon_too_near', message };
 }
 

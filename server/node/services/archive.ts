@@ -38,7 +38,7 @@ export function archiveHandlers(deps: ServiceDeps) {
         if (!FEED_NAME.test(name))
           throw invalid(`name: must be 1 to ${FEED_NAME_CHARS_MAX} printable characters`);
         // No reader can speak for the feed of another.
-        const owner = caller.name === '' || caller.name === LOCAL ? '' : `${caller.name} `;
+        const owner = caller.name === '' || caller.name === LOCAL ? '' : `${caller.name}/`;
         await deps.archiving?.reportFeed(
           `${owner}${name}`,
           Number(beforeTimestamp / 1_000_000n),
