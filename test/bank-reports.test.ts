@@ -48,9 +48,7 @@ it('opens nothing if a server is too old for the chart', async () => {
   const { file } = await newBank();
   const charter = parseCharter({ ...file, name: 'too-early', ledger: 9_999, chart: CHART });
   const tooOld = new ClientError('failed_precondition', 'release_too_old: reference');
-  vi.spyOn(client, 'queryTransfers').mockImplementationOnce(async function* () {
-    yield* await Promise.reject<never[]>(tooOld);
-  });
+  vi.spyOn(client, 'transferPage').mockRejectedValueOnce(tooOld);
   await expect(openInstitution(client, charter)).rejects.toThrow('chart: a server is of an older');
   expect((await client.ledgers()).map(({ number }) => number)).not.toContain(9_999);
 });

@@ -2,6 +2,7 @@ import type { Account } from '../../client/index.ts';
 import { BorrowerCode, debitBalance, LaterBorrowerCode, siblingId } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
+import { accountPages } from '../days/accounts-at.ts';
 import type { Institution } from '../institution/institution.ts';
 import { Loan } from '../loans/loan.ts';
 import { pastDueOf } from './past-due.ts';
@@ -25,8 +26,6 @@ export interface LoanBook {
 }
 
 const BANDS_FROM = [0, 1, 31, 61, 91, 181];
-/** A longer page would keep a server from its customers for longer. */
-const PAGE_ROWS = 768;
 const UNITS_AT_ONCE = 16;
 
 /**
@@ -82,15 +81,10 @@ export async function loanBook(
   return { day: present.today, bands, writtenOff };
 }
 
-async function* pagesOf(
+function pagesOf(
   { client, ledger }: Institution,
   unit: number,
   code: number,
 ): AsyncGenerator<readonly Account[]> {
-  const query = { unit, ledger: ledger.number, code, limit: PAGE_ROWS };
-  for (let page = await client.accountPage(query); ; ) {
-    yield page.rows;
-    if (page.nextPageToken === null) return;
-    page = await client.accountPage({ ...query, pageToken: page.nextPageToken });
-  }
+  return accountPages(client, { unit, ledger: ledger.number, code });
 }

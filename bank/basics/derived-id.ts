@@ -90,6 +90,9 @@ export async function sendOnce(
       const { status } = results[at]!;
       if (status === 'id_already_failed') {
         if (attempt === 0) await assertOpen(client, name, member);
+      } else if (status === 'exists_archived') {
+        // The bank's own transfers with derived ids are never archived.
+        break;
       } else if (!status.startsWith('exists_with_') || (await hasRow(client, account, id))) {
         return results;
       } else break;

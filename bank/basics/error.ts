@@ -24,6 +24,8 @@ export type BankErrorCode =
   | 'written_off'
   | 'nothing_owed'
   | 'id_used'
+  | 'id_too_old'
+  | 'archived'
   | 'ids_taken'
   | 'release_too_old'
   | 'nothing_measured'

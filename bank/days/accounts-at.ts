@@ -1,4 +1,11 @@
-import type { Account } from '../../client/index.ts';
+import {
+  type Account,
+  type AccountQuery,
+  ArchivedError,
+  type EvenkeelClient,
+  TransferFlag,
+} from '../../client/index.ts';
+import { BorrowerCode, hasBankId } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { Institution } from '../institution/institution.ts';
@@ -7,29 +14,86 @@ import type { Institution } from '../institution/institution.ts';
 const PAGE_ROWS = 768;
 /** A runner reads this many units at once, and the others wait. */
 const UNITS_AT_ONCE = 16;
+const ACCOUNTS_AT_ONCE = 16;
 
 /**
  * Reads the institution's accounts, or those with one code, with their balances at the end of a closed
  * day. Each unit has a worker of its own, which waits for `take` before it reads on.
+ *
+ * Behind the horizon, posted balances are worked back from the present. Accounts whose rows are
+ * archived are left out, and the result has their codes. The accounts of loans are never among them.
  */
-export function forAccountsAt(
+export async function forAccountsAt(
   { client, diary, ledger, units }: Institution,
   { day, code }: { readonly day: Day; readonly code?: number },
   take: (accounts: readonly Account[]) => void | Promise<void>,
-): Promise<void> {
-  return inParallel(units, UNITS_AT_ONCE, async (unit) => {
+): Promise<ReadonlySet<number>> {
+  const archivedCodes = new Set<number>();
+  await inParallel(units, UNITS_AT_ONCE, async (unit) => {
     const at = await diary.cutOf(day, unit);
     const query = {
       unit,
-      at,
       ledger: ledger.number,
-      limit: PAGE_ROWS,
       ...(code !== undefined && { code }),
     };
-    for (let page = await client.accountPage(query); ; ) {
-      await take(page.rows);
-      if (page.nextPageToken === null) return;
-      page = await client.accountPage({ ...query, pageToken: page.nextPageToken });
+    async function* pages(): AsyncGenerator<readonly Account[]> {
+      let from = 0n;
+      try {
+        for await (const page of accountPages(client, { ...query, at })) {
+          yield page;
+          from = (page.at(-1)?.timestamp ?? from - 1n) + 1n;
+        }
+      } catch (error) {
+        if (!(error instanceof ArchivedError)) throw error;
+        for await (const page of accountPages(client, { ...query, from, to: at })) {
+          const accounts: Account[] = [];
+          await inParallel(page, ACCOUNTS_AT_ONCE, async ({ id, code: own }) => {
+            const isNeeded =
+              own === (code ?? BorrowerCode.principal) && hasBankId(id, ledger.number, own);
+            if (!isNeeded && archivedCodes.has(own)) return;
+            try {
+              accounts.push(await workedBack(client, id, unit, at));
+            } catch (cause) {
+              if (isNeeded || !(cause instanceof ArchivedError)) throw cause;
+              archivedCodes.add(own);
+            }
+          });
+          yield accounts;
+        }
+      }
     }
+    for await (const page of pages()) await take(page);
   });
+  return archivedCodes;
+}
+
+export async function* accountPages(
+  client: EvenkeelClient,
+  query: AccountQuery,
+): AsyncGenerator<readonly Account[]> {
+  for (let page = await client.accountPage({ ...query, limit: PAGE_ROWS }); ; ) {
+    yield page.rows;
+    if (page.nextPageToken === null) return;
+    page = await client.accountPage({ ...query, limit: PAGE_ROWS, pageToken: page.nextPageToken });
+  }
+}
+
+/** The newest rows come first, so that all pages together lead to the balances that the first one has. */
+async function workedBack(
+  client: EvenkeelClient,
+  id: bigint,
+  unit: number,
+  at: bigint,
+): Promise<Account> {
+  const query = { unit, from: at + 1n, reversed: true };
+  let page = await client.accountTransfers(id, query);
+  const account = { ...page.account };
+  for (;;) {
+    for (const { flags, debitAccountId, amount } of page.transfers) {
+      if ((flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) !== 0) continue;
+      account[debitAccountId === id ? 'debitsPosted' : 'creditsPosted'] -= amount;
+    }
+    if (page.nextPageToken === null) return account;
+    page = await client.accountTransfers(id, { ...query, pageToken: page.nextPageToken });
+  }
 }

@@ -17,6 +17,8 @@ export interface DayCheck {
   readonly loans: number;
   /** Each line tells people of something that does not add up. There must be none. */
   readonly wrong: readonly string[];
+  /** The day lies behind the horizon, and the sums of these codes could not be compared. */
+  readonly archivedCodes?: readonly number[];
 }
 
 /** A product's totals went through this day at the cut, and left so many parts for the next. */
@@ -37,7 +39,7 @@ export async function checkDay(
   const sums = new Map<number, bigint>();
   const spread = new Set<bigint>();
   const seen = { accounts: 0, loans: 0, owedParts: 0n };
-  await forAccountsAt(institution, { day }, async (accounts) => {
+  const archived = await forAccountsAt(institution, { day }, async (accounts) => {
     for (const account of accounts)
       sums.set(account.code, (sums.get(account.code) ?? 0n) + debitBalance(account));
     const loans = accounts.flatMap((account) => Loan.of(institution, account) ?? []);
@@ -55,7 +57,7 @@ export async function checkDay(
   const amount = (minor: bigint) => formatAmount(minor, institution.ledger.scale);
   const kept = (code: number) => balances.find((one) => one.code === code)?.balance ?? 0n;
   const codes = [...new Set([...sums.keys(), ...balances.map(({ code }) => code)])].filter(
-    (code) => code !== CLEARING,
+    (code) => code !== CLEARING && !archived.has(code),
   );
   const differing = codes.filter((code) => kept(code) !== (sums.get(code) ?? 0n));
   const chart = differing.length === 0 ? null : await chartOf(institution);
@@ -72,7 +74,8 @@ export async function checkDay(
     wrong.push(
       `accrued interest is ${amount(kept(OwnCode.accrued))}, and the loans owe ${amount(owedParts / UNIT_PARTS)} of it`,
     );
-  return { day, accounts: seen.accounts, loans: seen.loans, wrong };
+  const skipped = archived.size > 0 && { archivedCodes: [...archived].sort((a, b) => a - b) };
+  return { day, accounts: seen.accounts, loans: seen.loans, wrong, ...skipped };
 }
 
 /** Totals are booked after their days, perhaps long after, so each product's last one is looked for. */

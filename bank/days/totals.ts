@@ -1,4 +1,4 @@
-import { formatAmount, type Transfer } from '../../client/index.ts';
+import { ArchivedError, formatAmount, type Transfer } from '../../client/index.ts';
 import { BorrowerCode, hasBankId, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
@@ -108,8 +108,18 @@ export async function totalsOf(
 ): Promise<(Total & Pick<Transfer, 'timestamp'>)[]> {
   const ledger = institution.ledger.number;
   const accrued = institution.own('accrued');
-  const query = { ledger, code: TransferCode.total, userData128: pageKey(ledger, day) };
-  const rows = await Array.fromAsync(institution.client.queryTransfers(query));
+  const { client } = institution;
+  const query = { code: TransferCode.total, userData128: pageKey(ledger, day) };
+  const rows: Transfer[] = await Array.fromAsync(client.queryTransfers({ ...query, ledger })).catch(
+    async (error: unknown) => {
+      if (!(error instanceof ArchivedError)) throw error;
+      // Behind the horizon only the account leads to them.
+      const unit = institution.unitOf(accrued);
+      const from = await institution.startOf(day, unit);
+      const income = institution.own('interestIncome');
+      return Array.fromAsync(client.statement(income, { ...query, unit, from }));
+    },
+  );
   return rows
     .filter((row) => row.debitAccountId === accrued || row.creditAccountId === accrued)
     .map(({ userData32, userData64, amount, debitAccountId, timestamp }) => ({

@@ -1,8 +1,10 @@
 import {
   type AccountTransfersQuery,
+  ArchivedError,
   type EvenkeelClient,
   type Topology,
   type Transfer,
+  type TransferQuery,
   unitOfAccount,
 } from '../../client/index.ts';
 import { hasOwnId, OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
@@ -18,6 +20,7 @@ import {
   cutsOf,
   type Entry,
   pageKey,
+  SET_UP_PAGE,
   transferOf,
 } from './entries.ts';
 
@@ -32,6 +35,9 @@ export interface ClosedDay {
   /** The diary took the entry at this time. */
   readonly enteredTimestamp: bigint;
 }
+
+const SET_UP_CODES = ['opening', 'timeZone', 'terms', 'version'] as const;
+const DAY_CODES = ['closed', 'cut', 'closingBalance', 'worked'] as const;
 
 /** Every diary is in this unit, like all transfers between two spread accounts. */
 export function diaryUnitOf(units: Topology['units']): number {
@@ -59,7 +65,21 @@ export async function readPage(
   page: Day,
 ): Promise<Transfer[]> {
   const query = { ledger, userData64: pageKey(ledger, page) };
-  const found = await readFrom(unit, (where) => client.queryTransfers({ ...query, ...where }));
+  const read = (more: TransferQuery) =>
+    readFrom(unit, (where) => client.queryTransfers({ ...query, ...more, ...where }));
+  // Up to the horizon a search must name a code that is kept.
+  const around = async (horizon: bigint): Promise<Transfer[]> => {
+    try {
+      const codes = horizon === 0n ? [] : page === SET_UP_PAGE ? SET_UP_CODES : DAY_CODES;
+      const earlier = codes.map((code) => read({ code: TransferCode[code], to: horizon }));
+      const all = (await Promise.all([...earlier, read({ from: horizon + 1n })])).flat();
+      return all.sort((a, b) => Number(a.timestamp - b.timestamp));
+    } catch (error) {
+      if (error instanceof ArchivedError && error.horizon > horizon) return around(error.horizon);
+      throw error;
+    }
+  };
+  const found = await around(0n);
   // Any transfer may have such user data by chance.
   return found.filter(({ debitAccountId }) => hasOwnId(debitAccountId, ledger, OwnCode.diary));
 }

@@ -20,6 +20,7 @@ import {
   type BookedOrder,
   bookedBefore,
   isIdBooked,
+  isTaken,
   type Order,
   type OrderNote,
   type Receipt,
@@ -217,7 +218,7 @@ function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Receipt> 
     const results = await sendInTurn(loan, turn, transfers, chain.mark).catch(tooOldFor('note'));
     if (results === null) return null;
     const { status, timestamp } = results[0]!;
-    if (status.startsWith('exists')) return again();
+    if (isTaken(status)) return again();
     const isBooked = isWithinLimits(what, head.id, results);
     return isBooked ? { isNew: true, timestamp, transfers, day: chain.day } : null;
   });

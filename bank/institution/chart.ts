@@ -77,8 +77,9 @@ export async function chartOf(institution: Institution): Promise<Chart> {
 
 /** Rejects with `release_too_old` unless the cluster keeps notes, which a search for a reference needs too. */
 export async function assertKeepsCharts(client: EvenkeelClient): Promise<void> {
-  const search = client.queryTransfers({ reference: 'the chart', limit: 1 });
-  await Array.fromAsync(search).catch(tooOldFor('chart'));
+  await client
+    .transferPage({ reference: 'the chart', reversed: true, limit: 1 })
+    .catch(tooOldFor('chart'));
 }
 
 /** Enters the codes that are new or differ, all or none, and gives their number. */

@@ -75,6 +75,6 @@ export function deedOf(loan: Loan, row: AccountTransfer, day: Day): Deed | null 
   };
 }
 
-function offsetOf({ number }: Loan): number {
+export function offsetOf({ number }: Loan): number {
   return number === 0 ? 0 : NUMBERED_CODES;
 }

@@ -12,6 +12,7 @@ import {
   bookedBefore,
   hasContent,
   isIdBooked,
+  isTaken,
   type Order,
   type Receipt,
   withNote,
@@ -79,7 +80,7 @@ async function send(
     .createTransfers(chain(transfers))
     .catch(tooOldFor('note'));
   const { status, timestamp } = results[0]!;
-  if (status.startsWith('exists')) return bookedBefore(loan, plain[0]!, note);
+  if (isTaken(status)) return bookedBefore(loan, plain[0]!, note);
   return isWithinLimits(what, id, results) ? { isNew: true, timestamp, transfers } : null;
 }
 

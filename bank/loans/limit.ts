@@ -8,7 +8,7 @@ import { dayOfBooking } from '../institution/calendar.ts';
 import { createMemoAccounts, writtenOff } from './claim.ts';
 import { type Credit, creditTransfers, readCredit } from './credit.ts';
 import { assertAmount, isWithinLimits, type Loan } from './loan.ts';
-import { assertId, bookedBefore, isIdBooked, type Receipt } from './order.ts';
+import { assertId, bookedBefore, isIdBooked, isTaken, type Receipt } from './order.ts';
 import { markOf, nextTurn, sendInTurn, untilBooked } from './turn.ts';
 
 export interface NewLimit {
@@ -49,7 +49,7 @@ export async function setLimitOfLine(loan: Loan, { id, limit }: NewLimit): Promi
     const results = await sendInTurn(loan, turn, transfers);
     if (results === null) return null;
     const { status, timestamp } = results[0]!;
-    if (status.startsWith('exists')) return bookedBefore(loan, head, undefined);
+    if (isTaken(status)) return bookedBefore(loan, head, undefined);
     return isWithinLimits(what, id, results) ? { isNew: true, timestamp } : null;
   });
   return { isNew, day: await dayOfBooking(loan.institution, loan.unit, timestamp) };

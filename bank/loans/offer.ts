@@ -17,6 +17,7 @@ import {
   type BookedOrder,
   bookedBefore,
   isIdBooked,
+  isTaken,
   type Order,
   type OrderNote,
   withNote,
@@ -154,7 +155,7 @@ async function send(
   const results = await sendInTurn(loan, turn, all).catch(tooOldFor('note'));
   if (results === null) return null;
   const { status, timestamp } = results[0]!;
-  if (status.startsWith('exists')) return bookedBefore(loan, head, note);
+  if (isTaken(status)) return bookedBefore(loan, head, note);
   const isChargeRefused = results
     .slice(1, 1 + charging.length)
     .some((one) => !['created', 'linked_event_failed'].includes(one.status));

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
+  ArchivedError,
   formatId,
   type NewTransfer,
   type Note,
@@ -17,7 +18,7 @@ import { assertAmount, type Loan } from './loan.ts';
 // follows from the request alone. So the ledger books an order once, and a retry can be compared.
 
 /** The bank sets the value day. */
-export type OrderNote = Omit<Note, 'valueDay' | 'erased'>;
+export type OrderNote = Omit<Note, 'valueDay' | 'erased' | 'archived'>;
 
 /** The id is chosen before the first try and kept for every retry: what has it is booked once. */
 export interface Order {
@@ -112,9 +113,17 @@ export function withNote(
  * Asks the loan's unit whether it knows the head's id, where a look-up would need all units. The
  * ledger checks the id first, and then refuses a timeout on a plain transfer without using the id up.
  */
-export async function isIdBooked({ institution }: Loan, head: NewTransfer): Promise<boolean> {
-  const { status } = await institution.client.transfer({ ...head, timeout: 1 });
-  return status.startsWith('exists');
+export async function isIdBooked(loan: Loan, head: NewTransfer): Promise<boolean> {
+  return isTaken(await statusOfId(loan, head));
+}
+
+async function statusOfId({ institution }: Loan, head: NewTransfer): Promise<string> {
+  return (await institution.client.transfer({ ...head, timeout: 1 })).status;
+}
+
+/** The ledger can't tell whether an id that is too old was booked, but the loan's rows can. */
+export function isTaken(status: string): boolean {
+  return status.startsWith('exists') || status === 'id_too_old';
 }
 
 /**
@@ -132,6 +141,11 @@ export async function bookedBefore(
   const account = debitAccountId >> 64n === loan.party ? debitAccountId : creditAccountId;
   const first =
     known ?? (await findRow(client, account, { code, reversed: true }, (row) => row.id === id));
+  if (first === undefined && (await statusOfId(loan, head)) === 'id_too_old')
+    throw new BankError(
+      'id_too_old',
+      `id: ${formatId(id)} is from before the horizon, and the loan has no such order; use a new one`,
+    );
   if (
     first === undefined ||
     HEAD_FIELDS.some((one) => BigInt(first[one]) !== BigInt(head[one] ?? 0))
@@ -139,10 +153,16 @@ export async function bookedBefore(
     throw idUsed(id, 'for something else');
   const { timestamp } = first;
   const seenOn = code === TransferCode.fee ? account : loan.account('current');
-  const { transfers: rows } = await client.accountTransfers(
-    (first.flags & TransferFlag.noted) !== 0 && first.amount === 0n ? account : seenOn,
-    { from: timestamp, limit: ORDER_ROWS_MAX, notes: hasContent(note) },
-  );
+  const { transfers: rows } = await client
+    .accountTransfers(
+      (first.flags & TransferFlag.noted) !== 0 && first.amount === 0n ? account : seenOn,
+      { from: timestamp, limit: ORDER_ROWS_MAX, notes: hasContent(note) },
+    )
+    .catch((error: unknown) => {
+      if (!(error instanceof ArchivedError)) throw error;
+      const text = `id: the order ${formatId(id)} was booked, and its receipt is archived; don't send it again`;
+      throw new BankError('archived', text);
+    });
   const transfers = rows.filter(
     (row) => row.id === id || (row.userData128 === id && MEMBERS.includes(row.code)),
   );

@@ -4,7 +4,7 @@ import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { courseOf } from '../interest/as-if.ts';
-import { type Deed, deedOf, deedsOf } from './deeds.ts';
+import { type Deed, deedOf, deedsOf, offsetOf } from './deeds.ts';
 import { differenceOf } from './difference.ts';
 import type { Loan } from './loan.ts';
 import { type Basis, bookOffer, numbered } from './offer.ts';
@@ -44,14 +44,12 @@ export async function reverseOnLine(
 
 async function findRepayment(loan: Loan, id: bigint): Promise<Deed & { paidIn: bigint }> {
   const { institution, unit } = loan;
-  const query = { reversed: true, side: 'credits' } as const;
-  const row = await findRow(
-    institution.client,
-    loan.account('current'),
-    query,
-    (one) => one.id === id,
-  );
-  if (row !== undefined) {
+  const isMeant = (row: { readonly id: bigint }) => row.id === id;
+  // Rows with other codes may be archived.
+  for (const code of [TransferCode.repayment, TransferCode.backdatedRepayment]) {
+    const query = { reversed: true, side: 'credits', code: code + offsetOf(loan) } as const;
+    const row = await findRow(institution.client, loan.account('current'), query, isMeant);
+    if (row === undefined) continue;
     const deed = deedOf(loan, row, await dayOfBooking(institution, unit, row.timestamp));
     if (deed?.kind === 'repayment') return { ...deed, paidIn: row.amount };
   }

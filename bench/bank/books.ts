@@ -38,6 +38,13 @@ export async function readBooks(
   const { client, diary, firstDay } = institution;
   const today = await institution.today();
   const byBorrower = Map.groupBy(sent, ({ borrower }) => loans[borrower]!);
+  // Old rows of current accounts may be archived.
+  const refunds = Map.groupBy(
+    await Array.fromAsync(
+      client.statement(institution.own('accrued'), { code: TransferCode.refund }),
+    ),
+    ({ creditAccountId }) => creditAccountId,
+  );
   const lines = new Map<Sent, string>();
   const charges: string[] = [];
   let afterCut = 0;
@@ -48,9 +55,7 @@ export async function readBooks(
     );
     // A charge below 0 is one of 0, which a refund follows.
     const amounts = charged.map(({ amount }) => amount);
-    for await (const refund of client.statement(loan.account('current'), {
-      code: TransferCode.refund,
-    }))
+    for (const refund of refunds.get(loan.account('current')) ?? [])
       amounts[charged.findLastIndex(({ timestamp }) => timestamp < refund.timestamp)]! -=
         refund.amount;
     for (const [i, { userData32 }] of charged.entries())

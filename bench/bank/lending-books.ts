@@ -117,16 +117,13 @@ async function collectionsOf(loans: readonly Loan[], today: Day): Promise<string
   const { client, diary, firstDay } = institution;
   const sums = new Map<string, bigint>();
   const query = { code: TransferCode.payment };
-  for await (const row of client.statement(loans[0]!.account('current'), query)) {
-    if (row.userData128 !== 0n) continue;
-    const { number } = loans.find((loan) =>
-      (['feesDue', 'interestDue', 'principal'] as const).some(
-        (name) => loan.account(name) === row.creditAccountId,
-      ),
-    )!;
-    const day = formatDay(await diary.dayOf(unit, row.timestamp, firstDay, today));
-    const key = `collection,${party},${number},${day}`;
-    sums.set(key, (sums.get(key) ?? 0n) + row.amount);
-  }
+  for (const loan of loans.filter(Boolean))
+    for (const debt of ['feesDue', 'interestDue', 'principal'] as const)
+      for await (const row of client.statement(loan.account(debt), query)) {
+        if (row.userData128 !== 0n) continue;
+        const day = formatDay(await diary.dayOf(unit, row.timestamp, firstDay, today));
+        const key = `collection,${party},${loan.number},${day}`;
+        sums.set(key, (sums.get(key) ?? 0n) + row.amount);
+      }
   return [...sums].map((entry) => entry.join());
 }

@@ -21,6 +21,8 @@ export interface LedgerFailure {
   readonly number: number;
   readonly code: number;
   readonly details: string;
+  /** The bank reads around a horizon. */
+  readonly horizon?: bigint;
 }
 
 export type LedgerAnswer = Uint8Array | LedgerFailure;

@@ -145,7 +145,10 @@ async function runJob(
     }
     // A view would be cloned with all of the buffer that it lies in.
     if (Buffer.isBuffer(outcome)) return new Uint8Array(outcome);
-    return { number: failures.push(outcome) - 1, code: outcome.code, details: outcome.details };
+    const { code, details, metadata: trailers } = outcome;
+    const horizon = trailers?.get(Trailer.horizon)[0]?.toString();
+    const failure = { number: failures.push(outcome) - 1, code, details };
+    return horizon === undefined ? failure : { ...failure, horizon: BigInt(horizon) };
   };
   const job: BankJob = { method, request: new Uint8Array(call.request), ledgers: agent.ledgers };
   const result = await jobs.run<BankResult, LedgerCall>('bank', job, { left, answer });
