@@ -20,8 +20,8 @@ export const FIRST = parseDay('day', '2024-01-01');
 export const TERMS = { product: 1, from: '2024-01-01', rate: '36%', dayCount: 'ACT/360' };
 
 /** Starts a server with two units in this process, for the tests of one file. */
-export async function startBanks() {
-  const cluster = await GuardedCluster.start(1, { administrators: [] });
+export async function startBanks(settings: object = {}) {
+  const cluster = await GuardedCluster.start(1, { administrators: [], ...settings });
   const client = new EvenkeelClient({ addresses: cluster.addresses });
   afterAll(async () => {
     client.close();
@@ -34,6 +34,7 @@ export async function startBanks() {
   let ledgers = 10_000;
   return {
     client,
+    addresses: cluster.addresses,
     newBank: (terms: object[] = [TERMS], fields = {}) =>
       newBank(client, ++ledgers, { terms, ...fields }),
   };

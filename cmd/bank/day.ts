@@ -147,13 +147,16 @@ async function check(
   const found = await checkDay(institution, day, (accounts) =>
     progress.update(`checking ${name}: ${accounts} accounts`),
   );
-  const { accounts, loans, wrong } = found;
+  const { accounts, loans, wrong, archivedCodes } = found;
+  const skipped = archivedCodes
+    ? [`not compared, since transfers are archived: code ${archivedCodes.join(', ')}`]
+    : [];
   const ok = wrong.length === 0;
   const verdict = `${name}: ${accounts} accounts and ${counted(loans, 'loan')} ${ok ? 'add up' : 'do not add up'}`;
   console.log(
     flags.json
       ? toJson({ ...namesOf(institution), ...found, day: formatDay(day), ok })
-      : [verdict, ...wrong].join('\n  '),
+      : [verdict, ...wrong, ...skipped].join('\n  '),
   );
   if (!ok) process.exitCode = EXIT_FAILED;
 }

@@ -129,14 +129,14 @@ async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<v
     for await (const one of found) {
       const [sides, end] = [blockedSidesOf(one.flags)!, endOf(one)];
       if (flags.json) console.log(toJson({ ...one, sides, endTimestamp: end }));
-      const { reference = '', text: reason = '', erased } = one.note ?? {};
+      const { reference = '', text: reason = '', erased, archived } = one.note ?? {};
       const times = [timeText(one.timestamp), end === null ? 'no end' : timeText(end)];
       rows.push([
         formatId(one.id),
         sidesText(sides),
         ...times,
         reference,
-        erased ? '(erased)' : reason,
+        erased ? '(erased)' : archived ? '(archived)' : reason,
       ]);
     }
     if (flags.json) return;

@@ -165,7 +165,7 @@ export function textsOf(
   isCredit: boolean,
   names: (accountId: bigint) => readonly string[],
 ): string[] {
-  const { reference = '', text, erased } = row.note ?? {};
+  const { reference = '', text, erased, archived } = row.note ?? {};
   const words = wordsOf(row);
   const { name, number, accountId } = partiesOf(row, isCredit, names).other;
   const party = [name, number].filter(Boolean).join(', ');
@@ -173,6 +173,8 @@ export function textsOf(
     reference,
     // The bank's own accounts mean nothing to a customer.
     party || (words === null ? formatId(accountId) : ''),
-    [words, erased ? '(note erased)' : text].filter(Boolean).join(': '),
+    [words, erased ? '(note erased)' : archived ? '(note archived)' : text]
+      .filter(Boolean)
+      .join(': '),
   ];
 }

@@ -7,6 +7,7 @@ import type {
   Ledger,
   TransferQuery,
 } from '../../client/index.ts';
+import { ArchivedError } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
@@ -19,6 +20,7 @@ import { noteOf } from '../options/note.ts';
 import { together } from './accounts-together.ts';
 import { type FilterFlags, filterOf, withFilter } from './filter.ts';
 import { withNotes } from './noted-rows.ts';
+import { archivedNote } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 
 interface AccountFlags extends ConnectionFlags, FilterFlags {
@@ -69,6 +71,15 @@ async function printTransfers(
     ...transferFilterOf(flags, ledgers),
     ...referenceOf(flags),
   };
+  // People who name no start get what is there. Programs could take that for all there is.
+  if (query.from === undefined && !flags.json) {
+    await client.transferPage({ ...query, reversed: false, limit: 1 }).catch((error: unknown) => {
+      if (!(error instanceof ArchivedError) || (query.to ?? error.horizon + 1n) <= error.horizon)
+        throw error;
+      query.from = error.horizon + 1n;
+      console.error(archivedNote(error.horizon));
+    });
+  }
   // Whatever has a reference has a note.
   const transfers =
     query.reference === undefined

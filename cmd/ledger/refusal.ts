@@ -1,6 +1,7 @@
 import { type NewTransfer, TransferFlag, type TransferStatus } from '../../client/index.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
+import { timeText } from '../../tools/terminal/show.ts';
 
 type Subject = 'debit' | 'credit' | 'both' | 'pending' | 'transfer';
 
@@ -51,7 +52,13 @@ const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string
   ],
   exceeds_pending_transfer_amount: ['pending', 'has reserved less'],
   id_already_failed: ['transfer', 'was refused before, and stays refused'],
+  id_too_old: ['transfer', 'is from before the horizon, and may have been booked then'],
+  exists_archived: ['transfer', 'was booked, and its transfer is archived'],
+  pending_transfer_archived: ['pending', 'is archived, and is not pending any more'],
 };
+
+export const PROOF_HINT =
+  "'evenkeel audit prove transfer ID FILE --backup PLACE' finds an archived transfer in the backup";
 
 /** Gives the error for a transfer that the ledger has refused. */
 export function refusalOf(transfer: NewTransfer, status: TransferStatus): FailedError {
@@ -94,6 +101,7 @@ function filledIn(reason: string, transfer: NewTransfer): string {
 function hintOf(status: TransferStatus, names: string): string | undefined {
   if (status === 'id_already_failed' || status.startsWith('exists_with_different_'))
     return 'leave out --id to book it as a new transfer';
+  if (status === 'id_too_old' || status === 'exists_archived') return PROOF_HINT;
   if (status.endsWith('_account_not_found'))
     return `'evenkeel account create ${names}' makes the account`;
   if (status === 'exceeds_credits' || status === 'exceeds_debits')
@@ -103,6 +111,10 @@ function hintOf(status: TransferStatus, names: string): string | undefined {
   if (status.includes('_the_same_ledger'))
     return `'evenkeel account show ${names}' shows their ledgers`;
   return undefined;
+}
+
+export function archivedNote(horizon: bigint): string {
+  return `note: transfers up to ${timeText(horizon)} are archived, and are not shown`;
 }
 
 export function noAccount(accountIds: readonly bigint[], when = ''): FailedError {

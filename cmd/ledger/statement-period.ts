@@ -59,9 +59,11 @@ export async function calendarOf(
   return ifReadable(client, ledger.number, what, async (timeoutMs) => {
     // This read fails quickly if the unit of the control records is down.
     const probe = { unit: diaryUnitOf(units), userData64: pageKey(ledger.number, SET_UP_PAGE) };
-    await client.transferPage({ ...probe, limit: 1 }, { timeoutMs }).catch((error: unknown) => {
-      if (!isOfOlderServer(error)) throw error;
-    });
+    await client
+      .transferPage({ ...probe, reversed: true, limit: 1 }, { timeoutMs })
+      .catch((error: unknown) => {
+        if (!isOfOlderServer(error)) throw error;
+      });
     return read().catch((error: unknown) => {
       if (!(error instanceof BankError)) throw error;
       console.error(`warning: dates are in UTC, since ${error.message}`);

@@ -1,11 +1,12 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
 import { wordsOf } from '../../bank/statements/line.ts';
-import type {
-  AccountTransfer,
-  AccountTransfersQuery,
-  EvenkeelClient,
-  Ledger,
+import {
+  type AccountTransfer,
+  type AccountTransfersQuery,
+  ArchivedError,
+  type EvenkeelClient,
+  type Ledger,
 } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
@@ -18,7 +19,7 @@ import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './acc
 import { datesOf, printStatement } from './customer-statement.ts';
 import { parseLimit, timesOf, withTimes } from './filter.ts';
 import { withNotes } from './noted-rows.ts';
-import { noAccount } from './refusal.ts';
+import { archivedNote, noAccount } from './refusal.ts';
 import { printCamt053 } from './statement-camt.ts';
 import { calendarOf, type PeriodFlags, parseMonth, periodOf } from './statement-period.ts';
 import { kindText, seenBy } from './transfer-text.ts';
@@ -95,13 +96,13 @@ async function print(
   if (ledger === undefined) throw new FailedError(`there is no ledger ${account.ledger}`);
   const needsDays = (flags.day ?? flags.month ?? flags.camt053) !== undefined;
   const calendar = await calendarOf(client, account, ledger, needsDays);
-  const period = await periodOf(client, account, calendar, flags, isForCustomer);
+  let period = await periodOf(client, account, calendar, flags, isForCustomer);
 
   const isLine = (row: AccountTransfer) => !isForCustomer || seenBy(accountId, row).change !== 0n;
   const spare = isForCustomer ? SKIPPED_MAX + 1 : 0;
   const found =
     limit === null
-      ? { rows: period.rows(query), isCut: false }
+      ? { rows: period.rows(query), isCut: false, archived: null }
       : await latest(
           period.rows({
             ...query,
@@ -111,6 +112,15 @@ async function print(
           limit,
           isLine,
         );
+  if (found.archived !== null) {
+    // Whoever has named a time that is archived is not served by later lines.
+    const { horizon } = found.archived;
+    if (flags.from !== undefined || (timesOf(flags).to ?? horizon + 1n) <= horizon)
+      throw found.archived;
+    const opening = () => client.accountBalance(accountId, horizon);
+    period = { ...period, opening, from: timeText(horizon + 1n) };
+    console.error(archivedNote(horizon));
+  }
   async function* shown(): AsyncGenerator<AccountTransfer, void, undefined> {
     for await (const row of found.rows) if (isLine(row)) yield row;
   }
@@ -161,16 +171,22 @@ async function latest(
   newestFirst: AsyncIterable<AccountTransfer>,
   limit: number,
   isLine: (row: AccountTransfer) => boolean,
-): Promise<{ rows: AccountTransfer[]; isCut: boolean }> {
+): Promise<{ rows: AccountTransfer[]; isCut: boolean; archived: ArchivedError | null }> {
   const rows: AccountTransfer[] = [];
   let skipped = 0;
-  for await (const row of newestFirst) {
-    if (isLine(row)) rows.push(row);
-    else skipped += 1;
-    if (rows.length > limit || skipped > SKIPPED_MAX) break;
+  let archived: ArchivedError | null = null;
+  try {
+    for await (const row of newestFirst) {
+      if (isLine(row)) rows.push(row);
+      else skipped += 1;
+      if (rows.length > limit || skipped > SKIPPED_MAX) break;
+    }
+  } catch (error) {
+    if (!(error instanceof ArchivedError)) throw error;
+    archived = error;
   }
   const isCut = rows.length > limit || skipped > SKIPPED_MAX;
-  return { rows: rows.slice(0, limit).reverse(), isCut };
+  return { rows: rows.slice(0, limit).reverse(), isCut, archived };
 }
 
 /**

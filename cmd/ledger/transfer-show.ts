@@ -1,9 +1,16 @@
 import { isTooOld } from '../../bank/basics/too-old.ts';
-import { type EvenkeelClient, type Note, type Transfer, TransferFlag } from '../../client/index.ts';
+import {
+  ArchivedError,
+  type EvenkeelClient,
+  type Note,
+  type Transfer,
+  TransferFlag,
+} from '../../client/index.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { cellText } from '../../tools/terminal/text.ts';
+import { PROOF_HINT } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 import { userDataLines } from './user-data.ts';
 
@@ -32,7 +39,11 @@ export async function showTransfer(
 }
 
 async function lookUp(client: EvenkeelClient, id: bigint): Promise<Transfer> {
-  const [found] = await client.lookupTransfers([id]);
+  const [found] = await client.lookupTransfers([id]).catch((cause: unknown) => {
+    if (!(cause instanceof ArchivedError)) throw cause;
+    const text = `transfer ${formatId(id)} is from before the horizon: transfers up to ${timeText(cause.horizon)} are archived`;
+    throw new FailedError(text, { code: 'archived', hint: PROOF_HINT, transferId: id });
+  });
   if (found === undefined) {
     const details = { code: 'transfer_not_found', transferId: id } as const;
     throw new FailedError(`there is no transfer ${formatId(id)}`, details);
@@ -48,7 +59,7 @@ async function lookUp(client: EvenkeelClient, id: bigint): Promise<Transfer> {
 
 function noteFields(note: Note): string[][] {
   const fields = [
-    ['note', note.erased ? 'erased' : ''],
+    ['note', note.erased ? 'erased' : note.archived ? 'archived' : ''],
     ['reference', note.reference],
     ['text', note.text],
     ['party', note.partyName],

@@ -7,6 +7,8 @@ export type FeedErrorCode =
   | 'other_cluster'
   /** The target has events that a promotion has lost. */
   | 'events_lost'
+  /** The next events are behind the horizon. */
+  | 'archived'
   /** The target was written in a format that this release doesn't know. */
   | 'other_release'
   /** The target does not let the feed in, or does not let it write. */

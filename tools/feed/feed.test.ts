@@ -277,6 +277,21 @@ it('ends when a later feed has taken over, or the cluster refuses it', async () 
   expect(second.end).toBe(cluster.refusal);
 });
 
+it('goes on from the horizon, and says where to begin if it is behind it', async () => {
+  const [cluster, store] = [new FakeCluster(1), new FakeStore()];
+  cluster.book(1, 3);
+  const first = await start(cluster, store);
+  await pass(2_000);
+  first.stop.abort();
+  cluster.horizon = cluster.events[0]!.at(-1)!.timestamp;
+  cluster.book(1, 3);
+  const [second, late] = [await start(cluster, store), await start(cluster, new FakeStore())];
+  await pass(2_000);
+  expectAll(cluster, store);
+  const message = expect.stringContaining(`--from ${cluster.horizon + 1n}`);
+  expect([second.end, late.end]).toMatchObject(['running', { code: 'archived', message }]);
+});
+
 describe('after a promotion', () => {
   /** The feed runs on while the cluster, which had 5 events in each unit, is succeeded. */
   async function promoted(kept: number, isTargetBehind = false) {

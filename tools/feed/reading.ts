@@ -1,4 +1,4 @@
-import { ClientError, type ClientErrorCode } from '../../client/index.ts';
+import { ArchivedError, ClientError, type ClientErrorCode } from '../../client/index.ts';
 import type { Backlog } from './backlog.ts';
 import { FeedError } from './error.ts';
 import { ADVICE, type Cluster, checkCluster, checkPosition } from './history.ts';
@@ -124,7 +124,12 @@ export class Reading {
     const { cluster, clusterId } = this.#options;
     await checkCluster(cluster, clusterId, signal);
     const position = this.#positions.get(unit);
-    if (position !== undefined) await checkPosition(cluster, unit, position, signal);
+    if (position !== undefined) {
+      // A unit that has been idle since goes on after an event that is archived.
+      await checkPosition(cluster, unit, position, signal).catch((error: unknown) => {
+        if (!(error instanceof ArchivedError)) throw error;
+      });
+    }
     this.#heardMs.set(unit, performance.now());
   }
 
@@ -139,6 +144,10 @@ export class Reading {
         if (error instanceof ClientError && error.code === 'other_cluster') {
           const text = `the target has the events of cluster ${this.#options.clusterId}, but the servers are now those of another: ${ADVICE}`;
           throw new FeedError('other_cluster', text, { cause: error });
+        }
+        if (error instanceof ArchivedError) {
+          const text = `the target needs events that are archived: start a new target, or another --name, with --from ${error.horizon + 1n}. Earlier events can be fed from a cluster that is restored from the backup`;
+          throw new FeedError('archived', text, { cause: error });
         }
         if (!(error instanceof ClientError && PASSING.includes(error.code))) throw error;
         // The next stream may come from another cluster, however short the break was.

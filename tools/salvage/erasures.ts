@@ -1,4 +1,5 @@
 import { ClientError, type EvenkeelClient, TransferFlag } from '../../client/index.ts';
+import { lookUpUnarchived } from './look-up.ts';
 import type { Line } from './salvage.ts';
 
 /** `eraseNotes` takes no more ids at once. */
@@ -15,8 +16,10 @@ export async function* salvageErasures(
 ): AsyncGenerator<Line> {
   for (let at = 0; at < transferIds.length; at += IDS_AT_ONCE) {
     const ids = transferIds.slice(at, at + IDS_AT_ONCE);
-    const missing = (await successor.lookupTransfers(ids, { notes: true }))
-      .filter(({ flags, note }) => (flags & TransferFlag.noted) !== 0 && note?.erased !== true)
+    const missing = (await lookUpUnarchived(successor, ids, true))
+      .filter(
+        ({ flags, note }) => (flags & TransferFlag.noted) !== 0 && !note?.erased && !note?.archived,
+      )
       .map(({ id }) => id);
     let done: Pick<Line, 'notSent' | 'outcome' | 'status'> = {};
     if (!complies) done = { notSent: 'needs_compliance' };

@@ -10,6 +10,7 @@ import { EVENTS_PER_REQUEST_MAX } from '../../ledger/layout.ts';
 import { isBlock, meetsBlock, setsOrLiftsBlock } from './blocks.ts';
 import type { AskedAccount, AskedTransfer, Chain, Member } from './chain.ts';
 import { salvageErasures } from './erasures.ts';
+import { lookUpUnarchived } from './look-up.ts';
 import { oldAccounts } from './old-accounts.ts';
 import type { OldCluster, OldLedger, Pause } from './old-cluster.ts';
 import { OldNotes } from './old-notes.ts';
@@ -204,7 +205,7 @@ function transferSteps(
   complies: boolean,
 ): Steps<AskedTransfer> {
   const taken = new Set<bigint>();
-  const lookUp = (ids: readonly bigint[]) => successor.lookupTransfers(ids);
+  const lookUp = (ids: readonly bigint[]) => lookUpUnarchived(successor, ids);
   return {
     lookUp,
     compare({ asked, amount, lostNote }, noted) {

@@ -19,6 +19,7 @@ export function noteLine(note: Note): string {
   const texts = { note: text, reference, party: partyName, 'party account': partyAccount };
   return [
     ...(erased === true ? ['note erased'] : []),
+    ...(note.archived === true ? ['note archived'] : []),
     ...Object.entries(texts).flatMap(([name, value]) => (value ? `${name} ${quoted(value)}` : [])),
     ...Object.entries(metadata).map((pair) => pair.map(quoted).join('=')),
     ...(valueDay ? [`value day ${valueDay}`] : []),

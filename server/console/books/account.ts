@@ -23,8 +23,10 @@ import { couldBeName, idOrNull, Names, Rivals } from './names.ts';
 import { noteColumn, withNotes } from './notes.ts';
 import { pages } from './pages.ts';
 import {
+  archivedNote,
   booksHidden,
   flagsText,
+  horizonIn,
   isPosting,
   outcomeOf,
   pendingOf,
@@ -119,12 +121,13 @@ function Then({ session, account, at }: AccountProps): Markup {
       return await session.consoles.call(Ledger.method.getAccountBalance, request, signal);
     } catch (error) {
       if (error instanceof CallError && error.code === 'not_found') return null;
-      throw error;
+      return horizonIn(error);
     }
   });
   return shown(loaded, (then) => {
     const time = moment(session.format, parseTime(at));
     if (then === null) return html`<p class="note">The account was not open yet at ${time}.</p>`;
+    if (typeof then === 'bigint') return archivedNote(session.format, then, 'Take a later time.');
     const finality = then.final
       ? 'These are final: nothing can be booked at that time any more.'
       : 'These may still change: nothing later is booked in its unit yet.';

@@ -10,7 +10,7 @@ import { together } from './accounts-together.ts';
 import { accountColumns, accountPages, transferColumns, transferPages } from './lists.ts';
 import { accountsNamed, couldBeName, idOrNull } from './names.ts';
 import { withNotes } from './notes.ts';
-import { booksHidden, scopeNote } from './records.ts';
+import { archivedNote, booksHidden, horizonIn, scopeNote } from './records.ts';
 
 const USER_DATA = ['128', '64', '32'];
 /** A name may be claimed in every ledger. So many ids fit a request. */
@@ -91,6 +91,7 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
     const ids = [...new Set(id === null ? named : [id, ...named])]
       .slice(0, MATCHES_MAX)
       .map(bytesOf);
+    let horizon: bigint | null = null;
     const [{ accounts }, { transfers }] = await Promise.all([
       ids.length > 0
         ? consoles.call(Ledger.method.lookupAccounts, { ids }, signal)
@@ -98,7 +99,10 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
       withTransfers && id !== null
         ? withNotes(signal, (notes, inTime) =>
             consoles.call(Ledger.method.lookupTransfers, { ids: [bytesOf(id)], notes }, inTime),
-          )
+          ).catch((error: unknown) => {
+            horizon = horizonIn(error);
+            return { transfers: [] };
+          })
         : { transfers: [] },
     ]);
     const all = [...accounts, ...transfers];
@@ -107,10 +111,13 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
       const path = `${accounts.length === 1 ? 'account' : 'transfer'}/${idText(numberOf(all[0]!.id))}`;
       location.replace(`#/${path}${at && `?${new URLSearchParams({ at })}`}`);
     }
-    return { accounts, transfers };
+    const archived =
+      horizon !== null && archivedNote(session.format, horizon, 'This id is from before then.');
+    return { accounts, transfers, archived };
   });
-  return shown(loaded, ({ accounts, transfers }) => [
-    accounts.length + transfers.length === 0 && html`<p class="note" role="status">${none}</p>`,
+  return shown(loaded, ({ accounts, transfers, archived }) => [
+    accounts.length + transfers.length === 0 &&
+      (archived || html`<p class="note" role="status">${none}</p>`),
     accounts.length > 0 &&
       section(
         'Accounts',

@@ -40,6 +40,7 @@ export function briefNote(transfer: Transfer): Markup {
   ].filter(Boolean);
   return html`<div class="words">
     ${note.erased ? badge('quiet', 'note erased') : userText(note.text)}
+    ${note.archived && badge('quiet', 'note archived')}
     <div class="about">${details.map((one, i) => [i > 0 && ' · ', one])}</div>
   </div>`;
 }
@@ -56,6 +57,7 @@ export function noteSection(transfer: Transfer): Markup {
     !(flags & TransferFlag.NOTED) &&
       html`<p class="quiet">This is the note of its pending transfer.</p>`,
     note.erased && html`<p class="note">The note was erased.</p>`,
+    note.archived && html`<p class="note">The note is archived.</p>`,
     facts([
       ['Text', userText(note.text)],
       ['Reference', note.reference === '' ? null : referenceLink(note)],

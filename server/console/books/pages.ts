@@ -4,6 +4,7 @@ import { html, type Markup } from '../parts/html.ts';
 import { shown, useLoaded } from '../parts/loaded.ts';
 import { type Column, pager, table } from '../parts/table.ts';
 import type { Format } from '../text/format.ts';
+import { archivedNote, horizonIn } from './records.ts';
 
 const PAGE_SIZES = [25, 100, 1_000];
 /** A server may answer with few rows or none, and lead on. One page follows it so many times. */
@@ -49,14 +50,21 @@ function Pages<Row>(props: PagedRead<Row>): Markup {
     async (signal) => {
       const rows: Row[] = [];
       let { pageToken } = wanted.at(-1)!;
+      let horizon: bigint | null = null;
       for (let calls = 0; calls < CALLS_OF_PAGE_MAX && rows.length < size; calls++) {
-        const page = await read({ pageToken, limit: size - rows.length }, signal);
+        const page = await read({ pageToken, limit: size - rows.length }, signal).catch(
+          (error: unknown) => {
+            horizon = horizonIn(error);
+            return { rows: [], nextPageToken: new Uint8Array(0) };
+          },
+        );
         rows.push(...page.rows);
         pageToken = page.nextPageToken;
         if (pageToken.length === 0) break;
       }
       const finished = await finish?.(rows, signal);
-      return { starts: wanted, rows: finished?.rows ?? rows, note: finished?.note, pageToken };
+      const end = horizon !== null && archivedNote(format, horizon, 'Only the backup has them.');
+      return { starts: wanted, rows: finished?.rows ?? rows, note: finished?.note, pageToken, end };
     },
     [wanted, size],
   );
@@ -65,10 +73,10 @@ function Pages<Row>(props: PagedRead<Row>): Markup {
   const sizes = html`<label>Rows <select value=${size} onChange=${onChange}>
     ${PAGE_SIZES.map((one) => html`<option value=${one}>${format.count(one)}</option>`)}
   </select></label>`;
-  return shown(loaded, ({ starts, rows, note, pageToken }) => {
+  return shown(loaded, ({ starts, rows, note, pageToken, end }) => {
     const leadsOn = pageToken.length > 0;
     if (rows.length === 0 && starts.length === 1 && !leadsOn)
-      return html`<p class="quiet">${none}</p>`;
+      return end || html`<p class="quiet">${none}</p>`;
     const { rowsBefore } = starts.at(-1)!;
     const rowsAfter = rowsBefore + rows.length;
     const range = `${format.count(rowsBefore + 1)} to ${format.count(rowsAfter)}, ${order}`;
@@ -84,6 +92,7 @@ function Pages<Row>(props: PagedRead<Row>): Markup {
       note,
       !isAll && pager({ name, text: rows.length > 0 ? range : empty, ...ways }, sizes),
       rows.length > 0 && table({ name, columns, rows }),
+      end,
     ];
   });
 }

@@ -6,9 +6,11 @@ import {
   type Transfer,
   TransferFlag,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { CallError } from '../cluster/consoles.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, type Tone } from '../parts/pieces.ts';
+import { badge, moment, type Tone } from '../parts/pieces.ts';
 import { hidden, type Session } from '../parts/session.ts';
+import type { Format } from '../text/format.ts';
 import { idText, numberOf } from '../text/u128.ts';
 
 type Sums = Omit<Balances, '$typeName'>;
@@ -21,6 +23,17 @@ const OUTCOMES: Readonly<Record<number, readonly [Tone, string]>> = {
 };
 
 /** Says what became of a transfer. */
+/** Gives the time up to which transfers are archived if a read has failed for that, and else throws. */
+export function horizonIn(error: unknown): bigint {
+  const time = error instanceof CallError && /^archived: .*timestamp (\d+)/.exec(error.message);
+  if (!time) throw error;
+  return BigInt(time[1]!);
+}
+
+export function archivedNote(format: Format, horizon: bigint, more = ''): Markup {
+  return html`<p class="note">Transfers up to ${moment(format, horizon)} are archived. ${more}</p>`;
+}
+
 export function outcomeOf({ flags, pendingState }: Transfer): Markup {
   const sides = blockedSidesOf(flags);
   if (sides !== null) {

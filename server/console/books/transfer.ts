@@ -12,7 +12,15 @@ import { facts, heading, idLink, moment, section, tiles } from '../parts/pieces.
 import type { Session } from '../parts/session.ts';
 import { bytesOf, numberOf, parseNumber } from '../text/u128.ts';
 import { noteSection, withNotes } from './notes.ts';
-import { booksHidden, flagsText, outcomeOf, scopeNote, userDataFacts } from './records.ts';
+import {
+  archivedNote,
+  booksHidden,
+  flagsText,
+  horizonIn,
+  outcomeOf,
+  scopeNote,
+  userDataFacts,
+} from './records.ts';
 
 /** No index leads from a pending transfer to its end, so the statement behind it is read this far. */
 const ROWS_SEARCHED_MAX = 1_000;
@@ -33,14 +41,17 @@ function Found({ session, id }: Props): Markup {
   const { consoles, ledgers, format } = session;
   const loaded = useLoaded(async (signal) => {
     const ids = [bytesOf(parseNumber(id))];
-    const { transfers } = await withNotes(signal, (notes, inTime) =>
+    const found = await withNotes(signal, (notes, inTime) =>
       consoles.call(Ledger.method.lookupTransfers, { ids, notes }, inTime),
-    );
+    ).catch(horizonIn);
+    if (typeof found === 'bigint') return { horizon: found };
+    const { transfers } = found;
     await ledgers.learn(transfers, signal);
     const [transfer] = transfers;
     return { transfer, end: transfer && (await endOf(consoles, transfer, signal)) };
   });
-  return shown(loaded, ({ transfer, end }) => {
+  return shown(loaded, ({ transfer, end, horizon }) => {
+    if (horizon !== undefined) return archivedNote(format, horizon, 'This id is from before then.');
     if (transfer === undefined) {
       return html`<p class="note">There is no such transfer. A transfer that was refused is not stored.</p>`;
     }
@@ -105,7 +116,8 @@ async function endOf(
       .call(Ledger.method.getAccountTransfers, request, signal)
       .catch((error: unknown) => {
         if (error instanceof CallError && error.code === 'not_found') return null;
-        throw error;
+        horizonIn(error);
+        return null;
       });
     const found = page?.transfers.find(
       ({ transfer }) => numberOf(transfer!.pendingId) === numberOf(pending.id),

@@ -1,4 +1,5 @@
 import {
+  ArchivedError,
   ClientError,
   type EventBatch,
   type LedgerEvent,
@@ -21,6 +22,8 @@ export class FakeCluster implements Cluster {
   isAway = false;
   /** Every watch is refused with this. */
   refusal: Error | null = null;
+  /** Events up to this timestamp are archived. */
+  horizon = 0n;
   /** The events of unit 1 come first. */
   readonly events: LedgerEvent[][];
   /** These count the events that were given out, and the streams that were open at a time. */
@@ -71,6 +74,7 @@ export class FakeCluster implements Cluster {
     try {
       while (!signal.aborted) {
         if (this.refusal !== null) throw this.refusal;
+        if (after < this.horizon) throw new ArchivedError('archived', this.horizon);
         if (this.isAway) {
           isResumed = true;
           await this.#return(signal);

@@ -1,0 +1,194 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import {
+  balanceSheet,
+  bookRepayment,
+  chartOf,
+  checkDay,
+  claimName,
+  correct,
+  draw,
+  Institution,
+  namesOf,
+  openInstalmentLoan,
+  openInstitution,
+  parseCharter,
+  profitAndLoss,
+  readSchedule,
+  repay,
+  reverseRepayment,
+  setLimit,
+  standingOf,
+  writeOff,
+} from '../bank/index.ts';
+import { ArchivedError, formatId, id } from '../client/index.ts';
+import { freePorts } from '../live/cluster/free-ports.ts';
+import { until } from '../live/until.ts';
+import { lookUpUnarchived } from '../tools/salvage/look-up.ts';
+import { FIRST, startBanks } from './bank-setup.ts';
+
+const httpListen = `127.0.0.1:${(await freePorts(1))[0]}`;
+const { client, newBank, addresses } = await startBanks({
+  archive: { minimumDays: 0 },
+  httpListen,
+});
+const ORDINARY = 99;
+const place = mkdtempSync(join(tmpdir(), 'evenkeel-archived-'));
+afterAll(() => rmSync(place, { recursive: true }));
+
+/** Lives eight days, of which the last two are not worked yet. */
+async function oldBank() {
+  const bank = await newBank(undefined, {
+    chart: [{ code: 3000, name: 'Capital', class: 'equity' }],
+  });
+  const { institution } = bank;
+  const [line, lost] = [await bank.lend(1_000_00n), await bank.lend(500_00n, 2)];
+  const asked = { party: line.party, number: 1, product: 1, principal: 900_00n };
+  const { loan } = await openInstalmentLoan(institution, {
+    ...asked,
+    count: 3,
+    every: 2,
+    step: 'days',
+  });
+  await draw(loan, { id: id(), amount: 900_00n });
+  await claimName(client, { accountId: line.account('current'), name: 'ACCOUNT1' });
+  const pay = async (amount: bigint) => {
+    const transfer = line.transfer(
+      ORDINARY,
+      institution.own('cash'),
+      line.account('current'),
+      amount,
+    );
+    expect((await client.transfer(transfer)).status).toBe('created');
+    return transfer;
+  };
+  const repayment = { id: oldId(), amount: 100_00n, paysIn: true };
+  const payment = await pay(-1_500_00n);
+  for (let day = 0; day < 8; day += 1) {
+    if (day === 2) await repay(line, repayment);
+    if (day === 7) await repay(lost, { ...repayment, id: id() });
+    await pay(1_00n);
+    await bank.close(day);
+    if (day < 6) await bank.work();
+  }
+  const later = async () => {
+    const fresh = await Institution.load(client, institution.ledger);
+    const worked = (await bank.work(fresh)).map(({ totals, charges }) => ({ totals, charges }));
+    const reports = [await balanceSheet(fresh, FIRST + 3), await profitAndLoss(fresh)];
+    await pay(2_000_00n);
+    await correct(line, { id: id(), kind: 'draw', day: FIRST + 1, amount: 50_00n });
+    await reverseRepayment(line, { id: id(), repaymentId: repayment.id });
+    const [collection] = (await readSchedule(loan)).payments;
+    await reverseRepayment(loan, { id: id(), repaymentId: collection!.id });
+    await setLimit(line, { id: id(), limit: 2_000_00n });
+    const { amount: claim } = await writeOff(lost, { id: id() });
+    await bank.close(8);
+    await bank.work(fresh);
+    await openInstitution(client, parseCharter(bank.file));
+    const standings = await Promise.all([line, loan, lost].map(standingOf));
+    return {
+      ...{ worked, reports, claim, chart: await chartOf(fresh), wrong: await bank.wrong() },
+      owed: standings.map(({ owed, principal, daysPastDue }) => [owed, principal, daysPastDue]),
+      names: (await namesOf(client, line.account('current'))).map(({ name }) => name),
+    };
+  };
+  return { institution, line, repayment, payment, pay, later };
+}
+
+/** Gives the exit code, and then all that the command has printed. */
+function run(...args: string[]): Promise<string> {
+  const all = ['cmd/main.ts', ...args, '--servers', addresses[0]!];
+  return new Promise((resolve) => {
+    execFile(process.execPath, all, (error, out, err) =>
+      resolve(`${error?.code ?? 0} ${err}${out}`),
+    );
+  });
+}
+
+/** Archives all there is, and waits until the server has deleted it. */
+async function archive(): Promise<bigint> {
+  expect(await run('backup', place)).toMatch(/^0 /);
+  const { horizon } = JSON.parse(
+    /^0 .*?(\{.*)/s.exec(await run('backup', place, '--base', '--json'))![1]!,
+  );
+  await client.archive(horizon);
+  await until('the end of deleting', 30_000, async () => {
+    const { archive } = await client.topology();
+    return archive?.adoptedUnitIds.length === 2 && archive.deletingUnitIds.length === 0;
+  });
+  return BigInt(horizon.time);
+}
+
+/** A horizon retires the ids that are a day older than itself. */
+function oldId(): bigint {
+  return id() - (86_400_000n << 80n);
+}
+
+const [twin, old] = [await oldBank(), await oldBank()];
+const unused = oldId();
+const expected = await twin.later();
+const horizon = await archive();
+
+it('works, corrects, reverses and reports behind a horizon as a bank does without one', async () => {
+  expect(await old.later()).toEqual({ ...expected, names: ['ACCOUNT1'], wrong: [] });
+});
+
+it('checks the loans of an archived day, and names the codes that it leaves out', async () => {
+  expect(await checkDay(old.institution, FIRST + 3)).toMatchObject({
+    loans: 3,
+    wrong: [],
+    archivedCodes: expect.arrayContaining([1010, 2010]),
+  });
+});
+
+it('tells an order that was booked before the horizon from one that was not', async () => {
+  await expect(bookRepayment(old.line, old.repayment)).rejects.toMatchObject({ code: 'archived' });
+  const never = bookRepayment(old.line, { ...old.repayment, id: unused });
+  await expect(never).rejects.toMatchObject({ code: 'id_too_old' });
+  expect((await client.transfer(old.payment)).status).toBe('exists_archived');
+});
+
+it('gives the horizon to the client and over HTTP', async () => {
+  const ids = [old.payment.id, old.repayment.id];
+  const error = await client.lookupTransfers(ids).catch((cause: unknown) => cause);
+  expect(error).toBeInstanceOf(ArchivedError);
+  expect(error).toMatchObject({ code: 'archived', horizon });
+  expect(await lookUpUnarchived(client, ids)).toMatchObject([{ id: ids[1] }]);
+  await expect(client.watch({ unit: 1 }).next()).rejects.toMatchObject({ horizon });
+  const post = async (path: string, body: object) => {
+    const headers = { 'content-type': 'application/json' };
+    const request = { method: 'POST', headers, body: JSON.stringify(body) };
+    return (await fetch(`http://${httpListen}/v1/${path}`, request)).json();
+  };
+  expect(await post('Ledger/QueryTransfers', {})).toMatchObject({
+    code: 'archived',
+    horizon: `${horizon}`,
+  });
+  // The server has not read this institution before.
+  const { number: ledger } = old.institution.ledger;
+  expect(await post('Bank/GetInstitution', { ledger })).toMatchObject({ ok: true });
+});
+
+it('shows by commands what is there, and says what is archived', async () => {
+  const { id: newest } = await twin.pay(7_77n);
+  const account = formatId(twin.line.account('current'));
+  const [latest, all, shown, query] = await Promise.all([
+    run('statement', account),
+    run('statement', account, '--all'),
+    run('transfer', 'show', formatId(twin.payment.id)),
+    run('query', 'transfers', '--code', `${ORDINARY}`),
+  ]);
+  const { creditsPosted, debitsPosted } = await client.accountBalance(
+    twin.line.account('current'),
+    horizon,
+  );
+  const opening = (Number(creditsPosted - debitsPosted) / 100).toFixed(2);
+  expect(latest).toMatch(/^0 note: transfers up to \S+ are archived.* 7\.77 /s);
+  expect(latest.replaceAll(',', '')).toContain(`Opening balance  ${opening}`);
+  expect(all).toMatch(/^1 .*are archived; ask for later ones/s);
+  expect(shown).toMatch(/^1 .*is from before the horizon.*audit prove transfer/s);
+  expect(query).toMatch(new RegExp(`^0 note: .*${formatId(newest)}`, 's'));
+});

@@ -1,0 +1,17 @@
+import { ArchivedError, type EvenkeelClient, type Transfer } from '../../client/index.ts';
+
+/** Leaves out archived transfers. The ledger books none of them again, and says so when they are sent. */
+export async function lookUpUnarchived(
+  client: Pick<EvenkeelClient, 'lookupTransfers'>,
+  ids: readonly bigint[],
+  notes = false,
+): Promise<Transfer[]> {
+  try {
+    return await client.lookupTransfers(ids, { notes });
+  } catch (error) {
+    if (!(error instanceof ArchivedError)) throw error;
+    if (ids.length === 1) return [];
+    const first = await lookUpUnarchived(client, ids.slice(0, ids.length >> 1), notes);
+    return first.concat(await lookUpUnarchived(client, ids.slice(ids.length >> 1), notes));
+  }
+}
