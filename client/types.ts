@@ -288,9 +288,10 @@ export interface Topology {
   readonly ruleVersion: number;
   /** The answering server's audit logs that are lagging or have failed. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
-  /** The horizon, and this server's progress. Absent from older releases, and without an audit log. */
+  /** The horizon, and this server's progress. Absent from older releases. */
   readonly archive?:
     | {
+        readonly hasAuditLog: boolean;
         readonly minimumDays: number;
         /** Rows up to the seals of this epoch and time are archived. The epoch is 0 if none are. */
         readonly epoch: number;

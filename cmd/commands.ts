@@ -48,6 +48,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Loa
   'Backup, audit and feeds:': {
     backup: () => import('./backup/backup.ts'),
     restore: () => import('./backup/restore.ts'),
+    archive: () => import('./backup/archive.ts'),
     promote: () => import('./servers/promote.ts'),
     salvage: () => import('./salvage/salvage.ts'),
     'verify-books': () => import('./servers/verify-books.ts'),

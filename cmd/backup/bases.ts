@@ -105,19 +105,25 @@ export async function forget(place: string, flags: BaseFlags): Promise<void> {
   else for (const folder of folders) console.log(folder);
 }
 
-function show(place: string, { horizon, about: { kept } }: Base, { json }: BaseFlags): void {
-  const { epoch, idsFromMs, idsToMs } = horizon;
-  const time = timeText(horizon.time);
-  const codes = horizon.rules
+function show(place: string, base: Base, { json }: BaseFlags): void {
+  const { horizon, about } = base;
+  const [epoch, time] = [horizon.epoch, timeText(horizon.time)];
+  if (json) console.log(toJson({ ok: true, epoch, time, kept: about.kept, horizon }));
+  else console.log(`${place} has the base of ${time}, epoch ${epoch}.\n${keptText(base)}`);
+}
+
+export function keptText({
+  horizon: { rules, idsFromMs, idsToMs },
+  about: { kept },
+}: Base): string {
+  const codes = rules
     .filter(({ accountFrom, accountTo }) => accountFrom === 0 && accountTo === ACCOUNT_END_MAX)
     .map(({ codeFrom, codeTo, since }) => {
       const range = codeFrom === codeTo ? codeFrom : `${codeFrom}-${codeTo}`;
       return `${range}${since === '0' ? '' : ` (after ${timeText(since)})`}`;
     });
   const [from, to] = [idsFromMs, idsToMs].map((ms) => new Date(ms).toISOString());
-  if (json) console.log(toJson({ ok: true, epoch, time, kept, horizon }));
-  else
-    console.log(`${place}: the base of ${time}, epoch ${epoch}, has ${kept.accounts} accounts, ${kept.rows} rows of transfers and ${kept.ids} ids
-It keeps unresolved pending transfers, the history of the bank's loans, and the codes ${codes.join(', ')}.
-It retires ${idsToMs > idsFromMs ? `the ids from ${from} to ${to}` : 'no ids'}.`);
+  const retired = `the ids from ${from} to ${to}, which archiving refuses from then on (id_too_old)`;
+  return `The base keeps ${kept.accounts} accounts, ${kept.ids} ids, and ${kept.rows} rows of transfers: unresolved pending ones, the history of the bank's loans, and the codes ${codes.join(', ')}.
+It retires ${idsToMs > idsFromMs ? retired : 'no ids'}.`;
 }

@@ -162,6 +162,12 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
     'restore /backups/retail --into rehearsal',
     'restore s3://backups/retail --to 2026-01-31T12:00:00Z --policy policy.txt --into retail-2 --server hangzhou/hz1=10.0.0.1 --server hangzhou/hz2=10.0.1.1 --server shanghai/sh1=10.1.0.1',
   ],
+  archive: [
+    'delete old transfers that the backup holds',
+    "Verify that the backup holds all records up to a date, and have all servers delete those transfers. The backup needs a base at that cut ('evenkeel backup --base'). Without --confirm it prints what would go and stay, with a code, and changes nothing. A horizon can't be taken back.",
+    'archive --before 2027-01-01 --backup /backups/retail --dry-run',
+    'archive --before 2027-01-01 --backup s3://backups/retail --policy policy.txt --confirm 3f9c2a71d04e',
+  ],
   promote: [
     'carry on with one server after the loss of a city',
     'Make a stopped server that holds all units the founder of a new cluster, after all other servers are lost. Without --confirm it prints what would be kept and lost, with a code, and changes nothing. If it is interrupted, run the same command again.',

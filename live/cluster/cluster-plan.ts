@@ -74,7 +74,7 @@ export interface LocalClusterPlanOptions {
    * zones and a far one.
    */
   readonly overrides?: Partial<
-    Pick<ConfigInput, 'consensus' | 'copies' | 'limits' | 'links' | 'ledgers' | 'audit'>
+    Pick<ConfigInput, 'consensus' | 'copies' | 'limits' | 'links' | 'ledgers' | 'audit' | 'archive'>
   >;
 }
 

@@ -46,5 +46,5 @@ test('a base is made again after a kill, and the cuts before it can go', async (
     dropped: expect.arrayContaining([expect.objectContaining({ what: 'history' })]),
   });
   const copied = await evenkeel(`backup ${place}-2 --copy-base ${place} --from ${epoch}`);
-  expect(copied).toMatch(/has 1\d\d accounts.* the codes .*7\.\nIt retires the ids from/s);
+  expect(copied).toMatch(/keeps 1\d\d accounts.* the codes .*7\.\nIt retires the ids from/s);
 }, 240_000);

@@ -65,7 +65,7 @@ export class Chain {
     place: Place,
     chosen: NamedCut,
     start: ChainStart,
-    adopted?: ClusterHorizon | null,
+    adopted?: Pick<ClusterHorizon, 'epoch' | 'baseHash'> | null,
   ): Promise<Chain> {
     const files = place.filesOf(chosen);
     const last = await Cut.read(files, chosen);

@@ -83,7 +83,9 @@ function answerFindings(
       ),
     );
   for (const problem of topology.archive?.problems ?? [])
-    findings.push(fail('servers', `${name}: ${problem}`, 'see docs/operate/troubleshoot.md'));
+    findings.push(
+      fail('servers', `${name}: ${problem}`, 'see docs/operate/archive.md#if-deleting-fails'),
+    );
   if (topology.units.length !== config.units) {
     const text = `${name} has ${topology.units.length} units, and this configuration ${config.units}`;
     findings.push(fail('servers', text, 'give all servers the units that the cluster began with'));

@@ -69,6 +69,7 @@ export class StoppedFolder {
       sync: refuseWrite,
       install: refuseWrite,
       scrub: refuseWrite,
+      archive: refuseWrite,
       isLocked: () => false,
       close: () => {},
       closed: Promise.resolve(),

@@ -292,7 +292,7 @@ const auditSchema = z.strictObject({
 const archiveSchema = z.strictObject({
   minimumDays: z.number().min(0).max(36_500).default(HORIZON_DAYS_MIN).meta({
     description:
-      'This server refuses a horizon that lies fewer days back. Lower it only for tests and demos.',
+      'This server refuses a [horizon](../operate/archive.md) that lies fewer days back. Lower it only for tests and demos.',
     unit: 'days',
   }),
 });

@@ -26,11 +26,11 @@ type Done = (error: EvenkeelError | null) => void;
 /** Checks all that a server can know about a new horizon, and tells how far deleting has come. */
 export class Archiving {
   readonly #core: Server;
-  readonly #audit: Audit;
+  readonly #audit: Audit | null;
   readonly #archiver: Archiver;
   readonly #minimumDays: number;
 
-  constructor(core: Server, audit: Audit, archiver: Archiver, minimumDays: number) {
+  constructor(core: Server, audit: Audit | null, archiver: Archiver, minimumDays: number) {
     this.#core = core;
     this.#audit = audit;
     this.#archiver = archiver;
@@ -44,6 +44,7 @@ export class Archiving {
     const isDeleting = (one: LedgerUnit): boolean =>
       booksOf(one).isArchiving || booksOf(one).horizonEpoch < epoch;
     return create(ArchiveStatusSchema, {
+      hasAuditLog: this.#audit !== null,
       minimumDays: this.#minimumDays,
       epoch,
       baseHash,
@@ -59,6 +60,11 @@ export class Archiving {
   /** Rejects with the reason to refuse it. Gives false if the cluster has this horizon already. */
   async check({ horizon, ignoredFeeds }: ArchiveOperation): Promise<boolean> {
     const { registry, changes, units } = this.#core;
+    if (this.#audit === null)
+      throw refused(
+        'audit_off',
+        'this server has no audit log, and so no backup; set audit.secretFile',
+      );
     if (!(await new Promise((resolve) => registry.confirmCurrent(resolve))))
       throw refused('unavailable', "this server does not reach the registry's leader");
     changes.checkHorizon(horizon);
@@ -73,7 +79,7 @@ export class Archiving {
       ),
     ].filter((one) => one !== null);
     if (refusal !== undefined) throw refused(refusal.code, refusal.message);
-    await this.#assertSealed(horizon);
+    await assertSealed(this.#audit, horizon);
     const behind = registry.feeds.filter(
       (mark) => isBehind(mark, horizon) && !ignoredFeeds.includes(mark.name),
     );
@@ -99,24 +105,22 @@ export class Archiving {
     const stepMs = Math.round(Math.min(this.#minimumDays / HORIZON_DAYS_MIN, 1) * DAY_MS);
     return asked((done) => this.#core.changes.reportFeed({ mark, stepMs }, done), left);
   }
+}
 
-  async #assertSealed({ epoch, units }: ClusterHorizon): Promise<void> {
-    const differs = (why: string): EvenkeelError =>
-      refused('base_differs', `${why}; give this cluster's own backup`);
-    if (!this.#audit.exports.hasTaken(epoch))
-      throw differs(`the base is of epoch ${epoch}, which this cluster has not sealed`);
-    const [entry] = (await this.#audit.thread.ask('knownHeads', [epoch])).entries;
-    const heads = entry === undefined ? [] : headsIn(entry);
-    if (heads.length === 0 || heads.some(({ size }) => size === 0))
-      throw refused('unavailable', `this server's log of epochs lacks epoch ${epoch} so far`);
-    const at = heads.findIndex(
-      ({ root }, i) => Buffer.from(root).toString('hex') !== units[i]!.root,
+async function assertSealed(audit: Audit, { epoch, units }: ClusterHorizon): Promise<void> {
+  const differs = (why: string): EvenkeelError =>
+    refused('base_differs', `${why}; give this cluster's own backup`);
+  if (!audit.exports.hasTaken(epoch))
+    throw differs(`the base is of epoch ${epoch}, which this cluster has not sealed`);
+  const [entry] = (await audit.thread.ask('knownHeads', [epoch])).entries;
+  const heads = entry === undefined ? [] : headsIn(entry);
+  if (heads.length === 0 || heads.some(({ size }) => size === 0))
+    throw refused('unavailable', `this server's log of epochs lacks epoch ${epoch} so far`);
+  const at = heads.findIndex(({ root }, i) => Buffer.from(root).toString('hex') !== units[i]!.root);
+  if (at >= 0)
+    throw differs(
+      `in unit ${at + 1} the base has other records than epoch ${epoch} of this cluster`,
     );
-    if (at >= 0)
-      throw differs(
-        `in unit ${at + 1} the base has other records than epoch ${epoch} of this cluster`,
-      );
-  }
 }
 
 function asked(ask: (done: Done) => RequestHandle, left: AbortSignal): Promise<void> {

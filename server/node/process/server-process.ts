@@ -100,7 +100,7 @@ export class ServerProcess {
   readonly #audit: Audit | null;
   readonly #archiver: Archiver;
   readonly #forecaster: Forecaster;
-  readonly #archiving: Archiving | null;
+  readonly #archiving: Archiving;
   readonly #calls: ServerCalls;
   readonly #flushThread = new FlushThread();
   readonly #arbiter = new ArbiterThread();
@@ -269,9 +269,12 @@ export class ServerProcess {
           : (unit) => AuditKeys.read(secretFile).saltKey(originOf(config.clusterId, unit)),
       log,
     });
-    this.#archiving =
-      this.#audit &&
-      new Archiving(this.#core, this.#audit, this.#archiver, config.archive.minimumDays);
+    this.#archiving = new Archiving(
+      this.#core,
+      this.#audit,
+      this.#archiver,
+      config.archive.minimumDays,
+    );
     this.#access = openAccess({
       ...{ config, tls, issuers, log, core: this.#core, dataFolder: folder.path },
       calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
@@ -501,7 +504,7 @@ export class ServerProcess {
       return Math.max(0, fileBytes - this.#forecaster.freeBytesOfBooks(unit));
     });
     const forecast = this.#forecaster.forecast(Number(view.roomBytes));
-    const archive = this.#archiving?.status;
+    const archive = this.#archiving.status;
     return { ...view, usage: usageOf(path, this.#core, view.units), forecast, archive };
   }
 

@@ -17,7 +17,6 @@ import {
 } from '../../core/registry/access-change.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { Caller } from '../access/caller.ts';
-import { archivingOf } from './archive.ts';
 import { auditOf } from './audit.ts';
 import { changeCluster } from './cluster.ts';
 import { eraseApproved } from './erase-notes.ts';
@@ -106,7 +105,7 @@ function carryOut(
 ): Promise<unknown> {
   if (operation.change === 'rotateKeys') return auditOf(deps).rotateKeys();
   if (operation.change === 'eraseNotes') return eraseApproved(deps, caller, operation, left);
-  if (operation.change === 'archive') return archivingOf(deps).carryOut(operation, left);
+  if (operation.change === 'archive') return deps.archiving.carryOut(operation, left);
   if (isLayoutOperation(operation))
     return changeLayout(deps, operation, layoutRequestId(number), left);
   return changeCluster(deps, operation, left);

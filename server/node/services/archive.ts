@@ -1,7 +1,6 @@
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { LOCAL } from '../../core/access/grant.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { EvenkeelError } from '../../core/error.ts';
 import { FEED_NAME_CHARS_MAX, FEEDS_MAX } from '../../core/limits.ts';
 import { describe } from '../../core/registry/access-change.ts';
 import type { ClusterHorizon } from '../../core/registry/horizon.ts';
@@ -14,13 +13,13 @@ const TEXT_BYTES_MAX = 64 << 10;
 const FEED_NAME = new RegExp(`^[^\\p{C}]{1,${FEED_NAME_CHARS_MAX}}$`, 'u');
 
 export function archiveHandlers(deps: ServiceDeps) {
+  const { archiving } = deps;
   const answer = asyncHandlers(deps.onDefect, TEXT_BYTES_MAX);
   return {
     Archive: answer(Cluster.method.archive, async (request, caller, left) => {
       const { ignoredFeeds, dryRun } = request;
       if (ignoredFeeds.length > FEEDS_MAX || ignoredFeeds.join().length > TEXT_BYTES_MAX)
         throw invalid('ignored_feeds: too many');
-      const archiving = archivingOf(deps);
       const operation = {
         change: 'archive',
         horizon: parse(request.horizon),
@@ -39,21 +38,11 @@ export function archiveHandlers(deps: ServiceDeps) {
           throw invalid(`name: must be 1 to ${FEED_NAME_CHARS_MAX} printable characters`);
         // No reader can speak for the feed of another.
         const owner = caller.name === '' || caller.name === LOCAL ? '' : `${caller.name}/`;
-        await deps.archiving?.reportFeed(
-          `${owner}${name}`,
-          Number(beforeTimestamp / 1_000_000n),
-          left,
-        );
+        await archiving.reportFeed(`${owner}${name}`, Number(beforeTimestamp / 1_000_000n), left);
         return {};
       },
     ),
   };
-}
-
-export function archivingOf({ archiving }: ServiceDeps): NonNullable<ServiceDeps['archiving']> {
-  if (archiving !== null) return archiving;
-  const text = 'this server has no audit log, without which there is no backup to archive into';
-  throw new EvenkeelError('audit_off', `audit_off: ${text}; set audit.secretFile on all servers`);
 }
 
 function parse(json: string): ClusterHorizon {

@@ -4,6 +4,7 @@ import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { useTurnClock } from '../../../proto/testing/clock.ts';
+import { horizonAt } from '../../core/registry/testing/horizon.ts';
 import { definitionOf } from './definitions.ts';
 import { account, Harness, transfer } from './testing/harness.ts';
 
@@ -35,6 +36,7 @@ const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {
   Survive: { survives: 'SURVIVES_CITY' },
   ProbeArbiter: { url: 's3://bucket/retail', probeId: '00000000-0000-4000-8000-000000000000' },
   RelayEvents: { request: [8, 1, 32, 1] },
+  Archive: { horizon: JSON.stringify(horizonAt(1, 1_000)), dryRun: true },
   ReportFeed: { name: 'lake' },
   Export: { all: true },
 };

@@ -90,12 +90,11 @@ export interface ServiceDeps {
   readonly feeds: Feeds;
   /** A server without an audit log has null here. */
   readonly audit: Audit | null;
-  /** This is null if `audit` is. */
   readonly archiving: {
     check(operation: ArchiveOperation): Promise<boolean>;
     carryOut(operation: ArchiveOperation, left: AbortSignal): Promise<void>;
     reportFeed(name: string, beforeMs: number, left: AbortSignal): Promise<void>;
-  } | null;
+  };
   /** Takes errors that clients see only as INTERNAL. */
   readonly onDefect: Report;
   /** Is told how long each answered write has taken. */

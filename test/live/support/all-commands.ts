@@ -47,6 +47,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   replay: 'book.csv',
   compare: 'balances.csv --ledger 99',
   backup: './backup',
+  archive: '--before 2020-01-01 --backup ./nothing',
   salvage: 'old --report report.json',
   'audit export': './export',
   'audit prove consistency': './consistency --since checkpoint',

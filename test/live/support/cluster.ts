@@ -14,7 +14,9 @@ export async function startCluster(
   defer: Defer,
   dataDir: string,
   overrides?: LocalClusterOptions['overrides'],
-  more?: Partial<Pick<LocalClusterOptions, 'command' | 'serversPerZone' | 'drill' | 'metrics'>>,
+  more?: Partial<
+    Pick<LocalClusterOptions, 'command' | 'serversPerZone' | 'drill' | 'metrics' | 'administrators'>
+  >,
 ): Promise<LocalCluster> {
   const cluster = await LocalCluster.create({
     dataDir,

@@ -47,7 +47,7 @@ export async function verifyBases(
 export async function verifiedBase(
   place: Place,
   point: CutPoint,
-  present: ClusterHorizon | null,
+  present: Pick<ClusterHorizon, 'epoch' | 'baseHash'> | null,
   onProgress: OnProgress,
 ): Promise<{ base: Base; clusterId: string; records: number }> {
   const { newest, finished } = place;

@@ -1,0 +1,126 @@
+import { type Command, Option } from 'commander';
+import type { EvenkeelClient, Topology } from '../../client/index.ts';
+import { timeText } from '../../server/core/registry/horizon.ts';
+import { baseToArchive } from '../../tools/backup/bases/to-archive.ts';
+import { verifiedBase } from '../../tools/backup/bases/verify.ts';
+import { Place } from '../../tools/backup/place.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { addValue } from '../../tools/terminal/parse.ts';
+import { parsePoint } from '../audit/export/export-flags.ts';
+import { type ChangeFlags, changingLayout, report, withChange } from '../cluster/change.ts';
+import { unitsLeft, watchCluster } from '../cluster/watch-cluster.ts';
+import { type BackupFlags, onBackup, PLACE_HELP, policyOf, policyOption } from './backup-flags.ts';
+import { keptText } from './bases.ts';
+import { identitiesIn, identityOption } from './key-flags.ts';
+import { assertDaysClosed } from './open-days.ts';
+
+interface Flags extends BackupFlags, ChangeFlags {
+  readonly before: string;
+  readonly backup: string;
+  readonly dryRun?: true;
+  readonly confirm?: string;
+  readonly ignoreFeed?: readonly string[];
+}
+
+export function register(program: Command): void {
+  const command = program
+    .command('archive')
+    .requiredOption('--before <date>', 'up to the last cut before this time, or that of this epoch')
+    .requiredOption('--backup <place>', 'the backup, which must have a base at that cut')
+    .addOption(policyOption())
+    .addOption(identityOption())
+    .addOption(new Option('--dry-run', 'only check, and print what would go').conflicts('confirm'))
+    .option('--confirm <code>', 'delete what was printed with this code')
+    .option<readonly string[]>(
+      '--ignore-feed <name>',
+      'go on although this feed is behind, and forget it; repeatable',
+      (name, names) => addValue(name, names ?? []),
+    )
+    .addHelpText('after', PLACE_HELP);
+  withChange(command, 'all units have the horizon', '60').action(archive);
+}
+
+async function archive(flags: Flags): Promise<void> {
+  const { backup, confirm, dryRun, ignoreFeed: ignoredFeeds = [] } = flags;
+  const point = parsePoint('--before', flags.before, 'start');
+  const [policy, identities] = [policyOf(flags), await identitiesIn(flags)];
+  const keyFlags = [
+    ...(flags.policy === undefined ? [] : ['--policy', flags.policy]),
+    ...(flags.identity ?? []).flatMap((file) => ['--identity', file]),
+  ];
+  await changingLayout(flags, async (client) => {
+    const topology = await client.topology();
+    const cluster = { ...archiveOf(topology), clusterId: topology.clusterId };
+    const { base, records } = await onBackup(backup, `verifying ${backup}`, async (work) => {
+      const place = await Place.open(work.store, policy, identities);
+      // Verifying may take hours, so all that can refuse at once comes first.
+      const { horizon } = await baseToArchive(place, point, cluster, keyFlags);
+      if (confirm !== undefined && confirm !== codeOf(horizon))
+        throw new FailedError(
+          `${confirm} is not the code of the base of ${timeText(horizon.time)}`,
+          {
+            code: 'confirmation_differs',
+            hint: '--dry-run prints what would go, with its code',
+          },
+        );
+      await client.archive(horizon, { ignoredFeeds, dryRun: true });
+      const unread = await assertDaysClosed(client, topology, BigInt(horizon.time));
+      if (unread > 0)
+        work.onWarning(
+          `you may not read ${unread} ledgers: check with 'evenkeel day status' that no day before the horizon is open`,
+        );
+      return verifiedBase(
+        place,
+        { epoch: horizon.epoch },
+        cluster.epoch === 0 ? null : cluster,
+        work.onProgress,
+      );
+    });
+    const { horizon, about } = base;
+    const { epoch } = horizon;
+    const [time, confirmation] = [timeText(horizon.time), codeOf(horizon)];
+    const after = cluster.epoch === 0 ? null : new Date(cluster.timeMs).toISOString();
+    const isNew = epoch !== cluster.epoch;
+    const plan = { epoch, time, after, records, kept: about.kept, confirmation, horizon };
+    const text = isNew
+      ? `${backup} holds all ${records} records from ${after ?? 'the beginning'} to ${time} (epoch ${epoch}). All servers delete their transfers.\n${keptText(base)}`
+      : `The horizon is at ${time} (epoch ${epoch}) already.`;
+    const next = `To delete them for good, run this command with --confirm ${confirmation}`;
+    if (dryRun)
+      return report(flags, { ok: true, done: false, ...plan }, isNew ? `${text}\n${next}` : text);
+    if (!flags.json) console.log(text);
+    if (isNew && confirm === undefined)
+      throw new FailedError('nothing was deleted', { code: 'confirmation_needed', hint: next });
+    await client.archive(horizon, { ignoredFeeds });
+    const done = await adopted(client, flags, epoch);
+    const end = done ? 'All units have the horizon' : 'The horizon is set';
+    report(
+      flags,
+      { ok: true, done, ...plan },
+      `${end}; 'evenkeel status' shows how far deleting is.`,
+    );
+  });
+}
+
+function codeOf({ baseHash }: { readonly baseHash: string }): string {
+  return baseHash.slice(0, 12);
+}
+
+function archiveOf({ archive, serverId }: Topology): NonNullable<Topology['archive']> {
+  if (archive?.hasAuditLog) return archive;
+  const [code, why] =
+    archive === undefined
+      ? ['release_too_old', "is of an older release, which can't archive; upgrade it first"]
+      : ['audit_off', 'has no audit log, and so no backup; set audit.secretFile on all servers'];
+  throw new FailedError(`server ${serverId} ${why}`, { code });
+}
+
+async function adopted(client: EvenkeelClient, flags: Flags, epoch: number): Promise<boolean> {
+  const look = await watchCluster(client, flags, 'units adopt the horizon', (now) => {
+    const have = now.views.flatMap(({ archive }) =>
+      archive !== undefined && archive.epoch >= epoch ? archive.adoptedUnitIds : [],
+    );
+    return unitsLeft(now, 'lack it', ({ id }) => !have.includes(id));
+  });
+  return look !== null;
+}

@@ -1,0 +1,69 @@
+import { EvenkeelError } from '../../../server/core/error.ts';
+import { tooNearRefusal } from '../../../server/core/registry/horizon.ts';
+import type { Base } from '../base.ts';
+import { Cut } from '../cut.ts';
+import { type CutPoint, chooseCut } from '../cuts.ts';
+import { foreign, noBase } from '../errors.ts';
+import type { Place } from '../place.ts';
+
+/** What a cluster says of itself and of its present horizon, whose epoch is 0 if it has none. */
+export interface ArchivingCluster {
+  readonly clusterId: string;
+  readonly minimumDays: number;
+  readonly epoch: number;
+  readonly timeMs: number;
+  readonly baseHash: string;
+}
+
+/**
+ * Gives the base at the last cut up to a point, without verifying it. Throws `horizon_too_near`,
+ * `backup_foreign`, `horizon_beyond_backup`, `horizon_goes_back`, `no_cut`, and `no_base` with a command
+ * that has these `flags`.
+ */
+export async function baseToArchive(
+  place: Place,
+  point: NonNullable<CutPoint>,
+  cluster: ArchivingCluster,
+  flags: readonly string[],
+): Promise<Base> {
+  const { store, finished } = place;
+  const isEpoch = 'epoch' in point;
+  const ms = isEpoch ? 0 : Number(point.timeNs / 1_000_000n);
+  assertFarEnough(ms, cluster);
+  const { newest } = place;
+  const { about } = await Cut.read(place.filesOf(newest), newest);
+  if (about.cluster !== cluster.clusterId) {
+    const what = `${store.name} is a backup of cluster ${about.cluster}, and this is ${cluster.clusterId}`;
+    throw foreign(what, "give this cluster's own backup");
+  }
+  if (isEpoch ? point.epoch > newest.epoch : ms > Date.parse(newest.time)) {
+    const text = `${store.name} ends with the cut of ${newest.time}, epoch ${newest.epoch}; run 'evenkeel backup' first, or give an earlier date`;
+    throw refused('horizon_beyond_backup', text);
+  }
+  // The cuts behind the horizon may have been deleted.
+  if (isEpoch ? point.epoch < cluster.epoch : ms < cluster.timeMs) {
+    const text = `the horizon is at ${new Date(cluster.timeMs).toISOString()}, epoch ${cluster.epoch}, and only moves forward; give a later date`;
+    throw refused('horizon_goes_back', text);
+  }
+  const { epoch, time } = chooseCut(store, finished, point);
+  assertFarEnough(Date.parse(time), cluster);
+  if (finished.some((one) => one.isBase && one.epoch === epoch))
+    return place.baseAt(epoch, [], epoch === cluster.epoch ? cluster.baseHash : undefined);
+  const recipients = (await place.readersOf(newest)).flatMap((key) => ['--recipient', key]);
+  const words = [store.name, '--base', '--before', `${epoch}`, ...flags, ...recipients].map(
+    (word) => (/^[\w./:@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`),
+  );
+  throw noBase(
+    `${store.name} has no base at the cut of ${time}`,
+    `make one, with --keep-codes and --keep-ids if you need them:\nevenkeel backup ${words.join(' ')}`,
+  );
+}
+
+function assertFarEnough(ms: number, { minimumDays }: ArchivingCluster): void {
+  const refusal = tooNearRefusal(ms, Date.now(), minimumDays);
+  if (refusal !== null) throw refused(refusal.code, refusal.message);
+}
+
+function refused(code: string, text: string): EvenkeelError {
+  return new EvenkeelError(code, `${code}: ${text}`);
+}

@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import type { ServerConfig } from '../../server/node/config/config.ts';
+import type { Visit } from '../../server/node/process/visit.ts';
+import { serverFindings } from './servers.ts';
+
+it('names a server that fails to delete archived rows', () => {
+  const config = { clusterId: 'a', server: 1, units: 0 } as ServerConfig;
+  const findings = (problems: string[]) => {
+    const topology = { ...config, serverId: 1, units: [], refusedPeers: [], archive: { problems } };
+    return serverFindings(config, null, { users: { topology } } as unknown as Visit, []);
+  };
+  expect(findings([])).toEqual([]);
+  expect(JSON.stringify(findings(['unit 2: disk is full']))).toMatch(
+    /fail.*server 1: unit 2: disk/,
+  );
+});
