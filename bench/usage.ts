@@ -4,7 +4,7 @@ import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { procStat } from '../live/faults/proc-stat.ts';
 
 /** Linux counts a process's time in ticks of 10 ms. */
-const TICKS_PER_SECOND = 100;
+export const TICKS_PER_SECOND = 100;
 
 /** Gives the CPU seconds, user and system, that a process has used. */
 export function cpuSeconds(pid: number): number {

@@ -24,6 +24,7 @@ import { count, preset } from './preset.ts';
 import { rooms } from './rooms.ts';
 import { shares } from './shares.ts';
 import { versus } from './versus.ts';
+import { years } from './years.ts';
 
 const transfers = preset({
   name: 'bench',
@@ -92,6 +93,7 @@ export function register(program: Command): void {
   rooms(bench);
   shares(bench);
   versus(bench);
+  years(bench);
 }
 
 /** Release 0.1.0 let these pass, so they are not refused. */

@@ -155,4 +155,9 @@ export const TRIALS: Readonly<Record<string, HelpText>> = {
     "Compare the throughput, and the servers' CPU time for each transfer, with those of another checkout of Evenkeel.",
     'bench versus --checkout ../other',
   ],
+  'bench years': [
+    'disk and recovery time as history grows',
+    'Book window after window, and archive each after the next. Measure the disk, a new replica, verify-books and a restore each time, and at last prove a transfer of the first window from the archive.',
+    'bench years --report years.html',
+  ],
 };

@@ -14,7 +14,7 @@ export const FURTHER_ZONES: readonly NewZone[] = [
 ];
 
 /**
- * Plans a server in each of these new zones that waits to be added, and writes its configuration.
+ * Plans a server in each of these zones that waits to be added, and writes its configuration.
  * `newest` is the server with the highest id so far.
  */
 export async function planJoiners(
@@ -32,7 +32,8 @@ export async function planJoiners(
     peerAddress: `127.0.0.1:${free[4 * i + 1]}`,
     ...(tls && { certName: certNameOf(newest.id + 1 + i) }),
   }));
-  const zones = [...shared.zones!, ...newZones];
+  const isNew = ({ name }: NewZone) => !shared.zones!.some((zone) => zone.name === name);
+  const zones = [...shared.zones!, ...newZones.filter(isNew)];
   const names = rows.map(({ id }) => certNameOf(id));
   if (tls) await writeCertificates(certs, names, []);
   return rows.map(({ id, zone, address }, i) => {

@@ -125,6 +125,7 @@ const PRESETS: Readonly<Record<string, string>> = {
     'ok units perSecond servers acknowledged failed pauseMs phases timeline stays wrong',
   [`shares ${FEW} ${ONCE} --batch 10 --rate 1000`]:
     'batch granted_per_second lookups transfers greedy_alone_per_second greedy_beside_per_second',
+  [`years ${FEW} --windows 2 --transfers 1000`]: 'transfers accounts windows first_transfer',
 };
 
 test.for(Object.entries(PRESETS))(

@@ -1,0 +1,218 @@
+import { mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { EvenkeelClient, NewTransfer } from '../../client/index.ts';
+import { booksFilesOf } from '../../live/checks/books-files.ts';
+import { Views } from '../../live/checks/views.ts';
+import { ZONES } from '../../live/cluster/cluster-plan.ts';
+import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { procStat } from '../../live/faults/proc-stat.ts';
+import { until } from '../../live/until.ts';
+import { storeFile } from '../../server/node/audit/log/store.ts';
+import { openToRead } from '../../server/node/books/file/connection.ts';
+import { pagesOf } from '../../server/node/books/file/pages.ts';
+import { refuseNone } from '../accounts.ts';
+import { type Started, startTimed } from '../command.ts';
+import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from '../on-cluster.ts';
+import { BATCH_MAX, drawTransfer, type Load, openLoad } from '../runner/load.ts';
+import { closedLoop } from '../runner/loops.ts';
+import { round, timed } from '../runner/timings.ts';
+import { NO_TIMED_SEALS } from '../settle.ts';
+import { cpuSeconds, TICKS_PER_SECOND } from '../usage.ts';
+
+export interface YearsOptions extends OnClusterOptions {
+  readonly windows: number;
+  /** Each window has so many transfers. */
+  readonly transfers: number;
+  readonly accounts: number;
+  /** This command runs `evenkeel`. */
+  readonly evenkeel: readonly string[];
+}
+
+export interface Cost {
+  readonly seconds: number;
+  readonly cpu_seconds: number;
+}
+
+/** These are taken once all windows before this one are archived and deleted. */
+export interface WindowFigures {
+  readonly window: number;
+  /** The books and audit logs of one server take this much, with their free pages. */
+  readonly disk_mb: number;
+  readonly new_replica: Cost;
+  readonly verify_books: Cost;
+  readonly restore: Cost;
+}
+
+/** The `--json` line holds exactly this. */
+export interface YearsReport {
+  readonly transfers: number;
+  readonly accounts: number;
+  readonly windows: readonly WindowFigures[];
+  /** An auditor's verifier has said this of a transfer of the first window, from the archive. */
+  readonly first_transfer: string;
+}
+
+/** Ids are retired a day behind the horizon, so the transfers get ids of the day before. */
+const ID_DAY = 86_400_000n << 80n;
+const IN_FLIGHT = 4;
+
+/** Books window after window on real servers, archives each after the next, and times recoveries. */
+export function benchYears(options: YearsOptions): Promise<YearsReport> {
+  const dataDir = join(options.dataDir, 'cluster');
+  mkdirSync(dataDir);
+  // After years the log no longer reaches back to the beginning.
+  const overrides = {
+    archive: { minimumDays: 0 },
+    audit: NO_TIMED_SEALS,
+    limits: { logKeepBytes: 1 << 20 },
+  };
+  return onCluster({ ...options, dataDir }, { zones: 3, overrides }, async (cluster, clients) => {
+    const years = new Years(options, cluster, await openLoad(clients, options));
+    const windows: WindowFigures[] = [];
+    for (let window = 1, before = ''; window <= options.windows; window += 1) {
+      options.progress(`window ${window} of ${options.windows}`);
+      const end = await years.book();
+      if (window > 1) windows.push({ window, ...(await years.archiveAndMeasure(before)) });
+      before = end;
+    }
+    const { transfers, accounts } = options;
+    return { transfers, accounts, windows, first_transfer: await years.proveFirst() };
+  });
+}
+
+class Years {
+  readonly #options: YearsOptions;
+  readonly #cluster: LocalCluster;
+  readonly #load: Load;
+  readonly #operator: EvenkeelClient;
+  readonly #place: string;
+  readonly #servers: string[];
+  #first: bigint | null = null;
+
+  constructor(options: YearsOptions, cluster: LocalCluster, load: Load) {
+    this.#options = options;
+    this.#cluster = cluster;
+    this.#load = load;
+    this.#operator = load.clients[0]!;
+    this.#place = join(options.dataDir, 'backup');
+    this.#servers = ['--servers', cluster.addresses.join()];
+  }
+
+  /** Books a window, backs it up, and gives the time of its end. */
+  async book(): Promise<string> {
+    let left = this.#options.transfers;
+    await closedLoop(
+      IN_FLIGHT,
+      () => left === 0,
+      async (caller) => {
+        const length = Math.min(BATCH_MAX, left);
+        left -= length;
+        const transfers = Array.from({ length }, (): NewTransfer => {
+          const transfer = drawTransfer(this.#load);
+          return { ...transfer, id: transfer.id - ID_DAY };
+        });
+        this.#first ??= transfers[0]!.id;
+        refuseNone(await this.#load.clients[caller % 2]!.createTransfers(transfers));
+        return length;
+      },
+    );
+    await this.#backUp();
+    return new Date().toISOString();
+  }
+
+  async archiveAndMeasure(before: string): Promise<Omit<WindowFigures, 'window'>> {
+    const cluster = this.#cluster;
+    await this.#run('backup', this.#place, '--base', '--before', before);
+    const archive = ['archive', '--before', before, '--backup', this.#place, ...this.#servers];
+    const { stdout } = await this.#run(...archive, '--dry-run', '--json');
+    await this.#run(
+      ...archive,
+      '--confirm',
+      (JSON.parse(stdout) as { confirmation: string }).confirmation,
+    );
+    await new Views(cluster).untilLevel();
+    for (const client of this.#load.clients) {
+      await until('the rows to be deleted', SETTLE_MS_MAX, async () => {
+        return (await client.topology()).archive!.deletingUnitIds.length === 0;
+      });
+    }
+    await this.#backUp();
+    const files = booksFilesOf(cluster.server(1), cluster.units);
+    const data = join(cluster.server(1).folder, 'data');
+    const stores = Array.from({ length: cluster.units + 1 }, (_, log) => storeFile(data, log));
+    const bytes = [...files, ...stores].reduce((sum, file) => sum + bytesOf(file), 0);
+    const restored = join(this.#options.dataDir, 'restored');
+    const restore = await ofCommands(() => this.#run('restore', this.#place, '--into', restored));
+    rmSync(restored, { recursive: true });
+    const verify_books = await ofCommands(async () => {
+      for (const file of files) await this.#run('verify-books', file);
+    });
+    return {
+      disk_mb: round(bytes / 1e6),
+      new_replica: await this.#addServer(),
+      verify_books,
+      restore,
+    };
+  }
+
+  async proveFirst(): Promise<string> {
+    const bundle = join(this.#options.dataDir, 'bundle');
+    const policy = join(this.#options.dataDir, 'cluster', 'policy.txt');
+    const from = ['--backup', this.#place, ...this.#servers];
+    await this.#run('audit', 'prove', 'transfer', `${this.#first}`, bundle, ...from);
+    const verifier = [process.execPath, join(bundle, 'verify.mjs'), bundle, '--policy', policy];
+    const { stdout } = await startTimed(verifier, this.#options.signal).ended;
+    return stdout.trim().split('\n').at(-1)!;
+  }
+
+  /** Times an empty server until it has all units and signed checkpoints of them, and removes it. */
+  async #addServer(): Promise<Cost> {
+    const cluster = this.#cluster;
+    const { result: server, seconds } = await timed(async () => {
+      const [joiner] = await cluster.startJoiners([ZONES.at(-1)!]);
+      await this.#change(() => this.#operator.addServer(joiner!.member));
+      await joiner!.ready();
+      await cluster.seal(SETTLE_MS_MAX);
+      return joiner!;
+    });
+    const cost = { seconds: round(seconds), cpu_seconds: cpuSeconds(server.pid!) };
+    await this.#change(() => this.#operator.removeServers([server.id]));
+    await cluster.switchOff(server.id);
+    rmSync(join(server.folder, 'data'), { recursive: true });
+    return cost;
+  }
+
+  /** A change is refused while the one before is under way, or a new server is still starting. */
+  #change(ask: () => Promise<unknown>): Promise<number> {
+    const passes = (error: Error): false => {
+      if (/\b(change_in_flight|server_silent|quorum_at_risk):/.test(error.message)) return false;
+      throw error;
+    };
+    return until('a change of servers', SETTLE_MS_MAX, () => ask().then(() => true, passes));
+  }
+
+  #backUp(): Promise<unknown> {
+    return this.#run('backup', this.#place, '--max-rate', '1000000', ...this.#servers);
+  }
+
+  #run(...args: string[]): Started['ended'] {
+    return startTimed([...this.#options.evenkeel, ...args], this.#options.signal).ended;
+  }
+}
+
+/** Times commands that have ended when `work` has. */
+async function ofCommands(work: () => Promise<unknown>): Promise<Cost> {
+  // Fields 16 and 17 are the user and system time of the children that have ended.
+  const ticks = () => Number(procStat(process.pid)[13]) + Number(procStat(process.pid)[14]);
+  const before = ticks();
+  const { seconds } = await timed(work);
+  return { seconds: round(seconds), cpu_seconds: (ticks() - before) / TICKS_PER_SECOND };
+}
+
+/** The WAL is left out: it has a limit of its own, and would only blur small books. */
+function bytesOf(file: string): number {
+  const database = openToRead(file);
+  const { usedBytes, freeBytes } = pagesOf(database);
+  database.close();
+  return usedBytes + freeBytes;
+}

@@ -1,0 +1,31 @@
+import { writeFileSync } from 'node:fs';
+import { FIGURES, pageOf } from '../../bench/years/page.ts';
+import { benchYears, type YearsReport } from '../../bench/years/run.ts';
+import { table } from '../../tools/terminal/show.ts';
+import { LOAD, PAGE, whole } from './flags.ts';
+import { preset } from './preset.ts';
+
+export const years = preset({
+  name: 'years',
+  flags: {
+    windows: whole('--windows', 'windows of history', 10, [2, 1_000]),
+    transfers: whole('--transfers', 'transfers in each window', 300_000, [1, 10_000_000]),
+    ...LOAD,
+    page: PAGE,
+  },
+  run: benchYears,
+  describe,
+  after: (report, { page }) => {
+    if (page !== null) writeFileSync(page, pageOf(report));
+  },
+});
+
+function describe({ windows, first_transfer }: YearsReport): string {
+  const figures = Object.values(FIGURES);
+  const ratios = figures.map((of) => (of(windows.at(-1)!) / of(windows[0]!)).toFixed(2));
+  const rows = windows.map((one) => [`${one.window}`, ...figures.map((of) => of(one).toFixed(1))]);
+  return [
+    table([['windows', ...Object.keys(FIGURES)], ...rows, ['last by first', ...ratios]]),
+    `a transfer of the first window, from the archive: ${first_transfer}`,
+  ].join('\n');
+}
