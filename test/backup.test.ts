@@ -603,11 +603,13 @@ describe(`a base (seed ${seed})`, () => {
     writeFileSync(join(copy, base.cut.folder, 'base.json'), text);
   };
 
-  beforeAll(async () => {
-    cpSync(sound, based, { recursive: true });
-    for (const epoch of [3, 5]) bases.push(await baseIn(based, epoch, { rules: [keep(7)] }));
-  });
-  beforeEach(() => cpSync(based, copy, { recursive: true }));
+  // The first test makes the bases, so that a fault in them fails a test.
+  beforeEach(async () => {
+    if (!existsSync(based)) cpSync(sound, based, { recursive: true });
+    for (const epoch of [3, 5].slice(bases.length))
+      bases.push(await baseIn(based, epoch, { rules: [keep(7)] }));
+    cpSync(based, copy, { recursive: true });
+  }, 60_000);
 
   it('leads to the very books of the cluster, and no cut before it is read', async () => {
     await adopt(bases[1]!);
