@@ -61,15 +61,18 @@ function* exportUnit(
   const isTrial = scope.kind === 'trial-balance';
   if (isWhole || isTrial || scope.kind === 'ledger') yield* slots(logged, log);
   if (isTrial || (isWhole && from?.leaf === to.leaf)) yield content(folder, to.content);
-  const atEnd = new SealStates(logged, to);
+  // A thinned seal takes the memory of a whole log, so the first is let go before the second is read.
+  let states = new SealStates(logged, to);
   if (isTrial || scope.kind === 'ledger') {
-    yield* exportTotals(atEnd, scope, `${folder}/totals`);
+    yield* exportTotals(states, scope, `${folder}/totals`);
   }
   if (isTrial) return;
-  yield* exportStates(logged, atEnd, scope, `${folder}/states-to`);
+  yield* exportStates(logged, states, scope, `${folder}/states-to`);
   if (scope.kind === 'balance') return;
-  if (from !== null)
-    yield* exportStates(logged, new SealStates(logged, from), scope, `${folder}/states-from`);
+  if (from !== null) {
+    states = new SealStates(logged, from);
+    yield* exportStates(logged, states, scope, `${folder}/states-from`);
+  }
 
   const first = from === null ? 0 : from.leaf + 1;
   if (isWhole) {
