@@ -39,6 +39,11 @@ it('is misled neither by a quiet day nor by rows that were deleted days ago', ()
   expect(grown(168, (hour) => 100 * (hour % 24)).rates.bytesPerDay).toBe(0);
 });
 
+it('still knows the growth right after a month was archived', () => {
+  const { bytesPerDay } = grown(168, (hour) => 700 * hour + (hour < 167 ? 1e6 : 0)).rates;
+  expect(bytesPerDay).toBe((6 * 24 * 700) / 7);
+});
+
 it('takes a replica that comes or goes for no growth, and measures how fast it came', () => {
   const growth = grown(1, (hour) => 100 * hour);
   growth.observe(2 * HOUR_MS, [replica(1, 200), replica(2, 0, 'empty')]);

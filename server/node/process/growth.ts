@@ -2,7 +2,7 @@ import { z } from 'zod';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** Growth is that of the last week, or of the last day if that is faster, as it is after an archiving. */
+/** Growth is that of the last week, or of the last day if that is faster. */
 const WINDOWS_MS = [DAY_MS, 7 * DAY_MS] as const;
 /** A shorter time tells nothing of growth. */
 const MEASURED_MS_MIN = 60_000;
@@ -89,7 +89,7 @@ export class Growth {
       const first = samples[startOf(samples, last[0] - windowMs)] ?? last;
       const spanMs = last[0] - first[0];
       rates.measuredMs = Math.min(rates.measuredMs, spanMs);
-      rates.bytesPerDay += ((last[1] - first[1]) * DAY_MS) / spanMs;
+      rates.bytesPerDay += (grownBytes(samples, first, last) * DAY_MS) / spanMs;
       rates.accountsPerDay += ((last[2] - first[2]) * DAY_MS) / spanMs;
     }
     return rates;
@@ -111,6 +111,16 @@ export class Growth {
     record.receiving = null;
     return true;
   }
+}
+
+/**
+ * Sums the growth day by day. What is deleted daily is taken off, but a day that archives a month does
+ * not hide the growth of the others.
+ */
+function grownBytes(samples: readonly Sample[], first: Sample, last: Sample): number {
+  if (last[0] <= first[0]) return 0;
+  const before = samples[startOf(samples, Math.max(first[0], last[0] - DAY_MS))]!;
+  return Math.max(0, last[1] - before[1]) + grownBytes(samples, first, before);
 }
 
 /** Finds the newest sample that is not after that time, or else the oldest. */
