@@ -6,7 +6,8 @@ import {
   correct,
   draw,
   firstUnworkedDay,
-  type Loan,
+  Institution,
+  Loan,
   openInstitution,
   openLoan,
   parseCharter,
@@ -346,4 +347,26 @@ it('the statements of many accounts look at few rows of each, and their tokens l
   expect(await client.accountTransfers(principal, { ...query, pageToken })).toMatchObject({
     transfers: [{ amount: 1_00n }],
   });
+});
+
+it('opens no loan if memory runs out after its first account, and opens it when asked again', async () => {
+  const { institution } = await newBank();
+  const asked = { party: 77n, number: 1, product: 1, margin: 0, dueDate: 6, limit: 5_00n };
+  const create = client.createAccounts.bind(client);
+  const spy = vi.spyOn(client, 'createAccounts').mockImplementation(async (accounts) => {
+    if (accounts.length !== 4) return create(accounts);
+    return accounts.map(({ id }) => ({ id, ok: false, status: 'memory_full', timestamp: 0n }));
+  });
+  await expect(openLoan(institution, asked)).rejects.toThrow(/memory_full; ask again when/);
+  spy.mockRestore();
+  expect(await Loan.find(institution, 77n, 1)).toBeNull();
+  expect((await openLoan(institution, asked)).isNew).toBe(true);
+});
+
+it('loads an institution without the list of all ledgers', async () => {
+  const { institution } = await newBank();
+  const spies = [vi.spyOn(client, 'topology'), vi.spyOn(client, 'ledgers')];
+  expect((await Institution.load(client, institution.ledger)).units).toEqual([1, 2]);
+  expect(spies.flatMap(({ mock }) => mock.calls)).toEqual([]);
+  for (const spy of spies) spy.mockRestore();
 });

@@ -53,7 +53,9 @@ export class BusyError extends BankError {
 export function refused(what: string, results: readonly { readonly status: string }[]): BankError {
   const reason = reasonOf(results);
   const side = /^(debit|credit)_account_blocked$/.exec(reason)?.[1];
-  if (side === undefined) return new BankError('refused', `the ledger refuses ${what}: ${reason}`);
+  const hint = reason === 'memory_full' ? '; ask again when the servers have more memory' : '';
+  if (side === undefined)
+    return new BankError('refused', `the ledger refuses ${what}: ${reason}${hint}`);
   return new BankError(
     'account_blocked',
     `${what} needs an account of the borrower that is blocked for ${side}s; ask again when the block is lifted`,

@@ -12,6 +12,7 @@ import { LaterOwnCode, OwnCode, siblingId, spareAccountId, TransferCode } from '
 import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { isOfOlderServer } from '../basics/own-fault.ts';
+import { unitsOf } from '../basics/units.ts';
 import { Diary, diaryUnitOf, readPage } from '../diary/diary.ts';
 import { BOOKS_VERSION, openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
 import { type EnteredTerms, type SetUp, setUpOf } from '../diary/set-up.ts';
@@ -62,7 +63,7 @@ export class Institution {
   }
 
   static async load(client: EvenkeelClient, ledger: Ledger): Promise<Institution> {
-    const found = await Institution.find(client, ledger, (await client.topology()).units);
+    const found = await Institution.find(client, ledger, await unitsOf(client));
     if (found !== null) return found;
     throw new BankError(
       'institution_unknown',

@@ -2,6 +2,7 @@ import type { EvenkeelClient } from '../../client/index.ts';
 import { type Day, formatDay, isAmbiguousZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { tooOldFor } from '../basics/too-old.ts';
+import { unitsOf } from '../basics/units.ts';
 import { openingEntry, termsEntry, timeZoneEntries } from '../diary/entries.ts';
 import type { EnteredTerms, SetUp } from '../diary/set-up.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
@@ -35,7 +36,7 @@ const TRIES_MAX = 64;
  */
 export async function openInstitution(client: EvenkeelClient, charter: Charter): Promise<Opened> {
   const { ledger, timeZone } = charter;
-  const { units } = await client.topology();
+  const units = await unitsOf(client);
   await assertClusterFits(
     client,
     units.map(({ id }) => id),

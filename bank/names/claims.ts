@@ -11,6 +11,7 @@ import { hasOwnId, NameCode, TransferCode } from '../basics/chart.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { isTooOld } from '../basics/too-old.ts';
+import { unitsOf } from '../basics/units.ts';
 import { diaryUnitOf } from '../diary/diary.ts';
 import { parseName } from './name.ts';
 
@@ -40,8 +41,6 @@ export type NameKey = Pick<Transfer, 'userData64' | 'userData32'>;
 const NAMES_AT_ONCE = 16;
 /** The accounts of so many claims are checked with one look-up. */
 const CLAIMS_AT_ONCE = 2_000;
-/** The unit that books the claims of a client's cluster never changes. */
-const UNITS = new WeakMap<NameReader, number>();
 
 /** Books that exist rest on this form, so it must never change. */
 export function keyOf(name: string): NameKey {
@@ -169,8 +168,7 @@ async function* rowsOf(
   query: TransferQuery,
   options: CallOptions,
 ): AsyncGenerator<Transfer> {
-  const unit = UNITS.get(client) ?? diaryUnitOf((await client.topology(options)).units);
-  UNITS.set(client, unit);
+  const unit = diaryUnitOf(await unitsOf(client, options));
   try {
     yield* client.queryTransfers({ ...query, unit, code: TransferCode.name }, options);
   } catch (error) {
