@@ -4,7 +4,7 @@ import { spreadId } from '../../ledger/model/fields.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { accountOf, packAccounts } from '../../ledger/testing/records.ts';
 import { RELEASE } from '../../server/core/release.ts';
-import { accountsMaxOf } from '../../server/core/server/memory.ts';
+import { accountsIn, accountsMaxOf } from '../../server/core/server/memory.ts';
 import { LEDGER, statusesOf, ThreeUnits, UNITS } from '../testing/three-units.ts';
 
 const { created, exists, memory_full, linked_event_failed } = AccountStatus;
@@ -15,8 +15,18 @@ it('keeps a tenth of the memory free, and leaves a small server some accounts', 
   expect(accountsMaxOf(2 ** 30)).toBe(780_903);
 });
 
+it.each([[[1]], [[1, 1, 1, 1]], [[8, 1, 1]]])(
+  'leaves room for a base with units of %j',
+  (sizes) => {
+    const units = sizes.map((accountCount) => ({ machine: { accountCount } }));
+    const { accounts, accountsMax } = accountsIn(units, accountsMaxOf(128e9));
+    const bytes = 1.5 * 2 ** 30 + accountsMax * (550 + (209 * sizes[0]!) / accounts);
+    expect(bytes / 128e9).toBeCloseTo(0.9, 5);
+  },
+);
+
 it('refuses new accounts once a follower is full, and nothing else', () => {
-  const units = new ThreeUnits({ serverOf: (id) => (id === 3 ? { accountsMax: 3 } : {}) });
+  const units = new ThreeUnits({ serverOf: (id) => (id === 3 ? { accountsMax: 4 } : {}) });
   const machinesOf = (server: number) =>
     units.world.host(server).server!.units.map(({ machine }) => machine);
   pass(units, 500);

@@ -15,10 +15,11 @@ test(
   'a cluster tells how long it lasts, and books on when its memory takes no more accounts',
   async () => {
     const folder = tempFolder(onTestFinished);
-    // This is memory for 100 accounts.
-    const first = await startCluster(onTestFinished, folder, { limits: { memoryBytes: 138_000 } });
+    // This is memory for 100 accounts in one unit.
+    const first = await startCluster(onTestFinished, folder, { limits: { memoryBytes: 191_200 } });
     let client = connect(onTestFinished, first.addresses);
-    const ids = Array.from({ length: 101 }, () => accountId());
+    const party = await client.partyIn(1);
+    const ids = Array.from({ length: 101 }, () => accountId(party));
     const create = async (some: bigint[]) => {
       const results = await client.createAccounts(
         some.map((one) => ({ id: one, ledger: 978, code: 1 })),
@@ -65,7 +66,7 @@ test(
     writeFileSync(file, JSON.stringify(record));
 
     const second = await startCluster(onTestFinished, folder, {
-      limits: { memoryBytes: 1_380_000 },
+      limits: { memoryBytes: 1_912_000 },
     });
     client = connect(onTestFinished, [second.addresses[0]!]);
     expect(await create([ids[100]!])).toEqual(['created']);
@@ -73,7 +74,7 @@ test(
       .poll(async () => (await client.topology()).forecast!.measuredMs, PATIENCE)
       .toBeGreaterThan(0);
     const { forecast } = JSON.parse(await status(second.addresses, '--json')).servers[0].topology;
-    expect(forecast.memoryDays).toBeCloseTo((1_003 - forecast.accounts) / forecast.accounts, 0);
+    expect(forecast.memoryDays).toBeCloseTo((1_007 - forecast.accounts) / forecast.accounts, 0);
     expect(forecast.diskBytesPerDay / forecast.replicaBytes).toBeCloseTo(1, 1);
     expect((forecast.diskDays * forecast.diskBytesPerDay) / forecast.diskRoomBytes).toBeCloseTo(1);
     const doctor = await run(onTestFinished, [

@@ -34,7 +34,7 @@ export interface ServerOptions {
   readonly logKeepBytes: number;
   /** DiskRoom keeps this much of the disk free. */
   readonly diskReserveBytes: number;
-  /** With so many accounts in its replicas, the server's units refuse new ones. The default is no limit. */
+  /** The server has memory for so many accounts (memory.ts). The default is no limit. */
   readonly accountsMax?: number;
   readonly residentTransfersMax: number;
   /**

@@ -69,8 +69,9 @@ export function openPeers(
   });
 }
 
-function isFull({ accountsMax }: ServerOptions, replicas: Replicas): boolean {
-  return accountsMax !== undefined && accountsIn(replicas.units) >= accountsMax;
+function isFull(options: ServerOptions, replicas: Replicas): boolean {
+  const { accounts, accountsMax } = accountsIn(replicas.units, options.accountsMax ?? Infinity);
+  return accounts >= accountsMax;
 }
 
 export function openCopies(

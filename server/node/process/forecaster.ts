@@ -54,7 +54,7 @@ export class Forecaster {
     const { measuredMs, bytesPerDay, accountsPerDay } = this.#growth.rates;
     const { receivedBytesPerSecond } = this.#growth.record;
     const sum = (key: keyof Pages) => this.#seen.values().reduce((all, one) => all + one[key], 0);
-    const [accounts, accountsMax] = [accountsIn(this.#units), accountsMaxOf(this.#memoryBytes)];
+    const { accounts, accountsMax } = accountsIn(this.#units, accountsMaxOf(this.#memoryBytes));
     const diskRoomBytes = roomBytes + sum('freeBytes');
     return create(ForecastSchema, {
       measuredMs,
