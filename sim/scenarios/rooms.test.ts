@@ -176,6 +176,16 @@ it('gives a removed keeper a successor while all units are on all servers', () =
   expect(rooms.topology.layout!.keepers).toEqual([1, 3]);
 });
 
+it('names one keeper at the first placement, though a server is silent just then', () => {
+  const rooms = new RoomsWorld({ seed, units: 2 }, 0);
+  rooms.pause(1);
+  rooms.world.kill(3);
+  // The server still counts as heard, but its release is no longer known.
+  rooms.pause(0.5);
+  expect(rooms.change({ change: 'balance' })).toBe('done');
+  expect(rooms.topology.layout).toMatchObject({ keepers: [3], sharesEpochs: true });
+});
+
 it('keeps two keepers until all servers are upgraded and an operator names fewer', () => {
   const release = { ...RELEASE, ruleVersion: RuleVersion.horizon - 1 };
   const servers = ['hz1', 'hz2', 'sh1', 'hz2'].map((zone, i) => ({ id: i + 1, zone }));

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { RuleVersion } from '../../../ledger/layout.ts';
-import { topologyOf } from '../placement/situation.fixture.ts';
+import { balanced, topologyOf } from '../placement/situation.fixture.ts';
 import { currencyReleaseRefusal, fewerKeepersRefusal, releaseRefusal } from './server-releases.ts';
 
 it.each([
@@ -36,5 +36,5 @@ it.each([
 ])('fewer than two keepers are refused as %s beside rules %i', (code, third) => {
   const ruleVersionOf = (server: number) => (server === 3 ? third : RuleVersion.horizon);
   const known = { ruleVersionOf, hasUnitGoneOver: () => true };
-  expect(fewerKeepersRefusal(topologyOf(['hz1', 'hz2', 'sh1']), known)?.code).toBe(code);
+  expect(fewerKeepersRefusal(balanced(topologyOf(['hz1', 'hz2', 'sh1'])), known)?.code).toBe(code);
 });

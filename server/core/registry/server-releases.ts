@@ -12,29 +12,38 @@ export interface KnownReleases {
   readonly hasUnitGoneOver: (rules: number) => boolean;
 }
 
+/** Refuses unless all servers know these rules. Of a silent one that is assumed if `isProved`. */
+function refusalBefore(
+  rules: number,
+  { servers }: Topology,
+  known: KnownReleases,
+  { field = '', lack, isProved = false }: { field?: string; lack: string; isProved?: boolean },
+): LayoutRefusal | null {
+  const unfit = servers.filter(({ id }) => known.ruleVersionOf(id) < rules);
+  const older = unfit.find(({ id }) => known.ruleVersionOf(id) > 0);
+  if (older !== undefined)
+    return refusal(
+      'release_too_old',
+      `${field}server ${older.id} is of an older release, ${lack}; upgrade it first`,
+    );
+  if (unfit.length === 0 || isProved) return null;
+  return refusal(
+    'server_silent',
+    `${field}server ${unfit[0]!.id} does not answer, and may be of an older release; start it, or remove it`,
+  );
+}
+
 /**
  * Refuses unless every server can read entries about the layout: the first release would end at one.
  * Before the first such entry all units are on all servers, so a unit that has gone over to the
  * rules proves it, also of a server that is silent now.
  */
-export function releaseRefusal(
-  { servers, layout }: Topology,
-  known: KnownReleases,
-): LayoutRefusal | null {
-  if (layout !== undefined) return null;
-  const versions = servers.map(({ id }) => ({ id, version: known.ruleVersionOf(id) }));
-  const older = versions.find(({ version }) => version > 0 && version < RuleVersion.layout);
-  if (older !== undefined)
-    return refusal(
-      'release_too_old',
-      `server ${older.id} is of an older release, in which zones and replicas never change; upgrade it first`,
-    );
-  const silent = versions.find(({ version }) => version === 0);
-  if (silent === undefined || known.hasUnitGoneOver(RuleVersion.layout)) return null;
-  return refusal(
-    'server_silent',
-    `server ${silent.id} does not answer, and may be of an older release; start it, or remove it`,
-  );
+export function releaseRefusal(topology: Topology, known: KnownReleases): LayoutRefusal | null {
+  if (topology.layout !== undefined) return null;
+  return refusalBefore(RuleVersion.layout, topology, known, {
+    lack: 'in which zones and replicas never change',
+    isProved: known.hasUnitGoneOver(RuleVersion.layout),
+  });
 }
 
 /**
@@ -42,76 +51,53 @@ export function releaseRefusal(
  * is a code already, or if a unit has gone over to the rules, which waits for all servers.
  */
 export function currencyReleaseRefusal(
-  { servers, ledgers }: Topology,
+  topology: Topology,
   known: KnownReleases,
 ): LayoutRefusal | null {
-  const unfit = servers.filter(({ id }) => known.ruleVersionOf(id) < RuleVersion.notes);
-  const older = unfit.find(({ id }) => known.ruleVersionOf(id) > 0);
-  if (older !== undefined)
-    return refusal(
-      'release_too_old',
-      `currency_code: server ${older.id} is of an older release, which knows no currency codes; upgrade it first`,
-    );
-  const isProved =
-    ledgers.some(({ currencyCode }) => currencyCode !== undefined) ||
-    known.hasUnitGoneOver(RuleVersion.notes);
-  if (unfit.length === 0 || isProved) return null;
-  return refusal(
-    'server_silent',
-    `currency_code: server ${unfit[0]!.id} does not answer, and may be of an older release; start it, or remove it`,
-  );
+  return refusalBefore(RuleVersion.notes, topology, known, {
+    field: 'currency_code: ',
+    lack: 'which knows no currency codes',
+    isProved:
+      topology.ledgers.some(({ currencyCode }) => currencyCode !== undefined) ||
+      known.hasUnitGoneOver(RuleVersion.notes),
+  });
 }
 
 /** An older server would end at an entry about a horizon or a feed. After the first, none is older. */
 export function horizonReleaseRefusal(
-  { servers }: Topology,
+  topology: Topology,
   isProved: boolean,
   known: KnownReleases,
 ): LayoutRefusal | null {
-  const unfit = servers.filter(({ id }) => known.ruleVersionOf(id) < RuleVersion.horizon);
-  const older = unfit.find(({ id }) => known.ruleVersionOf(id) > 0);
-  if (older !== undefined)
-    return refusal(
-      'release_too_old',
-      `horizon: server ${older.id} is of an older release, which can't archive; upgrade it first`,
-    );
-  if (unfit.length === 0 || isProved) return null;
-  return refusal(
-    'server_silent',
-    `horizon: server ${unfit[0]!.id} does not answer, and may be of an older release; start it, or remove it`,
-  );
+  const about = { field: 'horizon: ', lack: "which can't archive", isProved };
+  return refusalBefore(RuleVersion.horizon, topology, known, about);
 }
 
-/** An older server needs two keepers: it would name them anew, and wait for them to sign epochs. */
+/**
+ * An older server needs two keepers: it would name them anew, and wait for them to sign epochs. A
+ * unit's rules tell of all servers only while no unit is placed.
+ */
 export function fewerKeepersRefusal(
-  { servers, layout }: Topology,
+  topology: Topology,
   known: KnownReleases,
 ): LayoutRefusal | null {
-  const unfit = servers.find(({ id }) => known.ruleVersionOf(id) < RuleVersion.horizon)?.id;
-  if (unfit === undefined || layout?.sharesEpochs === true) return null;
-  if (known.ruleVersionOf(unfit) === 0)
-    return refusal('server_silent', `server ${unfit} does not answer; start it, or remove it`);
-  return refusal(
-    'release_too_old',
-    `keepers: server ${unfit} is of an older release, which needs two; upgrade it first`,
-  );
+  const { sharesEpochs = false, placements = [] } = topology.layout ?? {};
+  if (sharesEpochs) return null;
+  return refusalBefore(RuleVersion.horizon, topology, known, {
+    field: 'keepers: ',
+    lack: 'which needs two',
+    isProved: placements.length === 0 && known.hasUnitGoneOver(RuleVersion.horizon),
+  });
 }
 
 /** An older server would take an arbiter for a plain `survive city`, and end at the first waiver. */
 export function arbiterReleaseRefusal(
-  { servers }: Topology,
+  topology: Topology,
   change: LayoutChange,
   known: KnownReleases,
 ): LayoutRefusal | null {
   if (change.change !== 'survive' || change.arbiter === undefined) return null;
-  const unfit = servers.find(({ id }) => known.ruleVersionOf(id) < RuleVersion.arbiter)?.id;
-  if (unfit === undefined) return null;
-  if (known.ruleVersionOf(unfit) === 0)
-    return refusal('server_silent', `server ${unfit} does not answer; start it, or remove it`);
-  return refusal(
-    'release_too_old',
-    `server ${unfit} is of an older release, which knows no arbiter; upgrade it first`,
-  );
+  return refusalBefore(RuleVersion.arbiter, topology, known, { lack: 'which knows no arbiter' });
 }
 
 /**

@@ -298,6 +298,9 @@ export class RegistryUnit {
       return;
     if (this.access.fourEyes) this.#makeStrict(topology);
     if (!this.#mover.isDue(nowMs) || this.releaseRefusal !== null) return;
+    // How many keepers a new cluster gets depends on the releases of all its servers.
+    const unsure = this.#state.isSpreadDue ? fewerKeepersRefusal(topology, this.#options) : null;
+    if (unsure?.code === 'server_silent') return;
     const revision = this.#mover.step(this.#situation(topology));
     if (revision !== null) this.#propose({ entry: 'layout', revision });
   }
