@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RuleVersion } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Server } from '../../core/server/server.ts';
@@ -124,13 +123,10 @@ export class Audit {
       },
       log,
     });
-    const knowsCall = () =>
-      this.#sharesEpochs ||
-      core.units.some(({ machine }) => machine.ruleVersion >= RuleVersion.horizon);
     this.#heads = new SealHeads({
       thread: this.thread,
       calls,
-      others: () => (knowsCall() ? this.#others() : []),
+      others: () => (this.#sharesEpochs ? this.#others() : []),
       isBehind: () => this.#newestEpoch === 0 || this.#newestEpoch > this.#epochs.size,
       log,
     });
@@ -156,7 +152,7 @@ export class Audit {
       place: this.#place,
       core,
       calls,
-      epochs: () => this.progress.find(({ log }) => log === EPOCHS_LOG)?.size ?? 0,
+      epochs: () => this.#epochs.size,
       seal: (epoch) => this.seal(epoch),
       assertEpochs: () => this.#assertEpochs(),
     });
@@ -355,8 +351,9 @@ export class Audit {
   #assertEpochs(): void {
     if (!this.#keepsEpochs) throw this.#notKeeper('is no keeper');
     if (this.#holdsAll) {
-      if (this.#keepers.length > 0 && this.#catchingUp.length > 0)
-        throw this.#notKeeper('is a full replica (keeper) that has not caught up yet');
+      const isPlaced = this.#sharesEpochs || this.#keepers.length > 0;
+      if (isPlaced && this.#catchingUp.length > 0)
+        throw this.#notKeeper('is a full replica that has not caught up yet');
     } else if (!this.#sharesEpochs) throw this.#notKeeper('does not have all units yet');
     else if (this.#newestEpoch - this.#epochs.size > EPOCHS_BEHIND_MAX)
       throw this.#notKeeper('is still fetching the log of epochs');

@@ -74,13 +74,11 @@ export class AuditCalls {
     }));
   }
 
-  async sealHeads(
+  sealHeads(
     address: string,
     epochs: readonly number[],
   ): Promise<KnownHeads & { readonly hasNews: boolean }> {
-    const answer = await this.#calls.call(address, method.getSealHeads, { epochs: [...epochs] });
-    const { entries, generations, hasNews } = answer;
-    return { entries, generations, hasNews };
+    return this.#calls.call(address, method.getSealHeads, { epochs: [...epochs] });
   }
 
   async keep(address: string, notes: readonly string[]): Promise<void> {

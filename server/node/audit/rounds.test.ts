@@ -130,7 +130,7 @@ describe('rounds of checkpoints', () => {
 
 describe('the log of epochs', () => {
   /** Gives who has cosigned logs 0 and 1 in two rounds, and what the far server was asked. */
-  async function cosigners(far: 'well' | 'lagging' | 'hanging' | 'away') {
+  async function cosigners(far: 'well' | 'lagging' | 'hanging' | 'ahead' | 'away') {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const signed: string[] = [];
@@ -149,6 +149,8 @@ describe('the log of epochs', () => {
       if (address === 'far' && far === 'hanging') {
         await new Promise((_, reject) => setTimeout(reject, withinMs, new Error('deadline')));
       }
+      if (address === 'far' && far === 'ahead')
+        return heads.map(() => ({ line: address, key: '', differs: false, signedSize: 50 }));
       const line = address === 'far' && far === 'lagging' ? '' : address;
       return heads.map(() => ({ line, key: '', differs: false, signedSize: 0 }));
     };
@@ -185,6 +187,10 @@ describe('the log of epochs', () => {
       expect((await cosigners(far)).signed).toEqual(['1 near', '0 near', '1 near', '0 near']);
     },
   );
+
+  it('is not signed by two servers that still fetch it, once another has shown a larger tree', async () => {
+    expect((await cosigners('ahead')).signed).toEqual(['1 near', '1 near']);
+  });
 
   it('does not ask a city that is away', async () => {
     expect(await cosigners('away')).toMatchObject({ signed: { length: 4 }, askedFar: [] });

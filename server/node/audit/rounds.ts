@@ -170,9 +170,9 @@ export class Rounds {
         const unsigned = left.filter((head) => !asked.includes(head));
         for (const [i, head] of asked.entries()) {
           const answer = answers[i];
-          if (answer === undefined || answer.line === '' || answer.signedSize > 0)
-            unsigned.push(head);
-          else items.push({ head, cosignatures: [answer] });
+          // Once a server has shown a larger tree, another that lags must not sign this one.
+          if (answer === undefined || answer.line === '') unsigned.push(head);
+          else if (answer.signedSize === 0) items.push({ head, cosignatures: [answer] });
           if ((answer?.signedSize ?? 0) > 0) tooSmall.add(head);
         }
         if (unsigned.length < left.length && !isEpochs) this.#cosigner = id;

@@ -65,11 +65,10 @@ export class SealHeads {
   }
 
   async #ask({ id, zone, address }: ServerRow, epochs: readonly number[]): Promise<boolean> {
-    const { thread, calls, others, log } = this.#options;
+    const { thread, calls, log } = this.#options;
     try {
       const { hasNews, ...known } = await calls.sealHeads(address, epochs);
-      const zones = new Set(others().map((one) => one.zone)).size;
-      await thread.ask('takeHeads', { ...known, server: id, zone, zones });
+      await thread.ask('takeHeads', { ...known, server: id, zone });
       return hasNews;
     } catch (error) {
       log('debug', "can't fetch the heads of seals", { server: id, error: String(error) });

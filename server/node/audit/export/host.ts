@@ -24,7 +24,7 @@ export function hostOf({ config, core, calls }: ExportsOptions): ExportHost & { 
     close,
     pause: (ms) => sleep(ms, undefined, { ref: false }),
     crossings: (unit, epoch) => core.unit(unit)?.machine.sealedCrossings.get(epoch),
-    /** The own replica comes first. Among others a follower spares the leader, and a near one the line. */
+    /** The own replica comes first. The unit's preferred leader comes after the others, and near before far. */
     holders(unit) {
       const { topology } = core.registry;
       const own = core.unit(unit) === undefined ? [] : [self];

@@ -14,22 +14,22 @@ import { AuditStore, EPOCHS_LOG, storeFile } from './store.ts';
 const EPOCHS = [1, 2, 3];
 
 /** Units with other `rules` have other roots. */
-function logsOf(rules: readonly number[] = []) {
+function sealedUnits(rules: readonly number[] = []): MadeUpUnit[] {
   const units = [1, 2].map((unit) => new MadeUpUnit(unit, slotsOf(), rules));
   for (const epoch of EPOCHS) for (const unit of units) unit.seal(epoch);
-  return madeUpLogs(units, EPOCHS.length);
+  return units;
 }
 
-const RIGHT = logsOf();
+const RIGHT = madeUpLogs(sealedUnits(), EPOCHS.length);
 const [ONE, TWO] = RIGHT.units.map(({ store }) => store) as [AuditStore, AuditStore];
-const WRONG_TWO = logsOf([16]).units[1]!.store;
+const WRONG_TWO = madeUpLogs(sealedUnits([16]), EPOCHS.length).units[1]!.store;
 const ROOT = RIGHT.epochs.rootAt(3);
 const ENTRIES = EPOCHS.map((epoch) => {
   const heads = [ONE, TWO].map((store) => headOf(store, store.sealOf(epoch)!));
   return epochEntry(epoch, heads);
 });
 
-/** This store was copied from books that begin with the seal of epoch 3. */
+/** This store lacks the seals before that of epoch 3. */
 function behindHorizon(store: AuditStore): AuditStore {
   const { tiles } = store;
   const newestSeal = () => store.newestSeal();
@@ -50,10 +50,10 @@ function serverIn(zone: string, units: UnitStores, file = ':memory:') {
     zone,
     known: (epochs: number[]) => follower.known(epochs, units),
   };
-  /** Asks these servers, of which the cluster has more in `zones`, and gives the size of the log. */
-  const ask = (others: readonly (typeof self)[], zones = 3): number => {
+  /** Asks these servers, and gives the size of the log. */
+  const ask = (others: readonly (typeof self)[]): number => {
     const lacking = follower.lacking(units, true);
-    for (const other of others) follower.hear({ ...other, zones, entries: other.known(lacking) });
+    for (const other of others) follower.hear({ ...other, entries: other.known(lacking) });
     follower.follow(units);
     return log.size;
   };
@@ -95,17 +95,15 @@ describe('the log of epochs', () => {
 
   it('takes no head of a later seal for an epoch behind the horizon', () => {
     const late = [ONE, TWO].map(behindHorizon);
-    const server = serverIn('a', late);
+    const server = serverIn('a', [null, null]);
     expect(server.ask([serverIn('b', late), serverIn('c', late)])).toBe(0);
-    expect(server.ask([serverIn('b', [ONE, TWO])])).toBe(0);
-    expect(server.ask([serverIn('c', [ONE, TWO])])).toBe(3);
-    expect(server.log.rootAt(3)).toEqual(ROOT);
   });
 
-  it('takes the epochs behind the horizon from one zone if there is no other', () => {
-    const server = serverIn('a', [ONE, TWO].map(behindHorizon));
-    expect(server.ask([serverIn('a', [ONE, TWO])], 1)).toBe(3);
-    expect(server.log.rootAt(3)).toEqual(ROOT);
+  it('is made anew from books that begin at a base', () => {
+    const units = sealedUnits();
+    for (const [i, unit] of units.entries()) unit.archive(RIGHT.units[i]!, 2);
+    const stores = madeUpLogs(units, EPOCHS.length).units.map(({ store }) => store);
+    expect(serverIn('a', stores).entries()).toEqual(ENTRIES);
   });
 
   it('never runs ahead of a server that holds all units', () => {

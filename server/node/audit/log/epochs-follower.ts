@@ -1,6 +1,6 @@
 import { epochEntry, epochOf, headsIn } from '../../../../ledger/audit/epochs.ts';
 import type { TreeHead } from '../../../../ledger/audit/tree.ts';
-import { agreedHeads, isSealGone, ownHeads, sealsOf, type UnitStores } from './epochs-heads.ts';
+import { agreedHeads, ownHeads, sealsOf, type UnitStores } from './epochs-heads.ts';
 import { EpochsLog } from './epochs-log.ts';
 import { isDamage } from './follower.ts';
 import type { LogProgress } from './progress.ts';
@@ -21,8 +21,6 @@ export interface EpochsFollowerOptions {
 export interface HeardEntries {
   readonly server: number;
   readonly zone: string;
-  /** All other servers stand in this many zones. */
-  readonly zones: number;
   readonly entries: readonly Uint8Array[];
 }
 
@@ -43,7 +41,6 @@ export class EpochsFollower {
   #open: { readonly store: AuditStore; readonly log: EpochsLog } | null = null;
   /** Maps each server to its last answer, whose entries are mapped by their epochs. */
   readonly #heard = new Map<number, { zone: string; entries: Map<number, Uint8Array> }>();
-  #zones = 0;
   #error = '';
 
   constructor(options: EpochsFollowerOptions) {
@@ -71,12 +68,12 @@ export class EpochsFollower {
 
   /** Gives the epochs to ask others for: the next ones if `isBehind`, and those without an entry. */
   lacking(units: UnitStores, isBehind: boolean): number[] {
-    if (this.#open === null) return [];
+    if (this.#open === null || !units.includes(null)) return [];
     const { size, first } = this.#open.log;
     const length = Math.ceil(HEADS_ASKED / units.length);
     const next = Array.from({ length: isBehind ? length : 0 }, (_, i) => size + 1 + i);
     const old = Array.from({ length: Math.min(length, first - 1) }, (_, i) => first - 1 - i);
-    return [next, old].filter(([epoch]) => epoch && needsOthers(epoch, units)).flat();
+    return [...next, ...old];
   }
 
   /** Gives what this server knows of these epochs, or of the first ones if that takes long. */
@@ -91,9 +88,8 @@ export class EpochsFollower {
     });
   }
 
-  hear({ server, zone, zones, entries }: HeardEntries): void {
+  hear({ server, zone, entries }: HeardEntries): void {
     if (entries.length === 0) return;
-    this.#zones = zones;
     this.#heard.set(server, { zone, entries: new Map(entries.map((one) => [epochOf(one), one])) });
   }
 
@@ -132,22 +128,16 @@ export class EpochsFollower {
   }
 
   #headsOf(epoch: number, units: UnitStores): TreeHead[] | null {
-    if (!needsOthers(epoch, units))
+    if (!units.includes(null))
       return sealsOf(epoch, units).includes(null) ? null : ownHeads(epoch, units);
     const votes = [...this.#heard.values()].flatMap(({ zone, entries }) => {
       const heads = entries.has(epoch) ? headsIn(entries.get(epoch)!) : [];
       return heads.length === units.length ? { zone, heads } : [];
     });
     if (votes.length === 0) return null;
-    // With fewer than three zones only one may be left that knows an epoch behind the horizon.
-    const zones = this.#zones < 2 && isSealGone(epoch, units) ? 1 : 2;
     const own = { zone: this.#options.zone, heads: ownHeads(epoch, units) };
-    return agreedHeads([own, ...votes], zones);
+    return agreedHeads([own, ...votes]);
   }
-}
-
-function needsOthers(epoch: number, units: UnitStores): boolean {
-  return units.includes(null) || isSealGone(epoch, units);
 }
 
 /** Counts the epochs of one step. */

@@ -14,30 +14,25 @@ export interface Vote {
 /** No log ends with a seal at this size. */
 const UNKNOWN: TreeHead = { size: 0, root: new Uint8Array(32) };
 
-/** Gives each unit's seal of an epoch. A store that begins behind a horizon has only later ones. */
+/** Gives each unit's seal of an epoch. A later seal never stands in for one that a store lacks. */
 export function sealsOf(epoch: number, units: UnitStores): (StoredSeal | null)[] {
   const seals = units.map((store) => store?.sealOf(epoch) ?? null);
   return seals.map((seal) => (seal !== null && seal.after < epoch ? seal : null));
-}
-
-/** Tells whether one of these stores has passed an epoch, and will never have its seal. */
-export function isSealGone(epoch: number, units: UnitStores): boolean {
-  return units.some((store) => (store?.sealOf(epoch)?.after ?? 0) >= epoch);
 }
 
 export function ownHeads(epoch: number, units: UnitStores): TreeHead[] {
   return sealsOf(epoch, units).map((seal, i) => (seal ? headOf(units[i]!, seal) : UNKNOWN));
 }
 
-/** Gives the heads on each of which this many zones agree, or null while a unit has none. */
-export function agreedHeads(votes: readonly Vote[], zones: number): TreeHead[] | null {
+/** Gives the heads on each of which two zones agree, or null while a unit has none. */
+export function agreedHeads(votes: readonly Vote[]): TreeHead[] | null {
   const agreed = votes[0]!.heads.map((_, i) => {
     const known = votes.filter(({ heads }) => heads[i]!.size > 0);
     const isAgreed = ({ size, root }: TreeHead): boolean => {
       const same = known.filter(
         ({ heads }) => heads[i]!.size === size && Buffer.compare(heads[i]!.root, root) === 0,
       );
-      return new Set(same.map(({ zone }) => zone)).size >= zones;
+      return new Set(same.map(({ zone }) => zone)).size >= 2;
     };
     return known.map(({ heads }) => heads[i]!).find(isAgreed);
   });
