@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../../core/error.ts';
 import { type LostEvents, lostEventsOf, positionAfter } from '../../core/feed/cursor.ts';
 import { Feed } from '../../core/feed/feed.ts';
+import { HEARD_MS } from '../../core/limits.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
 import type { Server } from '../../core/server/server.ts';
 import { holdersOf, placementOf } from '../../core/topology.ts';
@@ -22,7 +23,11 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
       topology === null
         ? servers
         : holdersOf(topology, unit).flatMap((holder) => servers.filter(({ id }) => id === holder));
-    return new ElsewhereError('no_copy', `this server has no replica of unit ${unit}`, holders);
+    // Callers try them in turn, and each one that hangs costs them a timeout.
+    const isSilent = (id: number) =>
+      !core.health.peers.some(({ server, heardMsAgo }) => server === id && heardMsAgo < HEARD_MS);
+    const sorted = holders.toSorted((a, b) => +isSilent(a.id) - +isSilent(b.id));
+    return new ElsewhereError('no_copy', `this server has no replica of unit ${unit}`, sorted);
   };
   const isPlaced = (unit: number) => placementOf(core.registry.topology ?? {}, unit) !== undefined;
   return {

@@ -18,7 +18,7 @@ import { BankAgent, isWrite, RelayedAgent } from './bank-agent.ts';
 import { askerOf } from './doors.ts';
 import { callerOf, headersFor } from './gate.ts';
 import { BANK_CALLS_MAX, BANK_REQUEST_BYTES_MAX } from './limits.ts';
-import type { CallStatus } from './status.ts';
+import { type CallStatus, withTrailer } from './status.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Handler = handleUnaryCall<Buffer, Buffer>;
@@ -157,16 +157,25 @@ async function runJob(
   return hasWritten ? withoutNothingDone(failures[result]!) : failures[result]!;
 }
 
-/** Asks the servers that a refusal names in turn. The refusal stands if none of them answers. */
-async function eventsOfHolder(
+/**
+ * Asks the servers that a refusal names in turn. The refusal stands if none of them gives events, or
+ * says that they are archived.
+ */
+export async function eventsOfHolder(
   calls: BankDeps['calls'],
   refusal: CallStatus,
   asked: { readonly request: Buffer; readonly ledgers: number[] },
 ): Promise<Buffer | CallStatus> {
   for (const address of parseServers(String(refusal.metadata?.get(Trailer.servers)[0]))) {
-    const answer = calls.call(address, Cluster.method.relayEvents, asked, RELAY_MS_MAX);
-    const relayed = await answer.catch(() => null);
-    if (relayed !== null) return Buffer.from(relayed.response);
+    try {
+      const relayed = await calls.call(address, Cluster.method.relayEvents, asked, RELAY_MS_MAX);
+      return Buffer.from(relayed.response);
+    } catch (error) {
+      const { code, details, metadata } = error as CallStatus;
+      const [horizon] = metadata?.get(Trailer.horizon) ?? [];
+      if (horizon !== undefined)
+        return withTrailer({ code, details }, Trailer.horizon, horizon.toString());
+    }
   }
   return refusal;
 }
