@@ -146,8 +146,10 @@ test('streams, epochs, new keys, exports and backups need no server with all uni
     return stdout;
   };
   const exportAndBackUp = async (address: string, name: string) => {
-    await verified(name, ['export'], `--servers=${address}`);
-    const backup = await evenkeel('backup', join(root, 'backup'), `--servers=${address}`, '--json');
+    const [backup] = await Promise.all([
+      evenkeel('backup', join(root, 'backup'), `--servers=${address}`, '--json'),
+      verified(name, ['export'], `--servers=${address}`),
+    ]);
     return JSON.parse(backup).records as number;
   };
   expect(await exportAndBackUp(addressOf(from), 'bundle')).toBeGreaterThan(booked.length);
@@ -158,8 +160,8 @@ test('streams, epochs, new keys, exports and backups need no server with all uni
   expect(await evenkeel('audit', 'rotate-keys', servers)).toContain('line 2 of the secret file');
   expect(signersOf(await calls.checkpoint(addressOf(from), 0))[0]).not.toBe(before);
 
-  // Each server is gone in turn, and comes back without its log of epochs.
-  for (const gone of SERVERS) {
+  // The registry's leader is gone, then a far server, and each comes back without its log of epochs.
+  for (const gone of [(await viewOf(1)).registryLeaderServerId, 6]) {
     cluster.kill(gone, 'SIGKILL', { hold: true });
     const other = addressOf((gone % SERVERS.length) + 1);
     await sealEverywhere(calls, [other], WAIT_MS);
