@@ -559,7 +559,7 @@ export class EvenkeelClient {
     return this.#write('Cluster/BalanceUnits', encode, decodePlan, options);
   }
 
-  /** Chooses up to two servers that hold every unit, and so can be promoted or salvaged. */
+  /** Chooses up to two servers that hold every unit, and so can be promoted. An empty list means none. */
   setKeepers(ids: readonly number[], options: CallOptions = {}): Promise<void> {
     return this.#change('SetKeepers', () => encodeKeepers(ids), options);
   }

@@ -47,7 +47,7 @@ export function encodeBalance(apply: boolean | undefined, copies: number | undef
 export function encodeKeepers(ids: readonly number[]): Buffer {
   checkList('ids', ids);
   for (const id of ids) checkId(id);
-  return encodeRequest(SetKeepersRequestSchema, { ids });
+  return encodeRequest(SetKeepersRequestSchema, { ids, none: ids.length === 0 });
 }
 
 /** The answers of MoveUnit, PlaceUnit and BalanceUnits have the same field. */

@@ -130,7 +130,7 @@ export const CLUSTER: Readonly<Record<string, HelpText>> = {
   ],
   'unit keepers': [
     'choose the servers that hold every unit',
-    'Choose the keepers: none, one or two servers that hold every unit, so that they can be promoted or salvaged.',
+    'Choose the keepers: none, one or two servers that hold every unit, so that they can be promoted.',
     'unit keepers 5',
     'unit keepers none',
   ],

@@ -144,7 +144,7 @@ describe('a cluster that began without rights', () => {
     ]) {
       await expect(ask()).rejects.toThrow('approval_needed');
     }
-    await expect(ops.call(setKeepers, { serverIds: [1] })).rejects.toThrow('name two servers');
+    await expect(ops.call(setKeepers, { serverIds: [1, 1] })).rejects.toThrow('given twice');
     await expect(ops.call(balanceUnits, {})).rejects.toThrow('too_few_zones');
     await ops.call(Cluster.method.addZone, { zone: 'z9', city: 'shanghai' });
     await expect(approve('cert:ops', 3)).rejects.toThrow('own_request');

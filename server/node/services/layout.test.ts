@@ -49,6 +49,8 @@ it('a move stays a trial if its server tells of no room, and the registry refuse
 it.each([
   ['AddZone', { zone: 'sh2', city: 'shanghai', leaderWeight: 101 }],
   ['Survive', {}],
+  ['SetKeepers', {}],
+  ['SetKeepers', { serverIds: [1], none: true }],
 ])('%s refuses %j', async (method, request) => {
   const code = status.INVALID_ARGUMENT;
   await expect(server.call(`Cluster/${method}`, request)).rejects.toMatchObject({ code });

@@ -67,7 +67,9 @@ export function layoutHandlers(deps: ServiceDeps) {
       if (apply) return planMessage(await make(change, caller, left));
       return planMessage(await ask(deps, { id: randomUUID(), change, isTrial: true }, left));
     }),
-    SetKeepers: answer(method.setKeepers, async ({ serverIds: keepers }, caller, left) => {
+    SetKeepers: answer(method.setKeepers, async ({ serverIds: keepers, none }, caller, left) => {
+      if (none !== (keepers.length === 0))
+        throw invalid('server_ids: name one or two servers, or else set none');
       const change = { change: 'setKeepers', keepers } as const;
       // A server of an older release could not read the request for an approval.
       if (keepers.length < 2) await ask(deps, { id: randomUUID(), change, isTrial: true }, left);
