@@ -10,8 +10,9 @@ import type {
 import type { BooksBuild, BooksReading, BooksState } from '../../server/core/books/copy.ts';
 import { foldBytes } from '../../server/core/books/fold.ts';
 import type { ReferencePage, ReferenceQuery } from '../../server/core/books/notes.ts';
+import { archiveStep } from './archive.ts';
 import { type KeptRows, SimulatedBuild, SimulatedReading } from './copies.ts';
-import { SyncedTables } from './synced.ts';
+import { type Change, SyncedTables } from './synced.ts';
 import { BooksTables } from './tables.ts';
 
 type Done = (error: Error | null) => void;
@@ -74,11 +75,32 @@ export class SimulatedBooks implements Books {
     if (this.#inFlight !== null) throw new Error(`the books of unit ${this.#unit} are committing`);
     const bytes = foldBytes(fold);
     const own = takeOver(fold);
-    const write = () => {
-      this.#tables.fold(own);
-      this.#synced?.committed(own);
+    const change: Change = (tables) => {
+      tables.fold(own);
+      return tables;
     };
-    this.#later(bytes, write, done);
+    this.#later(bytes, () => this.#change(change), done);
+  }
+
+  /** Checks and the backup read these. */
+  get tables(): BooksTables {
+    return this.#tables;
+  }
+
+  /** True until all behind the horizon is deleted. */
+  get isArchiving(): boolean {
+    const { lacksBase, stepsLeft } = this.#tables.archive;
+    return lacksBase || stepsLeft > 0;
+  }
+
+  /** Does one step of that, which is a commit of its own. */
+  archive(): void {
+    if (!this.#closed) this.#change(archiveStep);
+  }
+
+  #change(change: Change): void {
+    this.#tables = change(this.#tables);
+    this.#synced?.committed(this.#tables.index, change);
   }
 
   copy(have: BooksState | null, partRows: number | null): BooksReading {

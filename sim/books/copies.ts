@@ -8,6 +8,7 @@ import {
   isPartNext,
 } from '../../server/core/books/copy.ts';
 import { CopyTotals } from '../../server/core/books/copy-totals.ts';
+import { baseChunks } from './archive.ts';
 import type { ScheduleCommit } from './books.ts';
 import { BooksTables } from './tables.ts';
 
@@ -37,8 +38,7 @@ export class SimulatedReading implements BooksReading {
       const state = this.#tables.state();
       const isPart = isPartNext(this.#have, state, this.#partRows);
       const rowsMax = isPart ? this.#partRows! : Number.POSITIVE_INFINITY;
-      const { lastRowTimestamp = 0n, eventCount = 0 } = this.#have ?? {};
-      const chunks = this.#tables.copyOut(lastRowTimestamp, eventCount, rowsMax);
+      const chunks = chunksFor(this.#tables, this.#have, rowsMax);
       this.#chunks = isPart ? chunks.filter(neverChanges) : chunks;
       done(null, { state, isPart });
     });
@@ -59,6 +59,21 @@ export class SimulatedReading implements BooksReading {
       if (!this.#closed) run();
     });
   }
+}
+
+/** Gives what books need that are at `have`. `rowsMax` is that of `copyOut`. */
+export function chunksFor(
+  tables: BooksTables,
+  have: BooksState | null,
+  rowsMax: number,
+): BooksChunk[] {
+  const { lastRowTimestamp = 0n, eventCount = 0, baseEpoch = 0 } = have ?? {};
+  const { base, row } = tables.archive;
+  const after = lastRowTimestamp > row ? lastRowTimestamp : row;
+  return [
+    ...((base?.horizon.epoch ?? 0) > baseEpoch ? baseChunks(tables) : []),
+    ...tables.copyOut(after, Math.max(eventCount, base?.eventCount ?? 0), rowsMax),
+  ];
 }
 
 /** Rows that never change are durable, with the state that they are of. */
@@ -98,7 +113,7 @@ export class SimulatedBuild implements BooksBuild {
     this.#later(0, () => {
       const { from } = this.#options;
       if (from instanceof BooksTables) {
-        const chunks = from.copyOut(0n, 0).filter(neverChanges);
+        const chunks = from.dump().filter(neverChanges);
         this.#kept = { chunks, state: from.state() };
       } else if (from !== null) this.#kept = from;
       for (const chunk of this.#kept.chunks) this.#tables.copyIn(chunk);
@@ -113,6 +128,8 @@ export class SimulatedBuild implements BooksBuild {
       done(
         errorOf(() => {
           this.#totals.add(chunk);
+          // Books that have all rows up to the base have the kept ones too.
+          if (chunk.table >= CopyTable.keptTransfers && !this.#totals.base!.isStart) return;
           this.#tables.copyIn(chunk);
           if (neverChanges(chunk)) this.#added.push(chunk);
         }),
@@ -154,7 +171,8 @@ export class SimulatedBuild implements BooksBuild {
 
   #keep(of: BooksState): void {
     const chunks = [...this.#kept.chunks, ...this.#added];
-    this.#kept = { chunks, state: { ...of, ...this.#totals.rows } };
+    const baseEpoch = this.#tables.archive.base?.horizon.epoch;
+    this.#kept = { chunks, state: { ...of, ...this.#totals.rows, baseEpoch } };
     this.#added = [];
     this.#options.keep(this.#kept);
   }
@@ -173,7 +191,7 @@ function neverChanges({ table }: BooksChunk): boolean {
     table === CopyTable.requested ||
     table === CopyTable.history ||
     table === CopyTable.events ||
-    table === CopyTable.notes
+    table >= CopyTable.notes
   );
 }
 

@@ -40,6 +40,10 @@ export class PendingTable {
     return all;
   }
 
+  rowAt(timestamp: bigint): Uint32Array | null {
+    return this.#rows.get(timestamp) ?? null;
+  }
+
   stateOf(timestamp: bigint): number {
     const row = this.#rows.get(timestamp);
     if (row === undefined) throw new Error(`pending transfer ${timestamp} has no state`);

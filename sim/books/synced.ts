@@ -1,12 +1,13 @@
-import type { Fold } from '../../ledger/fold.ts';
 import { BooksTables } from './tables.ts';
+
+/** Changes the tables, or gives others in their place. */
+export type Change = (tables: BooksTables) => BooksTables;
 
 /** A power cut leaves all up to the last sync that did not fail, and no commit since. */
 export class SyncedTables {
-  readonly #unit: number;
   #tables: BooksTables;
-  /** These folds were committed since the last sync. */
-  #folds: Fold[] = [];
+  /** These changes were committed since the last sync, and left the books at that index. */
+  #changes: { readonly index: number; readonly change: Change }[] = [];
   /**
    * After a failed sync the system takes for written what it covered, so what follows can't be
    * reached either.
@@ -14,16 +15,15 @@ export class SyncedTables {
   #isStuck = false;
 
   constructor(unit: number) {
-    this.#unit = unit;
     this.#tables = new BooksTables(unit);
   }
 
-  committed(fold: Fold): void {
-    this.#folds.push(fold);
+  committed(index: number, change: Change): void {
+    this.#changes.push({ index, change });
   }
 
   failSync(): void {
-    this.#isStuck = this.#folds.length > 0;
+    this.#isStuck = this.#changes.length > 0;
   }
 
   /** All that was committed has come to the disk anew. */
@@ -34,30 +34,22 @@ export class SyncedTables {
 
   synced(index: number): void {
     if (this.#isStuck) return;
-    while (this.#folds.length > 0 && this.#folds[0]!.throughIndex <= index) {
-      this.#tables.fold(this.#folds.shift()!);
+    while (this.#changes.length > 0 && this.#changes[0]!.index <= index) {
+      this.#tables = this.#changes.shift()!.change(this.#tables);
     }
   }
 
   /** Other tables are in force, durably. */
   replaced(tables: BooksTables): void {
-    this.#tables = this.#copyOf(tables);
-    this.#folds = [];
+    this.#tables = tables.with(tables.dump());
+    this.#changes = [];
     this.#isStuck = false;
   }
 
   /** The books go on with these tables after a power cut. */
   left(): BooksTables {
-    this.#folds = [];
+    this.#changes = [];
     this.#isStuck = false;
-    return this.#copyOf(this.#tables);
-  }
-
-  #copyOf(tables: BooksTables): BooksTables {
-    const copy = new BooksTables(this.#unit);
-    for (const chunk of tables.copyOut(0n, 0)) copy.copyIn(chunk);
-    copy.copied(tables.state());
-    copy.erasedIndex = tables.erasedIndex;
-    return copy;
+    return this.#tables.with(this.#tables.dump());
   }
 }

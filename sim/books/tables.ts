@@ -3,6 +3,7 @@ import type { AuditBatch, AuditCursor } from '../../ledger/audit/source.ts';
 import { applyBalances, BALANCE_ROW_WORDS, BalanceRowWord } from '../../ledger/balance-row.ts';
 import { isBlocking } from '../../ledger/block.ts';
 import { type BooksImage, EMPTY_DIGEST, type Fold } from '../../ledger/fold.ts';
+import { Horizon } from '../../ledger/horizon.ts';
 import {
   ACCOUNT_ROW_WORDS,
   AccountRowWord,
@@ -17,8 +18,10 @@ import {
   RuleVersion,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
+  TransferWord,
 } from '../../ledger/layout.ts';
 import { joinRows, newestSeals } from '../../ledger/state/seals.ts';
+import { KEPT_ID_WORDS } from '../../server/core/books/base.ts';
 import type {
   AccountTransfersQuery,
   HistoryBalances,
@@ -38,23 +41,40 @@ import {
   wrongIndex,
 } from '../../server/core/books/fold.ts';
 import { erasuresIn, hasAskedErasure } from '../../server/core/books/notes.ts';
-import { hasOwnId, isPendingTransfer, legOf, sideOf } from '../../server/core/books/row.ts';
+import {
+  hasOwnId,
+  isPendingTransfer,
+  legOf,
+  pick,
+  sameId,
+  sideOf,
+} from '../../server/core/books/row.ts';
 import { assertScan, isInScan } from '../../server/core/books/scan.ts';
-import { addFold, NO_ROW_SUMS } from '../../server/core/books/sum.ts';
+import { addFold, burntSum, NO_ROW_SUMS } from '../../server/core/books/sum.ts';
 import { Slab } from '../../server/core/gateway/slab.ts';
-import { u64At } from '../../server/core/words.ts';
+import { concat, safeIntegerAt, u64At } from '../../server/core/words.ts';
 import { AccountRows } from './account-rows.ts';
+import { BaseTables } from './base.ts';
 import { CrossingTables } from './crossings.ts';
 import { HistoryTable } from './history.ts';
 import { NoteTable } from './notes.ts';
 import { PendingTable } from './pendings.ts';
 import { IdIndex, RowStore } from './rows.ts';
 
+export const ALL_ROWS = {
+  fromTimestamp: 0n,
+  toTimestamp: 2n ** 63n - 1n,
+  reversed: false,
+  limit: 2 ** 31,
+};
+const SIDES = [TransferWord.debitAccountId, TransferWord.creditAccountId];
 const PIECE_WORDS = 16_384 * ACCOUNT_ROW_WORDS;
 
 /** These tables are durable. A fold goes in whole, or throws and changes nothing. */
 export class BooksTables {
   readonly notes = new NoteTable();
+  readonly pendings = new PendingTable();
+  readonly archive = new BaseTables();
   erasedIndex = 0;
   readonly #unit: number;
   #index = 0;
@@ -65,6 +85,9 @@ export class BooksTables {
   #membership: Uint8Array | null = null;
   #slots: Uint16Array | null = null;
   #sums = NO_ROW_SUMS;
+  /** Rows that were deleted count too. */
+  #transferCount = 0;
+  #requestedCount = 0;
   #maxTransferId: Uint32Array = new Uint32Array(4);
   /** Accounts stand by handle, with room to grow. */
   #accounts = new Uint32Array(1_024 * ACCOUNT_ROW_WORDS);
@@ -75,15 +98,17 @@ export class BooksTables {
   readonly #transfers = new RowStore(TRANSFER_ROW_WORDS);
   readonly #transferIds = new IdIndex(this.#transfers, hasOwnId);
   readonly #accountRows = new AccountRows(this.#transfers, this.#accountIds);
-  readonly #pendings = new PendingTable();
   /** Amounts stand by row timestamp. */
   readonly #requested = new Map<bigint, Uint32Array>();
   readonly #history = new HistoryTable();
   readonly #burnt = new RowStore(BURNT_ROW_WORDS);
   readonly #burntIds = new IdIndex(this.#burnt);
+  /** The rows of these ids are deleted. */
+  readonly #archived = new RowStore(KEPT_ID_WORDS);
+  readonly #archivedIds = new IdIndex(this.#archived);
   readonly #crossings = new CrossingTables();
   #seals: Uint32Array = new Uint32Array(0);
-  /** Events stand by their sequence, from 1 on. */
+  /** Events stand by their sequence, from the first that is not deleted. */
   readonly #events = new RowStore(EVENT_ROW_WORDS);
   #keyGeneration = 0;
   /** Rows that are given out are copied into slabs. */
@@ -97,16 +122,25 @@ export class BooksTables {
     return this.#index;
   }
 
+  get #eventsGone(): number {
+    if (this.#events.count > 0) return safeIntegerAt(this.#events.row(0), 0) - 1;
+    return this.archive.base?.eventCount ?? 0;
+  }
+
+  get #eventCount(): number {
+    return this.#eventsGone + this.#events.count;
+  }
+
   fold(fold: Fold): void {
     assertFold(fold, this.#unit);
     if (fold.afterIndex !== this.#index) throw wrongIndex(fold, this.#index);
     assertDenseHandles(fold, this.#accountIdRows.count);
-    assertDenseEvents(fold, this.#events.count);
+    assertDenseEvents(fold, this.#eventCount);
     assertNewIds(fold.accounts, ACCOUNT_ROW_WORDS, [this.#accountIds]);
     this.#assertNewTimestamps(fold.transfers);
     this.#assertNewIds(fold);
     this.#crossings.assert(fold);
-    this.#pendings.assert(fold.pendings);
+    this.pendings.assert(fold.pendings);
     this.#assertRequested(fold.requested);
     this.#history.assert(fold.history);
     this.#putAccounts(fold.accounts);
@@ -120,7 +154,7 @@ export class BooksTables {
     this.#burntIds.extend();
     this.#raiseMaxTransferId(fold.transfers, TRANSFER_ROW_WORDS);
     this.#raiseMaxTransferId(fold.burnt, BURNT_ROW_WORDS);
-    this.#pendings.put(fold.pendings);
+    this.pendings.put(fold.pendings);
     for (const [timestamp, amount] of requestedOf(fold.requested)) {
       this.#requested.set(timestamp, amount);
     }
@@ -139,6 +173,9 @@ export class BooksTables {
     if (fold.membership !== null) this.#membership = fold.membership;
     if (fold.slots !== null) this.#slots = fold.slots;
     this.#sums = addFold(this.#sums, fold);
+    this.#transferCount += fold.transfers.length / TRANSFER_ROW_WORDS;
+    this.#requestedCount += fold.requested.length / REQUESTED_ROW_WORDS;
+    if (fold.horizon !== undefined) this.archive.horizon = new Horizon(fold.horizon);
   }
 
   image(): BooksImage {
@@ -157,14 +194,15 @@ export class BooksTables {
       seals: this.#seals.slice(),
       maxTransferId: this.#maxTransferId.slice(),
       timeouts: this.#timeoutPieces(this.#index),
-      blocks: this.#pendings
+      blocks: this.pendings
         .unresolved()
         .map((timestamp) => this.#copyOf(this.#ordinalFrom(timestamp)))
         .filter((row) => isBlocking(row)),
       lastRowTimestamp: this.#lastRowTimestamp(),
-      transferCount: this.#transfers.count,
-      eventCount: this.#events.count,
+      transferCount: this.#transferCount,
+      eventCount: this.#eventCount,
       keyGeneration: this.#keyGeneration,
+      horizon: this.archive.horizon?.words,
     };
   }
 
@@ -177,12 +215,14 @@ export class BooksTables {
       digest: this.#digest,
       ruleVersion: this.#ruleVersion,
       lastRowTimestamp: this.#lastRowTimestamp(),
-      transferCount: this.#transfers.count,
-      requestedCount: this.#requested.size,
+      transferCount: this.#transferCount,
+      requestedCount: this.#requestedCount,
       burntCount: this.#burnt.count,
       decisionCount: this.#crossings.image().decisions.length / DECISION_ROW_WORDS,
-      eventCount: this.#events.count,
+      eventCount: this.#eventCount,
       keyGeneration: this.#keyGeneration,
+      horizon: this.archive.horizon?.words,
+      baseEpoch: this.archive.base?.horizon.epoch,
       ...this.#sums,
       membership: this.#membership,
       slots: this.#slots?.slice() ?? null,
@@ -191,7 +231,8 @@ export class BooksTables {
 
   erasuresAfter(sequence: number, limit: number): Uint32Array[] {
     const found: Uint32Array[] = [];
-    for (let at = sequence; at < this.#events.count && found.length < limit; at++) {
+    const first = Math.max(0, sequence - this.#eventsGone);
+    for (let at = first; at < this.#events.count && found.length < limit; at++) {
       if (hasAskedErasure(this.#events.row(at))) found.push(this.#events.row(at).slice());
     }
     return found;
@@ -205,6 +246,7 @@ export class BooksTables {
     const { opened, decisions, channels } = this.#crossings.image();
     const first = this.#ordinalFrom(after + 1n);
     const end = Math.min(this.#transfers.count, first + rowsMax);
+    const event = Math.max(0, events - this.#eventsGone);
     const isAll = rowsMax === Number.POSITIVE_INFINITY;
     const upTo = isAll ? 2n ** 64n : end > first ? this.#timestampOf(end - 1) : after;
     const requested = [...this.#requested].filter(
@@ -213,7 +255,7 @@ export class BooksTables {
     const tables: [number, Uint32Array][] = [
       [CopyTable.accounts, this.#accounts.slice(0, this.#accountIdRows.count * ACCOUNT_ROW_WORDS)],
       [CopyTable.transfers, rowsOf(this.#transfers, first, end)],
-      [CopyTable.pendings, this.#pendings.rows()],
+      [CopyTable.pendings, this.pendings.rows()],
       [CopyTable.requested, requestedRows(requested)],
       [CopyTable.history, this.#history.rows(after, upTo)],
       [CopyTable.burnt, rowsOf(this.#burnt, 0)],
@@ -221,10 +263,31 @@ export class BooksTables {
       [CopyTable.decisions, decisions],
       [CopyTable.channels, channels],
       [CopyTable.seals, this.#seals],
-      [CopyTable.events, rowsOf(this.#events, events, events + rowsMax)],
+      [CopyTable.events, rowsOf(this.#events, event, event + rowsMax)],
       [CopyTable.notes, this.notes.between(events, events + rowsMax, rowsMax)],
     ];
     return tables.flatMap(([table, rows]) => [...chunksOf(table, rows)]);
+  }
+
+  /** Gives all that is stored, also what waits to be deleted. `keptIds` has the ids of all rows. */
+  dump(): BooksChunk[] {
+    const ids = [rowsOf(this.#archived, 0)];
+    for (let at = 0; this.archive.horizon !== null && at < this.#transfers.count; at++) {
+      const [row, time] = [this.#transfers.row(at), TransferRowWord.rowTimestamp];
+      if (hasOwnId(row)) ids.push(row.subarray(0, 4), row.subarray(time, time + 2));
+    }
+    const index = chunksOf(CopyTable.keptIds, concat(ids));
+    return [...this.archive.chunks(), ...this.copyOut(0n, 0), ...index];
+  }
+
+  /** Makes tables at the same index that have only these chunks of `dump`. */
+  with(chunks: readonly BooksChunk[]): BooksTables {
+    const copy = new BooksTables(this.#unit);
+    for (const chunk of chunks) copy.copyIn(chunk);
+    copy.copied({ ...this.state(), burntSum: burntSum(rowsOf(copy.#burnt, 0)) });
+    copy.erasedIndex = this.erasedIndex;
+    copy.archive.stepsLeft = this.archive.stepsLeft;
+    return copy;
   }
 
   /** The chunk goes into new tables. */
@@ -236,14 +299,16 @@ export class BooksTables {
         this.#putAccounts(rows);
         break;
       case CopyTable.transfers:
+      case CopyTable.keptTransfers:
         this.#transfers.append(rows);
         this.#transferIds.extend();
         this.#raiseMaxTransferId(rows, TRANSFER_ROW_WORDS);
         break;
       case CopyTable.pendings:
-        this.#pendings.put(rows);
+        this.pendings.put(rows);
         break;
       case CopyTable.requested:
+      case CopyTable.keptRequested:
         for (const [timestamp, amount] of requestedOf(rows)) this.#requested.set(timestamp, amount);
         break;
       case CopyTable.history:
@@ -271,13 +336,24 @@ export class BooksTables {
         this.notes.put(erasuresIn(rows));
         break;
       case CopyTable.notes:
+      case CopyTable.keptNotes:
         this.notes.put(rows);
         break;
+      case CopyTable.keptIds:
+        this.#archived.append(
+          pick(rows, KEPT_ID_WORDS, (at) => this.#transferIds.find(rows, at) < 0),
+        );
+        this.#archivedIds.extend();
+        this.#raiseMaxTransferId(rows, KEPT_ID_WORDS);
+        break;
+      default:
+        this.archive.put({ table, rows });
     }
   }
 
   /** The unit's audit log reads the records behind `after`. */
   readAudit(after: AuditCursor, limit: number): AuditBatch {
+    if (after.event < (this.archive.base?.eventCount ?? 0)) throw new Error('records are archived');
     const first = this.#ordinalFrom(after.row + 1n);
     const rows = rowsOf(this.#transfers, first, first + limit);
     const asked: [bigint, Uint32Array][] = [];
@@ -285,11 +361,12 @@ export class BooksTables {
       const amount = this.#requested.get(u64At(rows, at));
       if (amount !== undefined) asked.push([u64At(rows, at), amount]);
     }
-    let end = after.event;
+    const begin = after.event - this.#eventsGone;
+    let end = begin;
     for (let event = 0; event < limit && end < this.#events.count; event++) {
       end += this.#events.row(end)[EventRowWord.parts]!;
     }
-    const events = rowsOf(this.#events, after.event, end);
+    const events = rowsOf(this.#events, begin, end);
     return mergeRecords(after, { rows, requested: requestedRows(asked), events }, limit);
   }
 
@@ -305,6 +382,9 @@ export class BooksTables {
     this.#membership = state.membership;
     this.#slots = state.slots;
     this.#sums = { rowSum: state.rowSum, burntSum: state.burntSum };
+    this.#transferCount = state.transferCount;
+    this.#requestedCount = state.requestedCount;
+    this.archive.horizon = state.horizon ? new Horizon(state.horizon) : null;
   }
 
   lookUp(ids: Uint32Array): LookUp[] {
@@ -312,6 +392,7 @@ export class BooksTables {
     for (let at = 0; at < ids.length; at += 4) {
       const ordinal = this.#transferIds.find(ids, at);
       if (ordinal >= 0) results.push(this.#copyOf(ordinal));
+      else if (this.#archivedIds.find(ids, at) >= 0) results.push('archived');
       else results.push(this.#burntIds.find(ids, at) >= 0 ? 'burnt' : null);
     }
     return results;
@@ -322,15 +403,21 @@ export class BooksTables {
     const { accountId, newestRowTimestamp, fromTimestamp, toTimestamp, reversed, limit } = query;
     if (newestRowTimestamp === 0n) return [];
     const newest = this.#ordinalFrom(newestRowTimestamp);
-    if (
-      newest === this.#transfers.count ||
-      sideOf(this.#transfers.row(newest), accountId) === null
-    ) {
+    const isOwn = newest < this.#transfers.count && sideOf(this.#transfers.row(newest), accountId);
+    if (!isOwn && newestRowTimestamp > this.archive.row) {
       throw new Error(`row ${newestRowTimestamp} is not in the books, or not the account's`);
     }
     const first = this.#ordinalFrom(fromTimestamp);
-    const end = Math.min(newest + 1, this.#ordinalFrom(toTimestamp + 1n));
-    const ordinals = this.#accountRows.between(accountId, first, end);
+    const end = Math.min(
+      this.#ordinalFrom(newestRowTimestamp + 1n),
+      this.#ordinalFrom(toTimestamp + 1n),
+    );
+    const horizon = this.archive.base?.horizon;
+    const isKept = (row: Uint32Array) =>
+      !horizon!.covers(row, 0) ||
+      SIDES.some((side) => sameId(row, side, accountId, 0) && horizon!.keepsFor(row, 0, side));
+    const all = this.#accountRows.between(accountId, first, end);
+    const ordinals = horizon ? all.filter((ordinal) => isKept(this.#transfers.row(ordinal))) : all;
     const wanted = reversed
       ? ordinals.slice(Math.max(0, ordinals.length - limit)).reverse()
       : ordinals.slice(0, limit);
@@ -361,7 +448,10 @@ export class BooksTables {
   }
 
   balancesAt(handle: number, timestamp: bigint): HistoryBalances | null {
-    return this.#history.balancesAt(handle, timestamp);
+    const [entry, { base, row }] = [this.#history.balancesAt(handle, timestamp), this.archive];
+    if (base === null || (entry?.rowTimestamp ?? 0n) > row) return entry;
+    if (timestamp < row) throw new Error(`balances of ${timestamp} are behind the base`);
+    return this.archive.balancesOf(handle);
   }
 
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
@@ -373,7 +463,7 @@ export class BooksTables {
 
   idsAfter(id: Uint32Array | null, limit: number): Uint32Array {
     const ids: Uint32Array[] = [];
-    for (const store of [this.#transfers, this.#burnt]) {
+    for (const store of [this.#transfers, this.#burnt, this.#archived]) {
       for (let ordinal = 0; ordinal < store.count; ordinal++) {
         const row = store.row(ordinal);
         if (store === this.#transfers && !hasOwnId(row)) continue;
@@ -395,9 +485,17 @@ export class BooksTables {
     const copy = this.#copies.take(TRANSFER_ROW_WORDS);
     for (let word = 0; word < TRANSFER_ROW_WORDS; word++) copy[word] = words[at + word]!;
     copy[TransferRowWord.pendingState] = isPendingTransfer(copy)
-      ? this.#pendings.stateOf(u64At(copy, TransferRowWord.rowTimestamp))
+      ? this.#stateOf(copy)
       : PendingState.none;
     return copy;
+  }
+
+  /** After a copy from books that have deleted more, a row may outlast its state. */
+  #stateOf(row: Uint32Array): number {
+    const timestamp = u64At(row, TransferRowWord.rowTimestamp);
+    const isArchived = this.archive.base?.horizon.archives(row, 0, PendingState.expired);
+    if (isArchived && this.pendings.rowAt(timestamp) === null) return PendingState.expired;
+    return this.pendings.stateOf(timestamp);
   }
 
   #timestampOf(ordinal: number): bigint {
@@ -407,7 +505,8 @@ export class BooksTables {
 
   #lastRowTimestamp(): bigint {
     const { count } = this.#transfers;
-    return count === 0 ? 0n : this.#timestampOf(count - 1);
+    const stored = count === 0 ? 0n : this.#timestampOf(count - 1);
+    return stored > this.archive.row ? stored : this.archive.row;
   }
 
   /**
@@ -434,7 +533,7 @@ export class BooksTables {
   }
 
   #assertNewIds({ transfers, burnt }: Fold): void {
-    const known = [this.#transferIds, this.#burntIds];
+    const known = [this.#transferIds, this.#burntIds, this.#archivedIds];
     known.push(assertNewIds(transfers, TRANSFER_ROW_WORDS, known, hasOwnId));
     assertNewIds(burnt, BURNT_ROW_WORDS, known);
   }
@@ -463,7 +562,7 @@ export class BooksTables {
 
   *#timeoutPieces(index: number): Generator<Uint32Array> {
     if (this.#index !== index) throw new Error('a commit came before all timeouts were loaded');
-    const all = this.#pendings.timeouts();
+    const all = this.pendings.timeouts();
     if (all.length > 0) yield all;
   }
 

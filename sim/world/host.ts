@@ -34,6 +34,8 @@ const BOOKS_US = 2_000;
 const BOOKS_BYTES_PER_US = 160;
 /** Late ticks are made up for as by server/node's Turns. */
 const TICKS_AT_ONCE_MAX = 2;
+/** Books do a step of archiving once in so many ticks. */
+const ARCHIVE_TICKS = [1, 5, 25, 75];
 /** Simulated wall clocks start at 2026-01-01T00:00:00Z, ns. */
 export const WALL_START_NS = 1_767_225_600_000_000_000n;
 
@@ -647,6 +649,7 @@ export class Host {
   #tick(): void {
     this.#later(this.#clock.realUs(this.#options.server.tickMs * 1_000), this.#whats.tick, () => {
       this.counts.ticks += 1;
+      this.#archive();
       if (this.#threads === null) {
         this.#guard(() => {
           this.#server?.tick();
@@ -658,6 +661,16 @@ export class Host {
       }
       this.#tick();
     });
+  }
+
+  /** Each replica deletes at a pace of its own. */
+  #archive(): void {
+    for (const [unit, books] of this.#books) {
+      if (!books.isArchiving) continue;
+      const pace = new Random(this.#options.seed, `server ${this.id} deletes unit ${unit}`);
+      if (this.counts.ticks % ARCHIVE_TICKS[pace.below(ARCHIVE_TICKS.length)]! === 0)
+        books.archive();
+    }
   }
 
   /** Some ticks came due while the thread was busy. */
