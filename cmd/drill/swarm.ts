@@ -41,6 +41,13 @@ export function register(drill: Command): void {
         'promotions',
       ]),
     )
+    .addOption(
+      new Option('--horizons', 'only small runs that archive old rows').conflicts([
+        'contended',
+        'promotions',
+        'splits',
+      ]),
+    )
     .option('--json', 'print one line of JSON')
     .action((flags: Flags) => interruptible((signal) => swarm(flags, signal)));
 }

@@ -45,10 +45,11 @@ const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null
   'slow bucket': BUCKET,
   'lost bucket answers': BUCKET,
   promote: null,
+  archive: 'a drill makes no backup of real servers',
 };
 
 /** These parts of a load are what the clients of a live run don't know how to ask for. */
-const SIMULATED = ['newAccounts', 'spread', 'readBacks', 'batchMs', 'imports'] as const;
+const SIMULATED = ['newAccounts', 'spread', 'readBacks', 'batchMs', 'imports', 'old'] as const;
 
 /** Names all that a plan asks for and real processes can't do; nothing of it is ever skipped. */
 export function notLive(plan: Plan): string[] {

@@ -3,11 +3,11 @@ import { Hasher } from '../../ledger/audit/hasher.ts';
 import { AuditLog } from '../../ledger/audit/log.ts';
 import { MemoryHashes } from '../../ledger/audit/memory-hashes.ts';
 import type { AuditSource } from '../../ledger/audit/source.ts';
+import { SALT_KEY } from '../books/archive.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
 const NAME = 'audit logs equal';
-const SALT_KEY = new Uint8Array(32).fill(7);
 /** Each server's books are read in other parts, which must not show. */
 const PART_RECORDS = 1_000;
 
@@ -24,7 +24,14 @@ export const audit: Checker<Pick<CheckedRun, 'world'>> = {
     for (const unit of unitNumbers(world)) {
       let first: string | AuditError | null = null;
       for (const { server } of copiesOf(world, unit)) {
-        const source = world.host(server).books.get(unit)!.audit;
+        const { audit, tables } = world.host(server).books.get(unit)!;
+        const isArchived = (event: number) => event < (tables.archive.base?.eventCount ?? 0);
+        const source: AuditSource = {
+          read: (after, limit) =>
+            isArchived(after.event)
+              ? world.backup.whole(unit)!.readAudit(after, limit)
+              : audit.read(after, limit),
+        };
         const head = headOf(source, hasher, PART_RECORDS + 77 * server);
         made += 1;
         first ??= head;

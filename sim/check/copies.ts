@@ -55,7 +55,9 @@ function differences(first: Copy, other: Copy): string[] {
 /** The text holds everything but the rows. */
 export function stateText(books: Pick<Books, 'load'>): string {
   const { accounts, opened, decisions, channels, seals, maxTransferId, ...plain } = books.load();
-  const rest = [opened, decisions, channels, seals, maxTransferId, plain.slots ?? []];
+  // The greatest id may be retired, and forgotten by some.
+  const greatest = plain.horizon ?? maxTransferId;
+  const rest = [opened, decisions, channels, seals, greatest, plain.slots ?? []];
   const words = [...accounts, ...rest];
   const { index, term, lastTimestamp, digest, transferCount } = plain;
   const numbers = [index, term, lastTimestamp, digest, transferCount];

@@ -11,7 +11,8 @@ import { acknowledgedMs, idsIn } from './transactions.ts';
 /**
  * A look-up finds a transfer once a client was told of it, or a statement or another look-up has
  * shown it. It finds it as the books have it, and never pending again after it was seen ended. Of
- * two transfers with one id it finds the same one each time, once both are booked.
+ * two transfers with one id it finds the same one each time, once both are booked and
+ * until one may be archived.
  */
 export const found: Checker<CheckedHistory> = {
   name: 'booked transfers found',
@@ -51,7 +52,8 @@ export const found: Checker<CheckedHistory> = {
           (endedMs.get(id) ?? Infinity) < fromMs
         )
           say('was shown as ended, and is found pending');
-        else if (Math.max(...toldMs) < fromMs) chosen.set(id, seen.debit);
+        else if (Math.max(...toldMs) < fromMs && !run.world.backup?.askedTime)
+          chosen.set(id, seen.debit);
       }
     }
     return resultOf(this.name, lookUps.length, wrong);

@@ -4,6 +4,7 @@ import type { CheckedBooks, CheckedHistory, Checker } from './checker.ts';
 import { copies } from './copies.ts';
 import { erasedEverywhere } from './erased.ts';
 import { found } from './found.ts';
+import { nothingLost, onlyBehind } from './horizons.ts';
 import { kept } from './kept.ts';
 import { consistentReads, linearizable } from './linearizable.ts';
 import { members } from './members.ts';
@@ -67,6 +68,8 @@ export const CHECKERS: readonly Checker[] = [
   sweepsEnd,
   notesKept,
   erasedEverywhere,
+  onlyBehind,
+  nothingLost,
 ];
 
 /** These checks need no more than the books of every copy. */

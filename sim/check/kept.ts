@@ -5,7 +5,7 @@ import { type CheckedBooks, type Checker, resultOf } from './checker.ts';
 import { wrongNewAccounts } from './new-accounts.ts';
 import { saysBooked } from './serial/history.ts';
 import { isBookedAs, namesAny, type Sent, sharedIdsOf, transactionsOf } from './transactions.ts';
-import { type Copy, copiesOf, unitNumbers } from './unit-copies.ts';
+import { allRowsOf, type Copy, copiesOf, unitNumbers } from './unit-copies.ts';
 
 const NAME = 'acknowledged transfers kept';
 const LOST_MAX = 100;
@@ -83,7 +83,7 @@ function lookUpAll({ world, load }: CheckedBooks): LookedUp {
     }
   }
   for (const [unit, transfers] of byUnit)
-    for (const copy of copiesOf(world, unit)) lookUpIn(copy, load, transfers, found);
+    for (const copy of copiesOf(world, unit)) lookUpIn(copy, { world, load }, transfers, found);
   return found;
 }
 
@@ -96,7 +96,7 @@ interface Transfer {
 
 function lookUpIn(
   copy: Copy,
-  { wire }: CheckedBooks['load'],
+  { world, load: { wire } }: CheckedBooks,
   transfers: readonly Transfer[],
   found: LookedUp,
 ): void {
@@ -106,7 +106,7 @@ function lookUpIn(
     const ids = new Uint32Array(some.length * 4);
     for (const [i, { sent, member }] of some.entries())
       wire.putId(sent.row, ids, i * 4, sent.first + member);
-    for (const [i, row] of copy.unit.books.lookUp(ids).entries()) {
+    for (const [i, row] of allRowsOf(world, copy).lookUp(ids).entries()) {
       const { sent, member, isBooked } = some[i]!;
       const event = sent.events[member]!;
       const stored = row instanceof Uint32Array ? unpackTransfer(row, 0) : null;

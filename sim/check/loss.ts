@@ -3,7 +3,7 @@ import { TransferStatus } from '../../ledger/status.ts';
 import type { CitiesSeen } from '../run/record.ts';
 import type { CheckedBooks } from './checker.ts';
 import { isBookedAs, namesAny, sharedIdsOf, transactionsOf } from './transactions.ts';
-import { copiesOf } from './unit-copies.ts';
+import { allRowsOf, copiesOf } from './unit-copies.ts';
 
 export interface Loss extends Pick<CitiesSeen, 'lost' | 'rpoMs' | 'refusedAgain' | 'twoBanksMs'> {
   /** The first lost transfer was acknowledged at this time. Infinity means that none is lost. */
@@ -33,7 +33,7 @@ export function lossOf({ world, load }: CheckedBooks, promotedMs: number): Loss 
     lastMs = Math.max(lastMs, atMs);
     wire.putId(origin, id, 0, first);
     const [copy] = copiesOf(world, accounts.unitOf[wire.debitOf(origin, first)]!);
-    const [row] = copy?.unit.books.lookUp(id) ?? [];
+    const [row] = copy ? allRowsOf(world, copy).lookUp(id) : [];
     const stored = row instanceof Uint32Array ? unpackTransfer(row, 0) : null;
     const isThere = stored !== null && isBookedAs(events[0]!, stored);
     if (isThere && stored.timestamp === requests.timestampsOf(told[0]!)[first]) continue;

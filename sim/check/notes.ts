@@ -121,9 +121,10 @@ class NotesJudge {
     for (const unit of unitNumbers(world)) {
       const copies = copiesOf(world, unit);
       const all = copies.map((copy) => copy.unit.books.notesBetween(0, Infinity, Infinity));
-      const words = all[0] ?? new Uint32Array(0);
+      const archived = world.backup.whole(unit)?.notes.between(0, Infinity, Infinity);
+      const words = archived ?? all[0] ?? new Uint32Array(0);
       for (const [i, { server }] of copies.entries()) {
-        if (all[i]!.join() !== words.join())
+        if (all[i]!.join() !== all[0]!.join())
           this.wrong.push(
             `unit ${unit}: servers ${copies[0]!.server} and ${server} differ in notes`,
           );
@@ -142,7 +143,7 @@ class NotesJudge {
     for (const [i, status] of erasures?.entries() ?? []) {
       const id = idsIn(wire.ids(of))[i]!;
       const fits = this.#references.has(id) ? isErasing(status) : status === ErasureStatus.noNote;
-      if (isKnown(id) && !fits)
+      if (isKnown(id) && !fits && !requests.archived.has(row))
         this.wrong.push(`${where}: the erasure of ${idText(id)} has the status ${status}`);
     }
     if (noted === undefined) return;
@@ -159,15 +160,16 @@ class NotesJudge {
       if (isErased || this.#references.get(id) !== reference || found.indexOf(id) !== i)
         this.wrong.push(`${where}: '${reference}' wrongly finds ${idText(id)}`);
     }
+    if (requests.archived.has(row)) return;
     for (const [id, its] of this.#references) {
       if (its === reference && isKnown(id) && !this.#isAsked(id, toMs) && !found.includes(id))
         this.wrong.push(`${where}: '${reference}' does not find ${idText(id)}`);
     }
   }
 
-  /** `created` and `exists` say that the request's note is the stored one, unless that is erased. */
+  /** `created` and `exists` say that the request's note is the stored one, unless that is erased or archived. */
   answers(): void {
-    const { requests, notes } = this.#run.load;
+    const [{ requests, notes }, { world }] = [this.#run.load, this.#run];
     const denials: { readonly where: string; readonly id: bigint; readonly name: string }[] = [];
     for (let row = 0; row < requests.count; row += 1) {
       if (requests.outcome[row] !== Outcome.ok && requests.outcome[row] !== Outcome.refused)
@@ -181,13 +183,18 @@ class NotesJudge {
         const name = noteName(notes.authorOf(row), member);
         const { id } = this.#written.get(name)!.event;
         const status = requests.statuses.get(row)?.[member] ?? requests.status[row];
+        const mayBeArchived = (requests.timestampsOf(row)[member] ?? 0n) < world.backup.askedTime;
         if (this.#shared.has(id)) continue;
         if (differing.includes(member)) {
           denials.push({ where, id, name });
           if ((this.#erasedMs.get(id) ?? Infinity) < requests.dueMs[row]!)
             this.wrong.push(`${where} has compared a note with the erased one of ${idText(id)}`);
         } else if (status === TransferStatus.created) this.#claim(where, id, name);
-        else if (status === TransferStatus.exists && !this.#isAsked(id, requests.answeredMs[row]!))
+        else if (
+          status === TransferStatus.exists &&
+          !mayBeArchived &&
+          !this.#isAsked(id, requests.answeredMs[row]!)
+        )
           this.#claim(where, id, name);
       }
     }

@@ -8,6 +8,7 @@ import { RequestKind } from '../load/requests.ts';
 import { type CheckedHistory, type Checker, resultOf } from './checker.ts';
 import type { RunHistory } from './history-of-run.ts';
 import { judgementOf } from './judge.ts';
+import { rowTimestampOf } from './rows.ts';
 import type { Span } from './serial/history.ts';
 import { accountText, idText, spanText } from './serial/story.ts';
 import { acknowledgedMs, namesAny } from './transactions.ts';
@@ -16,6 +17,9 @@ import { type Version, versionsOf } from './versions.ts';
 interface Read extends Span {
   readonly client: number;
   readonly seen: SeenAccount;
+  /** A statement was asked for from this timestamp on. If it `isCut`, its next page is archived. */
+  readonly since: bigint;
+  readonly isCut: boolean;
 }
 
 /**
@@ -38,6 +42,8 @@ export const reads: Checker<CheckedHistory> = {
         client: requests.client[row]!,
         fromMs: requests.dueMs[row]!,
         toMs: requests.answeredMs[row]!,
+        since: requests.asked.get(row)?.since ?? 0n,
+        isCut: requests.archived.has(row),
       };
       if (accounts.length !== requests.accountsRead(row).length)
         wrong.push(`${nameOf(read)} lacks an account`);
@@ -103,7 +109,7 @@ function wrongReads(
       const isInTime = (at: number) =>
         at < versions.length && (senders[at]?.fromMs ?? 0) <= read.toMs;
       let at = floors.get(read)!;
-      while (isInTime(at) && !shows(read.seen, versions, at)) at += 1;
+      while (isInTime(at) && !shows(read, versions, at)) at += 1;
       if (isInTime(at)) floor = Math.max(floor, at);
       else
         wrong.push(
@@ -114,12 +120,13 @@ function wrongReads(
   return wrong;
 }
 
-function shows(seen: SeenAccount, versions: readonly Version[], at: number): boolean {
+function shows({ seen, since, isCut }: Read, versions: readonly Version[], at: number): boolean {
   if (!hasBalances(seen, versions[at]!) || !hasBlocks(seen, versions[at]!)) return false;
   if (seen.transfers === null) return true;
   let listed = 0;
   for (let version = at; version > 0 && listed < STATEMENT_ROWS; version -= 1) {
     const { id, words } = versions[version]!.row!;
+    if (rowTimestampOf(words) < since || (isCut && listed === seen.transfers.length)) break;
     if (!isTransfer(words)) continue;
     const transfer = seen.transfers[listed];
     if (transfer?.id !== id || transfer.amount !== getWords(words, TransferWord.amount, 4))
@@ -146,12 +153,12 @@ function hasBlocks(seen: SeenAccount, { blocks }: Version): boolean {
   );
 }
 
-function reasonOf({ seen }: Read, versions: readonly Version[], floor: number): string {
-  const at = versions.findIndex((_, version) => shows(seen, versions, version));
+function reasonOf(read: Read, versions: readonly Version[], floor: number): string {
+  const at = versions.findIndex((_, version) => shows(read, versions, version));
   if (at >= floor) return 'which has a transfer that was asked for later';
   if (at >= 0)
     return `which lacks ${idText(versions[floor]!.row!.id)}, though that was acknowledged or read before`;
-  const hadBalances = versions.some((version) => hasBalances(seen, version));
+  const hadBalances = versions.some((version) => hasBalances(read.seen, version));
   return hadBalances
     ? 'with other transfers or blocks than these balances have'
     : 'which it never had';

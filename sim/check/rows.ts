@@ -2,7 +2,7 @@ import { TransferRowWord, TransferWord } from '../../ledger/layout.ts';
 import { legOf } from '../../ledger/leg.ts';
 import { getWords } from '../../ledger/model/unpack.ts';
 import type { CheckedHistory } from './checker.ts';
-import { copiesOf, unitNumbers } from './unit-copies.ts';
+import { allRowsOf, copiesOf, unitNumbers } from './unit-copies.ts';
 
 const PAGE_ROWS = 20_000;
 const LAST_TIMESTAMP = (1n << 63n) - 1n;
@@ -22,7 +22,8 @@ export interface Row {
 export function rowsOf({ world, timing }: CheckedHistory): Row[] {
   const rows: Row[] = [];
   for (const unit of unitNumbers(world)) {
-    const books = copiesOf(world, unit)[0]?.unit.books;
+    const [copy] = copiesOf(world, unit);
+    const books = copy && allRowsOf(world, copy);
     const query = {
       source: { kind: 'all' },
       toTimestamp: LAST_TIMESTAMP,

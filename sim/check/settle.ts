@@ -1,4 +1,5 @@
 import { preferredLeader } from '../../server/core/topology.ts';
+import type { Host } from '../world/host.ts';
 import { cityOf } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 import type { CheckedRun, Finding } from './checker.ts';
@@ -74,10 +75,22 @@ export function settle({ world, load, balances }: CheckedRun): Settled {
       done: () => allRun(world) && membersAreThere(world) && settled(world),
       amiss: () => misplaced(world),
     },
+    ...(world.backup.askedUs.size > 0 ? [allArchived(world)] : []),
     ...(load.notes.share > 0 ? [erasuresDone(world)] : []),
   ];
   world.followRegistry();
   return { findings: steps.flatMap((step) => take(world, step)), made: steps.length };
+}
+
+/** Each replica has the registry's horizon, and has deleted what lies behind it. */
+function allArchived(world: World): Step {
+  const isDone = ({ server, books }: Host) =>
+    server?.units.every(
+      ({ unit, machine }) =>
+        machine.horizon?.epoch === server.registry.horizon?.epoch && !books.get(unit)!.isArchiving,
+    );
+  const done = () => world.members.every(isDone) && membersAreThere(world) && settled(world);
+  return { what: 'all deleted that is archived', seconds: SETTLED_SECONDS, done };
 }
 
 /** Each server's metric says that its files have no erased note. */

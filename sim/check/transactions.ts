@@ -4,7 +4,13 @@ import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
 import { Outcome } from '../load/request-log.ts';
 import { NONE } from '../load/requests.ts';
 import type { CheckedBooks } from './checker.ts';
-import { type Answer, type Booking, saysBooked, type Transaction } from './serial/history.ts';
+import {
+  type Answer,
+  type Booking,
+  leavesOpen,
+  saysBooked,
+  type Transaction,
+} from './serial/history.ts';
 
 type Load = CheckedBooks['load'];
 
@@ -87,6 +93,7 @@ function note(requests: Load['requests'], row: number, sent: Sent): void {
     ],
     timestamp: first === 0 ? time : null,
   });
+  sent.isUnknown ||= leavesOpen(sent.answers.at(-1)!);
 }
 
 /** Returns when a client first knew that the transaction is booked, or Infinity. */

@@ -1,5 +1,6 @@
 import type { ServerId } from '../../consensus/types.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
+import type { SimulatedBackup } from '../books/backup.ts';
 
 /** A copy is that of a unit on one server, which runs or has left its books. */
 export interface Copy {
@@ -19,6 +20,7 @@ export interface CopiedUnit {
  */
 export interface Copies<Unit extends CopiedUnit = CopiedUnit> {
   readonly topology: { readonly units: number };
+  readonly backup?: Pick<SimulatedBackup, 'whole' | 'askedTime'>;
   readonly hosts: readonly {
     readonly id: ServerId;
     /** Null means that the server does not run. */
@@ -35,6 +37,14 @@ export function copiesOf<Unit extends CopiedUnit>(
     const replica = server?.units.find((held) => held.unit === unit);
     return replica === undefined ? [] : [{ server: id, unit: replica }];
   });
+}
+
+/** Behind a horizon the rows come from the backup. horizons.ts compares each replica with that. */
+export function allRowsOf(
+  { backup }: Copies,
+  { unit }: Copy,
+): Pick<CopiedUnit['books'], 'lookUp' | 'scan'> {
+  return backup?.whole(unit.unit) ?? unit.books;
 }
 
 export function unitNumbers({ topology }: Pick<Copies, 'topology'>): number[] {

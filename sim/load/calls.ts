@@ -5,12 +5,15 @@ import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { readU64 } from '../../ledger/words.ts';
 import { CALLS_PACE, Pace } from '../../proto/flow/pace.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
-import type {
-  Gateway,
-  GatewayDone,
-  NotesDone,
-  RequestHandle,
+import {
+  ErasureStatus,
+  type Gateway,
+  type GatewayDone,
+  type NotesDone,
+  type PageDone,
+  type RequestHandle,
 } from '../../server/core/gateway/api.ts';
+import { isArchived } from '../../server/core/reads/notes.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import { concat } from '../../server/core/words.ts';
 import { newAccountRecords } from './new-accounts.ts';
@@ -189,7 +192,12 @@ export class Calls {
       this.#answered(call, attempt, error, () => this.#written(row, words));
     const read = (error: EvenkeelError | null, seen: () => Partial<Reading>) =>
       this.#answered(call, attempt, error, () => {
-        this.#readings.push({ row, accounts: [], transfers: [], ...seen() });
+        const reading = { row, accounts: [], transfers: [], ...seen() };
+        const { noted, erasures } = reading;
+        const hasArchivedNote = noted?.some(({ note }) => note !== null && isArchived(note));
+        if (hasArchivedNote || erasures?.includes(ErasureStatus.archived))
+          requests.archived.add(row);
+        if (!hasArchivedNote) this.#readings.push(reading);
         return Outcome.ok;
       });
     // The services read the rows first, and then their notes.
@@ -207,6 +215,24 @@ export class Calls {
         }));
       this.#hand(call, attempt, (later) => later.readNotes(rows, shown));
     };
+    // A page may end early at the horizon, and then the next one must fail.
+    const paged =
+      (
+        wordsMax: number,
+        next: (later: Gateway, pageToken: Uint8Array, shown: PageDone) => RequestHandle,
+        shown: GatewayDone,
+      ): PageDone =>
+      (error, words, token) => {
+        if (error !== null || token.length === 0 || words.length >= wordsMax)
+          return shown(error, words);
+        this.#hand(call, attempt, (later) =>
+          next(later, token, (failure) => {
+            if (failure?.code === 'archived' && call.attempt === attempt)
+              requests.archived.add(row);
+            shown(failure?.code === 'archived' ? null : failure, words);
+          }),
+        );
+      };
     const accountIds = requests.accountsRead(row).map((one) => Uint32Array.of(one + 1, 0, 0, 0));
     const isConsistent = requests.isConsistent(row);
     switch (requests.kind[row]) {
@@ -216,11 +242,18 @@ export class Calls {
         return gateway.lookupAccounts(concat(accountIds), accountIds.length, shown, isConsistent);
       }
       case RequestKind.statement: {
-        const queries = accountIds.map((accountId) => ({ accountId, ...NEWEST_ROWS }));
-        if (!isConsistent)
-          return gateway.accountTransfers(queries[0]!, (error, words) =>
-            read(error, () => ({ accounts: seenStatement(words) })),
-          );
+        const fromTimestamp = requests.asked.get(row)?.since ?? 0n;
+        const queries = accountIds.map((accountId) => ({
+          accountId,
+          ...NEWEST_ROWS,
+          fromTimestamp,
+        }));
+        const first = paged(
+          RECORD_WORDS + STATEMENT_ROWS * TRANSFER_ROW_WORDS,
+          (later, pageToken, shown) => later.accountTransfers({ ...queries[0]!, pageToken }, shown),
+          (error, words) => read(error, () => ({ accounts: seenStatement(words) })),
+        );
+        if (!isConsistent) return gateway.accountTransfers(queries[0]!, first);
         return gateway.consistentStatements(queries, (error, pages) =>
           read(error, () => ({ accounts: pages.flatMap(({ words }) => seenStatement(words)) })),
         );
@@ -242,7 +275,13 @@ export class Calls {
         );
       case RequestKind.byReference: {
         const reference = Buffer.from(notes.referenceOf(requests.of[row]!));
-        return gateway.queryTransfers({ ...REFERENCE_ROWS, reference }, withNotes);
+        const query = { ...REFERENCE_ROWS, reference };
+        const first = paged(
+          Infinity,
+          (later, pageToken, shown) => later.queryTransfers({ ...query, pageToken }, shown),
+          withNotes,
+        );
+        return gateway.queryTransfers(query, first);
       }
       case RequestKind.erasure: {
         const request = {
@@ -274,7 +313,8 @@ export class Calls {
     attempt.handle = null;
     const { row } = call;
     if (error !== null) {
-      this.#options.notes.failed(error);
+      if (error.code === 'archived') this.#options.requests.archived.add(row);
+      else this.#options.notes.failed(error);
       if (FINAL_ERRORS.has(error.code)) {
         this.#end(call, true);
         this.#options.settle(

@@ -11,6 +11,7 @@ import { Calls } from './calls.ts';
 import { CLIENTS, SURGING_CLIENTS, zoneOfClient } from './clients.ts';
 import { mixOf, type RequestSource } from './mix.ts';
 import { LoadNotes } from './notes.ts';
+import { OldMix } from './old.ts';
 import { Opening } from './opening.ts';
 import { RETRY_WINDOW_MS } from './policy.ts';
 import type { Reading } from './readings.ts';
@@ -124,16 +125,18 @@ class Load implements RunningLoad {
 
   constructor(world: World, plan: Plan, accounts: Accounts) {
     const { load, seed } = plan;
+    const hasOld = (load.old ?? 0) > 0;
     this.#world = world;
     this.accounts = accounts;
     this.startUs = world.scheduler.nowUs;
-    this.wire = new Wire(this.requests, accounts, this.startUs / MS_US, seed);
+    this.wire = new Wire(this.requests, accounts, this.startUs / MS_US, seed, hasOld);
     this.notes = new LoadNotes(plan, this.requests, this.wire);
     this.#arrivals = arrivalsOf(plan);
     this.#nextUsualMs = this.#arrivals.next();
     this.#surge = surgeOf(plan);
     this.#nextOfSurgeMs = this.#surge?.next() ?? Infinity;
-    this.#mix = mixOf(plan, accounts, this.requests);
+    const mix = mixOf(plan, accounts, this.requests);
+    this.#mix = hasOld ? new OldMix(mix, plan, this) : mix;
     this.#random = new Random(seed, 'clients');
     const random = new Random(seed, 'retries');
     this.#clients = Array.from({ length: CLIENTS }, (_, client) => {

@@ -28,6 +28,7 @@ export const FINAL_ERRORS: ReadonlySet<string> = new Set([
   'invalid_request',
   'unknown_ledger',
   'release_too_old',
+  'archived',
 ]);
 /** These errors say that the server is away or busy. */
 export const PASSING_ERRORS: ReadonlySet<string> = new Set([

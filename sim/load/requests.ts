@@ -94,6 +94,8 @@ export interface NewRequest {
   /** Nothing else touches the request's accounts until it is answered. */
   readonly isAlone?: boolean;
   readonly isConsistent?: boolean;
+  /** A statement has only rows from this timestamp on. */
+  readonly since?: bigint;
   /** A consistent read is of these accounts, not of `debit` alone. */
   readonly accounts?: readonly number[];
 }
@@ -148,6 +150,8 @@ export class Requests {
   readonly statuses = new Map<number, readonly number[]>();
   /** Requests of several events were told these timestamps. */
   readonly timestamps = new Map<number, readonly bigint[]>();
+  /** These reads and erasures were told that something is archived. */
+  readonly archived = new Set<number>();
   /** Null until a server was promoted. */
   succession: Succession | null = null;
   /** Requests with their own events, and consistent reads, have more than the columns hold. */
@@ -175,7 +179,7 @@ export class Requests {
     this.isUnnamed[row] = Number(request.isUnnamed ?? false);
     this.idOf[row] = request.idOf ?? row;
     if (request.idOf !== undefined) this.clashing.add(row).add(request.idOf);
-    if (request.events !== undefined || request.isConsistent === true) this.asked.set(row, request);
+    if (request.events || request.isConsistent || request.since) this.asked.set(row, request);
     return row;
   }
 

@@ -32,12 +32,20 @@ export class Wire {
   readonly #accounts: Accounts;
   readonly #startMs: number;
   readonly #seed: number;
+  readonly #hasTimeless: boolean;
   #slab = new Uint32Array(SLAB_RECORDS * RECORD_WORDS);
   #used = 0;
   readonly #own = new Uint32Array(4);
 
-  /** The load started at the simulated time `startMs`. */
-  constructor(requests: Requests, accounts: Accounts, startMs: number, seed: number) {
+  /** The load started at the simulated time `startMs`. `hasTimeless`: one id in four has no time. */
+  constructor(
+    requests: Requests,
+    accounts: Accounts,
+    startMs: number,
+    seed: number,
+    hasTimeless = false,
+  ) {
+    this.#hasTimeless = hasTimeless;
     this.#requests = requests;
     this.#accounts = accounts;
     this.#startMs = Math.floor(startMs);
@@ -52,12 +60,16 @@ export class Wire {
       return;
     }
     const origin = this.#requests.idOf[this.#requests.origin(row)]!;
-    const ms = WALL_START_MS + this.#startMs + Math.floor(this.#requests.dueMs[origin]!);
     const mixed = Math.imul(origin ^ this.#seed, 0x9e37_79b1);
+    const ms = this.#hasTimeless && mixed >>> 30 === 0 ? 0 : this.wallMsOf(origin);
     words[at] = origin + 1;
     words[at + 1] = mixed;
     words[at + 2] = ((ms % 0x1_0000) << 16) | ((mixed >>> 7) & 0xfff0) | member;
     words[at + 3] = Math.floor(ms / 0x1_0000);
+  }
+
+  wallMsOf(row: number): number {
+    return WALL_START_MS + this.#startMs + Math.floor(this.#requests.dueMs[row]!);
   }
 
   /** Gives the ids of all transfers of a request. */

@@ -24,6 +24,8 @@ const PROMOTION_SHARE = 0.12;
 const SPLIT_SHARE = 0.12;
 /** This share of plans has notes, and most of those have erasures and blocks. */
 const NOTES_SHARE = 0.5;
+/** This share of plans with faults and a steady load has horizons. */
+const HORIZONS_SHARE = 0.4;
 /** A surge is short, for each request is work for the checks too. */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
@@ -33,7 +35,7 @@ const SURGE_MS = 700;
  * a fault of ours. The plan is a function of the seed alone.
  */
 export function drawPlan(seed: number): Plan {
-  return withNotes(drawAnyPlan(seed));
+  return withHorizons(withNotes(drawAnyPlan(seed)), HORIZONS_SHARE);
 }
 
 function drawAnyPlan(seed: number): Plan {
@@ -56,6 +58,7 @@ export const SMALL_PLANS = {
   contended: (seed: number) => withNotes(drawContendedPlan(seed)),
   promotions: (seed: number) => withNotes(drawPromotionPlan(seed)),
   splits: (seed: number) => withNotes(drawSplitPlan(seed)),
+  horizons: (seed: number) => withHorizons(withNotes(drawAgingPlan(seed)), 1),
 } as const;
 export type SmallPlans = keyof typeof SMALL_PLANS;
 
@@ -73,6 +76,45 @@ function withNotes(plan: Plan): Plan {
 
 export function withoutNotes(plan: Plan): Plan {
   return { ...plan, load: { ...plan.load, notes: 0, erasures: 0, blocks: 0 } };
+}
+
+/** Horizons are drawn last and apart too. */
+function withHorizons(plan: Plan, share: number): Plan {
+  const random = new Random(plan.seed, 'horizons');
+  const { faults, load, durationMs } = plan;
+  if (faults.length === 0 || load.shape !== 'steady' || !random.chance(share)) return plan;
+  const archives = Array.from({ length: 1 + random.below(3) }, (): TimedFault => {
+    const [atMs, from] = [random.below(0.7 * durationMs), 1 + random.below(load.accounts)];
+    const what = {
+      kind: 'archive',
+      ageMs: Math.floor(oneOf(random, [0, 0.1, 0.5]) * (durationMs - atMs)),
+      ...(random.chance(0.7) && { retireMs: oneOf(random, [0, 100, 400]) }),
+      ...(random.chance(0.4) && { keep: { from, to: from + random.below(load.accounts >> 2) } }),
+    } as const;
+    return { atMs, forMs: null, what };
+  });
+  return withFaults({ ...plan, load: { ...load, old: oneOf(random, [0.15, 0.4]) } }, archives);
+}
+
+export function withoutHorizons(plan: Plan): Plan {
+  const faults = plan.faults.filter(({ what }) => what.kind !== 'archive');
+  return { ...plan, load: { ...plan.load, old: 0 }, faults };
+}
+
+/**
+ * One server is away for long enough that the others may delete what it lacks. A cluster takes its first
+ * horizon only while all servers answer, so that comes before.
+ */
+function drawAgingPlan(seed: number): Plan {
+  const random = new Random(seed, 'aging plan');
+  const at = { server: 1 + random.below(3) };
+  const [atMs, books] = [500 + random.below(400), oneOf(random, ['lost', 'kept', 'kept'] as const)];
+  const what = { kind: 'archive', ageMs: 0 } as const;
+  return withFaults(drawSmall(random, seed, 3_000), [
+    { atMs: 0, forMs: null, what },
+    { atMs, forMs: 1_700 + random.below(400), what: { kind: 'crash', at, books } },
+    { atMs: atMs + random.below(200), forMs: null, what },
+  ]);
 }
 
 function drawPromotionPlan(seed: number): Plan {

@@ -144,6 +144,19 @@ const PROMOTE = fault('promote', {
 });
 
 /**
+ * Operators take a cut from the units' holders and make its base. Later they ask for its horizon, until
+ * it is taken or the fault ends.
+ */
+const ARCHIVE = fault('archive', {
+  // They wait so long between the base and the horizon.
+  ageMs: z.number().min(0).max(60_000),
+  // Ids are retired whose time lies so far before the horizon. Without this it is as `--keep-ids`.
+  retireMs: z.int().min(0).max(60_000).optional(),
+  // A new rule keeps the rows of the accounts with these ids.
+  keep: z.strictObject({ from: z.uint32(), to: z.uint32() }).optional(),
+});
+
+/**
  * Everything that can go wrong in a run. docs/operate/drills.md shows how to write a fault into a
  * plan, and docs/internals/simulator.md how to add a kind.
  */
@@ -156,6 +169,7 @@ export const FAULT = z.discriminatedUnion('kind', [
   ...ORDERS,
   ...BUCKET,
   PROMOTE,
+  ARCHIVE,
 ]);
 
 export type Fault = Readonly<z.infer<typeof FAULT>>;
@@ -173,6 +187,8 @@ export const FAULT_KINDS: readonly string[] = FAULT.options.map(
 export type Order = Readonly<z.infer<(typeof ORDERS)[number]>>;
 
 export type Promote = Extract<Fault, { kind: 'promote' }>;
+
+export type Archive = Extract<Fault, { kind: 'archive' }>;
 
 export function needsArbiter(what: Fault): boolean {
   if (what.kind === 'promote') return what.whenAloneMs !== undefined || what.acceptLoss === true;

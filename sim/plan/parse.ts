@@ -57,6 +57,7 @@ const loadPlan = z.strictObject({
   notes: SHARE.optional(),
   erasures: SHARE.optional(),
   blocks: SHARE.optional(),
+  old: SHARE.optional(),
   repeats: SHARE,
   shape: z.enum(['steady', 'bank day']),
   surge: z
@@ -170,7 +171,7 @@ function timeProblem({ atMs, forMs }: TimedFault, durationMs: number): string | 
 
 function placeProblem({ what }: TimedFault, { topology, units, arbiter }: Plan): string | null {
   if (!arbiter && needsArbiter(what)) return 'it needs "arbiter": true';
-  if (what.kind === 'promote') return null;
+  if (what.kind === 'promote' || what.kind === 'archive') return null;
   if (what.kind === 'survive' && what.arbiter && what.survives !== 'city')
     return 'an arbiter needs "survives": "city"';
   if ('at' in what) return targetProblem(what.at, topology, units);

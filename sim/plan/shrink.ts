@@ -84,6 +84,7 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
       'erasures',
       'blocks',
       'notes',
+      'old',
       'repeats',
       'crossings',
     ] as const

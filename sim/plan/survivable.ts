@@ -75,7 +75,7 @@ function besideLying(
 ): string | null {
   for (const fault of faults) {
     const { what, forMs } = fault;
-    if (fault === lying || MILD.includes(what.kind)) continue;
+    if (fault === lying || MILD.includes(what.kind) || what.kind === 'archive') continue;
     const isItsCrash = what.kind === 'crash' && 'server' in what.at && what.at.server === victim;
     if (!isItsCrash) return `${what.kind} beside a lying disk`;
     if (forMs === null || forMs < FORGETFUL_DOWN_MS)

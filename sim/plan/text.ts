@@ -4,6 +4,7 @@ import { type Direction, type Fault, isOrder, type Order, type Target } from './
 /** The words name the servers that the fault met. */
 export function faultText(what: Fault, servers: readonly ServerId[]): string {
   if (what.kind === 'drain') return `drain of zone ${what.zone}`;
+  if (what.kind === 'archive') return `horizon, ${what.ageMs} ms after its base`;
   if (isOrder(what)) return orderText(what);
   if (what.kind === 'promote') {
     const when = what.whenAloneMs === undefined ? '' : ` when alone for ${what.whenAloneMs} ms`;

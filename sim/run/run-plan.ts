@@ -232,6 +232,7 @@ class Run {
         ...this.#recorder.coverage,
         [ENDED_OVER_UNITS]: endedOverUnits(this.#load),
         ...this.#cities?.coverage,
+        ...this.#faults.archiving.coverage(this.#load.requests),
       },
       acknowledged: this.#acknowledged ?? acknowledgedProof(this.#world, this.#load),
       money: moneyProofs(this.#world),

@@ -10,6 +10,9 @@ import type { WorldOptions } from '../world/world.ts';
 /** Files are cleared of erased notes several times a run, and so under its faults. */
 const ERASURE_TIMES = { roundMs: 400, waitMs: 60, stepMs: 10 };
 
+/** A replica that was away needs a snapshot, as it would after the weeks between two horizons. */
+const SHORT_LOG = { segmentBytes: 16 << 10, logKeepBytes: 4 << 10, tickMs: 10 };
+
 /** Drills have servers of usual sizes. A swarm draws small ones, so that rare paths are walked. */
 export function serverSettings(plan: Plan): Partial<ServerOptions> {
   // Servers that are to be upgraded have an older release before.
@@ -35,6 +38,7 @@ function sizesOf(plan: Plan): Partial<ServerOptions> {
     logCacheBytes: (4 << 10) << random.below(8),
     logKeepBytes: (4 << 10) << (3 * random.below(5)),
     ...(isAboutCities(plan) && citySettings(random)),
+    ...((plan.load.old ?? 0) > 0 && seed % 4 > 0 && SHORT_LOG),
     ...((plan.load.notes ?? 0) > 0 && { erasureTimes: ERASURE_TIMES }),
   };
 }

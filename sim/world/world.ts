@@ -7,6 +7,7 @@ import { type ClusterChange, changedTopology } from '../../server/core/registry/
 import { isReleaseTooOld, RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
 import type { LedgerDefinition, ServerPlace, Topology, Zone } from '../../server/core/topology.ts';
+import { SimulatedBackup } from '../books/backup.ts';
 import { SimBucket } from './bucket.ts';
 import { Cores } from './cores.ts';
 import type { Costs } from './costs.ts';
@@ -102,6 +103,9 @@ export class World {
   readonly scheduler: Scheduler;
   readonly network: Network;
   readonly bucket: SimBucket;
+  readonly backup: SimulatedBackup = new SimulatedBackup(
+    (unit) => this.#hosts.find(({ server }) => server?.unit(unit))?.books.get(unit)?.tables,
+  );
   /** All threads run on these cores. */
   readonly cores: Cores;
   readonly #options: WorldOptions;

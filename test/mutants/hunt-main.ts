@@ -1,6 +1,12 @@
 import { readFileSync } from 'node:fs';
 import type { Finding } from '../../sim/check/checker.ts';
-import { drawPlan, SMALL_PLANS, type SmallPlans, withoutNotes } from '../../sim/plan/draw.ts';
+import {
+  drawPlan,
+  SMALL_PLANS,
+  type SmallPlans,
+  withoutHorizons,
+  withoutNotes,
+} from '../../sim/plan/draw.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
 
@@ -33,8 +39,10 @@ for (const run of runs) {
 function hunt({ seed, calm, plans, notes }: HuntRun): Caught | null {
   const drawn = plans === null ? drawPlan(seed) : SMALL_PLANS[plans](seed);
   if (notes && drawn.load.notes === undefined) return null;
-  const plan = notes ? drawn : withoutNotes(drawn);
-  const [first] = findingsOf(calm ? { ...plan, faults: [] } : plan);
+  const noted = notes ? drawn : withoutNotes(drawn);
+  const plan = plans === 'horizons' ? noted : withoutHorizons(noted);
+  const archives = plan.faults.filter(({ what }) => what.kind === 'archive');
+  const [first] = findingsOf(calm ? { ...plan, faults: archives } : plan);
   if (first === undefined) return null;
   const [text = ''] = first.text.split('\n');
   return { check: first.check, text };

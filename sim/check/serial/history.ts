@@ -66,6 +66,12 @@ export function saysBooked({ statuses }: Pick<Answer, 'statuses'>): boolean {
   return statuses[0] === TransferStatus.created || statuses[0] === TransferStatus.exists;
 }
 
+/** With these statuses the ledger does not tell whether an earlier try was booked. */
+export function leavesOpen({ statuses }: Pick<Answer, 'statuses'>): boolean {
+  const status = statuses[decidingMember(statuses)];
+  return status === TransferStatus.id_too_old || status === TransferStatus.exists_archived;
+}
+
 /** Returns the member that has made a chain fail, or 0. */
 export function decidingMember(statuses: readonly number[]): number {
   return Math.max(

@@ -1,3 +1,4 @@
+import { ARCHIVED, mayBeArchived } from '../../../ledger/model/archived.ts';
 import { Flag, has, type TransferFields } from '../../../ledger/model/fields.ts';
 import { ModelLedger, TRANSIENT } from '../../../ledger/model/ledger.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
@@ -14,6 +15,10 @@ import {
 /** The model's clock stands still, and expiries are steps. Only a late post or void sees LATE. */
 const NOW = 1n;
 const LATE = 2n ** 62n;
+const LATE_STATUSES: readonly number[] = [
+  TransferStatus.pending_transfer_expired,
+  TransferStatus.pending_transfer_archived,
+];
 const NONE: readonly Step[] = [];
 
 /**
@@ -62,6 +67,10 @@ export function resultsOf(ledger: ModelLedger, step: Step) {
 }
 
 function happens(ledger: ModelLedger, step: Step): boolean {
+  if (step.kind === 'answer' && step.answer.statuses.some((status) => ARCHIVED.includes(status))) {
+    const { statuses } = step.answer;
+    return mayBeArchived(ledger, step.events, statuses, step.isLate ? LATE : NOW);
+  }
   switch (step.kind) {
     case 'answer':
     case 'booking':
@@ -110,7 +119,7 @@ function ownSteps(transaction: Transaction, expiresMs: ReadonlyMap<bigint, numbe
     const member = decidingMember(statuses);
     // A hold can't be posted after its deadline, though it counts until its expiry is booked.
     const isLate =
-      statuses[member] === TransferStatus.pending_transfer_expired &&
+      LATE_STATUSES.includes(statuses[member]!) &&
       toMs >= (expiresMs.get(events[member]!.pendingId) ?? Infinity);
     const hint = statuses[0] === TransferStatus.created ? booking : null;
     const amounts = booking?.amounts ?? null;
@@ -193,8 +202,10 @@ function passedBy(step: Step): readonly TransferFields[] {
     );
   if (step.kind !== 'answer') return [];
   const member = decidingMember(step.answer.statuses);
-  const wasBurnt = step.answer.statuses[member] === TransferStatus.id_already_failed;
-  return step.events.slice(0, wasBurnt ? member : member + 1);
+  const status = step.answer.statuses[member];
+  const mayBeBurnt =
+    status === TransferStatus.id_already_failed || status === TransferStatus.id_too_old;
+  return step.events.slice(0, mayBeBurnt ? member : member + 1);
 }
 
 /**

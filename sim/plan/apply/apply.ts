@@ -9,6 +9,7 @@ import type { FaultSeen, TimedFault } from '../plan.ts';
 import { type Link, linksOf, type Standing, serversOf, unitsLedBy } from '../targets.ts';
 import { faultText } from '../text.ts';
 import { type ActiveFault, activeAt, sum } from './active.ts';
+import { Archiving } from './archiving.ts';
 import { misdirect, rot } from './damage.ts';
 import { countOfDamage, countOfHost, setHosts } from './hosts.ts';
 import { countOfLinks, reconnect, setLinks } from './links.ts';
@@ -38,6 +39,7 @@ interface Begun extends ActiveFault {
  */
 export class PlanFaults {
   readonly promotion: Promotion;
+  readonly archiving: Archiving;
   readonly #world: World;
   readonly #seed: number;
   readonly #faults: readonly TimedFault[];
@@ -55,6 +57,11 @@ export class PlanFaults {
     this.#faults = faults;
     this.#processes = new Processes(world);
     this.promotion = new Promotion(world, this.#processes);
+    this.archiving = new Archiving(
+      world,
+      seed,
+      faults.some(({ what }) => what.kind === 'promote'),
+    );
     this.#zones = new Zones(world);
     this.#orders = new Orders(world, 'order');
   }
@@ -145,7 +152,7 @@ export class PlanFaults {
   }
 
   #serversOf(what: Fault): ServerId[] {
-    if (isOrder(what) || what.kind === 'promote') return [];
+    if (isOrder(what) || what.kind === 'promote' || what.kind === 'archive') return [];
     if ('at' in what) return serversOf(this.#standing, what.at);
     if (what.kind === 'drain') return serversOf(this.#world, { zone: what.zone });
     const both = [...serversOf(this.#standing, what.from), ...serversOf(this.#standing, what.to)];
@@ -163,11 +170,13 @@ export class PlanFaults {
   /** Some faults are done once, or by processes, and derived from nothing. */
   #act(fault: Begun): void {
     const { what, servers } = fault;
-    if (isOrder(what)) {
+    if (isOrder(what) || what.kind === 'archive') {
       const taken = () => {
         fault.ended = 1;
       };
-      this.#orders.give(what, { isWanted: () => this.#active.includes(fault), taken });
+      const giver = { isWanted: () => this.#active.includes(fault), taken };
+      if (isOrder(what)) this.#orders.give(what, giver);
+      else this.archiving.begin(what, giver);
       return;
     }
     const random = new Random(this.#seed, `fault ${JSON.stringify(what)} at ${fault.atMs}`);

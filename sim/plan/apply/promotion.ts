@@ -110,7 +110,7 @@ export class Promotion {
 }
 
 /** Operators choose a server of the far city that holds all units, if there is one. */
-function farHost({ members, topology }: World): Host | undefined {
+export function farHost({ members, topology }: World): Host | undefined {
   const far = members.filter(({ zone }) => cityOf(zone) === 'sh');
   const units = Array.from({ length: topology.units }, (_, i) => i + 1);
   return (

@@ -1,0 +1,165 @@
+import { AuditLog } from '../../ledger/audit/log.ts';
+import { MemoryHashes } from '../../ledger/audit/memory-hashes.ts';
+import type { SealFold } from '../../ledger/audit/seal-fold.ts';
+import { AUDIT_RECORD_WORDS, AuditRecordWord } from '../../ledger/audit-layout.ts';
+import { type BlockWithNotes, voidsIn } from '../../ledger/backup/block.ts';
+import { contentsOf, Erasures, notesOf } from '../../ledger/backup/notes.ts';
+import { Rebuild } from '../../ledger/backup/rebuild.ts';
+import { CODE_MAX, Horizon, type HorizonFields } from '../../ledger/horizon.ts';
+import type { BooksChunk, BooksState } from '../../server/core/books/copy.ts';
+import type { ClusterHorizon } from '../../server/core/registry/horizon.ts';
+import type { Archive } from '../plan/faults.ts';
+import { WALL_START_NS } from '../world/host.ts';
+import { archiveStep, SALT_KEY, sharedHasher } from './archive.ts';
+import { chunksFor } from './copies.ts';
+import { ALL_ROWS, BooksTables } from './tables.ts';
+
+const NS_PER_MS = 1_000_000n;
+
+/** A unit's part of a base: a copy of books that end at the seal, after so many records and blocks. */
+interface UnitBase {
+  readonly chunks: readonly BooksChunk[];
+  readonly state: BooksState;
+  readonly size: number;
+  readonly blocks: number;
+}
+
+/** The records of one unit, from the first on. */
+class UnitBackup {
+  readonly log = new AuditLog(
+    { saltKey: SALT_KEY, hashes: new MemoryHashes(), hasher: sharedHasher() },
+    null,
+  );
+  readonly bases: UnitBase[] = [];
+  /** These books are restored from all records, and never delete. */
+  readonly whole: BooksTables;
+  seal: SealFold | null = null;
+  readonly #unit: number;
+  readonly #blocks: BlockWithNotes[] = [];
+  readonly #rebuild: Rebuild;
+
+  constructor(unit: number) {
+    this.#unit = unit;
+    this.whole = new BooksTables(unit);
+    this.#rebuild = new Rebuild(unit, 1, new Erasures(0));
+  }
+
+  /** Takes the next records from a holder, up to a seal at most. False means that it has none. */
+  take(books: BooksTables, limit: number): boolean {
+    const batch = books.readAudit(this.log.cursor, limit);
+    const { records, contents } = batch;
+    if (records.length === 0) return false;
+    const seal = this.log.append(batch);
+    if (seal !== null) records.set(seal.record, records.length - AUDIT_RECORD_WORDS);
+    this.seal = seal ?? this.seal;
+    const notes = notesOf(
+      records,
+      contentsOf(records, (keys) => books.notes.at(keys)),
+    )!;
+    const timeOf = (at: number) => records.subarray(at + AuditRecordWord.time).subarray(0, 2);
+    const zeroVoids = Uint32Array.from(
+      voidsIn(records).filter((at) => books.requestedAt(timeOf(at))[0]),
+    );
+    this.#blocks.push({ records, contents, notes, zeroVoids });
+    this.whole.fold(this.#rebuild.add(this.#blocks.at(-1)!));
+    return true;
+  }
+
+  /** Makes books of a base, or of nothing, and of all later blocks. */
+  restore(base: UnitBase | undefined): { tables: BooksTables; rebuild: Rebuild } {
+    const tables = new BooksTables(this.#unit);
+    for (const chunk of base?.chunks ?? []) tables.copyIn(chunk);
+    if (base !== undefined) tables.copied(base.state);
+    const start = base && {
+      image: tables.image(),
+      size: base.size,
+      pending: tables.scan({ ...ALL_ROWS, source: { kind: 'pending' } }),
+      erased: [],
+    };
+    const rebuild = new Rebuild(this.#unit, 2, new Erasures(0), start);
+    for (const block of this.#blocks.slice(base?.blocks)) tables.fold(rebuild.add(block));
+    return { tables, rebuild };
+  }
+
+  /** Each base is made of the one before, as `backup --base` does. */
+  addBase(horizon: Horizon): void {
+    const { tables, rebuild } = this.restore(this.bases.at(-1));
+    tables.fold(rebuild.finishAt(horizon));
+    let left = archiveStep(tables);
+    while (left.archive.stepsLeft > 0) left = archiveStep(left);
+    const [chunks, state] = [chunksFor(left, null, Infinity), left.state()];
+    this.bases.push({ chunks, state, size: this.log.size, blocks: this.#blocks.length });
+  }
+}
+
+/** The backup of a world has blocks and bases in memory, without files, manifests or signatures. */
+export class SimulatedBackup {
+  /** Each base has its horizon here, with a part for each unit. */
+  readonly horizons: (readonly Horizon[])[] = [];
+  /** An operator first asked for the horizon of each epoch at this time. */
+  readonly askedUs = new Map<number, number>();
+  readonly #units: UnitBackup[] = [];
+  readonly #holderOf: (unit: number) => BooksTables | undefined;
+
+  constructor(holderOf: (unit: number) => BooksTables | undefined) {
+    this.#holderOf = holderOf;
+  }
+
+  /** The newest base has this epoch. */
+  get epoch(): number {
+    return this.horizons.at(-1)?.[0]?.epoch ?? 0;
+  }
+
+  /** No horizon that was asked for lies after this time. */
+  get askedTime(): bigint {
+    return this.horizons.findLast(([part]) => this.askedUs.has(part!.epoch))?.[0]?.time ?? 0n;
+  }
+
+  of(unit: number): UnitBackup {
+    this.#units[unit - 1] ??= new UnitBackup(unit);
+    return this.#units[unit - 1]!;
+  }
+
+  /** Gives books made of the backup and a replica's later records, or null if nothing is archived. */
+  whole(unit: number): BooksTables | null {
+    if (this.askedUs.size === 0) return null;
+    const holder = this.#holderOf(unit);
+    while (holder !== undefined && this.of(unit).take(holder, 1_000));
+    return this.of(unit).whole;
+  }
+
+  /** The records of all units must end with their seals of this epoch. */
+  addBase(epoch: number, { keep, retireMs }: Archive): ClusterHorizon {
+    const former = this.horizons.at(-1)?.[0];
+    const time = this.#units.map(({ seal }) => seal!.timestamp).reduce((a, b) => (a > b ? a : b));
+    const idsFromMs = Number(WALL_START_NS / NS_PER_MS);
+    const floorMs = retireMs === undefined ? 0 : Number(time / NS_PER_MS) - retireMs;
+    const since = former?.time ?? 0n;
+    const rule = keep && {
+      accountFrom: keep.from,
+      accountTo: keep.to,
+      codeFrom: 0,
+      codeTo: CODE_MAX,
+      since,
+    };
+    const common: Omit<HorizonFields, 'row' | 'root'> = {
+      ...{ epoch, time, idsFromMs, idsToMs: Math.max(floorMs, former?.idsToMs ?? idsFromMs) },
+      rules: [...(former?.rules ?? []), ...(rule ? [rule] : [])],
+    };
+    const parts = this.#units.map(({ log }) =>
+      Horizon.of({ ...common, row: log.cursor.row, root: log.root() }),
+    );
+    for (const [i, part] of parts.entries()) this.#units[i]!.addBase(part);
+    this.horizons.push(parts);
+    return {
+      ...common,
+      time: String(time),
+      rules: common.rules.map((one) => ({ ...one, since: String(one.since) })),
+      units: parts.map(({ row, root }) => ({
+        row: String(row),
+        root: Buffer.from(root).toString('hex'),
+      })),
+      baseHash: '0'.repeat(64),
+    };
+  }
+}

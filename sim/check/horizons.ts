@@ -1,0 +1,180 @@
+import { isDeepStrictEqual } from 'node:util';
+import { readEntry } from '../../ledger/entry.ts';
+import { Horizon } from '../../ledger/horizon.ts';
+import { PendingState, SubBatchKind, TransferRowWord } from '../../ledger/layout.ts';
+import { hasOwnId } from '../../ledger/leg.ts';
+import { unpackTransfer } from '../../ledger/model/unpack.ts';
+import { TransferStatus } from '../../ledger/status.ts';
+import { asWords } from '../../server/core/words.ts';
+import { ALL_ROWS, type BooksTables } from '../books/tables.ts';
+import { RequestKind } from '../load/requests.ts';
+import { type CheckedRun, type Checker, resultOf } from './checker.ts';
+import { judgementOf } from './judge.ts';
+import { rowTimestampOf } from './rows.ts';
+import { decidingMember } from './serial/history.ts';
+import { idText } from './serial/story.ts';
+import { idsIn, transactionsOf } from './transactions.ts';
+import { copiesOf, unitNumbers } from './unit-copies.ts';
+
+const { id_too_old, exists_archived, pending_transfer_archived } = TransferStatus;
+const appliesTo = ({ world }: CheckedRun): boolean => world.backup.askedUs.size > 0;
+
+// These rules are those of the manual. They use nothing of Horizon but its fields.
+
+function retires({ idsFromMs, idsToMs }: Horizon, id: bigint): boolean {
+  return id >> 80n >= idsFromMs && id >> 80n < idsToMs;
+}
+
+function keeps({ rules }: Horizon, account: bigint, timestamp: bigint): boolean {
+  const end = BigInt.asUintN(32, account);
+  return rules.some(
+    (rule) => end >= rule.accountFrom && end <= rule.accountTo && timestamp > rule.since,
+  );
+}
+
+function mayGo(horizon: Horizon, row: Uint32Array): boolean {
+  const [{ debit, credit }, timestamp] = [unpackTransfer(row, 0), rowTimestampOf(row)];
+  const isKept = keeps(horizon, debit, timestamp) || keeps(horizon, credit, timestamp);
+  return (
+    timestamp <= horizon.row &&
+    !isKept &&
+    row[TransferRowWord.pendingState] !== PendingState.pending
+  );
+}
+
+/**
+ * A client hears of the archive only about what lies behind a horizon that was asked for by then. Once
+ * all units have the horizon, a retired id is always refused. serial/steps.ts judges the rest of such an answer.
+ */
+export const onlyBehind: Checker = {
+  name: 'archived only behind the horizon',
+  appliesTo,
+  check(run) {
+    const { requests, startUs, wire } = run.load;
+    const { askedUs, horizons } = run.world.backup;
+    const asked = (byMs: number) =>
+      horizons.filter(([part]) => (askedUs.get(part!.epoch) ?? Infinity) <= startUs + byMs * 1_000);
+    const isRetired = (id: bigint, byMs: number) =>
+      asked(byMs).some(([part]) => retires(part!, id));
+    const isGone = (id: bigint, byMs: number) =>
+      (judgementOf(run).history.rowsById.get(id) ?? []).some(({ unit, words }) =>
+        asked(byMs).some((parts) => mayGo(parts[unit - 1]!, words)),
+      );
+    const inForce = horizons.map(([part]) => ({ part: part!, ms: inForceMs(run, part!.epoch) }));
+    const wrong: string[] = [];
+    let made = requests.archived.size;
+    for (const { events, answers } of transactionsOf(run.load)) {
+      for (const { statuses, fromMs, toMs } of answers) {
+        const member = decidingMember(statuses);
+        const [{ id, pendingId }, status] = [events[member]!, statuses[member]!];
+        const mustRefuse = inForce.some(
+          ({ part, ms }) => ms < fromMs && retires(part, events[0]!.id),
+        );
+        const isWrong =
+          (mustRefuse && statuses[0] !== id_too_old) ||
+          (status === id_too_old && !isRetired(id, toMs)) ||
+          (status === exists_archived && !isGone(id, toMs) && !isGone(pendingId, toMs)) ||
+          (status === pending_transfer_archived &&
+            !isGone(pendingId, toMs) &&
+            !isRetired(pendingId, toMs));
+        if (isWrong) wrong.push(`${idText(id)} got the status ${status} at ${toMs.toFixed(1)} ms`);
+        made += 1;
+      }
+    }
+    for (const row of requests.archived) {
+      const [kind, byMs, since] = [
+        requests.kind[row],
+        requests.answeredMs[row]!,
+        requests.asked.get(row)?.since ?? 0n,
+      ];
+      const lacksRows = (part: Horizon, account: number) =>
+        since <= part.time && !keeps(part, BigInt(account + 1), since + BigInt(since === 0n));
+      const isRight =
+        kind === RequestKind.find
+          ? idsIn(wire.ids(requests.of[row]!)).some((id) => isGone(id, byMs) || isRetired(id, byMs))
+          : asked(byMs).some(
+              ([part]) =>
+                kind !== RequestKind.statement ||
+                requests.accountsRead(row).some((one) => lacksRows(part!, one)),
+            );
+      if (!isRight) wrong.push(`read #${row + 1} got archived at ${byMs.toFixed(1)} ms`);
+    }
+    return resultOf(this.name, made, wrong);
+  },
+};
+
+/** Tells when the last unit applied this horizon or a later one. A promotion may take that back. */
+function inForceMs({ world, watch, load }: CheckedRun, epoch: number): number {
+  const hasIt = (words: Uint32Array) =>
+    readEntry(words).subBatches.some(
+      ({ kind, bodyAt }) =>
+        kind === SubBatchKind.horizon && new Horizon(words, bodyAt).epoch >= epoch,
+    );
+  if (world.successor !== null) return Infinity;
+  const times = unitNumbers(world).map(
+    (unit) =>
+      watch.logs
+        .get(unit)!
+        .commands()
+        .find(({ payload }) => hasIt(asWords(payload)))?.appliedUs ?? Infinity,
+  );
+  return (Math.max(...times) - load.startUs) / 1_000;
+}
+
+/**
+ * Books that are restored from the first record on have all that was booked. Each replica, and books
+ * made of any base and the later records, must equal them but for what their horizon lets go.
+ */
+export const nothingLost: Checker = {
+  name: 'backup and books hold all',
+  appliesTo,
+  check({ world }) {
+    const wrong: string[] = [];
+    let made = 0;
+    for (const unit of unitNumbers(world)) {
+      const [whole, backup] = [world.backup.whole(unit)!, world.backup.of(unit)];
+      const restored = backup.bases.map((base) => backup.restore(base).tables);
+      const all = [
+        ...restored.map((tables, i) => [`restored from base ${i + 1}`, tables] as const),
+        ...copiesOf(world, unit).map(
+          ({ server }) => [`server ${server}`, world.host(server).books.get(unit)!.tables] as const,
+        ),
+      ];
+      for (const [name, tables] of all) {
+        const { base } = tables.archive;
+        const isOfBackup = restored.some(({ archive }) => isDeepStrictEqual(archive.base, base));
+        const problem =
+          isOfBackup || base === null ? differenceOf(tables, whole) : 'the backup has no such base';
+        if (problem !== null) wrong.push(`unit ${unit}, ${name}: ${problem}`);
+        made += 1;
+      }
+    }
+    return resultOf(this.name, made, wrong);
+  },
+};
+
+function differenceOf(tables: BooksTables, whole: BooksTables): string | null {
+  const { horizon = null, eventCount = 0 } = tables.archive.base ?? {};
+  const textOf = (books: BooksTables) => {
+    const [{ rowSum, transferCount }, { accounts, timeouts, blocks }] = [
+      books.state(),
+      books.image(),
+    ];
+    const notes = books.notes.between(eventCount, Infinity, Infinity);
+    return [rowSum, transferCount, ...accounts, ...timeouts, ...blocks, notes].join();
+  };
+  if (textOf(tables) !== textOf(whole)) return 'its sums, accounts, holds or notes differ';
+  for (const row of whole.scan({ ...ALL_ROWS, source: { kind: 'all' } })) {
+    const { id } = unpackTransfer(row, 0);
+    const [own = null] = tables.rowsAt(row.subarray(TransferRowWord.rowTimestamp).subarray(0, 2));
+    const isArchived = horizon !== null && mayGo(horizon, row);
+    if (own === null ? !isArchived : own.join() !== row.join())
+      return `a row of ${idText(id)} is lost or changed`;
+    // A hold stays until a later horizon covers its end too.
+    if (own !== null && isArchived && own[TransferRowWord.pendingState] === PendingState.none)
+      return `a row of ${idText(id)} is not deleted`;
+    const isFree = hasOwnId(row) && tables.lookUp(row.subarray(0, 4))[0] === null;
+    if (isFree && !retires(horizon!, id)) return `the id of ${idText(id)} is free again`;
+  }
+  return null;
+}

@@ -1,0 +1,101 @@
+import { TransferFlag as Flag, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
+import { oneOf } from '../plan/draw.ts';
+import type { Plan } from '../plan/plan.ts';
+import { Random } from '../world/random.ts';
+import type { Accounts } from './accounts.ts';
+import type { RequestSource } from './mix.ts';
+import { Outcome } from './request-log.ts';
+import { type NewEvent, type NewRequest, RequestKind, type Requests } from './requests.ts';
+import type { Wire } from './wire.ts';
+
+const TRIES = 8;
+const NEVER_POSTED = Flag.closingDebit | Flag.closingCredit;
+
+/** Mixes in requests about transfers of any age: it repeats them, ends their holds, and reads them. */
+export class OldMix implements RequestSource {
+  readonly #inner: RequestSource;
+  readonly #plan: Plan;
+  readonly #load: { requests: Requests; wire: Wire; accounts: Accounts };
+  readonly #random: Random;
+
+  constructor(
+    inner: RequestSource,
+    plan: Plan,
+    load: { requests: Requests; wire: Wire; accounts: Accounts },
+  ) {
+    this.#inner = inner;
+    this.#plan = plan;
+    this.#load = load;
+    this.#random = new Random(plan.seed, 'old requests');
+  }
+
+  next(dueMs: number): NewRequest {
+    const { old = 0, imports = 0 } = this.#plan.load;
+    if (dueMs >= imports * this.#plan.durationMs && this.#random.chance(old)) {
+      const about = oneOf(this.#random, [
+        (row: number) => this.#repeat(row),
+        (row: number) => this.#end(row),
+        (row: number) => this.#read(row),
+      ]);
+      for (let tries = 0; tries < TRIES; tries += 1) {
+        const row = this.#random.below(this.#load.requests.count + 1);
+        const request = this.#isAnsweredWrite(row) ? about(this.#load.requests.origin(row)) : null;
+        if (request !== null) return request;
+      }
+    }
+    return this.#inner.next(dueMs);
+  }
+
+  booked(row: number): void {
+    this.#inner.booked(row);
+  }
+
+  /** Nobody else may touch the accounts of a request that runs alone. */
+  #isAnsweredWrite(row: number): boolean {
+    const { asked, outcome, transfers } = this.#load.requests;
+    const isAnswered = outcome[row] === Outcome.ok || outcome[row] === Outcome.refused;
+    return isAnswered && transfers[row]! > 0 && asked.get(row)?.isAlone !== true;
+  }
+
+  #repeat(row: number): NewRequest {
+    const { asked, kind, debit, credit, amount, timeout, transfers, of } = this.#load.requests;
+    const sides = { debit: debit[row]!, credit: credit[row]!, amount: amount[row]! };
+    const rest = { timeout: timeout[row]!, transfers: transfers[row]!, of: of[row]! };
+    return { kind: kind[row] as RequestKind, ...sides, ...rest, ...asked.get(row), again: row };
+  }
+
+  /** The hold may be open, ended or refused. Some ends have a payment before them in a chain. */
+  #end(row: number): NewRequest | null {
+    const [{ requests, wire }, random] = [this.#load, this.#random];
+    const member = random.below(requests.transfers[row]!);
+    const flags = wire.records(row)[member * RECORD_WORDS + TransferWord.codeAndFlags]! >>> 16;
+    if ((flags & Flag.pending) === 0) return null;
+    const [debit, credit] = [wire.debitOf(row, member), wire.creditOf(row, member)];
+    const isPost = (flags & NEVER_POSTED) === 0 && random.chance(0.5);
+    const end: NewEvent = {
+      ...{ debit, credit, amount: Number(isPost), timeout: 0, ends: { row, member } },
+      flags: isPost ? Flag.postPendingTransfer : Flag.voidPendingTransfer,
+      isUnnamed: random.chance(0.5),
+    };
+    const payment = { debit: credit, credit: debit, amount: 1, flags: Flag.linked, timeout: 0 };
+    const events = random.chance(0.3) ? [payment, end] : [end];
+    return {
+      debit: events[0]!.debit,
+      credit: events[0]!.credit,
+      amount: 0,
+      kind: RequestKind.events,
+      transfers: events.length,
+      events,
+    };
+  }
+
+  /** Looks the transfers up, or asks for a statement from their time on. */
+  #read(of: number): NewRequest | null {
+    const { accounts, requests, wire } = this.#load;
+    const debit = requests.debit[of]!;
+    if (debit >= accounts.count) return null;
+    const read = { debit, credit: debit, amount: 0, transfers: 0 };
+    if (this.#random.chance(0.5)) return { ...read, kind: RequestKind.find, of };
+    return { ...read, kind: RequestKind.statement, since: BigInt(wire.wallMsOf(of)) * 1_000_000n };
+  }
+}
