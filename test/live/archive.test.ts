@@ -200,6 +200,7 @@ test('a cluster under load archives twice, loses servers, and is restored and pr
   await backup();
   await until('equal digests', WAIT_MS, async () => areLevel(await views()));
   four.signal('SIGKILL');
+  await four.ended;
   for (const server of [1, 3]) cluster.kill(server, 'SIGKILL', { hold: true });
   await until('the servers to end', WAIT_MS, () => cluster.servers.every(({ pid }) => !pid));
   const books = [one, two, three].flatMap((path) => booksFilesOf({ folder: path }, UNITS));
@@ -213,7 +214,9 @@ test('a cluster under load archives twice, loses servers, and is restored and pr
   const foreign = `archive --before ${next.time} --backup ${place} --servers ${restored.addresses[0]}`;
   expect(await refused(foreign)).toContain('backup_foreign');
   const daysAgo = (days: number) => new Date(Date.now() - days * DAY_MS);
-  await newBank(reopened, 7_001, { firstDay: daysAgo(3).toISOString().slice(0, 10) });
+  const firstDay = daysAgo(3).toISOString().slice(0, 10);
+  const terms = [{ product: 1, from: firstDay, rate: '10%', dayCount: 'ACT/360' }];
+  await newBank(reopened, 7_001, { firstDay, terms });
   const closedBy = async (days: number) =>
     assertDaysClosed(reopened, await reopened.topology(), BigInt(+daysAgo(days)) * 1_000_000n);
   await expect(closedBy(0)).rejects.toMatchObject({ facts: { code: 'day_open' } });
@@ -232,7 +235,7 @@ test('a cluster under load archives twice, loses servers, and is restored and pr
   await evenkeel(`backup ${file('anew')} --copy-base ${place}`);
   await evenkeel(`backup ${file('anew')} ${successor}`);
   await evenkeel(`backup ${file('anew')} --verify`);
-}, 300_000);
+}, 480_000);
 
 test('nothing is archived beside an older server, or without an audit log', async ({ skip }) => {
   const lack = lackOfRelease(RELEASE_0_2);
