@@ -16,6 +16,7 @@ import { formatAmount, id } from '../../client/index.ts';
 import { addressesFrom, clientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
+import { type ArchiveFigures, Archiving } from './archiving.ts';
 import { readBooks, type Sent } from './books.ts';
 import { differences, miscollected, workedOut, writeLists } from './compare.ts';
 import { Faults, type Kill } from './faults.ts';
@@ -30,6 +31,8 @@ export interface BankDemoOptions extends OnClusterOptions {
   readonly days: number;
   readonly hasFaults: boolean;
   readonly outDir: string;
+  /** Transfers are archived once they are this many business days old. */
+  readonly archiveDays?: number | undefined;
 }
 
 export interface InstalmentsReport extends LendingFigures {
@@ -57,6 +60,7 @@ export interface BankReport {
   readonly interest: string;
   readonly kills: readonly Kill[];
   readonly instalments: InstalmentsReport;
+  readonly archive?: ArchiveFigures;
   /** False if python3 is missing. */
   readonly compared: boolean;
   readonly wrong_count: number;
@@ -72,11 +76,13 @@ const PATIENCE = { retryWindowMs: 120_000 };
 
 /** Runs a bank's days on a cluster of its own. Any refusal but that of a draw in arrears ends the run. */
 export function bankDemo(options: BankDemoOptions): Promise<BankReport> {
-  return onCluster(options, { zones: 3 }, (cluster) => run(cluster, options));
+  // The rehearsed days take seconds.
+  const overrides = { archive: { minimumDays: 0 } };
+  return onCluster(options, { zones: 3, overrides }, (cluster) => run(cluster, options));
 }
 
 async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<BankReport> {
-  const { borrowers, days, hasFaults, outDir, progress, onWait = () => {} } = options;
+  const { borrowers, days, hasFaults, outDir, archiveDays, progress, onWait = () => {} } = options;
   const began = performance.now();
   progress(`opening ${borrowers} loans`);
   const charter = charterOf(days);
@@ -87,6 +93,7 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
   await lending.open();
   const runners = runnersOf(cluster, institution, hasFaults ? 2 : 1);
   const faults = hasFaults ? new Faults(cluster, runners, days) : null;
+  const archiving = archiveDays ? new Archiving(archiveDays, cluster.addresses, options) : null;
 
   progress(`${days} business days`);
   const lastDay = FIRST_DAY + days - 1;
@@ -97,22 +104,26 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
     await faults?.beforeDay(day, (accountId) => institution.unitOf(accountId));
     for (const order of await runDay(day, loans, runners)) sent.push(order);
     await faults?.afterDay();
+    await archiving?.afterDays(day - FIRST_DAY + 1);
   }
   const seconds = Math.round((performance.now() - began) / 100) / 10;
 
   progress('comparing the books with plain arithmetic');
+  const archive = await archiving?.finish(client!, lending.payments);
   const lines = [...loans, ...lending.lines];
   const granted = lending.draws.map((one) => ({ ...one, borrower: borrowers + one.line }));
   const books = await readBooks(institution, lines, [...sent, ...granted]);
   const lent = await readLending(institution, lending);
   const booked = [...books.charges, ...books.totals, ...books.instalmentTotals, ...lent.lines];
   writeLists(outDir, charter, lines, lending.households, { orders: books.orders, booked });
-  const [expected, check] = await Promise.all([
+  const [expected, ...checks] = await Promise.all([
     workedOut(outDir, lastDay),
     checkDay(institution, lastDay),
+    ...(archiveDays ? [checkDay(institution, FIRST_DAY + (archiveDays >> 1))] : []),
   ]);
   const wrong = [
-    ...check.wrong,
+    ...checks.flatMap((check) => check.wrong),
+    ...(archive?.deleted === 0 ? ['no payment was archived'] : []),
     ...(faults?.missed ?? []).map((phase) => `no server was killed during the ${phase}`),
     ...(expected === null ? [] : differences(booked, expected)),
   ];
@@ -138,6 +149,7 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
       kills: kills.filter(({ during }) => during === 'collecting'),
       runners_killed: runners.reduce((sum, { deaths }) => sum + deaths, 0),
     },
+    ...(archive && { archive }),
     compared: expected !== null,
     wrong_count: wrong.length,
     wrong: wrong.slice(0, WRONG_SHOWN_MAX),

@@ -37,6 +37,8 @@ export class Lending {
   readonly refused: string[] = [];
   readonly writeOffs: string[] = [];
   readonly #institution: Institution;
+  /** These are the ids of the payments from and to the outside. */
+  readonly payments: bigint[] = [];
   /** Each household's loans stand at their numbers. */
   readonly #loans = new Map<Household, Loan[]>();
 
@@ -68,7 +70,7 @@ export class Lending {
     return inParallel(this.households, HOUSEHOLDS_AT_ONCE, async (household) => {
       if (today === household.start)
         for (const { number, principal } of household.loans)
-          await drawAndSpend(this.loanOf(household, number), id(), principal);
+          await this.#drawAndSpend(this.loanOf(household, number), id(), principal);
       for (const deed of household.deeds)
         if (deed.day === today) await this.#do(this.loanOf(household, deed.loan), deed);
     });
@@ -78,7 +80,7 @@ export class Lending {
     const order = { id: id(), amount };
     switch (kind) {
       case 'salary':
-        return move(loan, amount);
+        return this.#move(loan, amount);
       case 'fee':
         return chargeFee(loan, order);
       case 'repayment':
@@ -97,7 +99,7 @@ export class Lending {
         return this.writeOffs.push([kind, loan.party, loan.number, formatDay(day), lost].join());
       }
       case 'draw':
-        return drawAndSpend(loan, order.id, amount).then(
+        return this.#drawAndSpend(loan, order.id, amount).then(
           () => this.draws.push({ ...order, kind, closing: day, line: this.lines.indexOf(loan) }),
           (error: unknown) => {
             if (!(error instanceof BankError) || error.code !== 'in_arrears') throw error;
@@ -106,17 +108,23 @@ export class Lending {
         );
     }
   }
-}
 
-async function drawAndSpend(loan: Loan, drawId: bigint, amount: bigint): Promise<void> {
-  await draw(loan, { id: drawId, amount });
-  await move(loan, -amount);
-}
+  async #drawAndSpend(loan: Loan, drawId: bigint, amount: bigint): Promise<void> {
+    await draw(loan, { id: drawId, amount });
+    await this.#move(loan, -amount);
+  }
 
-/** Money comes into the current account from outside the bank, or below 0 leaves it. */
-async function move(loan: Loan, amount: bigint): Promise<void> {
-  const { institution } = loan;
-  const transfer = loan.transfer(OUTSIDE, institution.own('cash'), loan.account('current'), amount);
-  const { ok, status } = await institution.client.transfer(transfer);
-  if (!ok) throw new Error(`the current account of ${loan.party} refused ${amount}: ${status}`);
+  /** Money comes into the current account from outside the bank, or below 0 leaves it. */
+  async #move(loan: Loan, amount: bigint): Promise<void> {
+    const { institution } = loan;
+    const transfer = loan.transfer(
+      OUTSIDE,
+      institution.own('cash'),
+      loan.account('current'),
+      amount,
+    );
+    const { ok, status } = await institution.client.transfer(transfer);
+    if (!ok) throw new Error(`the current account of ${loan.party} refused ${amount}: ${status}`);
+    this.payments.push(transfer.id);
+  }
 }

@@ -12,6 +12,7 @@ import { type FolderFlags, runBench, withFolder } from '../bench/run-bench.ts';
 interface Flags extends FolderFlags {
   readonly borrowers: string;
   readonly days: string;
+  readonly archiveDays?: string;
   readonly faults?: true;
   readonly out?: string;
 }
@@ -22,6 +23,7 @@ export function register(bank: Command): void {
       .command('demo')
       .option('--borrowers <n>', 'how many', '1000')
       .option('--days <n>', 'how many business days', '365')
+      .option('--archive-days <n>', 'after every n days, back up, and archive what is n days old')
       .option('--faults', 'run two day jobs at once, and kill them and the leading server')
       .option(
         '--out <dir>',
@@ -31,9 +33,14 @@ export function register(bank: Command): void {
 }
 
 async function run(flags: Flags, signal: AbortSignal): Promise<void> {
+  const days = parseWhole('--days', flags.days, 730, 8);
   const options = {
     borrowers: parseWhole('--borrowers', flags.borrowers, 100_000, 10),
-    days: parseWhole('--days', flags.days, 730, 8),
+    days,
+    archiveDays:
+      flags.archiveDays === undefined
+        ? undefined
+        : parseWhole('--archive-days', flags.archiveDays, days >> 1, 1),
     hasFaults: flags.faults === true,
     outDir: resolve(flags.out ?? mkdtempSync(join(tmpdir(), 'evenkeel-bank-'))),
   };
@@ -48,7 +55,8 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
 }
 
 function describe(report: BankReport): string {
-  const { borrowers, days, seconds, draws, repayments, charges, totals, interest } = report;
+  const { borrowers, days, seconds, draws, repayments, charges, totals, interest, archive } =
+    report;
   const agreement = report.ok
     ? 'Python has worked out the same charges, totals, collections and schedules from the lists, to the minor unit'
     : `${report.wrong_count} things are wrong`;
@@ -60,6 +68,11 @@ function describe(report: BankReport): string {
     ...[...report.kills, ...report.instalments.kills].map(
       ({ server, during, day }) => `server ${server} was killed during the ${during} of ${day}`,
     ),
+    ...(archive
+      ? [
+          `${archive.horizons} horizons: ${archive.deleted} of ${archive.payments} ordinary payments were deleted`,
+        ]
+      : []),
     report.compared ? agreement : 'python3 is missing, so the interest is not compared: install it',
     ...report.wrong,
     `the lists and the Python program are in ${report.folder}`,

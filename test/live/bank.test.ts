@@ -116,7 +116,9 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
 });
 
 it('agrees with Python though leaders are killed', { timeout: 240_000 }, async () => {
-  const args = 'bank demo --borrowers 20 --days 12 --faults --json --out'.split(' ');
+  const args = 'bank demo --borrowers 20 --days 12 --faults --archive-days 4 --json --out'.split(
+    ' ',
+  );
   const end = await run(defer, [...args, tempFolder(defer)]);
   const some: unknown = expect.toSatisfy((count: number) => count > 0);
   expect(linesOf(end.stdout), end.stderr).toMatchObject([
@@ -124,6 +126,7 @@ it('agrees with Python though leaders are killed', { timeout: 240_000 }, async (
       wrong: [],
       ok: true,
       totals: 48,
+      archive: { horizons: 2, deleted: some },
       kills: [{ during: 'charging' }, { during: 'cut' }, { during: 'reading' }],
       instalments: {
         collections: some,
