@@ -59,7 +59,7 @@ export class Archiving {
     return { horizons: this.#epochs.length - 1, payments: payments.length, deleted };
   }
 
-  async #run(...words: string[]): Promise<Record<string, unknown>> {
+  async #run(...words: string[]): Promise<{ epoch?: number; confirmation?: string }> {
     const [program, ...args] = [...this.#command, ...words, '--json', '--servers', this.#servers];
     const { stdout } = await promisify(execFile)(program!, args, { signal: this.#signal });
     return JSON.parse(stdout);

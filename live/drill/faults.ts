@@ -276,7 +276,7 @@ function serversAt(
   of: (target: Parameters<typeof serversOf>[1]) => number[],
 ): number[] {
   if ('at' in what) return of(what.at);
-  if (isOrder(what) || what.kind === 'promote') return [];
+  if (isOrder(what) || what.kind === 'promote' || what.kind === 'archive') return [];
   if (what.kind === 'drain') return of({ zone: what.zone });
   return [...new Set([...of(what.from), ...of(what.to)])].sort((a, b) => a - b);
 }

@@ -54,7 +54,8 @@ export function* computeBase(books: BaseSource): Generator<BooksChunk> {
     yield isRows ? { ...chunk, rows: pick(chunk.rows, TRANSFER_ROW_WORDS, isNew) } : nothing();
   }
   const { epoch: sealEpoch, accountCount, generation: keyGeneration } = seal;
-  const base = { ...totals.rows, ...extent, ...kept, sealEpoch, accountCount, keyGeneration };
+  const counts = { keptCount: kept.keptCount, keptSum: kept.keptSum, accountCount };
+  const base = { ...totals.rows, ...extent, ...counts, sealEpoch, keyGeneration };
   yield { table: CopyTable.base, rows: encodeBase(base) };
 }
 

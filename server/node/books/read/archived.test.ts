@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Horizon } from '../../../../ledger/horizon.ts';
+import { Horizon, type HorizonFields } from '../../../../ledger/horizon.ts';
 import {
   BALANCES_WORDS,
   PendingState,
@@ -64,7 +64,8 @@ function agedUnits() {
   const { time } = seals[0]!;
   // The plain replica takes no more entries, and so tells what is true.
   const plain = units.map((unit) => sourceOf(unit.replicas.pop()!));
-  for (const [i, unit] of units.entries()) unit.adopt(Horizon.of({ ...seals[i]!, time }));
+  for (const [i, unit] of units.entries())
+    unit.adopt(Horizon.of({ ...(seals[i] as HorizonFields), time }));
   const replicas = units.map((unit) => unit.replicas[0]!);
   for (const replica of replicas) {
     replica.makeBase();
