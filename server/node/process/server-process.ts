@@ -373,11 +373,11 @@ export class ServerProcess {
     this.#calls.close();
     this.#arbiter.close();
     await this.#access.close();
-    this.#archiver.close();
+    const archived = this.#archiver.close();
     await this.#forecaster.close();
     await this.#audit?.close();
     await this.#storage.close();
-    await Promise.all(this.#removals);
+    await Promise.all([archived, ...this.#removals]);
     await this.#peers.noteLogs();
     this.#folder.release();
   }

@@ -15,6 +15,7 @@ export class CopyThread {
   readonly #waiting: Answered[] = [];
   #failure: FromCopy | null = null;
   #closed = false;
+  readonly #exited: Promise<void>;
 
   constructor(task: CopyTask) {
     this.#worker = new Worker(COPY_WORKER, { workerData: task });
@@ -22,6 +23,7 @@ export class CopyThread {
     this.#worker.on('error', (error) => this.#fail(String(error)));
     this.#worker.on('messageerror', (error) => this.#fail(String(error)));
     this.#worker.on('exit', (code) => this.#fail(`its thread ended with code ${code}`));
+    this.#exited = new Promise((resolve) => this.#worker.on('exit', () => resolve()));
   }
 
   ask(message: ToCopy, transfer: ArrayBuffer[], answered: Answered): void {
@@ -37,12 +39,15 @@ export class CopyThread {
     this.#worker.postMessage(message, transfer);
   }
 
-  /** No answer comes after this. The promise resolves once the thread has closed its files. */
-  async close(): Promise<void> {
-    if (this.#closed) return;
+  /**
+   * No answer comes after this. The promise resolves once the thread has closed its files. The thread
+   * ends itself between two steps, because terminating it within one can abort the process.
+   */
+  close(): Promise<void> {
+    if (!this.#closed) this.#worker.postMessage('close');
     this.#closed = true;
     this.#waiting.length = 0;
-    await this.#worker.terminate();
+    return this.#exited;
   }
 
   #answer(answer: FromCopy): void {
@@ -60,6 +65,8 @@ export class CopyThread {
 /** Reads one state of a unit's file in a thread of its own. */
 export class SqliteReading implements BooksReading {
   readonly #thread: CopyThread;
+  /** After `close`, this resolves once the thread has ended. */
+  closed = Promise.resolve();
 
   constructor(task: CopyTask & { readonly kind: 'read' | 'base' }) {
     this.#thread = new CopyThread(task);
@@ -80,7 +87,7 @@ export class SqliteReading implements BooksReading {
   }
 
   close(): void {
-    void this.#thread.close();
+    this.closed = this.#thread.close();
   }
 }
 

@@ -7,7 +7,7 @@ import { newBase } from './new-base.ts';
 import { CopyReader } from './reader.ts';
 import { CopyWriter } from './writer.ts';
 
-/** This thread reads or builds one copy of a unit's books. The main thread ends it. */
+/** This thread reads or builds one copy of a unit's books. */
 const port = parentPort!;
 const task = workerData as CopyTask;
 let chunks: Generator<BooksChunk> | null = null;
@@ -15,7 +15,8 @@ let writer: CopyWriter | null = null;
 /** Answers must come in the order of the messages, so each message waits for those before it. */
 let last = Promise.resolve();
 
-port.on('message', (message: ToCopy) => {
+port.on('message', (message: ToCopy | 'close') => {
+  if (message === 'close') process.exit(0);
   last = last.then(async () => {
     let answer: FromCopy;
     try {

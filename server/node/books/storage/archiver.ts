@@ -22,16 +22,21 @@ export interface ArchiverOptions {
 export class Archiver {
   readonly #options: ArchiverOptions;
   readonly #failures = new WeakMap<SqliteBooks, { readonly ms: number; readonly text: string }>();
-  readonly #timer = setInterval(() => void this.#look(), LOOK_MS).unref();
-  #isWorking = false;
+  readonly #timer = setInterval(() => {
+    this.#work ??= this.#look().finally(() => {
+      this.#work = null;
+    });
+  }, LOOK_MS).unref();
+  #work: Promise<void> | null = null;
 
   constructor(options: ArchiverOptions) {
     this.#options = options;
   }
 
-  /** Work under way ends when its books are closed. */
-  close(): void {
+  /** Resolves once the work under way has ended, which it does when its books are closed. */
+  async close(): Promise<void> {
     clearInterval(this.#timer);
+    await this.#work;
   }
 
   /** Says why the last try to delete has failed, if it has and rows still wait. */
@@ -43,11 +48,10 @@ export class Archiver {
     const isDue = (books: SqliteBooks): boolean =>
       books.isArchiving &&
       performance.now() - (this.#failures.get(books)?.ms ?? -RETRY_MS) >= RETRY_MS;
-    const books = this.#isWorking ? undefined : this.#options.books().find(isDue);
+    const books = this.#options.books().find(isDue);
     if (books === undefined) return;
     const { saltKeyOf, log } = this.#options;
     const { unit, generation } = books;
-    this.#isWorking = true;
     try {
       if (saltKeyOf === null) throw new Error("set audit.secretFile to the cluster's secret");
       await archive(books, saltKeyOf(unit));
@@ -59,8 +63,6 @@ export class Archiver {
       const text = `unit ${unit}: archived rows can't be deleted: ${(error as Error).message}`;
       this.#failures.set(books, { ms: performance.now(), text });
       log('error', text);
-    } finally {
-      this.#isWorking = false;
     }
   }
 }
@@ -78,6 +80,7 @@ export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<
       }
     } finally {
       reading.close();
+      await reading.closed;
     }
   }
   // The commits of all units get at least half of the storage thread's time.

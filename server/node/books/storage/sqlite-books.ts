@@ -88,7 +88,7 @@ export class SqliteBooks implements Books {
 
   /** Resolves after `close`, when the file can be opened again or replaced. */
   get closed(): Promise<void> {
-    return this.#storage.closed.then(() => this.#build?.closed);
+    return this.#storage.closed.then(() => this.#build?.closed).then(() => this.#reading?.closed);
   }
 
   load(): BooksImage {
