@@ -59,7 +59,8 @@ import { ServerProcess } from '../server/node/process/server-process.ts';
 import { addCut, defaultRate } from '../tools/backup/add-cut.ts';
 import { type Base, chunksIn, encodeChunks, hashOf } from '../tools/backup/base.ts';
 import { type BaseOptions, makeBase } from '../tools/backup/bases/make.ts';
-import { foldersBefore, verifiedBase, verifyBases } from '../tools/backup/bases/verify.ts';
+import { assertKeeps, baseToArchive } from '../tools/backup/bases/to-archive.ts';
+import { foldersBefore, verifyBases, verifyToArchive } from '../tools/backup/bases/verify.ts';
 import { copyBase } from '../tools/backup/bases/write.ts';
 import { Chain, type ChainStart } from '../tools/backup/chain.ts';
 import { fingerprintOf } from '../tools/backup/cut.ts';
@@ -669,22 +670,59 @@ describe(`a base (seed ${seed})`, () => {
     expect(rulesOf(await baseIn(copy, 6, { rules: [keep(8)] }))).toEqual([5, '7 0', `8 ${time}`]);
   });
 
-  it('is given for archiving only with all records since the present horizon', async () => {
-    const upTo = async (present: ClusterHorizon | null, point: CutPoint = null) =>
-      verifiedBase(await placeOf(copy), point, present, () => {});
-    expect(await codeOf(upTo(null, { timeNs: 1n }))).toBe('no_base');
-    const block = join(copy, cutFolders()[0]!, 'unit-1/block-1.zst');
-    truncateSync(block, 9);
-    expect(await codeOf(upTo(null))).toBe('backup_changed');
-    expect((await upTo(bases[0]!.horizon)).base.horizon).toEqual(bases[1]!.horizon);
+  const NONE = { epoch: 0, baseHash: '' };
+  const toArchive = async (present: typeof NONE, isDeep = false) => {
+    const place = await placeOf(copy);
+    return verifyToArchive(place, await place.baseAt(5, []), present, isDeep, () => {});
+  };
+  const changeUserData = (chunks: BooksChunk[]) => {
+    chunks.find(({ table }) => table === CopyTable.accounts)!.rows[AccountWord.userData64]! ^= 1;
+    return chunks;
+  };
+
+  it('is archived only with all records since the present horizon, and all its own files', async () => {
+    const [older, { cut }] = bases as [Base, Base];
+    truncateSync(join(copy, cutFolders()[0]!, 'unit-1/block-1.zst'), 9);
+    expect(await codeOf(toArchive(NONE))).toBe('backup_changed');
+    expect(await toArchive(older.horizon)).toBe(cut.records - older.cut.records);
+    rmSync(join(copy, cut.folder, 'unit-2/crossings.zst'));
+    expect(await codeOf(toArchive(older.horizon))).toBe('backup_cut_short');
+  });
+
+  it('is archived only if its records lead to it, whichever base it was made from', async () => {
+    expect(await toArchive(NONE, true)).toBe(bases[1]!.cut.records);
+    await forge(bases[1]!, changeUserData);
+    expect(await codeOf(toArchive(NONE, true))).toBe('base_differs');
+  });
+
+  it('is not archived with another time than its cut, or without a rule that is needed', async () => {
+    const { text, cut, horizon } = bases[1]!;
+    assertKeeps(bases[1]!, [keep(7)], { timeMs: 0 });
+    expect(() => assertKeeps(bases[1]!, [keep(8)], { timeMs: 0 })).toThrow('base_differs');
+    const forged = Buffer.from(text).toString().replace(`"${horizon.time}"`, '"1"');
+    writeFileSync(join(copy, cut.folder, 'base.json'), forged);
+    expect(await codeOf((await placeOf(copy)).baseAt(5, []))).toBe('base_differs');
+  });
+
+  it('is not asked for at a cut that an overlapping run has left aside', async () => {
+    remove(cutFolders().filter((name) => Number(/epochs-(\d+)/.exec(name)![1]) >= 3));
+    await backUp(copy, (request) => piecesOf(request, 5));
+    const aside = readdirSync(sound).find((name) => name.includes('epochs-3-4'))!;
+    cpSync(join(sound, aside), join(copy, aside), { recursive: true });
+    const place = await placeOf(copy);
+    const timeNs = BigInt(Date.parse(place.choose({ epoch: 4 }).time)) * 1_000_000n;
+    const cluster = {
+      ...NONE,
+      clusterId: bases[0]!.cut.about.cluster,
+      minimumDays: -1e6,
+      timeMs: 0,
+    };
+    expect((await baseToArchive(place, { timeNs }, cluster, [])).epoch).toBe(3);
   });
 
   it('is made anew by a deep check, which alone finds changed user data before it is adopted', async () => {
     expect(await verify(true)).toEqual({ bases: 2, remade: 2 });
-    await forge(bases[1]!, (chunks) => {
-      chunks.find(({ table }) => table === CopyTable.accounts)!.rows[AccountWord.userData64]! ^= 1;
-      return chunks;
-    });
+    await forge(bases[1]!, changeUserData);
     expect([await codeOf(verify(false)), await codeOf(verify(true))]).toEqual([
       'taken',
       'base_differs',

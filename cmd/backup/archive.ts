@@ -1,8 +1,9 @@
 import { type Command, Option } from 'commander';
+import { KEPT_HISTORY } from '../../bank/basics/kept.ts';
 import type { EvenkeelClient, Topology } from '../../client/index.ts';
 import { timeText } from '../../server/core/registry/horizon.ts';
-import { baseToArchive } from '../../tools/backup/bases/to-archive.ts';
-import { verifiedBase } from '../../tools/backup/bases/verify.ts';
+import { assertKeeps, baseToArchive } from '../../tools/backup/bases/to-archive.ts';
+import { verifyToArchive } from '../../tools/backup/bases/verify.ts';
 import { Place } from '../../tools/backup/place.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
@@ -54,7 +55,9 @@ async function archive(flags: Flags): Promise<void> {
     const { base, records } = await onBackup(backup, `verifying ${backup}`, async (work) => {
       const place = await Place.open(work.store, policy, identities);
       // Verifying may take hours, so all that can refuse at once comes first.
-      const { horizon } = await baseToArchive(place, point, cluster, keyFlags);
+      const base = await baseToArchive(place, point, cluster, keyFlags);
+      const { horizon } = base;
+      assertKeeps(base, KEPT_HISTORY, cluster);
       if (confirm !== undefined && confirm !== codeOf(horizon))
         throw new FailedError(
           `${confirm} is not the code of the base of ${timeText(horizon.time)}`,
@@ -69,12 +72,11 @@ async function archive(flags: Flags): Promise<void> {
         work.onWarning(
           `you may not read ${unread} ledgers: check with 'evenkeel day status' that no day before the horizon is open`,
         );
-      return verifiedBase(
-        place,
-        { epoch: horizon.epoch },
-        cluster.epoch === 0 ? null : cluster,
-        work.onProgress,
-      );
+      const isDeep = confirm !== undefined;
+      return {
+        base,
+        records: await verifyToArchive(place, base, cluster, isDeep, work.onProgress),
+      };
     });
     const { horizon, about } = base;
     const { epoch } = horizon;

@@ -87,14 +87,16 @@ export async function addCopy(place: string, flags: BaseFlags): Promise<void> {
 }
 
 export async function forget(place: string, flags: BaseFlags): Promise<void> {
-  const from = baseOf('--forget-before', flags.forgetBefore)!;
+  const from = parsePoint('--forget-before', flags.forgetBefore!, 'start');
   const [policy, identities] = [policyOf(flags), await identitiesIn(flags)];
   const folders = await onBackup(place, `verifying the base in ${place}`, async (work) => {
     const opened = await Place.open(work.store, policy, identities);
     const chain = await Chain.of(opened, opened.newest, from);
     if (chain.hasUnsignedBase)
+      work.onWarning("no signature covers this base: check it with 'backup --verify --deep' first");
+    if (chain.base !== null && chain.last.about.registry.horizon === undefined)
       work.onWarning(
-        'the cluster has not archived up to this base: without these folders a restore lacks history that the servers still have',
+        "the cluster has archived nothing: without these folders a restore lacks history that the servers still have, and 'archive' refuses this place",
       );
     return foldersBefore(chain, work.onProgress);
   });

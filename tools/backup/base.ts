@@ -80,6 +80,7 @@ export class Base {
     const isOfCut =
       about.cut === fingerprintOf(cut.texts.manifest) &&
       about.horizon.epoch === cut.about.epoch &&
+      about.horizon.time === horizonTimeOf(cut) &&
       about.horizon.units.length === cut.about.units.length &&
       cut.about.units.every((_, i) => this.stateOf(i + 1).unit === i + 1);
     if (!isOfCut) throw new Error('another cut');
@@ -99,6 +100,11 @@ export class Base {
       yield { path, bytes: await getFile(this.files, path), hash };
     }
   }
+}
+
+/** A cut's time is in milliseconds, and no seal may be later than the horizon. */
+export function horizonTimeOf({ about }: Cut): string {
+  return `${BigInt(Date.parse(about.time) + 1) * 1_000_000n - 1n}`;
 }
 
 export function chunksFile(unit: number, number: number): string {

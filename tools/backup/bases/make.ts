@@ -8,7 +8,14 @@ import { asciiText, encodeState } from '../../../server/core/catch-up/state-text
 import { EvenkeelError } from '../../../server/core/error.ts';
 import { type ClusterHorizon, horizonRefusal } from '../../../server/core/registry/horizon.ts';
 import { CopyReader } from '../../../server/node/books/copy/reader.ts';
-import { BASE_FORMAT, Base, type BaseAbout, type BasePlan, hashOf } from '../base.ts';
+import {
+  BASE_FORMAT,
+  Base,
+  type BaseAbout,
+  type BasePlan,
+  hashOf,
+  horizonTimeOf,
+} from '../base.ts';
 import { Chain } from '../chain.ts';
 import { bytesOf64, Cut, fingerprintOf } from '../cut.ts';
 import { basesTo, type CutPoint, isUpTo, lineTo, type NamedCut } from '../cuts.ts';
@@ -20,7 +27,7 @@ import { buildUnits, inWorkFolder } from '../replay/threads.ts';
 import type { BuiltUnit } from '../replay/unit.ts';
 import { BaseWriter, type Listeners } from './write.ts';
 
-type Kept = Omit<KeepRule, 'since'>;
+export type Kept = Omit<KeepRule, 'since'>;
 
 export interface BaseOptions extends Listeners {
   /** The base is made at the last cut up to this point. */
@@ -145,11 +152,10 @@ async function planOf(
   }
   const idsFromMs = former?.idsFromMs ?? Math.max(0, (await firstAccountMs(chain, ms)) - DAY_MS);
   const idsToMs = Math.max(former?.idsToMs ?? idsFromMs, keepsIds ? 0 : ms - DAY_MS);
-  // A cut's time is in milliseconds, and no seal may be later than the horizon.
-  return { epoch, time: `${BigInt(ms + 1) * NS_PER_MS - 1n}`, idsFromMs, idsToMs, rules };
+  return { epoch, time: horizonTimeOf(chain.last), idsFromMs, idsToMs, rules };
 }
 
-function covers(
+export function covers(
   rules: readonly Kept[],
   { accountFrom, accountTo, codeFrom, codeTo }: Kept,
 ): boolean {

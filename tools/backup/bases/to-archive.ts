@@ -2,9 +2,10 @@ import { EvenkeelError } from '../../../server/core/error.ts';
 import { tooNearRefusal } from '../../../server/core/registry/horizon.ts';
 import type { Base } from '../base.ts';
 import { Cut } from '../cut.ts';
-import { type CutPoint, chooseCut } from '../cuts.ts';
+import { basesTo, type CutPoint, chooseCut, lineTo } from '../cuts.ts';
 import { foreign, noBase } from '../errors.ts';
 import type { Place } from '../place.ts';
+import { covers, type Kept } from './make.ts';
 
 /** What a cluster says of itself and of its present horizon, whose epoch is 0 if it has none. */
 export interface ArchivingCluster {
@@ -45,7 +46,13 @@ export async function baseToArchive(
     const text = `the horizon is at ${new Date(cluster.timeMs).toISOString()}, epoch ${cluster.epoch}, and only moves forward; give a later date`;
     throw refused('horizon_goes_back', text);
   }
-  const { epoch, time } = chooseCut(store, finished, point);
+  // Runs that overlapped leave cuts from which none continues, and these get no base.
+  const line = new Set([...lineTo(finished, newest), ...basesTo(finished, newest)]);
+  const { epoch, time } = chooseCut(
+    store,
+    finished.filter((one) => line.has(one)),
+    point,
+  );
   assertFarEnough(Date.parse(time), cluster);
   if (finished.some((one) => one.isBase && one.epoch === epoch))
     return place.baseAt(epoch, [], epoch === cluster.epoch ? cluster.baseHash : undefined);
@@ -57,6 +64,20 @@ export async function baseToArchive(
     `${store.name} has no base at the cut of ${time}`,
     `make one, with --keep-codes and --keep-ids if you need them:\nevenkeel backup ${words.join(' ')}`,
   );
+}
+
+/** Throws `base_differs` unless the base keeps all these rows that the cluster still has. */
+export function assertKeeps(
+  base: Base,
+  wanted: readonly Kept[],
+  cluster: Pick<ArchivingCluster, 'timeMs'>,
+): void {
+  const whole = base.horizon.rules.filter(
+    ({ since }) => BigInt(since) / 1_000_000n <= cluster.timeMs,
+  );
+  if (wanted.every((rule) => covers(whole, rule))) return;
+  const text = `${base.cut.folder} does not keep the history of the bank's loans; make it again with this release`;
+  throw refused('base_differs', text);
 }
 
 function assertFarEnough(ms: number, { minimumDays }: ArchivingCluster): void {

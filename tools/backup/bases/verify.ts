@@ -5,7 +5,7 @@ import type { ClusterHorizon } from '../../../server/core/registry/horizon.ts';
 import { CopyReader } from '../../../server/node/books/copy/reader.ts';
 import { type Base, chunksIn, erasing } from '../base.ts';
 import { Chain } from '../chain.ts';
-import { basesTo, type CutPoint } from '../cuts.ts';
+import { basesTo } from '../cuts.ts';
 import { baseDiffers, noBase } from '../errors.ts';
 import type { Place } from '../place.ts';
 import { buildUnits, inWorkFolder } from '../replay/threads.ts';
@@ -40,27 +40,27 @@ export async function verifyBases(
 }
 
 /**
- * Finds the newest base up to a point, and checks it and all `records` between the cluster's present
- * horizon and it. A base that is not later than that horizon is given unchecked. Throws `no_base`,
+ * Checks a base and all records between the cluster's present horizon and it, and gives their number.
+ * To adopt a base is to sign it, so `isDeep` makes it anew from the one that is signed. Throws
  * `base_differs`, and as a chain does.
  */
-export async function verifiedBase(
+export async function verifyToArchive(
   place: Place,
-  point: CutPoint,
-  present: Pick<ClusterHorizon, 'epoch' | 'baseHash'> | null,
+  base: Base,
+  present: Pick<ClusterHorizon, 'epoch' | 'baseHash'>,
+  isDeep: boolean,
   onProgress: OnProgress,
-): Promise<{ base: Base; clusterId: string; records: number }> {
-  const { newest, finished } = place;
-  const epoch = place.epochOf(point, newest);
-  const after = Math.min(epoch, present?.epoch ?? 0);
-  const start = basesTo(finished, newest).some((base) => base.epoch === after) ? after : 0;
-  const chain = await Chain.of(place, place.choose({ epoch }), { epoch: start }, present);
-  const base = await chain.baseAt(epoch);
-  if (after < epoch) {
-    await chain.verify(onProgress);
-    await checkBase(chain, base, onProgress);
-  }
-  return { base, clusterId: chain.last.about.cluster, records: chain.records };
+): Promise<number> {
+  if (base.epoch <= present.epoch) return 0;
+  const hasPresent = place.finished.some(({ isBase, epoch }) => isBase && epoch === present.epoch);
+  const start = { epoch: hasPresent ? present.epoch : 0 };
+  const chain = await Chain.of(place, place.choose({ epoch: base.epoch }), start, present);
+  await place.baseAt(base.epoch, [chain.last], base.horizon.baseHash);
+  await base.cut.verify(place.policy);
+  await chain.verify(onProgress);
+  await checkBase(chain, base, onProgress);
+  if (isDeep) await remake(chain, base, onProgress);
+  return chain.records;
 }
 
 /** Checks the chain's base, and gives the folders that nothing from it on needs, oldest first. */
@@ -81,6 +81,8 @@ async function checkBase(chain: Chain, base: Base, onProgress: OnProgress): Prom
   await inWorkFolder((folder) =>
     buildUnits(chain.between(base, base), { folder, onProgress }, () => null),
   );
+  await chain.crossings(base.cut);
+  await chain.settings(base.cut);
 }
 
 async function remake(chain: Chain, base: Base, onProgress: OnProgress): Promise<void> {
