@@ -11,6 +11,7 @@ import {
   claimName,
   correct,
   draw,
+  footprintOf,
   Institution,
   namesOf,
   openInstalmentLoan,
@@ -36,6 +37,14 @@ const { client, newBank, addresses } = await startBanks({
   httpListen,
 });
 const ORDINARY = 99;
+const ASKED = {
+  number: 1,
+  product: 1,
+  principal: 900_00n,
+  count: 3,
+  every: 2,
+  step: 'days',
+} as const;
 const place = mkdtempSync(join(tmpdir(), 'evenkeel-archived-'));
 afterAll(() => rmSync(place, { recursive: true }));
 
@@ -46,13 +55,7 @@ async function oldBank() {
   });
   const { institution } = bank;
   const [line, lost] = [await bank.lend(1_000_00n), await bank.lend(500_00n, 2)];
-  const asked = { party: line.party, number: 1, product: 1, principal: 900_00n };
-  const { loan } = await openInstalmentLoan(institution, {
-    ...asked,
-    count: 3,
-    every: 2,
-    step: 'days',
-  });
+  const { loan } = await openInstalmentLoan(institution, { ...ASKED, party: line.party });
   await draw(loan, { id: id(), amount: 900_00n });
   await claimName(client, { accountId: line.account('current'), name: 'ACCOUNT1' });
   const pay = async (amount: bigint) => {
@@ -142,6 +145,15 @@ it('checks the loans of an archived day, and names the codes that it leaves out'
     wrong: [],
     archivedCodes: expect.arrayContaining([1010, 2010]),
   });
+});
+
+it('counts the transfers of an old loan, and says that some are archived', async () => {
+  const { loan } = await openInstalmentLoan(old.institution, { ...ASKED, party: 77n });
+  expect(await footprintOf(loan)).not.toHaveProperty('horizon');
+  const principal = await Array.fromAsync(client.statement(old.line.account('principal')));
+  const footprint = await footprintOf(old.line);
+  expect(footprint.horizon).toBe(horizon);
+  expect(footprint.transfers).toBeGreaterThan(principal.length);
 });
 
 it('tells an order that was booked before the horizon from one that was not', async () => {

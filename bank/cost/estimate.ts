@@ -12,6 +12,8 @@ export interface Footprint {
   readonly closedDays: number;
   readonly accounts: number;
   readonly transfers: number;
+  /** Up to this timestamp, transfers that only the current account has are archived and not counted. */
+  readonly horizon?: bigint;
   /** The institution has booked this many totals and entries of its diary since the loan began. */
   readonly commonTransfers: number;
   readonly institutionLoans: number;

@@ -1,4 +1,4 @@
-import type { AccountTransfer, TrialBalance } from '../../client/index.ts';
+import { type AccountTransfer, ArchivedError, type TrialBalance } from '../../client/index.ts';
 import { BorrowerCode, LaterBorrowerCode, OwnCode, TransferCode } from '../basics/chart.ts';
 import type { Loan } from '../loans/loan.ts';
 import { loanNumberOf } from '../statements/line.ts';
@@ -13,40 +13,42 @@ export async function footprintOf(loan: Loan): Promise<Footprint> {
   const accounts = await client.lookupAccounts(ids);
   const own = accounts.map(({ id }) => id);
   const from = accounts.find(({ id }) => id === loan.account('principal'))!.timestamp;
-  const [today, { ledgers }, diary, totals, ...transfers] = await Promise.all([
+  // A transfer between two of the loan's accounts counts once.
+  const transfers = new Set<bigint>();
+  let horizon: bigint | undefined;
+  const read = async (accountId: bigint): Promise<void> => {
+    try {
+      // The current account also has the transfers of the borrower's other loans.
+      for await (const row of client.statement(accountId, { reversed: true }))
+        if ((loanNumberOf(row) ?? loan.number) === loan.number) transfers.add(row.id);
+    } catch (error) {
+      if (!(error instanceof ArchivedError)) throw error;
+      horizon = error.horizon;
+    }
+  };
+  const [today, { ledgers }, diary, totals] = await Promise.all([
     institution.today(),
     client.trialBalance(),
     count(client.statement(institution.own('diary'), { from })),
     count(client.statement(institution.own('interestIncome'), { from, code: TransferCode.total })),
-    // A transfer between two of the loan's accounts counts with the one that it debits. The current
-    // account also has those of the borrower's other loans.
-    ...own.map((accountId) =>
-      count(
-        client.statement(accountId),
-        (row) =>
-          (row.debitAccountId === accountId || !own.includes(row.debitAccountId)) &&
-          (loanNumberOf(row) ?? loan.number) === loan.number,
-      ),
-    ),
+    ...own.map(read),
   ]);
   // The account that stops earlier releases has the code of a loan.
   const guards = Number(institution.version > 0);
   return {
     closedDays: today - contract.firstDay,
     accounts: own.length,
-    transfers: transfers.reduce((sum, some) => sum + some),
+    transfers: transfers.size,
+    ...(horizon !== undefined && { horizon }),
     commonTransfers: diary + totals,
     institutionLoans: loansIn(ledgers.filter((one) => one.ledger === ledger.number)) - guards,
     clusterLoans: loansIn(ledgers) - guards,
   };
 }
 
-async function count(
-  rows: AsyncIterable<AccountTransfer>,
-  counts: (row: AccountTransfer) => boolean = () => true,
-): Promise<number> {
+async function count(rows: AsyncIterable<AccountTransfer>): Promise<number> {
   let found = 0;
-  for await (const row of rows) if (counts(row)) found += 1;
+  for await (const _ of rows) found += 1;
   return found;
 }
 

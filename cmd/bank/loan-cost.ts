@@ -12,7 +12,7 @@ import {
 import type { Topology } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { table, toJson } from '../../tools/terminal/show.ts';
+import { table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { askAll, silentTexts, topologiesOf } from '../cluster/ask-servers.ts';
 import { type LoanFlags, loanName } from './borrower-arg.ts';
 import { counted, namesOf } from './institutions.ts';
@@ -97,6 +97,11 @@ function billsText(used: Bill, share: Bill, loan: Footprint, { years }: Prices):
 function methodLines(loan: Footprint, measured: Measured): string[] {
   return [
     `used: ${loan.accounts} accounts, ${counted(loan.transfers, 'transfer')}, ${counted(loan.closedDays, 'daily reading')}, and 1/${loan.institutionLoans} of the institution's ${loan.commonTransfers} totals and control records`,
+    ...(loan.horizon === undefined
+      ? []
+      : [
+          `  the current account's own transfers up to ${timeText(loan.horizon)} are archived, and not counted`,
+        ]),
     `  an account or transfer takes ${figure(measured.cpuSecondsPerRow * 1e3)} ms of CPU and ${bytesText(measured.bytesPerRow)} on all replicas, a reading ${figure(measured.cpuSecondsPerReading * 1e3)} ms`,
     '  these include idle time, other work and write-ahead files, so they are high on a small or quiet cluster',
     `share: 1/${loan.clusterLoans} of ${counted(measured.cores, 'core')} and ${bytesText(measured.diskBytes)} of disk, used or not`,
