@@ -36,6 +36,9 @@ it('a horizon forgets the feeds that it passes', () => {
   const horizon = horizonAt(5, 50_000);
   const marks = [50_000, 50_001].map((beforeMs) => ({ name: `${beforeMs}`, beforeMs, atMs: 1 }));
   expect(marks.map((mark) => isBehind(mark, horizon))).toEqual([true, false]);
+  // Notes may have been erased between the last rows and the seals.
+  const idle = { ...horizon, units: horizon.units.map((unit) => ({ ...unit, row: '1' })) };
+  expect(isBehind(marks[0]!, idle)).toBe(true);
   const state = new RegistryState();
   state.apply(
     { entry: 'topology', topology: { zones: [], servers: [], ledgers: [], units: 2 } },

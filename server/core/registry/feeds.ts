@@ -15,8 +15,9 @@ export interface FeedReport {
   readonly stepMs: number;
 }
 
+/** The time counts and not the last rows, because erasures after these go too. */
 export function isBehind({ beforeMs }: FeedMark, horizon: ClusterHorizon | null): boolean {
-  return horizon?.units.some(({ row }) => BigInt(row) >= BigInt(beforeMs) * 1_000_000n) === true;
+  return horizon !== null && BigInt(horizon.time) >= BigInt(beforeMs) * 1_000_000n;
 }
 
 /**
