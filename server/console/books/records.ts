@@ -22,7 +22,6 @@ const OUTCOMES: Readonly<Record<number, readonly [Tone, string]>> = {
   [PendingState.EXPIRED]: ['quiet', 'pending, expired'],
 };
 
-/** Says what became of a transfer. */
 /** Gives the time up to which transfers are archived if a read has failed for that, and else throws. */
 export function horizonIn(error: unknown): bigint {
   const time = error instanceof CallError && /^archived: .*timestamp (\d+)/.exec(error.message);
@@ -34,6 +33,7 @@ export function archivedNote(format: Format, horizon: bigint, more = ''): Markup
   return html`<p class="note">Transfers up to ${moment(format, horizon)} are archived. ${more}</p>`;
 }
 
+/** Says what became of a transfer. */
 export function outcomeOf({ flags, pendingState }: Transfer): Markup {
   const sides = blockedSidesOf(flags);
   if (sides !== null) {

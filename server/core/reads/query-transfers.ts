@@ -49,7 +49,10 @@ function gapOfQuery({ machine }: Source, filter: Uint32Array): Gap | null {
   if (hasBit(filter, FilterBit.reference)) return { row: horizon.time, time: horizon.time };
   if (filter[FilterWord.pendingState] === PendingState.pending) return null;
   if (hasBit(filter, FilterBit.ledger)) {
-    const [oldest] = machine.accountsOfLedger(filter[FilterWord.ledger]!);
+    const ledger = filter[FilterWord.ledger]!;
+    // `archived` would tell that a ledger outside the caller's scope has accounts.
+    if (scopeOf(filter)?.touches(ledger) === false) return null;
+    const [oldest] = machine.accountsOfLedger(ledger);
     if (oldest === undefined || createdAt(machine, oldest) > horizon.row) return null;
   }
   return gapOf(horizon, null, codeOf(filter));

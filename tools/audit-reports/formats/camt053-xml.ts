@@ -116,7 +116,7 @@ ${this.#balance('CLBD', opening + net, to)}
 <AcctSvcrRef>${formatId(id)}</AcctSvcrRef><BkTxCd><Prtry><Cd>${code}</Cd></Prtry></BkTxCd>\
 <NtryDtls><TxDtls>${element(note.reference, 'Refs', 'EndToEndId')}\
 <RltdPties>${partyText('Dbtr', debtor)}${partyText('Cdtr', creditor)}</RltdPties>\
-${element(note.text || words, 'RmtInf', 'Ustrd')}${element(note.erased ? 'note erased' : null, 'AddtlTxInf')}\
+${element(note.text || words, 'RmtInf', 'Ustrd')}${element(note.erased ? 'note erased' : note.archived ? 'note archived' : null, 'AddtlTxInf')}\
 </TxDtls></NtryDtls>${element(words, 'AddtlNtryInf')}</Ntry>
 `;
   }
