@@ -1,6 +1,6 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { account, balances, endOf, transfer, u64, u128 } from './decode.ts';
-import type { EventAccount, LedgerEvent, NoteErasedEvent } from './read-types.ts';
+import type { EventAccount, EventBatch, LedgerEvent, NoteErasedEvent } from './read-types.ts';
 import type { Account, Balances, Transfer } from './types.ts';
 
 const SIDES = ['both', 'debit', 'credit'] as const;
@@ -19,19 +19,21 @@ const NO_CURSOR = new Uint8Array(0);
 export type WatchedEvent = LedgerEvent | NoteErasedEvent;
 
 /** Leaves out events of kinds that only a newer server knows. */
-export function decodeEvents(bytes: Uint8Array): { events: WatchedEvent[]; isCaughtUp: boolean } {
+export function decodeEvents(bytes: Uint8Array): Omit<EventBatch<WatchedEvent>, 'isResumed'> {
   const reader = new BinaryReader(bytes);
   const events: WatchedEvent[] = [];
   let isCaughtUp = false;
+  let cursor: Uint8Array | undefined;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
     if (tag === 0x0a) {
       const event = eventOf(readFields(reader, endOf(reader)));
       if (event !== null) events.push(event);
     } else if (tag === 0x10) isCaughtUp = reader.bool();
+    else if (tag === 0x1a) cursor = Uint8Array.from(reader.bytes());
     else reader.skip(tag & 7);
   }
-  return { events, isCaughtUp };
+  return { events, isCaughtUp, ...(cursor && { cursor }) };
 }
 
 interface Fields {

@@ -169,6 +169,11 @@ export interface EventBatch<Event = LedgerEvent> {
    * when it last said so.
    */
   readonly isCaughtUp: boolean;
+  /**
+   * The watch has passed rows after its last event, such as those outside the caller's grants. Resume
+   * with this cursor, or a horizon may pass that of the event. It comes at most once an hour.
+   */
+  readonly cursor?: Uint8Array;
   /** A server was lost or could not be reached since the batch before, or since the beginning. */
   readonly isResumed: boolean;
 }

@@ -151,12 +151,12 @@ export class EventStream {
   }
 
   #take(message: Buffer, call: Call): void {
-    const { events, isCaughtUp } = decodeEvents(message);
+    const batch = decodeEvents(message);
     this.#servedMs = performance.now();
-    const last = events.at(-1);
-    if (last !== undefined) this.#watch = { ...this.#watch, cursor: last.cursor };
-    else if (!isCaughtUp) return;
-    this.#waiting.push({ events, isCaughtUp, isResumed: this.#isResumed });
+    const cursor = batch.cursor ?? batch.events.at(-1)?.cursor;
+    if (cursor !== undefined) this.#watch = { ...this.#watch, cursor };
+    else if (!batch.isCaughtUp) return;
+    this.#waiting.push({ ...batch, isResumed: this.#isResumed });
     this.#isResumed = false;
     if (this.#waiting.length >= WAITING_MAX) call.pause();
     this.#wake?.();

@@ -289,6 +289,12 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
       await expect(open('passed')).rejects.toMatchObject({ code: 'other_cluster' });
     });
 
+    it('stores a position without events', async () => {
+      const passed = { cursor: Buffer.from([1, 2]), timestamp: 0n };
+      await (await open('quiet')).write([{ unit: 1, events: [], passed }]);
+      expect([...(await open('quiet')).positions.get(1)!.cursor]).toEqual([1, 2]);
+    });
+
     it('shuts out the feed before it, and keeps where that one began', async () => {
       const first = await open('fenced', { after: 5n });
       await first.write(runOf(6n, 7n));

@@ -1,6 +1,6 @@
 import type { EventBatch } from '../../client/index.ts';
 import { CAUGHT_UP_HOLDS_MS } from './limits.ts';
-import type { FedEvent, Run, Target } from './target.ts';
+import type { FedEvent, Position, Run, Target } from './target.ts';
 import { Bell } from './waiting.ts';
 
 export interface UnitStatus {
@@ -14,6 +14,8 @@ export interface UnitStatus {
 interface UnitBacklog {
   readonly unit: number;
   waiting: FedEvent[];
+  /** This position lies after all waiting events, and is to be stored too. */
+  passed?: Position | undefined;
   /** The first event that is being written was booked at this time. */
   writingSinceMs: number | null;
   /** All events up to this time have been read. */
@@ -51,6 +53,7 @@ export class Backlog {
       of.readToMs = oldestMs(of) ?? of.readToMs;
       of.state = 'reading';
       of.isHeard = false;
+      of.passed = undefined;
       of.waiting = [];
       of.writingSinceMs = null;
     }
@@ -62,13 +65,15 @@ export class Backlog {
     while (!signal.aborted && of.waiting.length > 0 && this.#isFull) await this.#room.wait(signal);
   }
 
-  add(unit: number, { events, isCaughtUp }: EventBatch<FedEvent>): void {
+  add(unit: number, { events, isCaughtUp }: EventBatch<FedEvent>, passed?: Position): void {
     const of = this.#units.get(unit)!;
     const last = events.at(-1);
     of.state = isCaughtUp ? 'caught_up' : 'reading';
     of.isHeard = true;
     if (isCaughtUp) of.readToMs = Date.now();
     else if (last !== undefined) of.readToMs = msOf(last);
+    if (last !== undefined || passed !== undefined) of.passed = passed;
+    if (passed !== undefined) this.#news.ring();
     if (last === undefined) return;
     const isFirst = this.#count === 0;
     if (isFirst) this.#oldestCameMs = performance.now();
@@ -90,14 +95,16 @@ export class Backlog {
   async take(signal: AbortSignal): Promise<Run[]> {
     const units = [...this.#units.values()];
     while (!signal.aborted && !this.#isFull && units.some(({ state }) => state !== 'ended')) {
+      if (this.#count === 0 && units.some(({ passed }) => passed !== undefined)) break;
       const dueMs = this.#count === 0 ? Infinity : this.#oldestCameMs + this.#gathering.gatherMs;
       if (dueMs <= performance.now()) break;
       await this.#news.wait(signal, dueMs - performance.now());
     }
     const runs: Run[] = [];
     for (const of of units) {
-      if (of.waiting.length === 0) continue;
-      runs.push({ unit: of.unit, events: of.waiting });
+      if (of.waiting.length === 0 && of.passed === undefined) continue;
+      runs.push({ unit: of.unit, events: of.waiting, passed: of.passed });
+      of.passed = undefined;
       of.writingSinceMs = oldestMs(of);
       of.waiting = [];
     }

@@ -100,7 +100,10 @@ export class Reading {
         this.#heardMs.set(unit, performance.now());
         const last = batch.events.at(-1);
         if (last !== undefined) this.#positions.set(unit, positionAfter(last));
-        backlog.add(unit, batch);
+        const timestamp = this.#positions.get(unit)?.timestamp ?? 0n;
+        const passed = batch.cursor && { cursor: batch.cursor, timestamp };
+        if (passed !== undefined) this.#positions.set(unit, passed);
+        backlog.add(unit, batch, passed);
         if (batch.isCaughtUp && (takesTurns || endsCaughtUp)) return true;
         events += batch.events.length;
         if (takesTurns && events >= TURN_EVENTS_MAX) break;

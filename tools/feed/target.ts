@@ -15,10 +15,16 @@ export function positionAfter({ kind, cursor, timestamp }: FedEvent): Position {
   return { cursor, timestamp: kind === 'note_erased' ? 0n : timestamp };
 }
 
-/** Events of one unit, at least one, that follow each other and what was written before. */
+/** Events of one unit that follow each other and what was written before. */
 export interface Run {
   readonly unit: number;
   readonly events: readonly FedEvent[];
+  /** The reading has passed rows after the last event. A run without events has this. */
+  readonly passed?: Position | undefined;
+}
+
+export function endOf({ events, passed }: Run): Position {
+  return passed ?? positionAfter(events.at(-1)!);
 }
 
 /** The cluster whose events a target takes. */

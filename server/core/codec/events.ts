@@ -43,13 +43,18 @@ const Tag = {
 } as const;
 
 const CAUGHT_UP_TAG = 0x10;
+const PASSED_TAG = 0x1a;
 
 /** Writes a WatchEventsResponse. */
-export function encodeEvents(events: readonly FeedEvent[], isCaughtUp = false): Buffer {
+export function encodeEvents(
+  events: readonly FeedEvent[],
+  isCaughtUp = false,
+  cursor: Uint8Array | null = null,
+): Buffer {
   let noteBytes = 0;
   for (const { note, pendingNote } of events)
     noteBytes += (note?.byteLength ?? 0) + (pendingNote?.byteLength ?? 0);
-  const writer = new Writer(events.length * EVENT_BYTES_MAX + noteBytes + 2);
+  const writer = new Writer(events.length * EVENT_BYTES_MAX + noteBytes + 4 + CURSOR_BYTES_MAX);
   const timestamp = new Uint32Array(2);
   for (const event of events) {
     const start = writer.open(0x0a);
@@ -75,6 +80,7 @@ export function encodeEvents(events: readonly FeedEvent[], isCaughtUp = false): 
     writer.close(start);
   }
   writer.uint32(CAUGHT_UP_TAG, Number(isCaughtUp));
+  if (cursor !== null) writer.bytesField(PASSED_TAG, cursor);
   return writer.finish();
 }
 

@@ -100,6 +100,12 @@ export class Feed {
     return machine.lastRowTimestamp > this.#position.row || this.#handle < machine.accountCount;
   }
 
+  /** This continues after all that the feed has passed, which may be more than its last event. */
+  get cursor(): Uint8Array {
+    const isChecked = this.#source.machine.ruleVersion >= RuleVersion.checkedTokens;
+    return encodeCursor(this.#unit, this.#position, isChecked, this.#promotions);
+  }
+
   /** Gives a test of whether the feed has passed all that the replica has applied by now. */
   markEnd(): () => boolean {
     const { lastRowTimestamp, accountCount, index, lastTimestamp } = this.#source.machine;
@@ -226,11 +232,7 @@ export class Feed {
   }
 
   #at(timestamp: bigint): Pick<FeedEvent, 'timestamp' | 'cursor'> {
-    const isChecked = this.#source.machine.ruleVersion >= RuleVersion.checkedTokens;
-    return {
-      timestamp,
-      cursor: encodeCursor(this.#unit, this.#position, isChecked, this.#promotions),
-    };
+    return { timestamp, cursor: this.cursor };
   }
 }
 

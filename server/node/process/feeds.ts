@@ -51,6 +51,9 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
         get hasNews() {
           return replica.isClosed || feed.hasNews;
         },
+        get cursor() {
+          return feed.cursor;
+        },
         findEnd: (found) => {
           if (replica.isClosed) found(null);
           else replica.confirmCurrent((isCurrent) => found(isCurrent ? feed.markEnd() : null));

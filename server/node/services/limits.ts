@@ -72,6 +72,8 @@ export const EXPORTED_UNITS_MAX = 4;
 export const WATCH_LOOK_MS = 25;
 /** A stream that is to say when it has caught up asks the unit's leader so often. */
 export const WATCH_CAUGHT_UP_MS = 1_000;
+/** Such a stream sends a cursor without an event at most so often, because readers store each one. */
+export const WATCH_CURSOR_MS = 3_600_000;
 /**
  * Strangers may keep this part of the connections of a full server. A caller with a token is a
  * stranger until its first call, and needs the time to make it.

@@ -9,7 +9,7 @@ import { scopedEvents } from '../../core/feed/scoped-events.ts';
 import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
 import { Places } from '../access/places.ts';
 import { callerOf } from './gate.ts';
-import { WATCH_CAUGHT_UP_MS, WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
+import { WATCH_CAUGHT_UP_MS, WATCH_CURSOR_MS, WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
@@ -17,6 +17,7 @@ type NoteReader = Pick<Gateway, 'readNotes'>;
 
 export interface EventFeed {
   readonly hasNews: boolean;
+  readonly cursor: Uint8Array;
   next(): readonly FeedEvent[];
   /**
    * Asks the unit's leader how far the unit has come. `found` gets a test of whether the feed has
@@ -167,10 +168,14 @@ class WatchStream {
   #askDueMs: number;
   #isEndPassed: (() => boolean) | null = null;
   #reads: (RequestHandle | null)[] = [];
+  /** The reader would resume with this. */
+  #cursor: Uint8Array;
+  #cursorDueMs = 0;
 
   constructor(call: Call, feed: EventFeed, deps: StreamDeps) {
     this.#call = call;
     this.#feed = feed;
+    this.#cursor = feed.cursor;
     this.#deps = deps;
     this.#askDueMs = deps.tellsCaughtUp ? 0 : Infinity;
     callerOf(call).onRefused = (error) => this.#fail(error);
@@ -237,8 +242,20 @@ class WatchStream {
   }
 
   #write(events: readonly FeedEvent[], isCaughtUp: boolean): void {
+    this.#cursor = events.at(-1)?.cursor ?? this.#cursor;
+    const passed = isCaughtUp ? this.#newCursor() : null;
     if (events.length === 0 && !isCaughtUp) this.#sent();
-    else this.#call.write(encodeEvents(events, isCaughtUp), () => this.#sent());
+    else this.#call.write(encodeEvents(events, isCaughtUp, passed), () => this.#sent());
+  }
+
+  /** Without these, a reader that gets no events for long would fall behind the horizon. */
+  #newCursor(): Uint8Array | null {
+    const { cursor } = this.#feed;
+    const isNew = cursor.some((byte, i) => byte !== this.#cursor[i]);
+    if (!isNew || performance.now() < this.#cursorDueMs) return null;
+    this.#cursorDueMs = performance.now() + WATCH_CURSOR_MS;
+    this.#cursor = cursor;
+    return cursor;
   }
 
   /** Ends the stream if it has sent all that this server knows. */

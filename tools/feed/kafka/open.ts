@@ -1,5 +1,5 @@
 import type { BaseOptions, ConnectionOptions } from '@platformatic/kafka';
-import { type Position, positionAfter, type Run, type Source, type Target } from '../target.ts';
+import { endOf, type Position, type Run, type Source, type Target } from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress, topicOf } from './address.ts';
 import { askWith, findBrokers } from './brokers.ts';
 import { CURSORS_KEY, type Cursors, encodeCursors } from './cursors.ts';
@@ -139,7 +139,7 @@ class KafkaTarget implements Target {
 
   async write(runs: readonly Run[]): Promise<void> {
     const positions = new Map(this.#cursors.positions);
-    for (const { unit, events } of runs) positions.set(unit, positionAfter(events.at(-1)!));
+    for (const run of runs) positions.set(run.unit, endOf(run));
     const cursors = { ...this.#cursors, positions };
     const messages = messagesOf(runs, cursors.format, this.#topic);
     messages.push({

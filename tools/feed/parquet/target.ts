@@ -1,7 +1,7 @@
 import type { SharedStore } from '../../../server/node/store/store.ts';
 import { assertParentExists, openStore } from '../../backup/store/open-store.ts';
 import { FeedError, type FeedErrorCode } from '../error.ts';
-import { type OpenTarget, positionAfter, type Run } from '../target.ts';
+import { endOf, type OpenTarget, type Run } from '../target.ts';
 import { filesOf } from './files.ts';
 import { draftsOf, Lake } from './lake.ts';
 
@@ -39,9 +39,7 @@ export function parquetTarget(place: string, { gatherMs }: { gatherMs: number })
       const { positions, after } = lake.stored;
       const write = async (runs: readonly Run[]) => {
         const files = await filesOf(runs, source);
-        const moved = new Map(
-          runs.map(({ unit, events }) => [unit, positionAfter(events.at(-1)!)]),
-        );
+        const moved = new Map(runs.map((run) => [run.unit, endOf(run)]));
         await lake.write(files, moved).catch((error: unknown) => Promise.reject(named(error)));
       };
       const batchEvents = source.notes === true ? BATCH_EVENTS / 2 : BATCH_EVENTS;

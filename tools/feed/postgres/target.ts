@@ -5,9 +5,9 @@ import { COLUMNS, rowOf } from '../row.ts';
 import {
   checkNotes,
   continues,
+  endOf,
   type OpenTarget,
   type Position,
-  positionAfter,
   type Run,
   type Source,
   type Target,
@@ -122,7 +122,7 @@ class PostgresTarget implements Target {
   }
 
   async write(runs: readonly Run[]): Promise<void> {
-    const last = runs.map(({ events }) => positionAfter(events.at(-1)!));
+    const last = runs.map(endOf);
     const values = [
       this.#owner,
       this.#writes,

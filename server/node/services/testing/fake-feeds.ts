@@ -28,6 +28,7 @@ export class FakeFeeds implements Feeds {
       get hasNews() {
         return hasNews();
       },
+      cursor: new Uint8Array(0),
       findEnd: (found) => {
         const { last, hasLeader } = this;
         this.endsAsked += 1;
