@@ -1,11 +1,15 @@
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DeleteObjectCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadCount, openLoad } from '../../bench/runner/load.ts';
 import { until } from '../../live/until.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
+import { balancesOf, expectAllOk, openPlaced, payment } from './support/placed-accounts.ts';
+import { HAS_S3_SERVER, s3ClientOf, startS3 } from './support/s3.ts';
 
 /** Runs a command that must succeed, and gives its stdout. */
 async function evenkeel(line: string, env: Readonly<Record<string, string>> = {}): Promise<string> {
@@ -48,3 +52,90 @@ test('a base is made again after a kill, and the cuts before it can go', async (
   const copied = await evenkeel(`backup ${place}-2 --copy-base ${place} --from ${epoch}`);
   expect(copied).toMatch(/keeps 1\d\d accounts.* the codes .*7\.\nIt retires the ids from/s);
 }, 240_000);
+
+test('a cluster comes back from an encrypted base in a bucket, archives again, and proves its past', async ({
+  skip,
+}) => {
+  skip(!HAS_S3_SERVER, "SeaweedFS's `weed` is not on the PATH");
+  const root = tempFolder(onTestFinished);
+  const file = (name: string): string => join(root, name);
+  const s3 = await startS3(onTestFinished, 'backups');
+  const [old, next] = ['s3://backups/old', 's3://backups/next'];
+  const secret = await generateX25519Identity();
+  writeFileSync(file('identity'), secret);
+  const to = `--recipient ${await identityToRecipient(secret)}`;
+  const by = `--identity ${file('identity')}`;
+  const json = async (line: string) => JSON.parse(await evenkeel(`${line} --json`, s3));
+  const begin = async (name: string) => {
+    const cluster = await startCluster(onTestFinished, file(name), { archive: { minimumDays: 0 } });
+    const at = `--servers ${cluster.addresses.join()}`;
+    const client = connect(onTestFinished, cluster.addresses);
+    const policy = file(`${name}/policy.txt`);
+    const archive = async (place: string): Promise<number> => {
+      const keys = `${by} --policy ${policy}`;
+      const { epoch, horizon } = await json(`backup ${place} --base ${keys} ${to}`);
+      const code = horizon.baseHash.slice(0, 12);
+      await json(`archive --before ${epoch} --backup ${place} ${keys} --confirm ${code} ${at}`);
+      return epoch;
+    };
+    return { cluster, at, client, policy, archive };
+  };
+
+  const former = await begin('former');
+  const { a, b } = await openPlaced(former.client, { a: { unit: 1 }, b: { unit: 2 } });
+  const [first, second, third] = [payment(a, b, 1n), payment(a, b, 2n), payment(a, b, 4n)];
+  expectAllOk(await former.client.createTransfers([first]));
+  await json(`backup ${old} ${to} ${former.at}`);
+  const epoch = await former.archive(old);
+  expectAllOk(await former.client.createTransfers([second]));
+  await json(`backup ${old} ${to} ${former.at}`);
+  await former.cluster.stop();
+
+  const keys = `${by} --policy ${former.policy}`;
+  expect(await json(`restore ${old} --into ${file('restored')} ${keys}`)).toMatchObject({
+    baseEpoch: epoch,
+  });
+  const { client, at, policy, archive } = await begin('restored');
+  const verify = (name: string, more = '') =>
+    evenkeel(`audit verify ${file(name)} --policy ${policy}${more}`);
+  const since = `--since ${file('restored/former-checkpoint')}`;
+  const provesContinuity = async (name: string, from: number): Promise<void> => {
+    await evenkeel(`audit export ${file(name)} --from ${from} ${since} ${at}`);
+    expect(await verify(name, ` --former-policy ${former.policy} ${since}`)).toMatch(
+      /are still the first of/,
+    );
+  };
+  await provesContinuity('bundle-1', epoch);
+  await json(`backup ${next} --copy-base ${old} ${keys} ${to}`);
+  await json(`backup ${next} ${to} ${at}`);
+  const later = await archive(next);
+  expectAllOk(await client.createTransfers([third]));
+  await json(`backup ${next} ${to} ${at}`);
+  await provesContinuity('bundle-2', later);
+  for (const [{ id }, place] of [
+    [first, old],
+    [second, next],
+  ] as const) {
+    await evenkeel(`audit prove transfer ${id} ${file(`${id}`)} --backup ${place} ${by} ${at}`, s3);
+    await verify(`${id}`);
+  }
+  const again = await client.createTransfers([first, second, third]);
+  expect(again.map(({ status }) => status)).toEqual([
+    'exists_archived',
+    'exists_archived',
+    'exists',
+  ]);
+  expect(await balancesOf(client, [b])).toEqual([7n]);
+  const verifyNext = `backup ${next} --verify --deep ${by} --policy ${policy}`;
+  expect(await json(verifyNext)).toMatchObject({ fromEpoch: epoch, bases: 2, remade: 1 });
+
+  const bucket = s3ClientOf(s3.AWS_ENDPOINT_URL!);
+  onTestFinished(() => bucket.destroy());
+  for (const folder of (await json(`backup ${next} --forget-before ${later} ${by}`)).folders) {
+    const list = new ListObjectsV2Command({ Bucket: 'backups', Prefix: `next/${folder}/` });
+    for (const { Key } of (await bucket.send(list)).Contents!)
+      await bucket.send(new DeleteObjectCommand({ Bucket: 'backups', Key }));
+  }
+  await json(`backup ${next} ${to} ${at}`);
+  expect(await json(verifyNext)).toMatchObject({ fromEpoch: later, bases: 1 });
+}, 300_000);
