@@ -84,6 +84,7 @@ class Years {
   readonly #options: YearsOptions;
   readonly #cluster: LocalCluster;
   readonly #load: Load;
+  readonly #views: Views;
   readonly #operator: EvenkeelClient;
   readonly #place: string;
   readonly #servers: string[];
@@ -93,6 +94,7 @@ class Years {
     this.#options = options;
     this.#cluster = cluster;
     this.#load = load;
+    this.#views = new Views(cluster);
     this.#operator = load.clients[0]!;
     this.#place = join(options.dataDir, 'backup');
     this.#servers = ['--servers', cluster.addresses.join()];
@@ -130,7 +132,7 @@ class Years {
       '--confirm',
       (JSON.parse(stdout) as { confirmation: string }).confirmation,
     );
-    await new Views(cluster).untilLevel();
+    await this.#views.untilLevel();
     for (const client of this.#load.clients) {
       await until('the rows to be deleted', SETTLE_MS_MAX, async () => {
         return (await client.topology()).archive!.deletingUnitIds.length === 0;

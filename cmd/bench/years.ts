@@ -2,15 +2,15 @@ import { writeFileSync } from 'node:fs';
 import { FIGURES, pageOf } from '../../bench/years/page.ts';
 import { benchYears, type YearsReport } from '../../bench/years/run.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { LOAD, PAGE, whole } from './flags.ts';
+import { PAGE, SMALL_LOAD, whole } from './flags.ts';
 import { preset } from './preset.ts';
 
 export const years = preset({
   name: 'years',
   flags: {
     windows: whole('--windows', 'windows of history', 10, [2, 1_000]),
-    transfers: whole('--transfers', 'transfers in each window', 300_000, [1, 10_000_000]),
-    ...LOAD,
+    transfers: whole('--transfers', 'transfers in each window', 200_000, [1, 10_000_000]),
+    ...SMALL_LOAD,
     page: PAGE,
   },
   run: benchYears,
