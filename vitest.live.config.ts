@@ -7,9 +7,9 @@ delete process.env.EVENKEEL_SEED;
 
 /** The suites of `.ci/long`, by the names of their files. `.ci/run` runs `smoke` too. */
 const SUITES = {
-  smoke:
-    '{up,failover,drill,commands,recipes,readme-client,bad-starts,backup,moving-over,audit-bundle}',
+  smoke: '{up,failover,commands,recipes,readme-client,bad-starts,audit-bundle}',
   cities: '{arbiter*,city-*,promote*,salvage,superseded,way-back}',
+  years: '{archive*,backup,bases,growth,*keepers}',
   feeds: 'feed-*',
   browser: '{console*,drill-report}',
   languages: '{openapi,other-languages,python-client}',
