@@ -13,7 +13,7 @@ import { Growth, type ReplicaSize } from './growth.ts';
 const FILE = 'growth.json';
 const LOOK_MS = 5_000;
 /** This rate is assumed for a new replica until the server has received one. */
-const REPLICA_BYTES_PER_SECOND = 20e6;
+const REPLICA_BYTES_PER_SECOND = 10e6;
 const NO_PAGES: Pages = { usedBytes: 0, freeBytes: 0 };
 
 interface Seen extends ReplicaSize, Pages {
