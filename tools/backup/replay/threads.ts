@@ -74,8 +74,8 @@ export async function buildUnits(
   const length = Math.min(units.length, availableParallelism());
   const threads = Array.from({ length }, () => new BuildThread());
   const { promise: stopped, reject } = Promise.withResolvers<never>();
-  const tick = () => void Promise.try(onProgress, done, records).catch(reject);
-  const timer = setInterval(tick, TICK_MS);
+  const tick = async () => onProgress(done, records);
+  const timer = setInterval(() => void tick().catch(reject), TICK_MS);
   try {
     await Promise.race([Promise.all(threads.map(work)), stopped]);
     return built;
