@@ -58,8 +58,9 @@ const NAMES = {
     ]),
   ),
 };
+/** These worlds have no notes, no horizons and no limit of memory, which the simulator has. */
 const STATUSES = [...NAMES.accounts.values(), ...NAMES.transfers.values()].filter(
-  (name) => !/crossing_chain_unsupported|memory_full|_note$/.test(name),
+  (name) => !/crossing_chain_unsupported|memory_full|_note$|_archived|id_too_old/.test(name),
 );
 /** A block never crosses. */
 const KINDS = Object.entries(Flag).filter(([name]) => !/linked|blocking/.test(name));

@@ -168,7 +168,8 @@ test('a transfer that waits for a unit that is down ends as unavailable, and its
     {},
     { serversPerZone: [2, 2, 1] },
   );
-  const all = connect(onTestFinished, cluster.addresses);
+  // Only the far server holds all units, and so knows their voters.
+  const all = connect(onTestFinished, cluster.addresses.slice(-1));
   let lists: (readonly number[])[] = [];
   await until('every unit to have three voters', 60_000, async () => {
     const { units } = await all.topology();

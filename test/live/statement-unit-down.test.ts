@@ -11,7 +11,8 @@ import { tempFolder } from './support/defer.ts';
 test('a statement does without the unit of the business days, unless it needs them', async () => {
   const defer = onTestFinished;
   const cluster = await startCluster(defer, tempFolder(defer), {}, { serversPerZone: [2, 2, 1] });
-  const client = connect(defer, cluster.addresses);
+  // Only the far server holds all units, and so knows their voters.
+  const client = connect(defer, cluster.addresses.toReversed());
   await until('the units to rest under the newest rules', 60_000, async () => {
     const { units, ruleVersion } = await client.topology();
     return units.every(

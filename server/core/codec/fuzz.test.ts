@@ -121,10 +121,14 @@ describe.each(DECODERS)('$name', (decoder) => {
     let bytes = new Uint8Array(0);
     for (let depth = 0; depth < 1_000; depth += 1) bytes = wrap(bytes);
     const groups = new Uint8Array(1 << 20).fill(0x0b);
-    // These requests are lists of packed numbers or of ids, which may be any bytes.
-    const isPacked = ['RemoveServersRequest', 'SetKeepersRequest', 'EraseNotesRequest'].some(
-      (name) => decoder.messages.includes(name),
-    );
+    // These requests begin with packed numbers, ids or an encoded message, which may be any bytes.
+    const isPacked = [
+      'RemoveServersRequest',
+      'SetKeepersRequest',
+      'EraseNotesRequest',
+      'GetSealHeadsRequest',
+      'RelayEventsRequest',
+    ].some((name) => decoder.messages.includes(name));
     if (!isPacked) expect(outcome(decoder, bytes)).not.toBe('decoded');
     expect(outcome(decoder, groups)).not.toBe('decoded');
   });
