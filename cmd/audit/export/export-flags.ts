@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import type {
   BundlePoint,
@@ -64,7 +65,10 @@ export function withNotes(command: Command): Command {
 export function withPeriod(command: Command): Command {
   return withExport(
     withNotes(command)
-      .option('--from <point>', 'after this epoch, or from this time on (default: the beginning)')
+      .option(
+        '--from <point>',
+        'after this epoch, or from this time on (default: the beginning, or the horizon if records are archived)',
+      )
       .option('--to <point>', 'up to and including this epoch or time (default: now)'),
   );
 }
@@ -112,11 +116,20 @@ export async function makeBundle(
     progress.done();
     const unsealed = period.to === null ? source.unsealed() : null;
     if (unsealed !== null) progress.note(unsealed);
-    if (flags.json) console.log(toJson({ folder, files, bytes }));
+    const fromEpoch = fromEpochOf(folder);
+    if (period.from === null && fromEpoch > 0)
+      progress.note(
+        `the bundle begins at the horizon, after epoch ${fromEpoch}: earlier records are archived, and only the backup has them`,
+      );
+    if (flags.json) console.log(toJson({ folder, files, bytes, fromEpoch }));
     else console.log(`${folder}: ${files} files, ${bytes} bytes`);
   } finally {
     progress.stop();
   }
+}
+
+function fromEpochOf(bundle: string): number {
+  return (JSON.parse(readTextFile(join(bundle, 'bundle.json'))) as { fromEpoch: number }).fromEpoch;
 }
 
 /** Mail and editors may have changed the space around the text. */

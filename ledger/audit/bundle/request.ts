@@ -10,7 +10,7 @@ export type BundlePoint = { readonly epoch: number } | { readonly timeNs: bigint
 
 export interface BundleRequest {
   readonly scope: BundleScope;
-  /** Null is the beginning of the books. */
+  /** Null is the beginning of the books, or the horizon once records are archived. */
   readonly from: BundlePoint | null;
   /** Null is the newest epoch that has a checkpoint. */
   readonly to: BundlePoint | null;

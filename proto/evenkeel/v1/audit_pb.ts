@@ -220,7 +220,8 @@ export type ExportRequest = Message<"evenkeel.v1.ExportRequest"> & {
   } | { case: undefined; value?: undefined };
 
   /**
-   * The start of the period. If absent, the period starts with the books.
+   * The start of the period. If absent, the period starts with the books, or at the horizon once records are
+   * archived. `fromEpoch` in bundle.json says where.
    *
    * @generated from field: evenkeel.v1.ExportPoint from = 8;
    */

@@ -64,8 +64,19 @@ describe.each([
     expect(manifestOf(logs, request)).toBe(manifestOf(before, request));
   });
 
+  it.each<Partial<BundleRequest>>([
+    { since },
+    { scope: { kind: 'ledger', ledger: 1 }, to: { epoch: BASE + 1 } },
+    { scope: { kind: 'account', account: 2n } },
+  ])('begins a period without a start at the horizon (%#)', (request) => {
+    const fromHorizon = { ...request, from: { epoch: BASE } };
+    expect(manifestOf(logs, request)).toBe(manifestOf(before, fromHorizon));
+  });
+
   it.each<[Partial<BundleRequest>, string]>([
-    [{}, 'ask with --from 5 or later'],
+    [{ from: { epoch: 0 } }, 'ask with --from 5 or later'],
+    [{ to: { epoch: BASE } }, 'ask with a --to after epoch 5'],
+    [{ to: timeOf(1) }, 'ask with a --to after epoch 5'],
     [{ from: { epoch: BASE - 1 } }, 'ask with --from 5'],
     [{ from: timeOf(1), to: timeOf(2) }, 'ask with --from 5'],
     [{ scope: { kind: 'balance', account: 2n }, to: timeOf(BASE - 2) }, 'ask with --at 5'],

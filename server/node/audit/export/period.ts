@@ -41,8 +41,13 @@ export function periodOf(
     return epochOf(request[side], side, around, newest);
   };
   const to = at('to');
-  const from = isPeriod && request.from !== null ? at('from') : 0;
   const [base] = surveys.flatMap(({ base }) => base ?? []).sort((a, b) => b.epoch - a.epoch);
+  let from = 0;
+  if (isPeriod && request.from !== null) from = at('from');
+  else if (isPeriod && base !== undefined) {
+    if (to <= base.epoch) throw archived(base, `ask with a --to after epoch ${base.epoch}`);
+    from = base.epoch;
+  }
   const isAtSeal = ['balance', 'trial-balance'].includes(request.scope.kind);
   if (base !== undefined && (isPeriod ? from : to) <= base.after && (isPeriod || isAtSeal))
     throw archived(base, `ask with ${isPeriod ? '--from' : '--at'} ${base.epoch} or later`);
