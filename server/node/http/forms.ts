@@ -6,6 +6,7 @@ import {
   type DescMessage,
   ScalarType,
 } from '@bufbuild/protobuf';
+import { TransferFlag } from '../../../ledger/layout.ts';
 
 /**
  * `id`, `u128` and the 64-bit forms are strings of digits, because most readers round a JSON number.
@@ -49,6 +50,13 @@ const SCHEDULE_AMOUNTS = ['ScheduleTerms.principal', 'ScheduleTerms.balloon'];
 /** Only some loans have these amounts. */
 const OPTIONAL = ['OpenLoanRequest.limit', 'ScheduleTerms.balloon'];
 
+/** A void, a block and a transfer that only closes an account need no amount. */
+const { voidPendingTransfer, blockingDebit, blockingCredit, closingDebit, closingCredit } =
+  TransferFlag;
+const WITHOUT_AMOUNT =
+  voidPendingTransfer | blockingDebit | blockingCredit | closingDebit | closingCredit;
+const BALANCING = TransferFlag.balancingDebit | TransferFlag.balancingCredit;
+
 /** The statuses that a result's `ok` stands for. */
 export const SUCCESSES: readonly string[] = ['ok', 'created', 'exists'];
 
@@ -80,6 +88,11 @@ export function requiredOf(message: DescMessage): DescField[] {
         !OPTIONAL.includes(nameOf(field)) &&
         (numberFormOf(field) !== null || (isOfBank(message) && field.name === 'ledger'))),
   );
+}
+
+/** Protobuf can't tell an amount of 0 from none, but JSON can, and none is most often a mistake. */
+export function needsAmount(flags: number): boolean {
+  return (flags & WITHOUT_AMOUNT) === 0 || (flags & BALANCING) !== 0;
 }
 
 export function isOfBank({ file }: DescMessage): boolean {

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { DescEnum, DescField, DescMessage } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
+import { TransferSchema } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import {
   fieldsOf,
@@ -9,6 +10,7 @@ import {
   type Integer,
   isIgnored,
   isOfBank,
+  needsAmount,
   numberFormOf,
   perMessage,
   requiredOf,
@@ -82,6 +84,7 @@ class Translation {
   #message(schema: DescMessage, first: string): void {
     if (first !== '{') this.#fail('must be a JSON object');
     const given = new Set<unknown>();
+    let flags = 0;
     for (let token = this.#next(); token !== '}'; token = this.#next()) {
       const name = unquoted(token);
       const field = fieldsByName(schema).get(name);
@@ -96,8 +99,20 @@ class Translation {
       if (given.has(field.oneof ?? field))
         this.#fail(`give only one field of ${field.oneof?.name}`);
       given.add(field).add(field.oneof ?? field);
-      this.#field(field, this.#next());
+      const value = this.#next();
+      this.#field(field, value);
+      if (field === TransferSchema.field.flags) flags = Number(value);
       this.#path.pop();
+    }
+    if (
+      schema === TransferSchema &&
+      !given.has(TransferSchema.field.amount) &&
+      needsAmount(flags)
+    ) {
+      this.#path.push('amount');
+      this.#fail(
+        'not given; send minor units such as "1250", or "0" for nothing, or in a post 2^128-1 for all that is reserved',
+      );
     }
     const missing = required(schema).find((field) => !given.has(field));
     if (missing === undefined) return;

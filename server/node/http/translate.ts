@@ -24,8 +24,7 @@ export async function translate(job: Translation): Promise<Uint8Array> {
     case 'response':
       return bytesOf(responseOf(CALLS.get(job.path)!.output, job.bytes));
     case 'problem':
-      // The refusal of a post without an amount tells gRPC's callers how to send 0.
-      return bytesOf(JSON.stringify(job.problem).replace('0 as one zero byte', '\\"0\\"'));
+      return bytesOf(JSON.stringify(job.problem));
     case 'openapi':
       return bytesOf(
         JSON.stringify((await import('./openapi.ts')).openApiDocument(job.version), null, 1),
