@@ -13,13 +13,15 @@ export function decodeAccountResults(bytes: Uint8Array): AccountResult[] {
   return list(bytes, (reader, end) => {
     let status = 0;
     let timestamp = 0n;
+    let chainExists = false;
     while (reader.pos < end) {
       const tag = reader.uint32();
       if (tag === 0x08) status = reader.uint32();
       else if (tag === 0x11) timestamp = u64(reader);
+      else if (tag === 0x28) chainExists = reader.bool();
       else reader.skip(tag & 7);
     }
-    const ok = status === CREATED || status === ACCOUNT_EXISTS;
+    const ok = status === CREATED || status === ACCOUNT_EXISTS || chainExists;
     return { status: accountStatus(status), ok, timestamp };
   });
 }
@@ -70,6 +72,7 @@ function isPlainCreated(view: DataView, at: number): boolean {
 function transferResult(reader: BinaryReader, end: number): TransferResult {
   let status = 0;
   let timestamp = 0n;
+  let chainExists = false;
   let debitAccount: Balances | null = null;
   let creditAccount: Balances | null = null;
   while (reader.pos < end) {
@@ -78,9 +81,10 @@ function transferResult(reader: BinaryReader, end: number): TransferResult {
     else if (tag === 0x11) timestamp = u64(reader);
     else if (tag === 0x1a) debitAccount = balances(reader);
     else if (tag === 0x22) creditAccount = balances(reader);
+    else if (tag === 0x28) chainExists = reader.bool();
     else reader.skip(tag & 7);
   }
-  const ok = status === CREATED || status === TRANSFER_EXISTS;
+  const ok = status === CREATED || status === TRANSFER_EXISTS || chainExists;
   const result = { status: transferStatus(status), ok, timestamp };
   if (debitAccount === null && creditAccount === null) return result;
   return {

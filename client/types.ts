@@ -157,7 +157,10 @@ export interface Transfer extends Required<Omit<NewTransfer, 'note'>> {
 
 export interface AccountResult {
   readonly status: AccountStatus;
-  /** True for `created` and `exists`: the account is there, as requested. */
+  /**
+   * True if the account is there, as requested: for `created`, for `exists`, and for
+   * `linked_event_failed` in a chain that was created before.
+   */
   readonly ok: boolean;
   /** The account's timestamp if `ok`, and otherwise the time of the refusal. */
   readonly timestamp: bigint;
@@ -165,7 +168,10 @@ export interface AccountResult {
 
 export interface TransferResult {
   readonly status: TransferStatus;
-  /** True for `created` and `exists`: the transfer is booked, once. */
+  /**
+   * True if the transfer is booked, once: for `created`, for `exists`, and for
+   * `linked_event_failed` in a chain that was booked before.
+   */
   readonly ok: boolean;
   /** The transfer's timestamp if `ok`, and otherwise the time of the refusal. */
   readonly timestamp: bigint;

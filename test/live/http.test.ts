@@ -6,13 +6,14 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { toJson } from '../../client/index.ts';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { chain, toJson } from '../../client/index.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { AccessLog } from '../../proto/evenkeel/v1/access_log_pb.ts';
 import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
 import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
 import { CALLS } from '../../server/node/http/calls.ts';
+import { misfitsOf } from '../../server/node/http/testing/document.ts';
 import { translate } from '../../server/node/http/translate.ts';
 import { issueClient } from '../../server/node/tls/issue.ts';
 import { pemOf } from '../../server/node/tls/pem.ts';
@@ -37,6 +38,7 @@ interface How {
 
 let cluster: GuardedCluster;
 let port: number;
+const answers: [path: string, status: number, text: string][] = [];
 const agents = new Map<string, http.Agent>();
 
 function agentOf(name: string): http.Agent {
@@ -55,7 +57,14 @@ async function send(path: string, body: string, { as = 'cert:app', ...how }: How
     headers: { 'content-type': 'application/json', ...how.headers },
   });
   const [response] = (await once(request.end(body), 'response')) as [http.IncomingMessage];
-  return { status: response.statusCode, headers: response.headers, text: await text(response) };
+  const answer = {
+    status: response.statusCode!,
+    headers: response.headers,
+    text: await text(response),
+  };
+  if (CALLS.has(path) && request.method === 'POST')
+    answers.push([path, answer.status, answer.text]);
+  return answer;
 }
 
 async function call(name: string, body: object | string, how?: How) {
@@ -87,6 +96,11 @@ beforeAll(async () => {
   ]);
 });
 
+afterEach(() => {
+  for (const [path, status, json] of answers.splice(0))
+    expect(misfitsOf(path, status, JSON.parse(json)), `${path}: ${json}`).toEqual([]);
+});
+
 afterAll(async () => {
   for (const agent of agents.values()) agent.destroy();
   await cluster.remove();
@@ -116,10 +130,59 @@ test('books once, answers a refusal with 200, and reads what --json prints', asy
   expect((await book({ ...post, amount: '0' })).body.results).toMatchObject([{ ok: true }]);
 });
 
+test('refuses a payment without an amount, and leaves its id usable', async () => {
+  expect(await book({ ...PAYMENT, id: '3' })).toMatchObject({
+    status: 400,
+    body: { message: expect.stringContaining('transfers[0].amount: not given'), nothingDone: true },
+  });
+  expect((await book({ ...PAYMENT, id: '3', amount: '1' })).body.results[0].status).toBe('created');
+});
+
+test('says ok for each member of a chain that is booked as it was sent, and for no other', async () => {
+  await cluster.grant('cert:writes', 'writer');
+  const pay = (id: number, flags = 0, amount = '5') => ({ ...PAYMENT, id: `${id}`, amount, flags });
+  const results = async (...transfers: object[]) =>
+    (await call('CreateTransfers', { transfers }, { as: 'cert:writes' })).body.results;
+  const oks = async (...transfers: object[]) =>
+    (await results(...transfers)).map(({ ok }: { ok: boolean }) => ok);
+  const post = { id: '12', pendingId: '11', amount: '4', flags: 4 + 1 };
+  const noted = { ...pay(13), note: { text: 'Rent' } };
+  const booked = [pay(10, 1), pay(11, 1 + 2), post, noted];
+  const first = await results(...booked);
+  const later = { status: 'linked_event_failed', chainExists: true, ok: true };
+  expect(await results(...booked)).toEqual([
+    { ...first[0], status: 'exists' },
+    ...first.slice(1).map(({ timestamp }: { timestamp: string }) => ({ ...later, timestamp })),
+  ]);
+  expect(await oks(pay(10, 1), pay(14))).toEqual([true, false]);
+  expect(await oks(pay(10, 1), pay(11, 1 + 2, '6'), post, noted)).toEqual([
+    true,
+    false,
+    true,
+    true,
+  ]);
+  expect(await oks(noted, pay(15, 1), { ...pay(16), code: 0 })).toEqual([true, false, false]);
+  expect(await oks(pay(17, 1), noted)).toEqual([false, true]);
+
+  const client = connect(onTestFinished, cluster.addresses);
+  const accounts = (...ids: bigint[]) => chain(ids.map((id) => ({ id, ledger: 978, code: 1 })));
+  const transfer = { debitAccountId: 1n, creditAccountId: BIG, amount: 1n, ledger: 978, code: 1 };
+  const transfers = chain([20n, 21n].map((id) => ({ ...transfer, id })));
+  for (const status of ['created', 'linked_event_failed']) {
+    const both = [{ ok: true }, { status, ok: true }];
+    expect(await client.createTransfers(transfers)).toMatchObject(both);
+    expect(await client.createAccounts(accounts(20n, 21n))).toMatchObject(both);
+  }
+  expect(await client.createAccounts(accounts(20n, 22n))).toMatchObject([
+    { ok: true },
+    { ok: false },
+  ]);
+});
+
 test('reads in pages', async () => {
   const first = (await call('QueryAccounts', { limit: 1 })).body;
   const second = (await call('QueryAccounts', { page_token: first.nextPageToken })).body;
-  expect([first.accounts.length, second.accounts.length, second.nextPageToken]).toEqual([1, 1, '']);
+  expect([first.accounts.length, second.accounts.length, second.nextPageToken]).toEqual([1, 3, '']);
   expect(second.accounts[0].id).not.toBe(first.accounts[0].id);
 });
 
@@ -151,6 +214,41 @@ test('lends to a borrower, with a note that stays text', async () => {
   expect(transfers[0].transfer.note).toEqual({ ...note, valueDay: '2026-01-01' });
 });
 
+test("answers the rest of the bank's calls about an instalment loan", async () => {
+  const bank = async (name: string, fields: object) => {
+    const { body } = await call(`/v1/Bank/${name}`, fields, { as: 'local' });
+    expect(body, name).toMatchObject({ ok: true });
+    return body;
+  };
+  await cluster.grant('local', 'lender', { ledgers: [BANK_LEDGER] });
+  const [ledger, day] = [BANK_LEDGER, '2026-01-01'];
+  const loan = { ledger, borrower: '8', loan: 1 };
+  const schedule = { principal: '100000', count: 6, every: '1m' };
+  await bank('PreviewSchedule', {
+    schedule: { ...schedule, startDay: day },
+    rate: '10%',
+    dayCount: 'ACT/360',
+  });
+  const { accounts } = await bank('OpenLoan', { ...loan, product: 1, schedule });
+  await bank('Draw', { ...loan, id: '1010', amount: '100000' });
+  await bank('CloseDay', { ledger, day });
+  await bank('ChargeFee', { ...loan, id: '1011', amount: '100' });
+  await bank('Repay', { ...loan, id: '1012', amount: '500' });
+  await bank('ReverseRepayment', { ...loan, id: '1013', repaymentId: '1012' });
+  await bank('Correct', { ...loan, id: '1014', kind: 'repayment', day, amount: '100' });
+  await bank('SetLimit', { ledger, borrower: '7', id: '1015', limit: '6000' });
+  await bank('WriteOff', { ...loan, id: '1016' });
+  await bank('ClaimName', { ledger, accountId: accounts.current, name: 'LN-00008' });
+  await bank('ResolveNames', { ledger, names: ['LN00008'], accountIds: [accounts.current] });
+  expect((await bank('GetLoan', loan)).loan.scheduleTerms.balloon).toBe('0');
+  await bank('ListInstitutions', {});
+  await bank('GetDay', { ledger, day });
+  for (const kind of ['balance_sheet', 'profit_and_loss'])
+    await bank('GetReport', { ledger, kind });
+  await bank('ListLoans', { ledger, borrower: '8' });
+  for (const name of ['GetInstitution', 'ListDays', 'GetLoanBook']) await bank(name, { ledger });
+});
+
 test('takes every call to the gate, which knows certificates, tokens and roles', async () => {
   for (const path of CALLS.keys()) {
     expect([path, await call(path, {}, { as: 'cert:stranger' })]).toMatchObject([
@@ -180,7 +278,11 @@ test('takes every call to the gate, which knows certificates, tokens and roles',
 test("holds a caller to its grant's rate and connections, with Retry-After", async () => {
   const busy = { status: 429, headers: { 'retry-after': '1' }, body: { code: 'overloaded' } };
   await cluster.grant('cert:slow', 'writer', { transfersPerSecond: 1 });
-  const transfers = Array.from({ length: 100 }, (_, i) => ({ ...PAYMENT, id: `${100 + i}` }));
+  const transfers = Array.from({ length: 100 }, (_, i) => ({
+    ...PAYMENT,
+    amount: '0',
+    id: `${100 + i}`,
+  }));
   await call('CreateTransfers', { transfers }, { as: 'cert:slow' });
   expect(await call('CreateTransfers', { transfers }, { as: 'cert:slow' })).toMatchObject(busy);
 

@@ -44,6 +44,7 @@ describe('responses that protobufjs decodes', () => {
           results: results.map((item) => ({
             status: item.status | 0,
             timestamp: item.timestamp.toString(),
+            chainExists: false,
             debitAccount: null,
             creditAccount: null,
           })),
@@ -77,6 +78,7 @@ describe('responses that protobufjs decodes', () => {
             results: results.map((item) => ({
               status: item.status | 0,
               timestamp: item.timestamp.toString(),
+              chainExists: false,
               debitAccount:
                 item.sides & ResultFlag.debitBalances ? balances(item.balances, 0) : null,
               creditAccount:

@@ -10,14 +10,23 @@ import { BALANCES_BYTES_MAX, writeBalances } from './records.ts';
 import { Writer } from './writer.ts';
 
 const LIST_TAG = 0x0a;
-/** A status has up to 11 bytes with its tag, a timestamp 9. */
+/** A status has up to 11 bytes with its tag or with `chain_exists`, a timestamp 9. */
 const RESULT_BYTES_MAX = 3 + 11 + 9;
 const RESULT_WITH_BALANCES_BYTES_MAX = RESULT_BYTES_MAX + 2 * BALANCES_BYTES_MAX;
 /** The number of a message has 32 bits, and a tag. */
 const MESSAGE_BYTES_MAX = 6;
 const MESSAGE_TAG = 0x10;
 const MESSAGES_TAG = 0x1a;
-const ResultTag = { status: 0x08, timestamp: 0x11, debitAccount: 0x1a, creditAccount: 0x22 };
+const ResultTag = {
+  status: 0x08,
+  timestamp: 0x11,
+  debitAccount: 0x1a,
+  creditAccount: 0x22,
+  chainExists: 0x28,
+} as const;
+
+/** Stands in a result for `linked_event_failed` with `chain_exists`. No unit gives this status. */
+export const CHAIN_EXISTS = 0x7fff_ffff;
 
 /** Writes a CreateAccountsResponse of results that have RESULT_WORDS each. */
 export function encodeAccountResults(results: Uint32Array): Buffer {
@@ -87,6 +96,8 @@ function writeOutcome(writer: Writer, results: Uint32Array, base: number): void 
   if (status === 0 || (status >= 0x8000_0000 && status !== AccountStatus.created)) {
     throw new Error(`codec: status ${status} is not for clients`);
   }
-  writer.enumValue(ResultTag.status, status);
+  const isRetry = status === CHAIN_EXISTS;
+  writer.enumValue(ResultTag.status, isRetry ? AccountStatus.linked_event_failed : status);
   writer.fixed64(ResultTag.timestamp, results, base + ResultWord.timestamp);
+  if (isRetry) writer.uint32(ResultTag.chainExists, 1);
 }

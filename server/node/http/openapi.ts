@@ -155,7 +155,10 @@ class Components {
       ({ jsonName }) => jsonName,
     );
     if (!isInput && statusOf(message) !== undefined) {
-      properties.ok = { type: 'boolean', description: 'False if `status` is a refusal.' };
+      properties.ok = {
+        type: 'boolean',
+        description: 'True if it is done, now or by an earlier try.',
+      };
       required.push('ok');
     }
     this.schemas[name] = {

@@ -1,7 +1,16 @@
 import type { DescField, DescMessage } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
-import { type Form, fieldsOf, formOf, perMessage, SUCCESSES, statusOf, wordOf } from './forms.ts';
+import {
+  type Form,
+  fieldsOf,
+  formOf,
+  numberFormOf,
+  perMessage,
+  SUCCESSES,
+  statusOf,
+  wordOf,
+} from './forms.ts';
 
 type Value = string | number | boolean | object;
 
@@ -20,9 +29,13 @@ export function responseOf(schema: DescMessage, bytes: Uint8Array): string {
   return JSON.stringify(messageOf(schema, bytes));
 }
 
-/** Tells whether a response has this field also at its default value. A note has only what was given. */
+/**
+ * Tells whether a response has this field also at its default value. A note has only what was given,
+ * and `ok` says what most readers need to know of `chain_exists`.
+ */
 export function isAlwaysSent(field: DescField): boolean {
-  return field.presence === FeatureSet_FieldPresence.IMPLICIT && field.parent.name !== 'Note';
+  const isRare = field.parent.name === 'Note' || field.name === 'chain_exists';
+  return field.presence === FeatureSet_FieldPresence.IMPLICIT && !isRare;
 }
 
 function messageOf(schema: DescMessage, bytes: Uint8Array): object {
@@ -38,7 +51,8 @@ function messageOf(schema: DescMessage, bytes: Uint8Array): object {
     if (field === undefined) reader.skip(wireType, number);
     else json[field.jsonName] = withValue(json[field.jsonName], field, reader, wireType);
   }
-  if (status !== undefined) json.ok = SUCCESSES.includes(json[status.jsonName] as string);
+  if (status !== undefined)
+    json.ok = SUCCESSES.includes(json[status.jsonName] as string) || json.chainExists === true;
   return json;
 }
 
@@ -103,7 +117,9 @@ function defaultOf(field: DescField): Value {
 }
 
 function plainDefaultOf(field: DescField): Value {
-  return field.enum === undefined ? DEFAULTS[formOf(field)] : wordOf(field.enum.value[0]!);
+  return field.enum === undefined
+    ? DEFAULTS[numberFormOf(field) ?? formOf(field)]
+    : wordOf(field.enum.value[0]!);
 }
 
 function bufferFrom(reader: BinaryReader): Buffer {

@@ -10,6 +10,7 @@ import {
   CreateTransfersRequestSchema,
   CreateTransfersResponseSchema,
   LookupTransfersResponseSchema,
+  NoteSchema,
   PendingState,
   QueryTransfersRequestSchema,
   QueryTransfersResponseSchema,
@@ -21,13 +22,16 @@ import { CALLS } from './calls.ts';
 import { openApiDocument } from './openapi.ts';
 import { requestOf } from './request.ts';
 import { responseOf } from './response.ts';
+import { misfitsOf } from './testing/document.ts';
 
 const read = <Schema extends DescMessage>(schema: Schema, json: string) =>
   fromBinary(schema, requestOf(schema, Buffer.from(json)));
 const transfers = (fields: string | Buffer) =>
   requestOf(
     CreateTransfersRequestSchema,
-    Buffer.concat(['{"transfers": [{}, {', fields, '}]}'].map((part) => Buffer.from(part))),
+    Buffer.concat(
+      ['{"transfers": [{"amount": "1"}, {', fields, '}]}'].map((part) => Buffer.from(part)),
+    ),
   );
 
 describe('a request', () => {
@@ -59,6 +63,19 @@ describe('a request', () => {
   it('keeps a post of "0" apart from a post without an amount', () => {
     expect(decodeCreateTransfers(transfers('"flags": 4, "amount": "0"')).count).toBe(2);
     expect(() => decodeCreateTransfers(transfers('"flags": 4'))).toThrow('[1].amount: not given');
+  });
+
+  it.each([
+    ['a plain transfer', 0, false],
+    ['a hold', 2, false],
+    ['a sweep', 16, false],
+    ['a sweep that closes', 2 + 16 + 64, false],
+    ['a void', 8, true],
+    ['a closing transfer', 2 + 64, true],
+    ['a block', 2 + 1024, true],
+  ])('without an amount, as %s', (_, flags, isTaken) => {
+    const send = expect(() => transfers(`"flags": ${flags}`));
+    (isTaken ? send.not : send).toThrow('transfers[1].amount: not given');
   });
 
   it('keeps a condition of 0 apart from none', () => {
@@ -109,7 +126,7 @@ describe('a request', () => {
 
   it('may have one string as long as a body', () => {
     const text = '\\"'.repeat(500_000);
-    expect(read(TransferSchema, `{"note": {"text": "${text}"}}`).note?.text).toHaveLength(500_000);
+    expect(read(NoteSchema, `{"text": "${text}"}`).text).toHaveLength(500_000);
   });
 
   it('is translated or refused as invalid, whatever its values', () => {
@@ -143,10 +160,25 @@ describe('a response', () => {
     });
   });
 
+  it.each([...CALLS])(
+    'of %s fits the OpenAPI document when no field is set',
+    (path, { output }) => {
+      const hollow = (schema: DescMessage): Record<string, unknown> =>
+        Object.fromEntries(
+          schema.fields.flatMap(({ localName, message, fieldKind, oneof }) => {
+            if (message === undefined || oneof !== undefined) return [];
+            return [[localName, fieldKind === 'list' ? [hollow(message)] : hollow(message)]];
+          }),
+        );
+      const json = responseOf(output, toBinary(output, create(output, hollow(output))));
+      expect(misfitsOf(path, 200, JSON.parse(json))).toEqual([]);
+    },
+  );
+
   it("keeps users' text as it is, and only the fields that a note has", () => {
     const note =
       '{"text":"\ufeff=1+1 <script> 房租\\n\\u001b","metadata":{"__proto__":"","k":"v"}}';
-    const bytes = requestOf(TransferSchema, Buffer.from(`{"note": ${note}}`));
+    const bytes = requestOf(TransferSchema, Buffer.from(`{"amount": "1", "note": ${note}}`));
     expect(responseOf(TransferSchema, bytes)).toContain(`"note":${note}`);
   });
 

@@ -130,6 +130,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     ...unaryHandlers(doors, gateway, allowances, slab, onDefect),
     SubmitTransfers: (call: ServerDuplexStream<Buffer, Buffer>) => {
       new SubmitStream(call, {
+        lookups: gateway,
         slab,
         slotOwners: owners,
         door: doors.writes,

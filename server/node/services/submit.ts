@@ -21,6 +21,7 @@ import type { Allowance, Allowances } from '../access/allowance.ts';
 import { withBlocksLogged } from '../access/block-log.ts';
 import type { Caller } from '../access/caller.ts';
 import { isRefusal } from '../access/refusals.ts';
+import { type Lookups, withChainRetries } from './chain-retries.ts';
 import { askerOf, type Door } from './doors.ts';
 import { joinMessages } from './frames.ts';
 import { callerOf } from './gate.ts';
@@ -70,6 +71,7 @@ interface Request {
 }
 
 export interface SubmitDeps {
+  readonly lookups: Lookups;
   readonly slab: Slab;
   readonly slotOwners: Uint16Array;
   readonly door: Door;
@@ -283,9 +285,13 @@ export class SubmitStream {
       const gateway = begunBy ?? this.#caller.gateway();
       const done: GatewayDone = (error, words) => this.#answered(request, gateway, error, words);
       const isBundle = isShared(request);
-      request.handle = withBlocksLogged(this.#caller, records, count, done, (then) =>
-        gateway.createTransfers(records, count, balances, then, isBundle, members.length),
-      );
+      const create = (finish: GatewayDone) =>
+        withBlocksLogged(this.#caller, records, count, finish, (then) =>
+          gateway.createTransfers(records, count, balances, then, isBundle, members.length),
+        );
+      request.handle = isBundle
+        ? create(done)
+        : withChainRetries(this.#deps.lookups, 'lookupTransfers', { records, count }, done, create);
     } catch (error) {
       if (!isRefusal(error)) throw error;
       this.#refuse(error);

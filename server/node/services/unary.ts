@@ -41,6 +41,7 @@ import { readStatements } from '../../core/gateway/statements.ts';
 import type { Allowances } from '../access/allowance.ts';
 import { withBlocksLogged } from '../access/block-log.ts';
 import type { Caller } from '../access/caller.ts';
+import { type Lookups, withChainRetries } from './chain-retries.ts';
 import { askerOf, type Door, type Doors } from './doors.ts';
 import { callerOf } from './gate.ts';
 import { ANSWER_BYTES_MAX } from './limits.ts';
@@ -56,7 +57,7 @@ type NoteReader = Pick<Gateway, 'readNotes'>;
 
 export function unaryHandlers(
   doors: Doors,
-  gateway: NoteReader,
+  gateway: NoteReader & Lookups,
   allowances: Allowances,
   slab: Slab,
   report: Report,
@@ -64,19 +65,22 @@ export function unaryHandlers(
   return {
     CreateAccounts: handler(doors.writes, report, (request, reply, caller) => {
       const { records, count } = decodeCreateAccounts(request);
-      return caller
-        .gateway()
-        .createAccounts(records, count, answerWith(reply, encodeAccountResults));
+      const answer = answerWith(reply, encodeAccountResults);
+      return withChainRetries(gateway, 'lookupAccounts', { records, count }, answer, (done) =>
+        caller.gateway().createAccounts(records, count, done),
+      );
     }),
     CreateTransfers: handler(doors.writes, report, (request, reply, caller) => {
       const allowance = allowances.of(caller);
       allowance?.check();
       const { records, count, balances } = decodeCreateTransfers(request, slab);
       allowance?.take(count);
-      const encode = (words: Uint32Array) => encodeTransferResults(words, balances);
-      const gateway = caller.gateway();
-      return withBlocksLogged(caller, records, count, answerWith(reply, encode), (done) =>
-        gateway.createTransfers(records, count, balances, done),
+      const answer = answerWith(reply, (words) => encodeTransferResults(words, balances));
+      const own = caller.gateway();
+      return withChainRetries(gateway, 'lookupTransfers', { records, count }, answer, (done) =>
+        withBlocksLogged(caller, records, count, done, (then) =>
+          own.createTransfers(records, count, balances, then),
+        ),
       );
     }),
     LookupAccounts: handler(doors.reads, report, (request, reply, caller) => {
