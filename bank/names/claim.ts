@@ -14,6 +14,7 @@ import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { BankError, refused } from '../basics/error.ts';
 import { tooOldFor } from '../basics/too-old.ts';
 import { claimId, claimsInForce, keyOf, type NamedAccount } from './claims.ts';
+import { assertNoMistypedIban } from './mistyped.ts';
 import { parseName } from './name.ts';
 
 export interface Claim {
@@ -46,6 +47,7 @@ export async function claimName(
   let held = await holder();
   let isNew = false;
   if (held === undefined) {
+    assertNoMistypedIban('name', claim.name, name);
     await assertNoId(client, name, ledger, accountId);
     const names = await namesAccount(client, ledger);
     const transfer = {

@@ -49,14 +49,19 @@ export function parseName(field: string, text: string): string {
     throw refuse(
       `an IBAN of ${country} has ${length} characters, and this has ${name.length}; look for one that is missing or doubled`,
     );
+  if (!isValidIban(name))
+    throw refuse(
+      'the check digits of this IBAN are wrong; look for a mistyped or swapped character',
+    );
+  return name;
+}
+
+export function isValidIban(name: string): boolean {
+  if (!isIban(name) || name.length !== IBAN_LENGTHS.get(name.slice(0, 2))) return false;
   const digits = (name.slice(4) + name.slice(0, 4)).replace(
     /[A-Z]/g,
     (letter) => `${Number.parseInt(letter, 36)}`,
   );
   // 00, 01 and 99 leave the same remainders as 97, 98 and 02, but are never given out.
-  if (BigInt(digits) % 97n !== 1n || /^..(00|01|99)/.test(name))
-    throw refuse(
-      'the check digits of this IBAN are wrong; look for a mistyped or swapped character',
-    );
-  return name;
+  return BigInt(digits) % 97n === 1n && !/^..(00|01|99)/.test(name);
 }

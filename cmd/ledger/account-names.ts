@@ -29,7 +29,9 @@ export function register(account: Command): void {
     (text: string, words: string[], flags: Flags) => {
       const arg = parseAccount('account', text);
       // An IBAN that is pasted without quotes comes in groups.
-      const name = parseName('name', words.join(' ').replace(/^name:/i, ''));
+      const name = words.join(' ').replace(/^name:/i, '');
+      // This refuses a bad name before any server is asked. The claim needs it as it was typed.
+      parseName('name', name);
       return withClient(flags, (client) => claim(client, arg, name, flags));
     },
   );
@@ -51,12 +53,13 @@ async function ledgerOf(client: EvenkeelClient, { ledger }: Flags): Promise<numb
 async function claim(
   client: EvenkeelClient,
   arg: AccountArg,
-  name: string,
+  typed: string,
   flags: Flags,
 ): Promise<void> {
   const ledger = await ledgerOf(client, flags);
   const accountId = await accountIdOf(client, arg, ledger);
-  const { isNew, ...named } = await claimName(client, { name, accountId, ledger });
+  const { isNew, ...named } = await claimName(client, { name: typed, accountId, ledger });
+  const { name } = named;
   const status = isNew ? 'created' : 'exists';
   const use = /^\d+$/.test(name) ? `; in commands write it as name:${name}` : '';
   console.log(

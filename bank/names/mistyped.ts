@@ -1,0 +1,46 @@
+// A slip in an IBAN's first four characters makes it look like an account number, which has no check.
+import { BankError } from '../basics/error.ts';
+import { isIban, isValidIban } from './name.ts';
+
+const CHARACTERS = Array.from('ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789');
+const LOOKALIKES = ['O0', 'I1', 'L1', 'Z2', 'S5', 'G6', 'B8'];
+const PRINTED = /^\s*\w{3,5}(?:\s\w{4}){2,}(?:\s\w{1,3})?\s*$/;
+
+/**
+ * Throws `bad_input` if a name that is about to be claimed was probably meant as an IBAN. One in 97
+ * numbers passes an IBAN's check by chance, so a wrong, extra or missing character counts as a slip
+ * only if the text has a letter, and is written in groups of four.
+ */
+export function assertNoMistypedIban(field: string, text: string, name: string): void {
+  if (isIban(name)) return;
+  const typed = text.normalize('NFKC');
+  const isPrinted = PRINTED.test(typed) && /[A-Z]/.test(name.slice(0, 4));
+  const meant = [withoutLookalikes(name), ...swapsOf(name), ...(isPrinted ? editsOf(name) : [])];
+  if (!/^\s*IBAN[\s:]/i.test(typed) && !meant.some(isValidIban)) return;
+  throw new BankError(
+    'bad_input',
+    `${field}: this looks like an IBAN, but does not begin with a country and two digits; look for a mistyped character, such as O for 0, or write an account number without spaces`,
+  );
+}
+
+/** An IBAN begins with two letters and two digits. */
+function withoutLookalikes(name: string): string {
+  return name.replace(/./g, (character, at: number) => {
+    const pair = LOOKALIKES.find((one) => one.includes(character));
+    return at >= 4 || pair === undefined ? character : pair[at < 2 ? 0 : 1]!;
+  });
+}
+
+function swapsOf(name: string): string[] {
+  return [0, 1, 2, 3].map(
+    (at) => name.slice(0, at) + name[at + 1]! + name[at]! + name.slice(at + 2),
+  );
+}
+
+function editsOf(name: string): string[] {
+  return [0, 1, 2, 3].flatMap((at) => {
+    const [head, tail] = [name.slice(0, at), name.slice(at)];
+    const changed = CHARACTERS.flatMap((one) => [head + one + tail, head + one + tail.slice(1)]);
+    return [head + tail.slice(1), ...changed];
+  });
+}
