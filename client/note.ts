@@ -6,6 +6,7 @@ import {
   NOTE_CHARACTERS_MAX,
   NOTE_PAIRS_MAX,
   NoteRefusal,
+  storedPartyAccount,
 } from '../proto/note.ts';
 
 /**
@@ -20,7 +21,7 @@ export interface Note {
   readonly text?: string | undefined;
   /** The name of the other party, at most 140 characters. */
   readonly partyName?: string | undefined;
-  /** The IBAN or account number of the other party, at most 34 characters. */
+  /** The IBAN or account number of the other party, at most 34 characters. A longer one loses its spaces. */
   readonly partyAccount?: string | undefined;
   /** At most 8 pairs. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
@@ -69,8 +70,9 @@ export function noteProblem(note: Note): NoteProblem | null {
   }
   let bytes = 0;
   for (const field of NOTE_TEXTS) {
-    const value = note[field];
+    let value = note[field];
     if (value === undefined) continue;
+    if (field === 'partyAccount' && typeof value === 'string') value = storedPartyAccount(value);
     const text = textProblem(value, NOTE_CHARACTERS_MAX[field]);
     if (text !== null) return { field, text };
     bytes += Buffer.byteLength(value);

@@ -14,6 +14,13 @@ export const NOTE_PAIRS_MAX = 8;
 /** All texts, keys and values of a note together have at most so many bytes of UTF-8. */
 export const NOTE_BYTES_MAX = 1_024;
 
+/** An IBAN is printed in groups of four. If it is too long in that form, it is stored without spaces. */
+export function storedPartyAccount(text: string): string {
+  return Array.from(text).length > NOTE_CHARACTERS_MAX.partyAccount
+    ? text.replace(/\p{Zs}/gu, '')
+    : text;
+}
+
 /**
  * False for control characters, for those that break a line or override the direction of writing,
  * and for what XML can't hold.

@@ -281,7 +281,8 @@ export type Note = Message<"evenkeel.v1.Note"> & {
   partyName: string;
 
   /**
-   * The IBAN or account number of the other party, at most 34 characters.
+   * The IBAN or account number of the other party, at most 34 characters. A longer one is stored without its
+   * spaces, if it fits then.
    *
    * @generated from field: string party_account = 4;
    */

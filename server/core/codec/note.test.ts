@@ -184,3 +184,18 @@ it('bounds the reads with notes', () => {
   expect(() => query({ reference: 'a'.repeat(36) })).toThrow('reference: 36 characters');
   expect(() => query({ reference: '' })).toThrow('reference: empty matches nothing');
 });
+
+it.each([
+  ['MT84 MALT 0110 0001 2345 MTLC AST0 01S', 'MT84MALT011000012345MTLCAST001S'],
+  ['MT84\u00a0MALT\u202f0110 0001 2345 MTLC AST0 01S', 'MT84MALT011000012345MTLCAST001S'],
+  ['DE02 1203 0000 0000 2020 51', 'DE02 1203 0000 0000 2020 51'],
+  [`${'ü'.repeat(32)} 1`, `${'ü'.repeat(32)} 1`],
+])('stores the account %s as %s', (given, partyAccount) => {
+  const note = { text: 'a b', partyAccount: given, metadata: { k: 'v' } };
+  expect(shown(packed(request([note])))).toEqual({ ...note, partyAccount });
+});
+
+it('refuses an account that is too long without its spaces too', () => {
+  const partyAccount = '12345 '.repeat(7);
+  expect(() => packed(request([{ partyAccount }]))).toThrow('note.party_account: 35 characters');
+});

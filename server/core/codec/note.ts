@@ -15,6 +15,7 @@ import {
   NOTE_CHARACTERS_MAX,
   NOTE_PAIRS_MAX,
   NoteRefusal,
+  storedPartyAccount,
 } from '../../../proto/note.ts';
 import { isArchived } from '../reads/notes.ts';
 import { fieldsOf } from './messages.ts';
@@ -24,7 +25,9 @@ import type { Writer } from './writer.ts';
 /** The texts are fields 1 to 4. */
 const { reference, text, partyName, partyAccount } = NOTE_CHARACTERS_MAX;
 const CHARACTERS_MAX = [reference, text, partyName, partyAccount];
+const ACCOUNT_RANGE = 2 * (CHARACTERS_MAX.length - 1);
 const Tag = {
+  partyAccount: 0x22,
   metadata: 0x2a,
   valueDay: 0x32,
   erased: 0x38,
@@ -52,6 +55,8 @@ export class NotePacker {
   length = 0;
   /** Start and end in the request of each text, and then of the key and the value of each pair. */
   readonly #ranges = new Uint32Array(2 * CHARACTERS_MAX.length + 4 * NOTE_PAIRS_MAX);
+  /** The party's account is read from these bytes instead of the request if it was long. */
+  #account: Uint8Array | null = null;
 
   /** Gives the records with the notes behind them. */
   behind(records: Uint32Array, memory: Uint32Array): Uint32Array {
@@ -70,13 +75,15 @@ export class NotePacker {
     const ranges = this.#ranges;
     const firstPair = 2 * CHARACTERS_MAX.length;
     for (let at = 0; at < firstPair; at += 1) ranges[at] = 0;
+    this.#account = null;
     const outerEnd = reader.enter('note', NOTE.names);
     let end = firstPair;
     let valueDay = 0;
     while (reader.pos < reader.end) {
       const tag = reader.tag();
       const field = (tag >>> 3) - 1;
-      if ((tag & 7) === 2 && field >= 0 && field < CHARACTERS_MAX.length) {
+      if (tag === Tag.partyAccount) this.#readAccount(reader);
+      else if ((tag & 7) === 2 && field >= 0 && field < CHARACTERS_MAX.length) {
         this.#readText(reader, 2 * field, CHARACTERS_MAX[field]!);
       } else if (tag === Tag.metadata) {
         if (end === ranges.length) reader.fail(NoteRefusal.pairs);
@@ -99,6 +106,21 @@ export class NotePacker {
     this.#ranges[range] = reader.pos;
     this.#ranges[range + 1] = end;
     checkText(reader, end, charactersMax);
+  }
+
+  #readAccount(reader: Reader): void {
+    this.#readText(reader, ACCOUNT_RANGE, Number.POSITIVE_INFINITY);
+    const start = this.#ranges[ACCOUNT_RANGE]!;
+    this.#account = null;
+    if (reader.pos - start <= partyAccount) return;
+    const given = new TextDecoder('utf-8', { ignoreBOM: true }).decode(
+      reader.bytes.subarray(start, reader.pos),
+    );
+    const stored = storedPartyAccount(given);
+    const count = Array.from(stored).length;
+    if (count > partyAccount) reader.fail(NoteRefusal.characters(count, partyAccount));
+    this.#account = new TextEncoder().encode(stored);
+    this.#ranges.set([0, this.#account.length], ACCOUNT_RANGE);
   }
 
   /** Reads a pair into the ranges at `at`, and moves it to its place in the order of the keys. */
@@ -138,8 +160,9 @@ export class NotePacker {
     const start = (at + NoteWord.content) * WORD_BYTES;
     let pos = start;
     for (let range = 0; range < firstPair; range += 2) {
+      const source = range === ACCOUNT_RANGE ? (this.#account ?? request) : request;
       if (ranges[range] !== ranges[range + 1])
-        pos = this.#put(pos, 0x0a + 4 * range, request, range);
+        pos = this.#put(pos, 0x0a + 4 * range, source, range);
     }
     for (let range = firstPair; range < end; range += 4) {
       pos = this.#putHead(
