@@ -9,12 +9,14 @@ type Every = Pick<Timing, 'every' | 'step'>;
 
 /** Reads `1m` or `14d`. The agreement checks the range. */
 export function parseEvery(field: string, text: string): Every {
-  const [, count, unit] = /^(\d{1,9}) ?(m|months?|d|days?)$/.exec(text.trim().toLowerCase()) ?? [];
+  const [, count, unit] =
+    /^(\d{1,9}) ?(m|mo|months?|w|weeks?|d|days?)$/.exec(text.trim().toLowerCase()) ?? [];
+  if (unit?.[0] === 'w') return { every: 7 * Number(count), step: 'days' };
   if (unit !== undefined)
     return { every: Number(count), step: unit[0] === 'm' ? 'months' : 'days' };
   throw new BankError(
     'bad_input',
-    `${field}: ${JSON.stringify(text)} is not a number of months or days; write it as 1m or 14d`,
+    `${field}: ${JSON.stringify(text)} is not a number of months, weeks or days; write it as 1mo, 2w or 14d`,
   );
 }
 

@@ -36,7 +36,7 @@ export function withShape(command: Command): Command {
 export const COUNT = ['--count <n>', `the number of instalments, 1 to ${INSTALMENTS_MAX}`] as const;
 export const EVERY = [
   '--every <time>',
-  'the months or days between them, such as 1m or 14d',
+  'the time between them, such as 1mo (or 1m), 2w or 14d',
 ] as const;
 
 export function scheduleOf(flags: ScheduleFlags): NewSchedule {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { endOf, isEndOf, parseEnd } from './block-end.ts';
+import { endOf, isEndOf, minutesWarning, parseEnd } from './block-end.ts';
 
 const NOW_MS = Date.parse('2027-01-30T12:00:00.250Z');
 const NOW_NS = BigInt(NOW_MS) * 1_000_000n;
@@ -18,6 +18,27 @@ it('takes a duration in days, or no end', () => {
 });
 
 it.each([
+  ['6m', '2027-01-30T12:06:00.250Z'],
+  ['6min', '2027-01-30T12:06:00.250Z'],
+  ['2w', '2027-02-13T12:00:00.250Z'],
+  ['6mo', '2027-07-30T12:00:00.250Z'],
+  ['1mo', '2027-02-28T12:00:00.250Z'],
+  ['13mo', '2028-02-29T12:00:00.250Z'],
+])('a block for %s ends at %s', (duration, end) => {
+  const { timeout } = parseEnd({ for: duration }, NOW_MS);
+  expect(new Date(NOW_MS + timeout * 1_000).toISOString()).toBe(end);
+});
+
+it('warns of a bare m, with the time at which the block ends', () => {
+  expect(minutesWarning({ for: '6m' }, NOW_NS)).toMatch(
+    /minutes.* 2027-01-30.12:00.* 6min .* 6mo /,
+  );
+  for (const duration of ['6min', '6mo'])
+    expect(minutesWarning({ for: duration }, NOW_NS)).toBeNull();
+});
+
+it.each([
+  [{ for: '9999999999mo' }, 'more than 136 years'],
   [{ until: '2027-01-29' }, 'is in the past'],
   [{ until: '2200-01-01' }, 'more than 136 years'],
   [{ for: '0s' }, '--for takes a time'],

@@ -25,7 +25,7 @@ import {
   parseAccount,
   withNameLedger,
 } from './account-arg.ts';
-import { type EndFlags, endOf, isEndOf, parseEnd } from './block-end.ts';
+import { type EndFlags, endOf, isEndOf, minutesWarning, parseEnd } from './block-end.ts';
 import { blockedText, isBlocked } from './block-text.ts';
 import { noAccount, refusalOf } from './refusal.ts';
 import { submit } from './transfer.ts';
@@ -53,7 +53,10 @@ export function register(program: Command): void {
     .requiredOption('--reason <text>', 'why it is blocked, in up to 140 characters')
     .option('--reference <text>', 'a case number that can be searched, of up to 35 characters')
     .option('--until <time>', 'end the block after this day (UTC) or time, such as 2027-01-31')
-    .option('--for <duration>', 'end the block after this long, such as 48h or 180d')
+    .option(
+      '--for <duration>',
+      'end the block after this long, such as 30min, 48h, 180d, 2w or 6mo',
+    )
     .option('--id <id>', `the block's id; ${ID_HELP}`);
   withConnection(withNameLedger(adding)).action(add);
   const lifting = command
@@ -92,6 +95,8 @@ async function add(text: string, flags: AddFlags): Promise<void> {
     const until = end === null ? 'until it is lifted' : `until ${timeText(end)}`;
     const line = `block ${formatId(blockId)}: ${result.status}, ${sidesText(sides)} of account ${formatId(accountId)} ${until}`;
     report(order, result, line, { sides, endTimestamp: end }, flags);
+    const warning = minutesWarning(flags, end);
+    if (warning !== null) console.error(warning);
   });
 }
 
