@@ -23,8 +23,8 @@ import { copyRecord, readSafeU64, readU64 } from '../words.ts';
 import type { AuditBatch, AuditCursor } from './source.ts';
 
 /**
- * The books have this after a cursor: of transfer rows and of events either all, or at least
- * `limit`.
+ * The books have this after a cursor: at least the transfer rows and events of the next `limit`
+ * records, or of those up to the next seal.
  */
 export interface BookedAfter {
   /** TRANSFER rows ascend by row timestamp. */

@@ -2,13 +2,17 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { AUDIT_RECORD_WORDS } from '../../../../ledger/audit-layout.ts';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
+import { CheckedFile } from '../file/checked-file.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { AuditReader } from './audit-reader.ts';
+import { StoredRows } from './stored-rows.ts';
 
 const UNIT = 2;
+const ROW_BYTES = 4 * AUDIT_RECORD_WORDS;
 const BEGINNING = { row: 0n, event: 0 };
 
 let folder: string;
@@ -44,4 +48,33 @@ test.each([
   const reader = new AuditReader(file);
   expect(() => reader.read(BEGINNING, 1_000)).toThrow(new RegExp(`table ${table}: .*row \\d`));
   reader.close();
+});
+
+test.each([
+  [300, 10],
+  [2, 3_000],
+])('%i seals of %i transfers each cost about one reading of the books', (seals, transfers) => {
+  const path = booksFile(folder, UNIT + 1);
+  prepareFile(path, UNIT + 1, 'c');
+  const [writer, maker] = [new BooksWriter(path, UNIT + 1), new FoldMaker(UNIT + 1)];
+  for (let i = 0; i < seals; i += 1)
+    writer.commit(maker.next({ accounts: i === 0 ? 5 : 0, transfers }));
+  writer.close();
+  const rows = vi.spyOn(StoredRows.prototype, 'within');
+  const queries = vi.spyOn(CheckedFile.prototype, 'reading');
+  onTestFinished(() => void vi.restoreAllMocks());
+  const reader = new AuditReader(path);
+  let batches = 0;
+  let records = 0;
+  for (let batch = reader.read(BEGINNING, 1_000); batch.records.length > 0; batches += 1) {
+    records += batch.records.length / AUDIT_RECORD_WORDS;
+    batch = reader.read(batch.cursor, 1_000);
+  }
+  reader.close();
+  const bytesOf = (results: readonly { value: unknown }[]): number =>
+    results.reduce((sum, { value }) => sum + (ArrayBuffer.isView(value) ? value.byteLength : 0), 0);
+  expect(records).toBe(5 + seals * (transfers + 1));
+  expect(bytesOf(rows.mock.results)).toBeLessThanOrEqual(1.01 * seals * transfers * ROW_BYTES);
+  // Only the query of events gives bytes. It may look a few rows ahead.
+  expect(bytesOf(queries.mock.results)).toBeLessThan(batches * 20 * ROW_BYTES);
 });

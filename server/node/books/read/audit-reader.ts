@@ -3,6 +3,7 @@ import type { Statement } from 'better-sqlite3';
 import type { StoredBase } from '../../../../ledger/audit/base.ts';
 import { mergeRecords } from '../../../../ledger/audit/merge.ts';
 import type { AuditBatch, AuditCursor, AuditSource } from '../../../../ledger/audit/source.ts';
+import { RECORD_KIND } from '../../../../ledger/audit-layout.ts';
 import type { Horizon } from '../../../../ledger/horizon.ts';
 import {
   EVENT_ROW_WORDS,
@@ -41,7 +42,7 @@ const SEALED_EVENT_WORDS = EVENT_ROW_WORDS + 1;
  * Events are few among transfers, so a read begins with this many and takes more only if they don't
  * reach far enough.
  */
-const FIRST_EVENTS = 64;
+const FIRST_EVENTS = 16;
 
 /**
  * The reader may be in any thread, beside the thread that writes the file. It throws `BooksDamage`
@@ -160,13 +161,27 @@ class OpenFile {
       const time = new Date(Number(base.horizon.time / 1_000_000n)).toISOString();
       throw new EvenkeelError('archived', `archived: the records up to ${time} are in the backup`);
     }
-    const rows = this.rows.within({ from: after.row + 1n, to: TIMESTAMP_MAX, limit });
-    const last = rows.length === 0 ? after.row : timeOf(rows, rows.length - TRANSFER_ROW_WORDS);
-    const requested = rows.length === 0 ? rows : this.#readRequested(after.row, last);
-    // The batch is full and ends with its last transfer, so later events belong to the next batch.
-    const until = rows.length < limit * TRANSFER_ROW_WORDS ? null : last;
-    const events = this.#readEvents(after.event, limit, until);
-    return mergeRecords(after, { rows, requested, events }, limit);
+    // A seal ends its batch, so rows are read only as far as the events have shown that there is none.
+    let events: Uint32Array = new Uint32Array(0);
+    const pieces: Uint32Array[] = [];
+    let [last, rowCount] = [after.row, 0];
+    for (let count = Math.min(limit, FIRST_EVENTS); ; count *= 4) {
+      const more = this.#readEventRows(after.event + events.length / EVENT_ROW_WORDS, count);
+      events = joinRows([events, more]);
+      const whole = wholeEvents(events);
+      const isAll = more.length < count * EVENT_ROW_WORDS;
+      const to = isAll && !whole.isSealed ? TIMESTAMP_MAX : whole.lastRow;
+      const piece = this.rows.within({ from: last + 1n, to, limit: limit - rowCount });
+      if (piece.length > 0) {
+        pieces.push(piece);
+        last = timeOf(piece, piece.length - TRANSFER_ROW_WORDS);
+        rowCount += piece.length / TRANSFER_ROW_WORDS;
+      }
+      if (!isAll && !whole.isSealed && rowCount + whole.count < limit) continue;
+      const rows = pieces.length === 1 ? pieces[0]! : joinRows(pieces);
+      const requested = rowCount === 0 ? rows : this.#readRequested(after.row, last);
+      return mergeRecords(after, { rows, requested, events: whole.rows }, limit);
+    }
   }
 
   #readRequested(after: bigint, through: bigint): Uint32Array {
@@ -178,30 +193,6 @@ class OpenFile {
       throw this.file.damage('requested_row', `row ${timestamp} fails its CRC-32`);
     });
     return joinRows(rows);
-  }
-
-  /**
-   * Reads `limit` whole events, or those up to the first one at or after the row `until`. With
-   * `until` null it reads up to the newest.
-   */
-  #readEvents(after: number, limit: number, until: bigint | null): Uint32Array {
-    const pieces: Uint32Array[] = [];
-    let missing = limit;
-    let next = after;
-    for (let count = Math.min(limit, FIRST_EVENTS); ; count *= 4) {
-      const rows = this.#readEventRows(next, count);
-      if (rows.length === 0) break;
-      pieces.push(rows);
-      next += rows.length / EVENT_ROW_WORDS;
-      for (let at = 0; at < rows.length; at += EVENT_ROW_WORDS) {
-        if (rows[at + EventRowWord.part] === rows[at + EventRowWord.parts]! - 1) missing -= 1;
-      }
-      const last = rows.length - EVENT_ROW_WORDS;
-      const isWhole = rows[last + EventRowWord.part] === rows[last + EventRowWord.parts]! - 1;
-      const isPast = until !== null && u64At(rows, last + EventRowWord.rowTimestamp) >= until;
-      if (isWhole && (isPast || missing <= 0)) break;
-    }
-    return joinRows(pieces);
   }
 
   #readEventRows(after: number, count: number): Uint32Array {
@@ -220,6 +211,27 @@ class OpenFile {
     }
     return rows;
   }
+}
+
+interface WholeEvents {
+  readonly rows: Uint32Array;
+  readonly count: number;
+  /** The last event comes after the transfer row with this timestamp. */
+  readonly lastRow: bigint;
+  readonly isSealed: boolean;
+}
+
+/** Gives the events of which all rows are here, up to the first seal. */
+function wholeEvents(rows: Uint32Array): WholeEvents {
+  let [end, count, isSealed] = [0, 0, false];
+  for (let at = 0; at < rows.length && !isSealed; at += EVENT_ROW_WORDS) {
+    if (rows[at + EventRowWord.part] !== rows[at + EventRowWord.parts]! - 1) continue;
+    isSealed = rows[end + EventRowWord.kind] === RECORD_KIND.seal;
+    end = at + EVENT_ROW_WORDS;
+    count += 1;
+  }
+  const lastRow = end === 0 ? 0n : u64At(rows, end - EVENT_ROW_WORDS + EventRowWord.rowTimestamp);
+  return { rows: rows.subarray(0, end), count, lastRow, isSealed };
 }
 
 function timeOf(rows: Uint32Array, at: number): bigint {
