@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { MisuseError } from './exit.ts';
 import { parseAmount, parseDuration, parseId, parseLedger } from './parse.ts';
 
@@ -29,6 +29,21 @@ describe('a ledger', () => {
 
   it("is, where several have a currency's code, the one with the currency's number", () => {
     expect(parseLedger([{ ...EUR, number: 11 }, EUR, { ...EUR, number: 1_978 }], 'eur')).toBe(EUR);
+  });
+
+  it('is meant by its currency if no other has that, and others are never left out silently', () => {
+    const warned = vi.spyOn(console, 'error').mockImplementation(() => {});
+    const bank = { number: 7_001, currency: 'minibank', scale: 2, currencyCode: 'EUR' };
+    const other = { number: 7_002, currency: 'maxibank-EUR', scale: 2 };
+    expect(parseLedger([POINTS, bank], 'eur')).toBe(bank);
+    expect(() => parseLedger([bank, other], 'EUR')).toThrow(
+      "'EUR' may be any of 7001 (minibank), 7002 (maxibank-EUR): give the number",
+    );
+    for (const text of ['978', 'minibank', 'EUR', 'EUR']) parseLedger([EUR, bank, other], text);
+    expect(warned.mock.calls).toEqual([
+      [expect.stringContaining('only ledger 978, and not 7001 (minibank), 7002 (maxibank-EUR)')],
+    ]);
+    warned.mockRestore();
   });
 
   it('is asked for again if it is not known, or if several have that name', () => {

@@ -1,6 +1,7 @@
 import { currencyOf } from '../../client/amount.ts';
 import { parseId as parseU128 } from '../../client/id.ts';
 import type { Ledger } from '../../client/index.ts';
+import { currencyCodeOf } from '../../proto/currency.ts';
 import { isoNumber } from '../../proto/iso-4217.ts';
 import { comparableName, isNumberText } from '../../server/core/registry/ledger-definition.ts';
 import { MisuseError } from './exit.ts';
@@ -48,8 +49,12 @@ export function parseDuration(what: string, text: string): number {
   return ms;
 }
 
+/** A command may read the same flag several times, and gives each warning once. */
+const WARNED = new Set<string>();
+
 /**
- * Finds a ledger by its number, or by its currency or name in any case.
+ * Finds a ledger by its number, its name in any case, or else its currency. Warns if a name such as
+ * EUR is also the currency of other ledgers.
  *
  * Digits never mean a name: a ledger of an older cluster may have a name that is the number of a
  * later one. Such clusters may also have two ledgers of one name.
@@ -61,16 +66,26 @@ export function parseLedger(ledgers: readonly Ledger[], text: string): Ledger {
     ? []
     : ledgers.filter(({ currency }) => comparableName(currency) === name);
   const standard = byName.filter(({ number }) => number === isoNumber(text));
-  const found = [byNumber, standard].find((of) => of.length > 0) ?? byName;
-  if (found.length === 1) return found[0]!;
-  const names = (of: readonly Ledger[]) =>
-    of.map(({ number, currency }) => `${number} (${currency})`).join(', ');
-  if (found.length > 1) {
-    throw new MisuseError(`'${text}' may be any of ${names(found)}: give the number`);
+  const byCurrency = ledgers.filter((one) => currencyCodeOf(one) === text.toUpperCase());
+  const found = [byNumber, standard, byName].find((of) => of.length > 0) ?? byCurrency;
+  if (found.length === 0)
+    throw new MisuseError(`there is no ledger ${text}; known are ${ledgersText(ledgers)}`);
+  if (found.length > 1)
+    throw new MisuseError(`'${text}' may be any of ${ledgersText(found)}: give the number`);
+  const ledger = found[0]!;
+  const others = byCurrency.filter((one) => one !== ledger);
+  if (others.length > 0) {
+    const warning = `warning: '${text}' means only ledger ${ledger.number}, and not ${ledgersText(others)} in the same currency; give the number of the ledger that you mean`;
+    if (!WARNED.has(warning)) console.error(warning);
+    WARNED.add(warning);
   }
-  const more = ledgers.length - LEDGERS_NAMED_MAX;
-  const known = `${names(ledgers.slice(0, LEDGERS_NAMED_MAX))}${more > 0 ? ` and ${more} more` : ''}`;
-  throw new MisuseError(`there is no ledger ${text}; known are ${known}`);
+  return ledger;
+}
+
+function ledgersText(ledgers: readonly Ledger[]): string {
+  const named = ledgers.slice(0, LEDGERS_NAMED_MAX).map((one) => `${one.number} (${one.currency})`);
+  const more = ledgers.length - named.length;
+  return `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
 /** Reads an amount in the ledger's form, which may not be below 0. */

@@ -63,9 +63,7 @@ export function stoppedCluster(folder: string): ExportSource {
   return {
     ledgers: () =>
       Promise.resolve(
-        using(({ ledgers }) =>
-          ledgers.map(({ ledger, currency, scale }) => ({ number: ledger, currency, scale })),
-        ),
+        using(({ ledgers }) => ledgers.map(({ ledger, ...rest }) => ({ number: ledger, ...rest }))),
       ),
     accountId: ({ field, id }) =>
       id === null

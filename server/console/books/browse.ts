@@ -1,5 +1,6 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
+import { currencyOf } from '../../../proto/currency.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
 import { goTo, heading, problem, section } from '../parts/pieces.ts';
@@ -44,8 +45,8 @@ function Newest(props: Props): Markup {
       <label>Ledger <select name="ledger">
         <option value="">all</option>
         ${readable.map(
-          ({ number, currency }) =>
-            html`<option key=${number} value=${number} defaultSelected=${`${number}` === ledger}>${`${number} (${currency})`}</option>`,
+          ({ number, ...named }) =>
+            html`<option key=${number} value=${number} defaultSelected=${`${number}` === ledger}>${`${number} (${[...new Set([named.currency, currencyOf(named)])].join(', ')})`}</option>`,
         )}
       </select></label>
       <button>Show newest</button>
