@@ -1,4 +1,5 @@
 import type { Ledger } from '../../../client/index.ts';
+import { currencyCodeOf } from '../../../proto/currency.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { AccountCodes } from '../bundle/account-codes.ts';
@@ -17,16 +18,18 @@ const LETTERS = /^\p{L}+$/u;
 export class Chart {
   readonly #codes: AccountCodes;
   readonly #ledgers: ReadonlyMap<number, string>;
+  readonly #currencies: ReadonlyMap<number, string | null>;
   readonly #restName: string;
 
   constructor(bundle: Bundle) {
     this.#codes = new AccountCodes(bundle);
     this.#ledgers = ledgerNames([...bundle.ledgers.values()]);
+    this.#currencies = new Map([...bundle.ledgers].map(([at, one]) => [at, currencyCodeOf(one)]));
     this.#restName = bundle.isWhole ? 'clearing' : 'others';
   }
 
   commodity(ledger: number): string {
-    const name = this.#ledgers.get(ledger)!;
+    const name = this.#currencies.get(ledger) ?? this.#ledgers.get(ledger)!;
     return LETTERS.test(name) ? name : `"${name}"`;
   }
 

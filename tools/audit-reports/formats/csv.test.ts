@@ -83,3 +83,17 @@ it('writes ids so that a spreadsheet, which keeps 15 digits of a number, changes
   expect(rows.map(({ credit_account = '' }) => opened(credit_account))).toEqual(ids);
   expect(rows.map(({ id = '' }) => BigInt(id))).toEqual(ids.map((id) => id - 1n));
 });
+
+it('has the currency of a ledger that is not named after it', async () => {
+  const books = new BundleFixture(
+    [1],
+    [{ number: 7, currency: 'bank', scale: 2, currencyCode: 'EUR' }],
+  );
+  const [debit, credit] = [2n, 3n].map((id) =>
+    books.addAccount({ id, unit: 1, ledger: 7, code: 1 }),
+  );
+  books.transfer({ id: 9n, debit: debit!, credit: credit!, amount: 5n });
+  rmSync(folder, { recursive: true });
+  books.write(folder, null, books.cut());
+  expect(await rowsOf()).toMatchObject([{ ledger: '7', currency: 'EUR' }]);
+});

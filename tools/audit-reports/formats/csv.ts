@@ -1,4 +1,4 @@
-import type { Note } from '../../../client/index.ts';
+import { currencyOf, type Note } from '../../../client/index.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
@@ -65,7 +65,7 @@ export function noteCells(note: Note): string {
 function row(bundle: Bundle, { leg, movesDebit, movesCredit }: Transfer, times: Times): string {
   const { words, body } = leg;
   const id = (at: number) => idText(u128At(words, body + at));
-  const { number, currency, scale } = ledgerOf(bundle, words[body + TransferWord.ledger]!);
+  const ledger = ledgerOf(bundle, words[body + TransferWord.ledger]!);
   const codeAndFlags = words[body + TransferWord.codeAndFlags]!;
   const amount = u128At(words, body + TransferWord.amount);
   const cells = [
@@ -76,9 +76,9 @@ function row(bundle: Bundle, { leg, movesDebit, movesCredit }: Transfer, times: 
     id(TransferWord.debitAccountId),
     id(TransferWord.creditAccountId),
     movesDebit && movesCredit ? 'both' : movesDebit ? 'debit' : 'credit',
-    number,
-    quoted(currency),
-    scale,
+    ledger.number,
+    quoted(currencyOf(ledger)),
+    ledger.scale,
     amount,
     leg.isPosted ? amount : 0,
     codeAndFlags & 0xffff,

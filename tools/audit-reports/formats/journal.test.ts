@@ -55,6 +55,20 @@ describe('a bundle as a journal', () => {
       '2026-01-01 (7) 6\n    EUR:clearing  0.05 EUR\n    EUR:20:2  -0.05 EUR',
     ]);
   });
+
+  it("has a ledger's name in its accounts, and its currency in the amounts", async () => {
+    const bank = { number: 7, currency: 'EUR-4', scale: 4 };
+    const books = new BundleFixture([1], [bank, EUR]);
+    const [debit, credit] = [1n, 2n].map((id) =>
+      books.addAccount({ id, unit: 1, ledger: 7, code: 10 }),
+    );
+    books.transfer({ id: 5n, debit: debit!, credit: credit!, amount: 1n });
+    rmSync(folder, { recursive: true });
+    books.write(folder, null, books.cut());
+    const text = await written();
+    expect(text).toContain('    EUR-4:10:1  0.0001 EUR\n');
+    expect(text.match(/^commodity.*/gm)?.at(-1)).toBe('commodity 1000.0000 EUR');
+  });
 });
 
 describe('names of ledgers', () => {

@@ -57,7 +57,8 @@ class JournalWriter {
 ; Posted amounts, debits positive. Accounts: LEDGER:CODE:ID
 decimal-mark .
 `;
-    for (const { number } of ledgers.values()) {
+    // Ledgers may share a currency, whose last directive says how many decimals hledger checks.
+    for (const { number } of [...ledgers.values()].sort((a, b) => a.scale - b.scale)) {
       // hledger needs the decimal mark here even for a currency without decimals.
       const thousand = this.#amount(
         number,

@@ -127,6 +127,7 @@ test.each<[string, string, Form?]>([
   [' -   ', '0'],
   ['€ –', '0'],
   ['60.00元', '6000', { ledger: CNY }],
+  ['CNY 60.00', '6000', { ledger: { ...CNY, currency: 'minibank', currencyCode: 'CNY' } }],
   ['￥60.00', '6000', { ledger: CNY }],
   ['RMB -60.00', '-6000', { ledger: CNY }],
   ['12.50CR', '-1250', { positive: 'debit' }],

@@ -142,7 +142,7 @@ class Reader {
     this.#take = take;
     this.#columns = columnsOf(form);
     this.#contents = [...this.#columns.keys()];
-    this.#signs = signsOf(form.ledger.currency);
+    this.#signs = signsOf(currencyOf(form.ledger), form.ledger.currency);
     this.#decimal = new Custom('--decimal', ['point', 'comma'], form.decimal);
     this.#order = new Custom('--date-order', ['dmy', 'mdy', 'ymd'], form.dateOrder);
     this.#sums = paths.map(() => new Sums());

@@ -68,14 +68,14 @@ export function accountOf(cell: string): bigint {
 }
 
 /** Gives a pattern for what may stand beside an amount: the currency's code, names and symbols. */
-export function signsOf(currency: string): RegExp {
+export function signsOf(currency: string, ledgerName = currency): RegExp {
   const symbols = (/^[A-Z]{3}$/.test(currency) ? (['symbol', 'narrowSymbol'] as const) : []).map(
     (currencyDisplay) =>
       new Intl.NumberFormat('en', { style: 'currency', currency, currencyDisplay })
         .formatToParts(0)
         .find(({ type }) => type === 'currency')!.value,
   );
-  const signs = [currency, ...(LOCAL_SIGNS.get(currency) ?? []), ...symbols]
+  const signs = [currency, ledgerName, ...(LOCAL_SIGNS.get(currency) ?? []), ...symbols]
     .sort((a, b) => b.length - a.length)
     .map((sign) => sign.normalize('NFKC').replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'))
     .join('|');
