@@ -60,3 +60,17 @@ export function filterOf(
 export function parseLimit(text: string): number {
   return parseWhole('--limit', text, Number.MAX_SAFE_INTEGER, 1);
 }
+
+/** Yields `limit` rows, and warns if there is another. Ask for `beyond(limit)` of them. */
+export async function* upTo<Row>(limit: number, rows: AsyncIterable<Row>): AsyncGenerator<Row> {
+  let count = 0;
+  for await (const row of rows) {
+    count += 1;
+    if (count <= limit) yield row;
+    else console.error(`warning: there are more than ${limit}; raise --limit to list them`);
+  }
+}
+
+export function beyond(limit: number, more = 1): number {
+  return Math.min(limit + more, Number.MAX_SAFE_INTEGER);
+}

@@ -18,7 +18,7 @@ import { type ConnectionFlags, withClient, withConnection } from '../cluster/con
 import { asList } from '../options/list.ts';
 import { noteOf } from '../options/note.ts';
 import { together } from './accounts-together.ts';
-import { type FilterFlags, filterOf, withFilter } from './filter.ts';
+import { beyond, type FilterFlags, filterOf, upTo, withFilter } from './filter.ts';
 import { withNotes } from './noted-rows.ts';
 import { archivedNote } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
@@ -81,12 +81,11 @@ async function printTransfers(
     });
   }
   // Whatever has a reference has a note.
-  const transfers =
-    query.reference === undefined
-      ? withNotes(client.queryTransfers({ ...query, limit }), (range, options) =>
-          client.queryTransfers({ ...query, ...range }, options),
-        )
-      : client.queryTransfers({ ...query, limit, notes: true });
+  const notes = query.reference !== undefined;
+  const rows = upTo(limit, client.queryTransfers({ ...query, limit: beyond(limit), notes }));
+  const transfers = notes
+    ? rows
+    : withNotes(rows, (range, options) => client.queryTransfers({ ...query, ...range }, options));
   if (flags.json) {
     for await (const transfer of transfers) await printLine(toJson(transfer), signal);
     return;
@@ -161,10 +160,11 @@ async function printAccounts(
   signal: AbortSignal,
 ): Promise<void> {
   const ledgers = await client.ledgers();
-  const queried = client.queryAccounts({
+  const { limit, ...query } = {
     ...filterOf(flags, ledgers),
     ...(await unitFilterOf(client, flags)),
-  });
+  };
+  const queried = upTo(limit, client.queryAccounts({ ...query, limit: beyond(limit) }));
   // One unit's list has its own part of each spread account, and may be of a past time.
   const accounts = flags.unit === undefined ? together(client, queried) : queried;
   if (flags.json) {
