@@ -1,3 +1,4 @@
+export { limitAccountId } from '../proto/statement.ts';
 export * from './access-types.ts';
 export { currencyOf, formatAmount, parseAmount } from './amount.ts';
 export { block, blockAccount, liftOf, type NewBlock } from './blocks.ts';

@@ -7,7 +7,7 @@ import {
   ownAccountId,
   TransferCode,
 } from '../basics/chart.ts';
-import { type Booking, partiesOf, valueDayOf, wordsOf } from './line.ts';
+import { type Booking, valueDayOf, wordsOf } from './line.ts';
 
 const account = (name: keyof typeof BorrowerCode, party = 7n) =>
   borrowerAccountId(1, party, BorrowerCode[name]);
@@ -20,6 +20,7 @@ const PAYMENT: Booking = {
   code: TransferCode.payment,
   userData32: 0,
   userData64: 0n,
+  userData128: 0n,
   timestamp: 1n,
 };
 
@@ -50,15 +51,4 @@ it('names a loan that has a number, and the day from which its payment counts', 
     creditAccountId: account('current'),
   };
   expect([wordsOf(ofLine), valueDayOf(ofLine, 5, 1)]).toEqual(['Paid in, loan 2', '1970-01-04']);
-});
-
-it('does not show a payee to itself as the other party', () => {
-  const note = { partyName: 'Bob', partyAccount: 'bob 22222' };
-  const names = (id: bigint) => [id === PAYMENT.creditAccountId ? 'BOB22222' : 'ALICE111'];
-  const seenBy = (isCredit: boolean) => partiesOf({ ...PAYMENT, note }, isCredit, names);
-  expect(seenBy(false).other).toMatchObject({ name: 'Bob', number: 'bob 22222' });
-  expect(seenBy(true)).toMatchObject({
-    holder: { name: 'Bob' },
-    other: { name: null, number: 'ALICE111' },
-  });
 });

@@ -1,4 +1,4 @@
-import type { Transfer } from '../../client/index.ts';
+import { limitAccountId, type Transfer } from '../../client/index.ts';
 import {
   BorrowerCode,
   hasBankId,
@@ -9,11 +9,11 @@ import {
   OwnCode,
   TransferCode,
 } from '../basics/chart.ts';
-import { type Day, formatDay } from '../basics/dates.ts';
+import { DAY_MS, type Day, formatDay } from '../basics/dates.ts';
+import { MS_NS } from '../institution/calendar.ts';
 import { LOAN_NUMBER_MAX } from '../loans/contract.ts';
-import { isIban, plainName } from '../names/name.ts';
 
-// Statements for customers and camt.053 take their words, dates and parties from here.
+// Statements for customers and camt.053 take their words and dates from here.
 
 export type Booking = Pick<
   Transfer,
@@ -25,16 +25,10 @@ export type Booking = Pick<
   | 'code'
   | 'userData32'
   | 'userData64'
+  | 'userData128'
   | 'timestamp'
   | 'note'
 >;
-
-export interface Party {
-  readonly accountId: bigint;
-  /** An IBAN or account number. */
-  readonly number: string | null;
-  readonly name: string | null;
-}
 
 const { current, principal, interestDue, feesDue, undrawn } = BorrowerCode;
 const { cash, accrued, corrections, interestIncome, losses } = OwnCode;
@@ -65,6 +59,7 @@ const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
     [principal]: 'Principal returned',
     [interestDue]: 'Interest returned',
     [feesDue]: 'Fee returned',
+    [LaterOwnCode.recoveries]: 'Repayment after write-off returned',
   },
   [TransferCode.paidIn]: { [cash]: 'Paid in' },
   [TransferCode.adjustment]: { [interestDue]: 'Interest adjusted' },
@@ -96,6 +91,9 @@ const DAY_MAX = 2_932_896;
 
 /** Says what one of the bank's own bookings is. Gives null for any other transfer. */
 export function wordsOf(booking: Booking): string | null {
+  const { debitAccountId: debit, creditAccountId: credit } = booking;
+  if (debit === limitAccountId(credit) || credit === limitAccountId(debit))
+    return 'Overdraft limit';
   const [words, loan] = [plainWordsOf(booking), loanNumberOf(booking)];
   return loan ? `${words}, loan ${loan}` : words;
 }
@@ -114,11 +112,17 @@ function plainCodeOf({ code, userData64 }: Booking): number {
 }
 
 function plainWordsOf(booking: Booking): string | null {
+  const account = bankAccountOf(booking);
+  return account === null ? null : WORDS[plainCodeOf(booking)]![account]!;
+}
+
+/** Gives the code of the account that tells what one of the bank's bookings is, and else null. */
+export function bankAccountOf(booking: Booking): number | null {
   const { ledger, debitAccountId, creditAccountId } = booking;
   for (const id of [debitAccountId, creditAccountId]) {
     const account = Number(BigInt.asUintN(16, id));
     const words = WORDS[plainCodeOf(booking)]?.[account];
-    if (words !== undefined && hasBankId(id, ledger, account)) return words;
+    if (words !== undefined && hasBankId(id, ledger, account)) return account;
   }
   return null;
 }
@@ -139,29 +143,24 @@ export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day):
   return formatDay(Math.min(Math.max(userData32, firstDay), booked ?? DAY_MAX));
 }
 
-/** Of an account's names, oldest first, statements show the first IBAN, or else the first name. */
-export function shownName(names: readonly string[]): string | null {
-  return names.find(isIban) ?? names[0] ?? null;
+export interface Dates {
+  readonly bookingDay: string;
+  readonly valueDay: string;
 }
 
-/**
- * Gives both parties as one side's statement shows them. A note's party is the other one, unless it
- * has a name of this side's account: both customers of a transfer see the same note.
- */
-export function partiesOf(
-  { debitAccountId, creditAccountId, note }: Booking,
-  isCredit: boolean,
-  namesOf: (accountId: bigint) => readonly string[],
-): { readonly holder: Party; readonly other: Party } {
-  const party = (accountId: bigint): Party => ({
-    accountId,
-    number: shownName(namesOf(accountId)),
-    name: null,
-  });
-  const holder = party(isCredit ? creditAccountId : debitAccountId);
-  const other = party(isCredit ? debitAccountId : creditAccountId);
-  const [name, number] = [note?.partyName || null, note?.partyAccount || null];
-  if (number !== null && namesOf(holder.accountId).includes(plainName(number) ?? ''))
-    return { holder: { ...holder, name }, other };
-  return { holder, other: { ...other, name, number: number ?? other.number } };
+/** The account's unit booked the transfer at `booked`. Without a business day, dates are in UTC. */
+export function datesOfLine(
+  booking: Booking,
+  booked: bigint,
+  businessDay: Day | null,
+  firstDay: Day,
+): Dates {
+  return {
+    bookingDay: formatDay(businessDay ?? utcDayOf(booked)),
+    valueDay: valueDayOf(booking, businessDay, firstDay) ?? formatDay(utcDayOf(booking.timestamp)),
+  };
+}
+
+export function utcDayOf(timestamp: bigint): Day {
+  return Number(timestamp / MS_NS / BigInt(DAY_MS));
 }

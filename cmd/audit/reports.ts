@@ -1,5 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { parseDay } from '../../bank/index.ts';
 import { type Bundle, openBundle } from '../../tools/audit-reports/bundle/bundle.ts';
 import { survey } from '../../tools/audit-reports/bundle/transfers.ts';
 import {
@@ -18,12 +19,13 @@ import { parseLedger } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { type AccountArg, parseAccount } from '../ledger/account-arg.ts';
+import type { TimeFlags } from '../ledger/filter.ts';
 
 interface Flags {
   readonly output?: string;
 }
 
-interface CamtFlags extends Flags, ConnectionFlags {
+interface CamtFlags extends Flags, ConnectionFlags, TimeFlags {
   readonly lookUp?: true;
   readonly account?: string;
   readonly ledger?: string;
@@ -68,6 +70,11 @@ export function register(audit: Command): void {
       '--currency <code>',
       'the currency, such as CNY, of a ledger that is not named after one',
     )
+    .option(
+      '--from <date>',
+      "the first day, in an institution a business day (default: the bundle's beginning)",
+    )
+    .option('--to <date>', "the last day (default: the bundle's end)")
     .option('--look-up', "ask the running cluster for accounts' names and for business days");
   withConnection(camt).action((folder: string, flags: CamtFlags) =>
     write(folder, flags, (bundle, begin) => statements(bundle, flags, begin)),
@@ -89,7 +96,15 @@ async function statements(bundle: Bundle, flags: CamtFlags, begin: Begin): Promi
         ? null
         : parseLedger([...bundle.ledgers.values()], flags.ledger).number,
     ...(flags.currency !== undefined && { currency: flags.currency.toUpperCase() }),
+    ...(flags.from !== undefined && { from: parseDay('--from', flags.from) }),
+    ...(flags.to !== undefined && { to: parseDay('--to', flags.to) }),
   };
+  if ((asked.from ?? 0) > (asked.to ?? Infinity))
+    throw new MisuseError('--from is after --to; check their dates');
+  if ((asked.from ?? asked.to) !== undefined && !hasRecords(bundle, flags))
+    throw new MisuseError(
+      "--from and --to need --look-up, since the bundle lacks the ledger's business days",
+    );
   const isByName = arg?.id === null;
   const ledgers = isByName
     ? new Set(asked.ledger === null ? bundle.ledgers.keys() : [asked.ledger])
@@ -103,7 +118,12 @@ async function statements(bundle: Bundle, flags: CamtFlags, begin: Begin): Promi
     });
   const scope = isByName ? { ...asked, account: named(records, ledgers, arg) } : asked;
   if (isByName) checkScope(bundle, scope);
-  const postings = await indexPostings(bundle, scope, begin('sorting entries by account'));
+  const postings = await indexPostings(
+    bundle,
+    scope,
+    records.days,
+    begin('sorting entries by account'),
+  );
   const pieces = camt053(bundle, scope, postings, records);
   return { pieces, count: postings.count, warnings: warningsOf(bundle, flags) };
 }
@@ -118,15 +138,23 @@ function named({ names }: BankRecords, ledgers: ReadonlySet<number>, { name }: A
   );
 }
 
-function warningsOf({ noteFolders, isWhole, fromTime }: Bundle, { lookUp }: CamtFlags): string[] {
+function hasRecords({ isWhole, fromTime }: Bundle, { lookUp }: CamtFlags): boolean {
+  return lookUp === true || (isWhole && fromTime === 0n);
+}
+
+function warningsOf(bundle: Bundle, flags: CamtFlags): string[] {
+  const { noteFolders, isWhole, fromTime } = bundle;
+  const overlap =
+    'the statements run from seal to seal, and may have bookings of the days around; give --from and --to for whole days';
   const noNotes =
     'the bundle has no notes, and so no references, texts, parties or IBANs; export it with --notes';
   const partial = isWhole
     ? 'the bundle lacks the names and control records from outside its period'
-    : 'a bundle of one account has no names and no business days';
+    : 'a bundle of one account has no names, business days or earlier overdraft limit';
   return [
     ...(noteFolders === null ? [noNotes] : []),
-    ...(lookUp || (isWhole && fromTime === 0n) ? [] : [`${partial}; --look-up adds them`]),
+    ...(hasRecords(bundle, flags) ? [] : [`${partial}; --look-up adds them`]),
+    ...(fromTime > 0n && flags.from === undefined ? [overlap] : []),
   ];
 }
 

@@ -141,8 +141,9 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
   ],
   'audit camt053': [
     'convert a bundle to ISO 20022 statements',
-    "Write the account statements of a bundle as ISO 20022 camt.053.001.08. Export the bundle with --notes. For one customer, 'statement --camt053' needs no bundle.",
+    "Write the account statements of a bundle as ISO 20022 camt.053.001.08. Export the bundle with --notes. With --from and --to the statements cover exactly those business days. For one customer, 'statement --camt053' needs no bundle.",
     'audit camt053 books --account 2 --output statement.xml',
+    'audit camt053 january --from 2026-01-01 --to 2026-01-31 --look-up',
   ],
   'audit rotate-keys': [
     'switch to new signing keys',

@@ -1,7 +1,8 @@
 import { inParallel } from '../../bank/basics/in-parallel.ts';
-import { type Day, formatDay, namesOf } from '../../bank/index.ts';
+import { namesOf } from '../../bank/index.ts';
 import { dayOfBooking } from '../../bank/institution/calendar.ts';
-import { partiesOf, shownName, valueDayOf, wordsOf } from '../../bank/statements/line.ts';
+import { type Dates, datesOfLine, wordsOf } from '../../bank/statements/line.ts';
+import { type Directory, partiesOf, shownName } from '../../bank/statements/parties.ts';
 import {
   type Account,
   AccountFlag,
@@ -17,7 +18,7 @@ import { amountText, pendingTexts } from '../../tools/terminal/show.ts';
 import { cellText } from '../../tools/terminal/text.ts';
 import { ifReadable } from './account-arg.ts';
 import { inChunks } from './noted-rows.ts';
-import { type Calendar, type NamedPeriod, utcDayOf } from './statement-period.ts';
+import type { Calendar, NamedPeriod } from './statement-period.ts';
 import { seenBy } from './transfer-text.ts';
 
 export interface Statement {
@@ -31,6 +32,8 @@ export interface Statement {
   readonly only: string | null;
   /** The statement has only the latest lines of the period, and begins with the first of them. */
   readonly isCut: boolean;
+  /** Gives the overdraft limit at the end of the period, if the account can have one. */
+  readonly limit?: () => Promise<bigint>;
 }
 
 const NAMES_AT_ONCE = 16;
@@ -38,19 +41,22 @@ const HEADER = ['booked', 'value date', 'amount', 'balance', 'reference', 'other
 const AMOUNT_COLUMNS = [2, 3];
 
 /** Reads the names of a ledger's accounts, each once. */
-export class AccountNames {
+export class AccountNames implements Directory {
+  readonly isInstitution: boolean;
   readonly #names = new Map<bigint, readonly string[]>();
   readonly #client: EvenkeelClient;
   readonly #ledger: number;
   #isReadable = true;
 
-  constructor(client: EvenkeelClient, ledger: number) {
+  constructor(client: EvenkeelClient, ledger: number, calendar: Calendar | null) {
+    // A ledger whose calendar can't be read may be one.
+    this.isInstitution = calendar !== 'utc';
     this.#client = client;
     this.#ledger = ledger;
   }
 
   /** Gives none for an account that was not read. */
-  readonly of = (accountId: bigint): readonly string[] => this.#names.get(accountId) ?? [];
+  readonly namesOf = (accountId: bigint): readonly string[] => this.#names.get(accountId) ?? [];
 
   async read(ids: readonly bigint[], timeoutMs?: number): Promise<true> {
     const unknown = [...new Set(ids)].filter((id) => !this.#names.has(id));
@@ -73,33 +79,20 @@ export class AccountNames {
   }
 }
 
-/** `businessDay` is null outside an institution, where `valueDay` is null unless a note has one. */
-export async function daysOf(
-  calendar: Calendar | null,
-  account: Account,
-  row: AccountTransfer,
-): Promise<{ businessDay: Day | null; valueDay: string | null }> {
-  if (calendar === null || calendar === 'utc')
-    return { businessDay: null, valueDay: valueDayOf(row, null, 0) };
-  const { institution, today } = calendar;
-  // A spread account's transfer is booked in the unit of the other account.
-  const isSpread = (account.flags & AccountFlag.spread) !== 0;
-  const unit = institution.unitOf(isSpread ? otherOf(account, row) : account.id);
-  const businessDay = await dayOfBooking(institution, unit, row.bookedTimestamp, today);
-  return { businessDay, valueDay: valueDayOf(row, businessDay, institution.firstDay) };
-}
-
 /** Gives the days of a row as text, in UTC where there are no business days. */
 export async function datesOf(
   calendar: Calendar | null,
   account: Account,
   row: AccountTransfer,
-): Promise<{ bookingDay: string; valueDay: string }> {
-  const { businessDay, valueDay } = await daysOf(calendar, account, row);
-  return {
-    bookingDay: formatDay(businessDay ?? utcDayOf(row.bookedTimestamp)),
-    valueDay: valueDay ?? formatDay(utcDayOf(row.timestamp)),
-  };
+): Promise<Dates> {
+  if (calendar === null || calendar === 'utc')
+    return datesOfLine(row, row.bookedTimestamp, null, 0);
+  const { institution, today } = calendar;
+  // A spread account's transfer is booked in the unit of the other account.
+  const isSpread = (account.flags & AccountFlag.spread) !== 0;
+  const unit = institution.unitOf(isSpread ? otherOf(account, row) : account.id);
+  const businessDay = await dayOfBooking(institution, unit, row.bookedTimestamp, today);
+  return datesOfLine(row, row.bookedTimestamp, businessDay, institution.firstDay);
 }
 
 export function otherOf({ id }: Account, row: AccountTransfer): bigint {
@@ -113,11 +106,11 @@ export function balanceOf({ creditsPosted, debitsPosted }: Balances): bigint {
 /** Users' texts come last in a line, so that none can push an amount aside or pass for one. */
 export async function printStatement(
   client: EvenkeelClient,
-  { account, ledger, calendar, period, rows, only, isCut }: Statement,
+  { account, ledger, calendar, period, rows, only, isCut, limit }: Statement,
   signal: AbortSignal,
 ): Promise<void> {
   const amount = (minor: bigint) => amountText({ ledgers: [ledger] }, ledger.number, minor);
-  const names = new AccountNames(client, ledger.number);
+  const names = new AccountNames(client, ledger.number, calendar);
   await names.tryToRead([account.id]);
   const chunks = inChunks(rows);
   let next = await chunks.next();
@@ -126,7 +119,7 @@ export async function printStatement(
   const opening = seen === null ? balanceOf(await period.opening()) : seen.balance - seen.change;
   const from = first && isCut ? (await datesOf(calendar, account, first)).bookingDay : period.from;
   const head = [
-    `Account          ${shownName(names.of(account.id)) ?? formatId(account.id)}`,
+    `Account          ${shownName(names.namesOf(account.id)) ?? formatId(account.id)}`,
     `Currency         ${currencyOf(ledger)}`,
     `Period           ${from} to ${period.to}${isCut ? ', latest bookings only' : ''}`,
     ...(only === null ? [] : [`Only             ${only}`]),
@@ -143,7 +136,7 @@ export async function printStatement(
         const { bookingDay, valueDay } = await datesOf(calendar, account, row);
         const { change, balance, isDebit } = seenBy(account.id, row);
         closing = balance;
-        const texts = textsOf(row, !isDebit, names.of).map(cellText);
+        const texts = textsOf(row, !isDebit, names).map(cellText);
         yield [bookingDay, valueDay, amount(change), amount(balance), ...texts];
       }
     }
@@ -154,25 +147,24 @@ export async function printStatement(
   const end = await period.closing();
   // Without a filter the lines decide, since more may have been booked after they were read.
   if (only !== null) closing = balanceOf(end);
-  const pending = pendingTexts(end, amount);
-  const more = pending.length === 0 ? '' : ` (${pending.join(', ')})`;
+  const lent = (await limit?.()) ?? 0n;
+  const beside = [
+    ...(lent > 0n ? [`overdraft limit ${amount(lent)}`] : []),
+    ...pendingTexts(end, amount),
+  ];
+  const more = beside.length === 0 ? '' : ` (${beside.join(', ')})`;
   await printLine(`\nClosing balance  ${amount(closing)}${more}`, signal);
 }
 
 /** Gives the reference, the other party and the text of a line. */
-export function textsOf(
-  row: AccountTransfer,
-  isCredit: boolean,
-  names: (accountId: bigint) => readonly string[],
-): string[] {
+function textsOf(row: AccountTransfer, isCredit: boolean, names: Directory): string[] {
   const { reference = '', text, erased, archived } = row.note ?? {};
   const words = wordsOf(row);
   const { name, number, accountId } = partiesOf(row, isCredit, names).other;
   const party = [name, number].filter(Boolean).join(', ');
   return [
     reference,
-    // The bank's own accounts mean nothing to a customer.
-    party || (words === null ? formatId(accountId) : ''),
+    party || (words === null && accountId !== null ? formatId(accountId) : ''),
     [words, erased ? '(note erased)' : archived ? '(note archived)' : text]
       .filter(Boolean)
       .join(': '),

@@ -1,3 +1,4 @@
+import { dateIn, formatDay } from '../../bank/basics/dates.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import {
   currencyOf,
@@ -12,7 +13,8 @@ import {
 } from '../../tools/audit-reports/formats/camt053-xml.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { printText } from '../../tools/terminal/output.ts';
-import { AccountNames, balanceOf, daysOf, otherOf, type Statement } from './customer-statement.ts';
+import { AccountNames, balanceOf, datesOf, otherOf, type Statement } from './customer-statement.ts';
+import { isDate } from './statement-period.ts';
 import { seenBy } from './transfer-text.ts';
 
 /** The format has its sums before its entries, so these are kept in memory. */
@@ -21,7 +23,7 @@ const ENTRIES_MAX = 100_000;
 /** Prints nothing unless all of the statement could be read. */
 export async function printCamt053(
   client: EvenkeelClient,
-  { account, ledger, calendar, period, rows }: Statement,
+  { account, ledger, calendar, period, rows, limit: limitOf }: Statement,
   signal: AbortSignal,
 ): Promise<void> {
   const currency = currencyOf(ledger);
@@ -41,8 +43,7 @@ export async function printCamt053(
     }
     const { isDebit, balance, change } = seenBy(account.id, row);
     opening ??= balance - change;
-    const days = await daysOf(calendar, account, row);
-    entries.push({ booking: row, isCredit: !isDebit, booked: row.bookedTimestamp, ...days });
+    entries.push({ booking: row, isCredit: !isDebit, ...(await datesOf(calendar, account, row)) });
     others.push(otherOf(account, row));
   }
   opening ??= balanceOf(await period.opening());
@@ -52,18 +53,22 @@ export async function printCamt053(
   };
   const [credits, debits] = [side(true), side(false)];
   const sums = [opening, opening + credits.minor - debits.minor, credits.minor + debits.minor];
-  if (sums.some((minor) => minor > MINOR_MAX || -minor > MINOR_MAX))
+  const limit = (await limitOf?.()) ?? 0n;
+  if ([...sums, limit].some((minor) => minor > MINOR_MAX || -minor > MINOR_MAX))
     throw new MisuseError('--camt053 cannot represent amounts of more than 18 digits; use --json');
-  const names = new AccountNames(client, ledger.number);
+  const names = new AccountNames(client, ledger.number, calendar);
   await names.read(others);
 
   const { from, to } = period;
   // The same period with the same bookings has the same ids, so that an importer sees a duplicate.
   const subject = `${account.id} ${account.timestamp} ${from} ${to} ${sums.join(' ')}`;
   const made = new Date().toISOString();
-  const writer = new StatementWriter(currency, ledger.scale, names.of);
+  const writer = new StatementWriter(ledger, currency, names);
   const id = identification(`statement ${subject}`);
-  const summary = { id, made, accountId: account.id, from, to, opening, credits, debits };
+  const zone = calendar === null || calendar === 'utc' ? 'UTC' : calendar.institution.timeZone;
+  const dayOf = (end: string) => (isDate(end) ? end : formatDay(dateIn(zone, Date.parse(end))));
+  const ends = { from, to, firstDay: dayOf(from), lastDay: dayOf(to) };
+  const summary = { id, made, accountId: account.id, ...ends, opening, limit, credits, debits };
   await printText(documentHead(identification(`message ${subject}`), made), signal);
   await printText(writer.head(summary), signal);
   for (const entry of entries) await printText(writer.entry(entry), signal);

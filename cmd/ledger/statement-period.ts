@@ -5,6 +5,7 @@ import { diaryUnitOf } from '../../bank/diary/diary.ts';
 import { pageKey, SET_UP_PAGE } from '../../bank/diary/entries.ts';
 import { BankError, type Day, formatDay, Institution, parseDay } from '../../bank/index.ts';
 import { businessDay, MS_NS } from '../../bank/institution/calendar.ts';
+import { utcDayOf } from '../../bank/statements/line.ts';
 import type { Account, EvenkeelClient, Ledger } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { timeText } from '../../tools/terminal/show.ts';
@@ -26,10 +27,9 @@ export interface NamedPeriod extends Period {
   readonly to: string;
 }
 
-const DATE = /^(\d{4}-\d\d-\d\d|\d{8})$/;
-
-export function utcDayOf(timestamp: bigint): Day {
-  return Number(timestamp / MS_NS / BigInt(DAY_MS));
+/** True for a day without a time, such as 2026-01-31 or 20260131. */
+export function isDate(text: string): boolean {
+  return /^(\d{4}-\d\d-\d\d|\d{8})$/.test(text);
 }
 
 export function parseMonth(text: string): [first: Day, last: Day] {
@@ -83,7 +83,7 @@ export async function periodOf(
   const { day, month } = flags;
   const [from, to] =
     month === undefined ? [flags.from, flags.to] : parseMonth(month).map(formatDay);
-  const isDays = [from, to].every((text) => text === undefined || DATE.test(text));
+  const isDays = [from, to].every((text) => text === undefined || isDate(text));
   if (calendar !== null && calendar !== 'utc' && isDays && (isByDays || day || month)) {
     const { institution, today } = calendar;
     const present = businessDay(institution, today);

@@ -2,11 +2,13 @@ import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
 import { wordsOf } from '../../bank/statements/line.ts';
 import {
+  type Account,
   type AccountTransfer,
   type AccountTransfersQuery,
   ArchivedError,
   type EvenkeelClient,
   type Ledger,
+  limitAccountId,
 } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
@@ -16,12 +18,20 @@ import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
-import { datesOf, printStatement } from './customer-statement.ts';
-import { parseLimit, timesOf, withTimes } from './filter.ts';
+import { periodOfTimes } from './by-day.ts';
+import { datesOf, otherOf, printStatement, type Statement } from './customer-statement.ts';
+import { beyond, parseLimit, timesOf, withTimes } from './filter.ts';
 import { withNotes } from './noted-rows.ts';
 import { archivedNote, noAccount } from './refusal.ts';
 import { printCamt053 } from './statement-camt.ts';
-import { calendarOf, type PeriodFlags, parseMonth, periodOf } from './statement-period.ts';
+import { withoutLimit } from './statement-limit.ts';
+import {
+  calendarOf,
+  type NamedPeriod,
+  type PeriodFlags,
+  parseMonth,
+  periodOf,
+} from './statement-period.ts';
 import { kindText, seenBy } from './transfer-text.ts';
 
 interface Flags extends ConnectionFlags, NameFlags, PeriodFlags {
@@ -41,7 +51,7 @@ const SKIPPED_MAX = 2_000;
 export function register(program: Command): void {
   withConnection(
     withTimes(asList(withNameLedger(program.command('statement <account>'))))
-      .option('--limit <n>', `how many (default: ${LIMIT})`)
+      .option('--limit <n>', `only the latest so many (default: ${LIMIT}, or all with --from)`)
       .option('--all', 'list all transfers, not only the latest')
       .addOption(
         new Option('--day <date>', "list all transfers of an institution's business day").conflicts(
@@ -85,10 +95,12 @@ async function print(
   const arg = parseAccount('account', typed);
   const query = queryOf(flags);
   const isForCustomer = !flags.json && !flags.details;
-  const limit = limitOf(flags, isForCustomer);
+  const limit = limitOf(flags);
   const accountId = await accountIdOf(client, arg, flags.ledger);
-  const [account] = await client.lookupAccounts([accountId]);
-  if (account === undefined) throw noAccount([accountId]);
+  const [account, lent] = await client.lookupAccounts([accountId, limitAccountId(accountId)]);
+  if (account?.id !== accountId) throw noAccount([accountId]);
+  // A writer of another ledger can take any id.
+  const lender = lent?.ledger === account.ledger ? lent : undefined;
   const isOwn = ({ number }: Ledger) => number === account.ledger;
   // The server's own view needs no leader of the registry, but may lack a ledger that is new.
   const ledger =
@@ -96,19 +108,17 @@ async function print(
   if (ledger === undefined) throw new FailedError(`there is no ledger ${account.ledger}`);
   const needsDays = (flags.day ?? flags.month ?? flags.camt053) !== undefined;
   const calendar = await calendarOf(client, account, ledger, needsDays);
-  let period = await periodOf(client, account, calendar, flags, isForCustomer);
+  const period = await periodOf(client, account, calendar, flags, isForCustomer);
 
-  const isLine = (row: AccountTransfer) => !isForCustomer || seenBy(accountId, row).change !== 0n;
-  const spare = isForCustomer ? SKIPPED_MAX + 1 : 0;
+  const isLine = (row: AccountTransfer) =>
+    !isForCustomer ||
+    (seenBy(accountId, row).change !== 0n && otherOf(account, row) !== lender?.id);
+  const spare = isForCustomer ? SKIPPED_MAX + 1 : 1;
   const found =
     limit === null
       ? { rows: period.rows(query), isCut: false, archived: null }
       : await latest(
-          period.rows({
-            ...query,
-            reversed: true,
-            limit: Math.min(limit + spare, Number.MAX_SAFE_INTEGER),
-          }),
+          period.rows({ ...query, reversed: true, limit: beyond(limit, spare) }),
           limit,
           isLine,
         );
@@ -117,10 +127,16 @@ async function print(
     const { horizon } = found.archived;
     if (flags.from !== undefined || (timesOf(flags).to ?? horizon + 1n) <= horizon)
       throw found.archived;
-    const opening = () => client.accountBalance(accountId, horizon);
-    period = { ...period, opening, from: timeText(horizon + 1n) };
     console.error(archivedNote(horizon));
   }
+  const kept = (of: Account, whole: NamedPeriod): NamedPeriod => {
+    if (found.archived === null) return whole;
+    const from = found.archived.horizon + 1n;
+    return { ...whole, opening: periodOfTimes(client, of, { from }).opening, from: timeText(from) };
+  };
+  // A customer's statement says so in its head.
+  if (found.isCut && !isForCustomer)
+    console.error(`warning: these are only the latest ${limit} transfers; --all lists all`);
   async function* shown(): AsyncGenerator<AccountTransfer, void, undefined> {
     for await (const row of found.rows) if (isLine(row)) yield row;
   }
@@ -139,19 +155,32 @@ async function print(
   } else {
     const only =
       [query.side, query.code && `code ${query.code}`].filter(Boolean).join(', ') || null;
-    const statement = { account, ledger, calendar, period, rows, only, isCut: found.isCut };
+    const { isCut } = found;
+    let statement: Statement = {
+      account,
+      ledger,
+      calendar,
+      period: kept(account, period),
+      rows,
+      only,
+      isCut,
+    };
+    if (lender !== undefined) {
+      const lending = kept(lender, await periodOf(client, lender, calendar, flags, true));
+      statement = withoutLimit(client, statement, lender, lending);
+    }
     await (flags.camt053 ? printCamt053 : printStatement)(client, statement, signal);
   }
 }
 
-/** Gives null for all rows, and checks the period's flags. A customer's statement from a day is whole. */
-function limitOf(flags: Flags, isForCustomer: boolean): number | null {
+/** Gives null for all rows, and checks the period's flags. A statement from a day is whole. */
+function limitOf(flags: Flags): number | null {
   const limit = flags.limit === undefined ? null : parseLimit(flags.limit);
   timesOf(flags);
   if (flags.day !== undefined) parseDay('--day', flags.day);
   if (flags.month !== undefined) parseMonth(flags.month);
   if ((flags.all ?? flags.day ?? flags.month ?? flags.camt053) !== undefined) return null;
-  return limit ?? (isForCustomer && flags.from !== undefined ? null : LIMIT);
+  return limit ?? (flags.from === undefined ? LIMIT : null);
 }
 
 function queryOf(flags: Flags): AccountTransfersQuery {

@@ -4,6 +4,7 @@ import {
   chain,
   type EvenkeelClient,
   isChainDone,
+  limitAccountId,
 } from '../../client/index.ts';
 
 /** Kinds of account and transfer in your charts. */
@@ -33,7 +34,8 @@ export async function openCurrentAccount(
   ledger: number,
 ): Promise<CurrentAccount> {
   const account = accountId(party);
-  const limit = accountId(party);
+  // By this id, statements know the limit from the customer's own money.
+  const limit = limitAccountId(account);
   const { debitsMustNotExceedCredits, creditsMustNotExceedDebits } = AccountFlag;
   const both = chain([
     { id: account, ledger, code: CURRENT_ACCOUNT, flags: debitsMustNotExceedCredits },

@@ -13,6 +13,7 @@ import {
   workDays,
 } from '../../bank/index.ts';
 import { block, blockAccount, formatId, id, liftOf, type Note } from '../../client/index.ts';
+import { changeLimit, openCurrentAccount } from '../../docs/recipes/overdraft.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
 import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
@@ -483,5 +484,38 @@ describe('the console of a bank', BUDGET, () => {
       await page.locator(sign).first().waitFor();
       expect(await barriersOf(page), hash).toEqual([]);
     }
+  });
+
+  test("shows a statement as its holder's, without the bank's ids or an overdraft limit", async () => {
+    const client = connect(defer, cluster.addresses);
+    const current = await openCurrentAccount(client, 8n, BANK);
+    await changeLimit(client, current, id(), 500_00n);
+    const pay = (
+      debitAccountId: bigint,
+      creditAccountId: bigint,
+      amount: bigint,
+      partyName: string,
+    ) =>
+      client.transfer({
+        id: id(),
+        debitAccountId,
+        creditAccountId,
+        amount,
+        ledger: BANK,
+        code: 77,
+        note: { partyName },
+      });
+    await pay(loan.institution.own('cash'), current.account, 10_00n, 'Payer');
+    await pay(current.account, loan.institution.own('interestIncome'), 211_00n, 'Payer');
+    await pay(loan.account('current'), current.account, 1_00n, 'Holder');
+    const page = await open(`#/account/${formatId(current.account)}`);
+    await seesRows(page, 'Statement', (row) => row.slice(3, 7)).toEqual([
+      [expect.stringMatching(/^0x/), '', '+1.00 CNY', '-200.00 CNY'],
+      ['Interest income', '', '-211.00 CNY', '-201.00 CNY'],
+      ['Cash', 'Payer', '+10.00 CNY', '10.00 CNY'],
+      ['Overdraft limit', '', '(+500.00 CNY)', '0.00 CNY'],
+    ]);
+    const tiles = region(page, 'Balances now').locator('.value');
+    await sees(tiles).toEqual(['-200.00 CNY', '500.00 CNY', '511.00 CNY', '211.00 CNY']);
   });
 });

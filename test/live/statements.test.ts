@@ -2,16 +2,19 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { OwnCode, ownAccountId } from '../../bank/basics/chart.ts';
-import { formatId } from '../../client/index.ts';
+import { type EvenkeelClient, formatId, id } from '../../client/index.ts';
+import { changeLimit, openCurrentAccount } from '../../docs/recipes/overdraft.ts';
+import { reverse } from '../../docs/recipes/reversal.ts';
 import {
   checkJournal,
   checkStatements,
+  importStatement,
   journalTags,
   lackOf,
   lackOfCamtTools,
   parseStatements,
 } from './support/auditor-tools.ts';
-import { startCluster } from './support/cluster.ts';
+import { connect, startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 
@@ -37,6 +40,7 @@ const ODD = {
   account: 'DE00370400440532013000'.padEnd(34, '>'),
 };
 let servers: string[] = [];
+let client: EvenkeelClient;
 
 const offline = (...args: string[]) => run(defer, args);
 async function ok(line: string, ...more: string[]): Promise<string> {
@@ -54,6 +58,7 @@ const blockOf = (kind: string) => new RegExp(`\`\`\`${kind}\n([^\`]+)`).exec(PAG
 beforeAll(async () => {
   const cluster = await startCluster(defer, tempFolder(defer));
   servers = ['--servers', cluster.addresses.join(','), '--wait', '60'];
+  client = connect(defer, cluster.addresses);
   writeFileSync(join(folder, 'bank.json'), JSON.stringify(CHARTER));
   await ok(`bank open ${folder}/bank.json`);
   const [loan] = rowsOf(await ok('loan open 7 --product 1 --limit 50000 --json'));
@@ -89,7 +94,7 @@ it("prints a customer's month as the manual shows it", async () => {
   const closing = /Closing balance +(.*)/.exec(month)![1]!;
   const next = await ok(`statement ${IBAN} --month 2024-02`);
   expect(next).toContain(`Opening balance  ${closing}\n`);
-  expect(next).toMatch(/ 1 +\(note erased\)\n\nClosing balance .* \(4.00 CNY of debits pending\)/);
+  expect(next).toMatch(/CNY +\(note erased\)\n\nClosing balance .* \(4.00 CNY of debits pending\)/);
   expect(await ok(`statement ${IBAN} --day 2024-01-10`)).toMatch(
     /Opening balance +16,800.00 CNY\s+No bookings.\s+Closing balance +16,800.00 CNY/,
   );
@@ -119,6 +124,48 @@ it('shows notes in transfers, queries and JSON', async () => {
   ]);
 });
 
+it('lists all transfers from a day on, and says when a list is cut', async () => {
+  await client.createAccounts([11n, 12n].map((one) => ({ id: one, ledger: 978, code: 1 })));
+  const payment = { debitAccountId: 11n, creditAccountId: 12n, amount: 1n, ledger: 978, code: 1 };
+  await client.createTransfers(Array.from({ length: 25 }, () => ({ id: id(), ...payment })));
+  const listed = async (line: string) => {
+    const { stdout, stderr } = await offline(...line.split(' '), '--json', ...servers);
+    return [rowsOf(stdout).length, stderr];
+  };
+  expect(await listed('statement 12 --from 2024-01-01 --to 2200-01-01')).toEqual([25, '']);
+  expect(await listed('statement 12')).toEqual([20, expect.stringContaining('--all')]);
+  const more = expect.stringContaining('raise --limit');
+  expect(await listed('query transfers --ledger 978 --limit 24')).toEqual([24, more]);
+  expect(await listed('query transfers --ledger 978 --limit 25')).toEqual([25, '']);
+  expect(await listed('query accounts --ledger 978 --limit 1')).toEqual([1, more]);
+});
+
+it("shows an overdraft limit beside the balance, and not as the customer's money", async () => {
+  const current = await openCurrentAccount(client, 8n, 978);
+  await client.createAccounts([{ id: 13n, ledger: 978, code: 1 }]);
+  const spend = (amount: bigint) =>
+    client.transfer({
+      id: id(),
+      debitAccountId: current.account,
+      creditAccountId: 13n,
+      amount,
+      ledger: 978,
+      code: 1,
+    });
+  await changeLimit(client, current, id(), 300_00n);
+  await spend(150_00n);
+  await changeLimit(client, current, id(), 200_00n);
+  const { timestamp } = await spend(50_00n);
+  const amounts = async (flags: string) =>
+    (await ok(`statement ${formatId(current.account)} ${flags}`))
+      .match(/(limit )?-?\d+\.00/g)!
+      .join(' ');
+  expect(await amounts('--all')).toBe('0.00 -150.00 -150.00 -50.00 -200.00 -200.00 limit 500.00');
+  expect(await amounts('--limit 1')).toBe('-150.00 -50.00 -200.00 -200.00 limit 500.00');
+  expect(await amounts('--credits')).toBe('0.00 -200.00 limit 500.00');
+  expect(await amounts(`--from ${timestamp + 1n}`)).toBe('-200.00 -200.00 limit 500.00');
+});
+
 const noTools = lackOfCamtTools();
 describe.skipIf(noTools !== null)(`camt.053 ${noTools ?? ''}`, () => {
   function parsed(xml: string): ReturnType<typeof parseStatements> {
@@ -144,6 +191,68 @@ describe.skipIf(noTools !== null)(`camt.053 ${noTools ?? ''}`, () => {
       CreditorName: '王芳',
       CreditorIBAN: LANDLORD,
       DebtorIBAN: IBAN,
+    });
+  });
+
+  it('is read by importers, also in a ledger that is no institution', async () => {
+    await client.createAccounts([14n, 15n].map((one) => ({ id: one, ledger: 978, code: 1 })));
+    const payment = { debitAccountId: 14n, creditAccountId: 15n, amount: 12_50n, ledger: 978 };
+    await client.transfer({ id: 600n, ...payment, code: 1 });
+    await reverse(client, { id: 600n });
+    await ok(`audit export ${folder}/plain --account 15`);
+    for (const line of ['statement 15 --camt053', `audit camt053 ${folder}/plain`]) {
+      const xml = await ok(line);
+      parsed(xml);
+      expect(importStatement(join(folder, 'statement.xml'))).toEqual([
+        'EUR 1250 -1250',
+        '978 1250 -1250',
+      ]);
+      expect(entriesOf(xml)!.map((entry) => entry.includes('<RvslInd>true'))).toEqual([
+        false,
+        true,
+      ]);
+    }
+  });
+
+  it('is the same in bulk as for one customer, for business days that are not those of UTC', async () => {
+    const current = await openCurrentAccount(client, 9n, CHARTER.ledger);
+    const account = formatId(current.account);
+    const spend = (amount: number) => ok(`transfer ${account} 1 ${amount} --ledger minibank`);
+    await changeLimit(client, current, id(), 500_00n);
+    await spend(1);
+    await ok('day close 2024-02-01');
+    await spend(199);
+    await ok('day close 2024-02-02');
+    await spend(7);
+    const days = '--from 2024-02-02 --to 2024-02-02';
+    const body = (xml: string) => xml.slice(xml.indexOf('<FrToDt>'));
+    const single = await ok(`statement ${account} ${days} --camt053`);
+    expect(parsed(single).statements).toMatchObject([
+      { OpeningBalance: '-1.00', ClosingBalance: '-200.00' },
+    ]);
+    expect(importStatement(join(folder, 'statement.xml'))).toEqual([
+      'minibank -19900',
+      '7001 -19900',
+    ]);
+    const scopes = [`--ledger minibank ${days}`, `--account ${account} ${days}`, '--all'];
+    for (const [i, scope] of scopes.entries()) {
+      await ok(`audit export ${folder}/${i} ${scope} --notes`);
+      const bulk = await ok(`audit camt053 ${folder}/${i} --account ${account} ${days} --look-up`);
+      expect(body(bulk)).toBe(body(single));
+    }
+    const short = await offline(
+      'audit',
+      'camt053',
+      `${folder}/0`,
+      '--from',
+      '2024-02-01',
+      '--look-up',
+      ...servers,
+    );
+    expect(short).toMatchObject({
+      code: 2,
+      stdout: '',
+      stderr: expect.stringContaining('lacks a part of the days'),
     });
   });
 

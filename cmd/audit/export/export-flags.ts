@@ -17,6 +17,7 @@ import { toJson } from '../../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../../tools/terminal/time.ts';
 import { startingOver } from '../../cluster/audit-pieces.ts';
 import { type ConnectionFlags, withConnection } from '../../cluster/connect.ts';
+import { businessPeriod } from './business-period.ts';
 import { type ExportSource, runningCluster, stoppedCluster } from './exported-from.ts';
 
 const EPOCH = /^\d{1,7}$/;
@@ -67,9 +68,9 @@ export function withPeriod(command: Command): Command {
     withNotes(command)
       .option(
         '--from <point>',
-        'after this epoch, or from this time on (default: the beginning, or the horizon if records are archived)',
+        'after this epoch, or from this day or time on (default: the beginning, or the horizon if records are archived)',
       )
-      .option('--to <point>', 'up to and including this epoch or time (default: now)'),
+      .option('--to <point>', 'up to and including this epoch, day or time (default: now)'),
   );
 }
 
@@ -102,7 +103,8 @@ export async function makeBundle(
   const source = flags.data === undefined ? runningCluster(flags) : stoppedCluster(flags.data);
   const since = flags.since.map(readCheckpoint);
   const scope = await scopeOf(source);
-  const request = { scope, ...period, since, notes: flags.notes === true };
+  const days = flags.data === undefined ? await businessPeriod(scope, flags) : {};
+  const request = { scope, ...period, ...days, since, notes: flags.notes === true };
   const progress = new Progress();
   try {
     progress.step(`exporting to ${folder}`);

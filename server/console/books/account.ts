@@ -1,4 +1,5 @@
 import { h } from 'preact';
+import { useRef } from 'preact/hooks';
 import {
   type Account,
   AccountFlag,
@@ -6,6 +7,7 @@ import {
   type Balances,
   Ledger,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { limitAccountId } from '../../../proto/statement.ts';
 import { CallError } from '../cluster/consoles.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { shown, useLoaded } from '../parts/loaded.ts';
@@ -22,6 +24,7 @@ import { Matches } from './find.ts';
 import { couldBeName, idOrNull, Names, Rivals } from './names.ts';
 import { noteColumn, withNotes } from './notes.ts';
 import { pages } from './pages.ts';
+import { dropOwnParties, otherIdOf, otherSide } from './parties.ts';
 import {
   archivedNote,
   booksHidden,
@@ -55,13 +58,15 @@ function Found({ session, id, at }: Props): Markup {
   const loaded = useLoaded(async (signal) => {
     const number = idOrNull(id);
     if (number === null) return { account: undefined, readMs: 0, isName: true };
-    const ids = [bytesOf(number)];
-    const { accounts } = await consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
+    const ids = [number, limitAccountId(number)].map(bytesOf);
+    const found = await consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
+    const accounts = found.accounts.filter((one) => numberOf(one.id) === number);
+    const lender = found.accounts.slice(1).find(({ ledger }) => ledger === accounts[0]!.ledger);
     await ledgers.learn(accounts, signal);
     const { rows, note } = await together(consoles, accounts, signal);
-    return { account: rows[0], note, readMs: Date.now(), isName: couldBeName(id) };
+    return { account: rows[0], lender, note, readMs: Date.now(), isName: couldBeName(id) };
   });
-  return shown(loaded, ({ account, note, readMs, isName }) => {
+  return shown(loaded, ({ account, lender, note, readMs, isName }) => {
     const none = 'There is no such account.';
     if (account === undefined)
       return isName
@@ -77,7 +82,7 @@ function Found({ session, id, at }: Props): Markup {
       section(
         'Balances now',
         note,
-        balanceTiles(session, account.ledger, account),
+        balanceTiles(session, account.ledger, account, lender),
         html`<div class="row">
           <p class="quiet">Read at ${format.clock(readMs)}.</p>
           <button type="button" onClick=${loaded.again}>Read again</button>
@@ -100,11 +105,11 @@ function Found({ session, id, at }: Props): Markup {
           <button class="primary">Show</button>
           ${at !== '' && html`<a href=${path}>Back to now</a>`}
         </form>`,
-        at !== '' && h(Then, { key: `${at} ${readMs}`, session, account, at }),
+        at !== '' && h(Then, { key: `${at} ${readMs}`, session, account, lender, at }),
       ),
       section(
         at === '' ? 'Statement' : 'Statement up to that time',
-        h(Statement, { key: `${at} ${readMs}`, session, account, at }),
+        h(Statement, { key: `${at} ${readMs}`, session, account, lender, at }),
       ),
     ];
   });
@@ -112,13 +117,16 @@ function Found({ session, id, at }: Props): Markup {
 
 interface AccountProps extends Omit<Props, 'id'> {
   readonly account: Account;
+  /** This account lends it an overdraft limit. */
+  readonly lender: Account | undefined;
 }
 
-function Then({ session, account, at }: AccountProps): Markup {
+function Then({ session, account, lender, at }: AccountProps): Markup {
   const loaded = useLoaded(async (signal) => {
     const request = { accountId: account.id, timestamp: parseTime(at) };
     try {
-      return await session.consoles.call(Ledger.method.getAccountBalance, request, signal);
+      const own = await session.consoles.call(Ledger.method.getAccountBalance, request, signal);
+      return { ...own, lent: await lentAt(session, lender, request.timestamp, signal) };
     } catch (error) {
       if (error instanceof CallError && error.code === 'not_found') return null;
       return horizonIn(error);
@@ -132,17 +140,31 @@ function Then({ session, account, at }: AccountProps): Markup {
       ? 'These are final: nothing can be booked at that time any more.'
       : 'These may still change: nothing later is booked in its unit yet.';
     return [
-      balanceTiles(session, account.ledger, then.balances!),
+      balanceTiles(session, account.ledger, then.balances!, then.lent),
       html`<p class="quiet">At ${time}. ${finality}</p>`,
     ];
   });
 }
 
+async function lentAt(
+  { consoles }: Session,
+  lender: Account | undefined,
+  timestamp: bigint,
+  signal: AbortSignal,
+): Promise<Balances | undefined> {
+  if (lender === undefined || timestamp < lender.timestamp) return undefined;
+  const request = { accountId: lender.id, timestamp };
+  return (await consoles.call(Ledger.method.getAccountBalance, request, signal)).balances;
+}
+
+/** An overdraft limit is among the credits, but is not the holder's money. */
 function balanceTiles(
   { format, ledgers }: Session,
   ledger: number,
   sums: Account | Balances,
+  lent: Account | Balances | undefined,
 ): Markup {
+  const limit = lent === undefined ? 0n : -postedOf(lent);
   const money = (minor: bigint) => format.money(minor, ledgers.of(ledger));
   const pending = (minor: bigint) => `pending: ${money(minor)}`;
   const side = (name: string, posted: Uint8Array, held: Uint8Array) => ({
@@ -151,39 +173,51 @@ function balanceTiles(
     about: pending(numberOf(held)),
   });
   return tiles([
-    { name: 'Balance', value: money(postedOf(sums)), about: pending(pendingOf(sums)) },
+    { name: 'Balance', value: money(postedOf(sums) - limit), about: pending(pendingOf(sums)) },
+    ...(limit > 0n ? [{ name: 'Overdraft limit', value: money(limit) }] : []),
     side('Credits', sums.creditsPosted, sums.creditsPending),
     side('Debits', sums.debitsPosted, sums.debitsPending),
   ]);
 }
 
-function Statement({ session, account, at }: AccountProps): Markup {
+function Statement({ session, account, lender, at }: AccountProps): Markup {
   const { consoles, ledgers, format } = session;
   const currency = ledgers.of(account.ledger);
   const own = numberOf(account.id);
   const isDebit = ({ transfer }: AccountTransfer) => numberOf(transfer!.debitAccountId) === own;
+  const isOfLimit = (row: AccountTransfer) =>
+    lender !== undefined && otherIdOf(own, row) === numberOf(lender.id);
+  const limits = useRef(new WeakMap<AccountTransfer, bigint>()).current;
+  /** Rows come newest first, so the limit is read for the first, and followed back from there. */
+  const readLimits = async (rows: readonly AccountTransfer[], signal: AbortSignal) => {
+    const lent = rows[0] && (await lentAt(session, lender, rows[0].bookedTimestamp, signal));
+    let limit = lent === undefined ? 0n : -postedOf(lent);
+    for (const row of rows) {
+      limits.set(row, limit);
+      if (isOfLimit(row) && isPosting(row.transfer!))
+        limit += numberOf(row.transfer!.amount) * (isDebit(row) ? 1n : -1n);
+    }
+  };
   const change = (row: AccountTransfer) => {
     const amount = numberOf(row.transfer!.amount);
     const text = format.money(isDebit(row) ? -amount : amount, currency, true);
-    // An amount that was only reserved or released stands in brackets.
-    if (!isPosting(row.transfer!)) return html`<span class="quiet">(${text})</span>`;
+    // An amount that leaves the balance as it is stands in brackets.
+    if (!isPosting(row.transfer!) || isOfLimit(row))
+      return html`<span class="quiet">(${text})</span>`;
     return html`<span class=${isDebit(row) ? undefined : 'gain'}>${text}</span>`;
   };
-  const other = (row: AccountTransfer) => {
-    const { debitAccountId, creditAccountId } = row.transfer!;
-    return idLink('account', numberOf(isDebit(row) ? creditAccountId : debitAccountId));
-  };
+  const holder = { session, ledger: account.ledger, id: own };
   const columns: Column<AccountTransfer>[] = [
     { name: 'Booked', cell: (row) => moment(format, row.bookedTimestamp) },
     { name: 'Transfer', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
     { name: 'Outcome', cell: ({ transfer }) => outcomeOf(transfer!) },
-    { name: 'Other side', cell: other },
+    { name: 'Other side', cell: (row) => otherSide({ ...holder, id: otherIdOf(own, row) }) },
     noteColumn(({ transfer }) => transfer!),
     { name: 'Amount', isNumber: true, cell: change },
     {
       name: 'Balance',
       isNumber: true,
-      cell: (row) => format.money(postedOf(row.balances!), currency),
+      cell: (row) => format.money(postedOf(row.balances!) - limits.get(row)!, currency),
     },
     {
       name: 'Pending',
@@ -205,6 +239,8 @@ function Statement({ session, account, at }: AccountProps): Markup {
       const answer = await withNotes(signal, (notes, inTime) =>
         consoles.call(Ledger.method.getAccountTransfers, { ...query, ...page, notes }, inTime),
       );
+      await readLimits(answer.transfers, signal);
+      await dropOwnParties(holder, answer.transfers, signal);
       return { ...answer, rows: answer.transfers };
     },
   });

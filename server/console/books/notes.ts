@@ -5,7 +5,7 @@ import { badge, facts, section, userText } from '../parts/pieces.ts';
 import type { Column } from '../parts/table.ts';
 
 /** A note may be stored in a unit that is down, and its transfer should be shown even then. */
-const NOTES_MS_MAX = 8_000;
+export const NOTES_MS_MAX = 8_000;
 
 /** Reads transfers with their notes, or without them where the cluster can't give those. */
 export async function withNotes<Answer>(

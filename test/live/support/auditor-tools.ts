@@ -11,7 +11,7 @@ import { parseId } from '../../../tools/terminal/parse.ts';
 const TOOLS = { hledger: 'hledger', xmllint: 'libxml2-utils' } as const;
 type Tool = keyof typeof TOOLS;
 
-/** camt-fetch.sh installs ISO's schema and the parser pycamt here. */
+/** camt-fetch.sh installs ISO's schema and three parsers here. */
 const CAMT_TOOLS = join(
   process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'),
   'evenkeel-ci/camt',
@@ -21,6 +21,26 @@ const PARSE = `import json, sys
 from pycamt.parser import Camt053Parser
 parser = Camt053Parser.from_file(sys.argv[1])
 print(json.dumps({'statements': parser.get_statement_info(), 'entries': parser.get_transactions()}))`;
+/** These two print the servicer and each entry's amount in cents. The first reads only one statement. */
+const IMPORTERS = {
+  'ofxstatement-iso20022': [
+    join(CAMT_TOOLS, 'bin/python'),
+    '-c',
+    `import sys
+from ofxstatement.plugins.iso20022 import Iso20022Parser
+found = Iso20022Parser(sys.argv[1], iban='given by the user').parse()
+print(found.bank_id, *(int(line.amount * 100) for line in found.lines))`,
+  ],
+  'iso20022.js': [
+    process.execPath,
+    '-e',
+    `const { CashManagementEndOfDayReport } = require(${JSON.stringify(join(CAMT_TOOLS, 'node_modules/iso20022.js'))});
+const xml = require('node:fs').readFileSync(process.argv[1], 'utf8');
+const [{ agent, entries }] = CashManagementEndOfDayReport.fromXML(xml).statements;
+const amounts = entries.map((one) => (one.creditDebitIndicator === 'debit' ? -one.amount : one.amount));
+console.log([agent.routingNumber, ...amounts].join(' '));`,
+  ],
+} as const;
 
 /**
  * Tells why a test that needs the tool can't run here. Null if it can, as it must where CI runs.
@@ -32,9 +52,9 @@ export function lackOf(tool: Tool): string | null {
 }
 
 export function lackOfCamtTools(): string | null {
-  if (existsSync(join(CAMT_TOOLS, 'installed')) || process.env.CI !== undefined)
+  if (existsSync(join(CAMT_TOOLS, 'installed-2')) || process.env.CI !== undefined)
     return lackOf('xmllint');
-  return 'needs the schema and a parser: test/live/support/camt-fetch.sh';
+  return 'needs the schema and parsers: test/live/support/camt-fetch.sh';
 }
 
 export interface Verdict {
@@ -78,6 +98,14 @@ export function parseStatements(
   const { status, stdout, stderr } = runTool(join(CAMT_TOOLS, 'bin/python'), ['-c', PARSE, path]);
   if (status !== 0) throw new Error(`pycamt refuses ${path}: ${stderr}`);
   return JSON.parse(stdout) as ReturnType<typeof parseStatements>;
+}
+
+/** Gives what each importer reads from a camt.053 file, or its error. */
+export function importStatement(path: string): string[] {
+  return Object.values(IMPORTERS).map(([program, ...args]) => {
+    const { status, stdout, stderr } = runTool(program, [...args, path]);
+    return status === 0 ? stdout.trim() : stderr;
+  });
 }
 
 export function checkStatements(path: string): Verdict {

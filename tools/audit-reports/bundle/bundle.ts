@@ -51,6 +51,9 @@ export interface BundleUnit {
   readonly statesTo: string;
   /** Null means that the period starts with the books. */
   readonly statesFrom: string | null;
+  /** The unit sealed its opening and its closing balances at these times, in ns. */
+  readonly fromTime: bigint;
+  readonly toTime: bigint;
 }
 
 /**
@@ -99,11 +102,12 @@ export function openBundle(folder: string): Bundle {
       ]),
     ),
     noteFolders: notes?.map((unit) => join(folder, `notes-${unit}`)) ?? null,
-    units: units.map(({ unit }) => {
+    units: units.map(({ unit, ...times }) => {
       const path = (name: string) => join(folder, `unit-${unit}`, name);
       const from = path('states-from.bin');
       return {
         unit,
+        ...times,
         records: path('records.bin'),
         statesTo: path('states-to.bin'),
         statesFrom: existsSync(from) ? from : null,

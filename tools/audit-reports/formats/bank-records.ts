@@ -1,11 +1,13 @@
-import { TransferCode } from '../../../bank/basics/chart.ts';
+import { debitBalance, TransferCode } from '../../../bank/basics/chart.ts';
 import { Institution } from '../../../bank/institution/institution.ts';
 import { allNames, claimId, isClaim, nameIn } from '../../../bank/names/claims.ts';
 import type { Booking } from '../../../bank/statements/line.ts';
 import type { EvenkeelClient } from '../../../client/index.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
+import { isLimitId, limitAccountId } from '../../../proto/statement.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
+import { accountsOf } from '../bundle/accounts.ts';
 import type { Bundle } from '../bundle/bundle.ts';
 import { BundleNotes } from '../bundle/notes.ts';
 import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from '../bundle/unit-transfers.ts';
@@ -16,6 +18,8 @@ export interface BankRecords {
   readonly days: BusinessDays;
   readonly names: Names;
   readonly notes: BundleNotes;
+  /** The overdraft limits when the bundle begins, by `ledger/id` of the limit's account. */
+  readonly limits: ReadonlyMap<string, bigint>;
 }
 
 type Pause = (done: number) => Promise<void>;
@@ -52,12 +56,7 @@ export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecor
     const codeAndFlags = words[body + TransferWord.codeAndFlags]!;
     const code = codeAndFlags & 0xffff;
     if (code !== TransferCode.name && !DAY_CODES.includes(code)) continue;
-    const row = {
-      ...bookingOf(leg, notes),
-      flags: codeAndFlags >>> 16,
-      userData64: readU64(words, body + TransferWord.userData64),
-      userData128: u128At(words, body + TransferWord.userData128),
-    };
+    const row = { ...bookingOf(leg, notes), flags: codeAndFlags >>> 16 };
     if (code !== TransferCode.name) days.add(row);
     else if (isClaim(row)) {
       // The oldest claim of a name holds. One with another id may have come second to an earlier period's.
@@ -67,7 +66,23 @@ export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecor
       names.add(row.ledger, row.userData128, nameIn(row));
     }
   }
-  return { days, names, notes };
+  return { days, names, notes, limits: limitsIn(bundle) };
+}
+
+function limitsIn(bundle: Bundle): Map<string, bigint> {
+  const limits = new Map<string, bigint>();
+  for (const { id, ledger, opening } of accountsOf(bundle))
+    if (isLimitId(id)) limits.set(`${ledger}/${id}`, debitBalance(opening));
+  return limits;
+}
+
+/** A bundle of one account lacks the account of its limit. */
+async function limitAt(client: EvenkeelClient, bundle: Bundle): Promise<Map<string, bigint>> {
+  const ids = Array.from(accountsOf(bundle), ({ id }) => limitAccountId(id));
+  const [lender] = await client.lookupAccounts(ids);
+  if (lender === undefined || lender.timestamp > bundle.fromTime) return new Map();
+  const opening = await client.accountBalance(lender.id, bundle.fromTime);
+  return new Map([[`${lender.ledger}/${lender.id}`, debitBalance(opening)]]);
 }
 
 /** Takes the business days and names of these ledgers from a cluster, and the notes from the bundle. */
@@ -95,7 +110,8 @@ export async function recordsAt(
       await pause(done);
     }
   }
-  return { days, names, notes: new BundleNotes(bundle) };
+  const limits = bundle.isWhole ? limitsIn(bundle) : await limitAt(client, bundle);
+  return { days, names, notes: new BundleNotes(bundle), limits };
 }
 
 export function bookingOf(leg: UnitTransfers, notes: BundleNotes): Booking {
@@ -110,6 +126,7 @@ export function bookingOf(leg: UnitTransfers, notes: BundleNotes): Booking {
     code: words[body + TransferWord.codeAndFlags]! & 0xffff,
     userData32: words[body + TransferWord.userData32]!,
     userData64: readU64(words, body + TransferWord.userData64),
+    userData128: u128At(words, body + TransferWord.userData128),
     timestamp: readU64(words, body + TransferWord.timestamp),
     ...(note !== null && { note }),
   };

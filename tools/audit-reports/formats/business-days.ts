@@ -1,7 +1,7 @@
 import { hasOwnId, OwnCode, TransferCode } from '../../../bank/basics/chart.ts';
-import { type Day, dateIn } from '../../../bank/basics/dates.ts';
+import { DAY_MS, type Day, dateIn } from '../../../bank/basics/dates.ts';
 import { timeZoneOf } from '../../../bank/diary/entries.ts';
-import { businessDay, MS_NS } from '../../../bank/institution/calendar.ts';
+import { businessDay, lastMomentOf, MS_NS } from '../../../bank/institution/calendar.ts';
 import type { Transfer } from '../../../client/index.ts';
 
 export type ControlRecord = Pick<
@@ -53,6 +53,21 @@ export class BusinessDays {
   /** Gives 0 if the records lack the opening. */
   firstOf(ledger: number): Day {
     return this.#diaries.get(ledger)?.firstDay ?? 0;
+  }
+
+  has(ledger: number): boolean {
+    return this.#diaries.has(ledger);
+  }
+
+  /** Gives the last time that counts for a day in a unit, or null if only a close can end the day. */
+  endOf(ledger: number, unit: number, day: Day): bigint | null {
+    const diary = this.#diaries.get(ledger);
+    if (diary === undefined) return BigInt((day + 1) * DAY_MS) * MS_NS - 1n;
+    const { firstDay, lastClosed, cuts } = diary;
+    if (day <= (lastClosed ?? firstDay - 1))
+      return cuts.get(unit)?.findLast((cut) => cut.day <= day)?.timestamp ?? 0n;
+    const calendar = calendarOf(diary);
+    return calendar && lastMomentOf({ ...calendar, firstDay }, day);
   }
 
   /** Gives null if the records show neither the day's close nor the institution's calendar. */

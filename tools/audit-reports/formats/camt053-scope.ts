@@ -1,14 +1,17 @@
-import type { Ledger } from '../../../client/index.ts';
+import { type Day, formatDay } from '../../../bank/basics/dates.ts';
+import { type Ledger, limitAccountId } from '../../../client/index.ts';
 import { Leg, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { isoScale } from '../../../proto/iso-4217.ts';
+import { isLimitId } from '../../../proto/statement.ts';
 import { u128At } from '../../../server/node/books/verify/words.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { type Account, accountsOf } from '../bundle/accounts.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from '../bundle/unit-transfers.ts';
+import type { BusinessDays } from './business-days.ts';
 import { CURRENCY, currencyOf, MINOR_MAX, SCALE_MAX } from './camt053-xml.ts';
-import { PostingIndex } from './posting-index.ts';
+import { type Part, PostingIndex } from './posting-index.ts';
 
 const ID_BYTES = 16;
 
@@ -18,6 +21,9 @@ export interface CamtScope {
   readonly ledger: number | null;
   /** The currency of the scope's only ledger, if its name does not tell it. */
   readonly currency?: string;
+  /** The first and last day of the statements. The bundle's own ends are the default. */
+  readonly from?: Day;
+  readonly to?: Day;
 }
 
 /** Nobody owns a clearing account, so it gets no statement. */
@@ -83,12 +89,63 @@ function largestOf({ opening, closing }: Account): bigint {
   );
 }
 
+/** A unit booked a period's transfers of a ledger after `after`, and up to `through`. */
+interface Span {
+  readonly after: bigint;
+  readonly through: bigint;
+}
+
+/** Gives the spans by `ledger/unit`. Refuses a bundle that lacks a part of the days. */
+function spansOf(bundle: Bundle, scope: CamtScope, days: BusinessDays): Map<string, Span> {
+  const { from, to } = scope;
+  const spans = new Map<string, Span>();
+  if (from === undefined && to === undefined) return spans;
+  for (const ledger of checkScope(bundle, scope)) {
+    for (const { unit, fromTime, toTime } of bundle.units) {
+      const after = from === undefined ? fromTime : days.endOf(ledger, unit, from - 1);
+      const through = to === undefined ? toTime : days.endOf(ledger, unit, to);
+      if (
+        after === null ||
+        through === null ||
+        after < fromTime ||
+        through > toTime ||
+        after > toTime ||
+        through < fromTime
+      ) {
+        const asked = [from, to].map((day) => (day === undefined ? '...' : formatDay(day)));
+        throw new MisuseError(
+          `--from, --to: the bundle lacks a part of the days ${asked.join(' to ')} in ledger ${ledger}; when they have ended, export them with --ledger and the same dates, and add --look-up here`,
+        );
+      }
+      spans.set(`${ledger}/${unit}`, { after, through });
+    }
+  }
+  return spans;
+}
+
 /** Finds the posted entries of all accounts in the scope. Transfers of 0 are none. */
 export async function indexPostings(
   bundle: Bundle,
-  { account, ledger }: CamtScope,
+  scope: CamtScope,
+  days: BusinessDays,
   pause: (legs: number) => Promise<void>,
 ): Promise<PostingIndex> {
+  const { account, ledger } = scope;
+  const spans = spansOf(bundle, scope, days);
+  const partOf = (
+    { words, body, unit, booked }: UnitTransfers,
+    at: number,
+    isCredit: 0 | 1,
+  ): Part => {
+    const span = spans.get(`${words[body + TransferWord.ledger]}/${unit}`);
+    if (span !== undefined && booked > span.through) return 'after';
+    const other = u128At(
+      words,
+      body + (isCredit ? TransferWord.debitAccountId : TransferWord.creditAccountId),
+    );
+    if (isLimitId(other) && other === limitAccountId(u128At(words, body + at))) return 'limit';
+    return span !== undefined && booked <= span.after ? 'before' : 'entry';
+  };
   const only = account === null ? null : idBytes(account);
   const postings = new PostingIndex();
   const add = (leg: UnitTransfers, at: number, isCredit: 0 | 1) => {
@@ -97,7 +154,7 @@ export async function indexPostings(
     if (only !== null && !only.equals(id)) return;
     const minor = u128At(words, body + TransferWord.amount);
     if (minor > MINOR_MAX) throw contradiction(u128At(words, body + at));
-    if (minor > 0n) postings.add(id, { unit, entry, isCredit }, minor);
+    if (minor > 0n) postings.add(id, { unit, entry, isCredit }, minor, partOf(leg, at, isCredit));
   };
   let legs = 0;
   for (const leg of legsByTime(bundle)) {

@@ -1,19 +1,18 @@
 import { createHash } from 'node:crypto';
-import { type Day, formatDay } from '../../../bank/basics/dates.ts';
 import { BankError } from '../../../bank/basics/error.ts';
 import { isIban, parseName, plainName } from '../../../bank/names/name.ts';
+import { type Booking, type Dates, wordsOf } from '../../../bank/statements/line.ts';
 import {
-  type Booking,
+  type Directory,
   type Party,
   partiesOf,
   shownName,
-  wordsOf,
-} from '../../../bank/statements/line.ts';
+} from '../../../bank/statements/parties.ts';
+import { isReversal, transactionCodeOf } from '../../../bank/statements/transaction-code.ts';
 import { formatAmount, type Ledger } from '../../../client/index.ts';
 import { currencyCodeOf } from '../../../proto/currency.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { validText } from '../../terminal/text.ts';
-import { Times } from './times.ts';
 
 // This writes camt.053.001.08, of a bundle or of a running cluster. A note's texts are no longer than
 // the elements that get them, and the schema has a pattern only for IBANs.
@@ -41,20 +40,19 @@ export interface Summary {
   /** Both ends are included. Each is a time, or a day such as 2026-01-31. */
   readonly from: string;
   readonly to: string;
+  /** The balances have these days, since importers refuse times. */
+  readonly firstDay: string;
+  readonly lastDay: string;
   readonly opening: bigint;
+  /** The overdraft limit at the end, which is in none of the other amounts. */
+  readonly limit: bigint;
   readonly credits: Side;
   readonly debits: Side;
 }
 
-export interface Entry {
+export interface Entry extends Dates {
   readonly booking: Booking;
   readonly isCredit: boolean;
-  /** The account's unit booked the transfer at this time. */
-  readonly booked: bigint;
-  /** Without a business day the entry has the time of booking. */
-  readonly businessDay: Day | null;
-  /** Without a value day the entry has the transfer's own time, which is earlier between units. */
-  readonly valueDay: string | null;
 }
 
 /** The schema takes any three capitals, such as XAU. Gives null for a ledger without a currency. */
@@ -76,44 +74,52 @@ export function documentHead(id: string, made: string): string {
 
 /** Writes statements of one ledger. Credits add to a balance, as the account's holder sees it. */
 export class StatementWriter {
+  readonly #ledger: Ledger;
   readonly #currency: string;
-  readonly #scale: number;
-  readonly #namesOf: (accountId: bigint) => readonly string[];
-  readonly #times = new Times();
+  readonly #directory: Directory;
 
-  constructor(currency: string, scale: number, namesOf: (accountId: bigint) => readonly string[]) {
+  constructor(ledger: Ledger, currency: string, directory: Directory) {
+    this.#ledger = ledger;
     this.#currency = currency;
-    this.#scale = scale;
-    this.#namesOf = namesOf;
+    this.#directory = directory;
   }
 
-  head({ id, made, accountId, from, to, opening, credits, debits }: Summary): string {
+  head(summary: Summary): string {
+    const { id, made, accountId, from, to, firstDay, lastDay, opening, limit, credits, debits } =
+      summary;
     const net = credits.minor - debits.minor;
     const side = ({ count, minor }: Side) =>
       `<NbOfNtries>${count}</NbOfNtries><Sum>${this.#decimal(minor)}</Sum>`;
     const all = { count: credits.count + debits.count, minor: credits.minor + debits.minor };
-    const account = accountText({ accountId, number: shownName(this.#namesOf(accountId)) });
+    const account = accountText({
+      accountId,
+      number: shownName(this.#directory.namesOf(accountId)),
+    });
     const begin = isDay(from) ? `${from}T00:00:00` : from;
     const end = isDay(to) ? `${to}T23:59:59` : to;
+    const servicer = `${element(this.#ledger.currency, 'Nm')}<Othr><Id>${this.#ledger.number}</Id></Othr>`;
+    // In the closing balance itself, importers would take the limit for the balance's amount.
+    const line = `<CdtLine><Incl>false</Incl>${this.#amount(limit)}</CdtLine>`;
     return `<Stmt><Id>${id}</Id><CreDtTm>${made}</CreDtTm>
 <FrToDt><FrDtTm>${begin}</FrDtTm><ToDtTm>${end}</ToDtTm></FrToDt>
-<Acct>${account}<Ccy>${this.#currency}</Ccy></Acct>
-${this.#balance('OPBD', opening, from)}
-${this.#balance('CLBD', opening + net, to)}
+<Acct>${account}<Ccy>${this.#currency}</Ccy><Svcr><FinInstnId>${servicer}</FinInstnId></Svcr></Acct>
+${this.#balance('OPBD', opening, firstDay)}
+${this.#balance('CLBD', opening + net, lastDay)}${limit > 0n ? this.#balance('INFO', opening + net, lastDay, line) : ''}
 <TxsSummry><TtlNtries>${side(all)}<TtlNetNtry><Amt>${this.#decimal(net)}</Amt>${indicator(net >= 0n)}</TtlNetNtry></TtlNtries>
 <TtlCdtNtries>${side(credits)}</TtlCdtNtries><TtlDbtNtries>${side(debits)}</TtlDbtNtries></TxsSummry>
 `;
   }
 
-  entry({ booking, isCredit, booked, businessDay, valueDay }: Entry): string {
-    const { id, amount, code, timestamp, note = {} } = booking;
-    const { holder, other } = partiesOf(booking, isCredit, this.#namesOf);
+  entry({ booking, isCredit, bookingDay, valueDay }: Entry): string {
+    const { id, amount, code, note = {} } = booking;
+    const { holder, other, isInternal } = partiesOf(booking, isCredit, this.#directory);
+    const isBack = isReversal(booking);
     const [debtor, creditor] = isCredit ? [other, holder] : [holder, other];
     const words = wordsOf(booking);
-    const bookedAt = businessDay === null ? this.#times.text(booked) : formatDay(businessDay);
-    return `<Ntry>${this.#amount(amount)}${indicator(isCredit)}<Sts><Cd>BOOK</Cd></Sts>\
-<BookgDt>${dateText(bookedAt)}</BookgDt><ValDt>${dateText(valueDay ?? this.#times.text(timestamp))}</ValDt>\
-<AcctSvcrRef>${formatId(id)}</AcctSvcrRef><BkTxCd><Prtry><Cd>${code}</Cd></Prtry></BkTxCd>\
+    const [domain, family, subfamily] = transactionCodeOf(booking, isCredit, isInternal);
+    return `<Ntry>${this.#amount(amount)}${indicator(isCredit)}${isBack ? '<RvslInd>true</RvslInd>' : ''}<Sts><Cd>BOOK</Cd></Sts>\
+<BookgDt><Dt>${bookingDay}</Dt></BookgDt><ValDt><Dt>${valueDay}</Dt></ValDt><AcctSvcrRef>${formatId(id)}</AcctSvcrRef>\
+<BkTxCd><Domn><Cd>${domain}</Cd><Fmly><Cd>${family}</Cd><SubFmlyCd>${subfamily}</SubFmlyCd></Fmly></Domn><Prtry><Cd>${code}</Cd></Prtry></BkTxCd>\
 <NtryDtls><TxDtls>${element(note.reference, 'Refs', 'EndToEndId')}\
 <RltdPties>${partyText('Dbtr', debtor)}${partyText('Cdtr', creditor)}</RltdPties>\
 ${element(note.text || words, 'RmtInf', 'Ustrd')}${element(note.erased ? 'note erased' : note.archived ? 'note archived' : null, 'AddtlTxInf')}\
@@ -121,9 +127,9 @@ ${element(note.text || words, 'RmtInf', 'Ustrd')}${element(note.erased ? 'note e
 `;
   }
 
-  #balance(code: 'OPBD' | 'CLBD', minor: bigint, at: string): string {
+  #balance(code: 'OPBD' | 'CLBD' | 'INFO', minor: bigint, day: string, creditLine = ''): string {
     const type = `<Tp><CdOrPrtry><Cd>${code}</Cd></CdOrPrtry></Tp>`;
-    return `<Bal>${type}${this.#amount(minor)}${indicator(minor >= 0n)}<Dt>${dateText(at)}</Dt></Bal>`;
+    return `<Bal>${type}${creditLine}${this.#amount(minor)}${indicator(minor >= 0n)}<Dt><Dt>${day}</Dt></Dt></Bal>`;
   }
 
   #amount(minor: bigint): string {
@@ -132,7 +138,7 @@ ${element(note.text || words, 'RmtInf', 'Ustrd')}${element(note.erased ? 'note e
 
   /** The format's amounts have no sign. */
   #decimal(minor: bigint): string {
-    return formatAmount(minor < 0n ? -minor : minor, this.#scale);
+    return formatAmount(minor < 0n ? -minor : minor, this.#ledger.scale);
   }
 }
 
@@ -140,21 +146,19 @@ function isDay(text: string): boolean {
   return !text.includes('T');
 }
 
-function dateText(at: string): string {
-  return isDay(at) ? `<Dt>${at}</Dt>` : `<DtTm>${at}</DtTm>`;
-}
-
 function indicator(isCredit: boolean): string {
   return `<CdtDbtInd>${isCredit ? 'CRDT' : 'DBIT'}</CdtDbtInd>`;
 }
 
 function partyText(role: 'Dbtr' | 'Cdtr', party: Party): string {
-  return `${element(party.name, role, 'Pty', 'Nm')}<${role}Acct>${accountText(party)}</${role}Acct>`;
+  const account = accountText(party);
+  return `${element(party.name, role, 'Pty', 'Nm')}${account && `<${role}Acct>${account}</${role}Acct>`}`;
 }
 
 /** The format takes 34 characters, enough for any id. */
 function accountText({ accountId, number }: Omit<Party, 'name'>): string {
-  if (number === null) return `<Id><Othr><Id>${formatId(accountId)}</Id></Othr></Id>`;
+  if (number === null)
+    return element(accountId === null ? null : formatId(accountId), 'Id', 'Othr', 'Id');
   return element(ibanIn(number), 'Id', 'IBAN') || element(number, 'Id', 'Othr', 'Id');
 }
 

@@ -5,7 +5,13 @@ import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { OwnCode, ownAccountId, TransferCode } from '../../../bank/basics/chart.ts';
 import { parseDay } from '../../../bank/basics/dates.ts';
-import { cutEntry, openingEntry, transferOf } from '../../../bank/diary/entries.ts';
+import {
+  cutEntry,
+  openingEntry,
+  timeZoneEntries,
+  transferOf,
+} from '../../../bank/diary/entries.ts';
+import { limitAccountId } from '../../../client/index.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { openBundle } from '../bundle/bundle.ts';
 import { BundleFixture } from '../testing/bundle-fixture.ts';
@@ -22,8 +28,8 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 async function written(scope: CamtScope): Promise<string> {
   const bundle = openBundle(folder);
   checkScope(bundle, scope);
-  const postings = await indexPostings(bundle, scope, async () => {});
   const records = await recordsIn(bundle, async () => {});
+  const postings = await indexPostings(bundle, scope, records.days, async () => {});
   return [...camt053(bundle, scope, postings, records)].join('');
 }
 
@@ -132,9 +138,39 @@ describe('a bundle as camt.053', () => {
       '<Dt>2025-03-01',
       '<Dt>2025-03-04',
       '<Dt>2025-03-04',
-      '<DtTm>2026-01-01',
+      '<Dt>2026-01-01',
       '<Dt>2025-03-02',
     ]);
+  });
+
+  it("cuts days at the institution's midnight, and leaves the overdraft limit out", async () => {
+    const books = new BundleFixture([1], [{ number: 1, currency: 'CNY', scale: 2 }]);
+    const add = (id: bigint, code = 1) => books.addAccount({ id, unit: 1, ledger: 1, code });
+    const own = (name: keyof typeof OwnCode) => add(ownAccountId(1, OwnCode[name]), OwnCode[name]);
+    const [current, shop, lender] = [add(2n), add(3n), add(limitAccountId(2n))];
+    const diary = { debit: own('diary'), credit: own('diaryContra') };
+    const day = parseDay('day', '2026-01-02');
+    for (const entry of [openingEntry(day - 1, false), ...timeZoneEntries('+08:00')])
+      books.transfer({ ...transferOf(1, 0n, entry), ...diary });
+    const book = (time: string, debit: typeof shop, credit: typeof shop, amount: bigint) => {
+      books.time = BigInt(Date.parse(`2026-01-${time}+08:00`)) * 1_000_000n;
+      books.transfer({ id: amount, debit, credit, amount });
+    };
+    book('01T12:00', lender, current, 400n);
+    book('01T23:59', current, shop, 1n);
+    book('02T00:01', current, shop, 20n);
+    book('02T12:00', lender, current, 100n);
+    book('02T23:59', current, shop, 179n);
+    book('03T00:01', current, shop, 7n);
+    book('03T00:02', current, lender, 50n);
+    books.write(folder, null, books.cut());
+    const xml = await written({ account: 2n, ledger: null, from: day, to: day });
+    expect(readStatements(xml)).toMatchObject([{ opening: -1n, closing: -200n, entries: 2 }]);
+    expect(xml).toContain('<CdtLine><Incl>false</Incl><Amt Ccy="CNY">5.00</Amt></CdtLine>');
+    expect(new Set(xml.match(/(?<=<Dt>)[\d-]+/g))).toEqual(new Set(['2026-01-02']));
+    await expect(written({ ...ALL, from: day, to: day + 1 })).rejects.toThrow(
+      'the bundle lacks a part of the days 2026-01-02 to 2026-01-03 in ledger 1',
+    );
   });
 
   it('takes amounts of 18 digits', async () => {

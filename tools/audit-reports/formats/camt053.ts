@@ -1,5 +1,7 @@
-import { valueDayOf } from '../../../bank/statements/line.ts';
-import type { Balances } from '../../../client/index.ts';
+import { formatDay } from '../../../bank/basics/dates.ts';
+import { datesOfLine, utcDayOf } from '../../../bank/statements/line.ts';
+import { type Balances, limitAccountId } from '../../../client/index.ts';
+import { timeText } from '../../terminal/show.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { beginOf, UnitTransfers } from '../bundle/unit-transfers.ts';
 import { type BankRecords, bookingOf } from './bank-records.ts';
@@ -12,8 +14,7 @@ import {
   STATEMENT_END,
   StatementWriter,
 } from './camt053-xml.ts';
-import type { PostingIndex } from './posting-index.ts';
-import { Times } from './times.ts';
+import type { Part, PostingIndex } from './posting-index.ts';
 
 /**
  * Writes an ISO 20022 statement (camt.053.001.08) for each account. `postings` has the posted entries
@@ -23,36 +24,70 @@ export function* camt053(
   bundle: Bundle,
   scope: CamtScope,
   postings: PostingIndex,
-  { days, names, notes }: BankRecords,
+  { days, names, notes, limits }: BankRecords,
 ): Generator<string, void, undefined> {
   const { digest, made } = bundle;
   const units = new Map(bundle.units.map((unit) => [unit.unit, new UnitTransfers(unit, 0)]));
-  const times = new Times();
-  const period = { from: times.text(beginOf(bundle)), to: times.text(bundle.toTime) };
+  const begin = beginOf(bundle);
+  const { from, to } = scope;
+  const source = from === undefined && to === undefined ? digest : `${digest} ${from} ${to}`;
+  const writerOf = (number: number) => {
+    const ledger = ledgerOf(bundle, number);
+    const directory = {
+      namesOf: (id: bigint) => names.of(number, id),
+      isInstitution: days.has(number),
+    };
+    // The unit that sealed first begins the period, and the one that sealed last ends it.
+    const dayAt = (end: 'fromTime' | 'toTime', time: bigint) => {
+      const { unit } = bundle.units.find((one) => one[end] === bundle[end])!;
+      return days.of(number, unit, time) ?? utcDayOf(time);
+    };
+    const firstDay = formatDay(
+      Math.max(from ?? dayAt('fromTime', begin + 1n), days.firstOf(number)),
+    );
+    const lastDay = formatDay(to ?? dayAt('toTime', bundle.toTime));
+    return {
+      writer: new StatementWriter(ledger, scope.currency ?? currencyOf(ledger)!, directory),
+      from: from === undefined ? timeText(begin) : firstDay,
+      to: to === undefined ? timeText(bundle.toTime) : lastDay,
+      firstDay,
+      lastDay,
+    };
+  };
+  const writers = new Map<number, ReturnType<typeof writerOf>>();
   try {
     // An identification is the same each time for the same bundle, and differs for everything else.
-    yield documentHead(identification(`${digest} message ${scope.account} ${scope.ledger}`), made);
+    yield documentHead(identification(`${source} message ${scope.account} ${scope.ledger}`), made);
     for (const account of camtAccounts(bundle, scope)) {
       const { id: accountId, ledger: number } = account;
-      const ledger = ledgerOf(bundle, number);
-      const currency = scope.currency ?? currencyOf(ledger)!;
-      const writer = new StatementWriter(currency, ledger.scale, (id) => names.of(number, id));
+      if (!writers.has(number)) writers.set(number, writerOf(number));
+      const { writer, ...period } = writers.get(number)!;
       const key = idBytes(accountId);
-      const [credits, debits] = [postings.sideOf(key, 1), postings.sideOf(key, 0)];
-      const opening = balanceOf(account.opening);
+      const side = postings.sidesOf(key);
+      const net = (part: Part) => side(part, 1).minor - side(part, 0).minor;
+      const change = net('before') + net('entry') + net('after') + net('limit');
       // Neither a schema nor a program that imports the statement checks this sum.
-      if (opening + credits.minor - debits.minor !== balanceOf(account.closing))
+      if (balanceOf(account.opening) + change !== balanceOf(account.closing))
         throw contradiction(accountId);
-      const id = identification(`${digest} statement ${accountId} ${number}`);
-      yield writer.head({ id, made, accountId, ...period, opening, credits, debits });
+      const lent = limits.get(`${number}/${limitAccountId(accountId)}`) ?? 0n;
+      yield writer.head({
+        id: identification(`${source} statement ${accountId} ${number}`),
+        made,
+        accountId,
+        ...period,
+        opening: balanceOf(account.opening) - lent + net('before'),
+        limit: lent + net('limit'),
+        credits: side('entry', 1),
+        debits: side('entry', 0),
+      });
       for (const { unit, entry, isCredit } of postings.of(key)) {
         const leg = units.get(unit)!;
         leg.goTo(entry);
         const { booked } = leg;
         const booking = bookingOf(leg, notes);
         const businessDay = days.of(number, unit, booked);
-        const valueDay = valueDayOf(booking, businessDay, days.firstOf(number));
-        yield writer.entry({ booking, isCredit: isCredit === 1, booked, businessDay, valueDay });
+        const dates = datesOfLine(booking, booked, businessDay, days.firstOf(number));
+        yield writer.entry({ booking, isCredit: isCredit === 1, ...dates });
       }
       yield STATEMENT_END;
     }

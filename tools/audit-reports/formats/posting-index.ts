@@ -8,6 +8,9 @@ export interface Posting {
   readonly isCredit: 0 | 1;
 }
 
+/** Only an `entry` is listed. The others lie outside the period, or change the overdraft limit. */
+export type Part = 'before' | 'entry' | 'after' | 'limit';
+
 /**
  * Finds the entries of one account among millions, in the order in which they were added. SQLite
  * keeps them in a temporary file (in $SQLITE_TMPDIR) that ends with the process. An entry takes
@@ -25,26 +28,28 @@ export class PostingIndex {
       PRAGMA journal_mode = OFF;
       PRAGMA synchronous = OFF;
       PRAGMA cache_size = -65536;
-      CREATE TABLE added(account BLOB, unit INTEGER, entry INTEGER, isCredit INTEGER, minor INTEGER);
+      CREATE TABLE added(account BLOB, unit INTEGER, entry INTEGER, isCredit INTEGER, minor INTEGER, part TEXT);
       CREATE TABLE posting(
-        account BLOB, number INTEGER, unit INTEGER, entry INTEGER, isCredit INTEGER, minor INTEGER,
+        account BLOB, number INTEGER, unit INTEGER, entry INTEGER, isCredit INTEGER, minor INTEGER, part TEXT,
         PRIMARY KEY(account, number)
       ) WITHOUT ROWID;
       BEGIN`);
-    this.#insert = this.#db.prepare('INSERT INTO added VALUES (?, ?, ?, ?, ?)');
+    this.#insert = this.#db.prepare('INSERT INTO added VALUES (?, ?, ?, ?, ?, ?)');
     this.#select = this.#db.prepare(
-      'SELECT unit, entry, isCredit FROM posting WHERE account = ? ORDER BY number',
+      "SELECT unit, entry, isCredit FROM posting WHERE account = ? AND part = 'entry' ORDER BY number",
     );
     this.#sum = this.#db
-      .prepare('SELECT count(*), sum(minor) FROM posting WHERE account = ? AND isCredit = ?')
+      .prepare(
+        'SELECT part, isCredit, count(*), sum(minor) FROM posting WHERE account = ? GROUP BY 1, 2',
+      )
       .raw()
       .safeIntegers();
   }
 
   /** `account` has the 16 bytes of the id in an entry. `minor` must be below 2^63. */
-  add(account: Buffer, { unit, entry, isCredit }: Posting, minor: bigint): void {
-    this.#insert.run(account, unit, entry, isCredit, minor);
-    this.count += 1;
+  add(account: Buffer, { unit, entry, isCredit }: Posting, minor: bigint, part: Part): void {
+    this.#insert.run(account, unit, entry, isCredit, minor, part);
+    if (part === 'entry') this.count += 1;
   }
 
   /** Call this once, after everything was added and before anything is asked for. */
@@ -53,7 +58,7 @@ export class PostingIndex {
     // page.
     this.#db.exec(`
       INSERT INTO posting
-        SELECT account, rowid, unit, entry, isCredit, minor FROM added ORDER BY account, rowid;
+        SELECT account, rowid, unit, entry, isCredit, minor, part FROM added ORDER BY account, rowid;
       DROP TABLE added;
       COMMIT`);
   }
@@ -62,9 +67,13 @@ export class PostingIndex {
     return this.#select.iterate(account) as IterableIterator<Posting>;
   }
 
-  sideOf(account: Buffer, isCredit: 0 | 1): Side {
-    const [count, minor] = this.#sum.get(account, isCredit) as [bigint, bigint | null];
-    return { count: Number(count), minor: minor ?? 0n };
+  /** Gives a function that tells the account's credits or debits in a part. */
+  sidesOf(account: Buffer): (part: Part, isCredit: 0 | 1) => Side {
+    const rows = this.#sum.all(account) as [Part, bigint, bigint, bigint][];
+    return (part, isCredit) => {
+      const row = rows.find((one) => one[0] === part && Number(one[1]) === isCredit);
+      return { count: Number(row?.[2] ?? 0), minor: row?.[3] ?? 0n };
+    };
   }
 
   close(): void {

@@ -31,11 +31,14 @@ it('escapes XML, and writes no IBAN with wrong check digits', () => {
       code: 1,
       userData32: 0,
       userData64: 0n,
+      userData128: 0n,
       timestamp: 1n,
       note,
     };
-    const days = { booked: 1n, businessDay: null, valueDay: null };
-    return new StatementWriter('EUR', 2, () => []).entry({ booking, isCredit: false, ...days });
+    const days = { bookingDay: '2026-01-01', valueDay: '2026-01-01' };
+    const ledger = { number: 1, currency: 'EUR', scale: 2 };
+    const writer = new StatementWriter(ledger, 'EUR', { namesOf: () => [], isInstitution: false });
+    return writer.entry({ booking, isCredit: false, ...days });
   };
   expect(entry('')).toContain('<Ustrd>&lt;script&gt;&amp;\ufffd</Ustrd>');
   expect(entry('de89 3704 0044 0532 0130 00')).toContain('<IBAN>DE89370400440532013000</IBAN>');

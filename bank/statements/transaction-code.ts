@@ -1,0 +1,39 @@
+import { BorrowerCode, OwnCode, TransferCode } from '../basics/chart.ts';
+import { type Booking, bankAccountOf } from './line.ts';
+
+/** The subfamilies of loans, by the code of the account that tells what a booking is. */
+const OF_LOANS: Readonly<Record<number, string>> = {
+  [BorrowerCode.principal]: 'PPAY',
+  [BorrowerCode.interestDue]: 'INTR',
+  [OwnCode.accrued]: 'INTR',
+  [OwnCode.interestIncome]: 'INTR',
+  [BorrowerCode.feesDue]: 'FEES',
+  [OwnCode.corrections]: 'ADJT',
+};
+
+/** The id of a reversal by docs/recipes/reversal.ts differs from the original's in this bit. */
+const REVERSED_BIT = 1n << 79n;
+const REFUSALS_BITS = 0x7fffn << 64n;
+
+/** True if the booking takes back an earlier one. */
+export function isReversal(booking: Booking): boolean {
+  const { id, code, userData128 } = booking;
+  if (code === TransferCode.returned && bankAccountOf(booking) !== null) return true;
+  return userData128 !== 0n && ((id ^ userData128) & ~REFUSALS_BITS) === REVERSED_BIT;
+}
+
+/** Gives ISO 20022's bank transaction code. `isInternal` means that both sides are customers. */
+export function transactionCodeOf(
+  booking: Booking,
+  isCredit: boolean,
+  isInternal: boolean,
+): [domain: string, family: string, subfamily: string] {
+  const account = bankAccountOf(booking);
+  if (account !== null && account !== OwnCode.cash) {
+    const isDraw = account === BorrowerCode.principal && booking.code === TransferCode.draw;
+    return ['LDAS', 'CSLN', isDraw ? 'DDWN' : (OF_LOANS[account] ?? 'OTHR')];
+  }
+  // A reversal has the family of the payment that it takes back.
+  if (isReversal(booking)) return ['PMNT', isCredit ? 'ICDT' : 'RCDT', 'RRTN'];
+  return ['PMNT', isCredit ? 'RCDT' : 'ICDT', isInternal ? 'BOOK' : 'OTHR'];
+}

@@ -1,0 +1,2 @@
+// The bank may import only the client.
+export { isBanksOwn, isCustomers, roleOfParty } from '../proto/statement.ts';

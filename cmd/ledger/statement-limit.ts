@@ -1,0 +1,44 @@
+import type { Account, AccountTransfer, Balances, EvenkeelClient } from '../../client/index.ts';
+import type { Period } from './by-day.ts';
+import { balanceOf, type Statement } from './customer-statement.ts';
+import { inChunks } from './noted-rows.ts';
+
+/**
+ * Takes an overdraft limit out of a statement's balances, where it stands as a credit from `lender`.
+ * `lent` is the same period on that account.
+ */
+export function withoutLimit(
+  client: EvenkeelClient,
+  statement: Statement,
+  lender: Account,
+  lent: Period,
+): Statement {
+  const less = (own: Balances, limit: Balances): Balances => ({
+    ...own,
+    creditsPosted: own.creditsPosted - limit.debitsPosted,
+    debitsPosted: own.debitsPosted - limit.creditsPosted,
+  });
+  async function* rows(): AsyncGenerator<AccountTransfer, void, undefined> {
+    for await (const chunk of inChunks(statement.rows)) {
+      // Both accounts are in one unit, so its times order the rows of both.
+      const [from, to] = [chunk[0]!.bookedTimestamp, chunk.at(-1)!.bookedTimestamp];
+      const query = { from, to, balances: true };
+      const changes = await Array.fromAsync(client.statement(lender.id, query));
+      const before = from < lender.timestamp ? null : await client.accountBalance(lender.id, from);
+      for (const row of chunk) {
+        const change = changes.findLast((one) => one.bookedTimestamp < row.bookedTimestamp);
+        const limit = change?.balances ?? before;
+        yield limit === null ? row : { ...row, balances: less(row.balances!, limit) };
+      }
+    }
+  }
+  const { period } = statement;
+  const at = (end: 'opening' | 'closing') => async () =>
+    less(await period[end](), await lent[end]());
+  return {
+    ...statement,
+    rows: rows(),
+    period: { ...period, opening: at('opening'), closing: at('closing') },
+    limit: async () => -balanceOf(await lent.closing()),
+  };
+}
