@@ -28,8 +28,9 @@ export function* answer(logged: LoggedUnit, asked: Question, crossings?: Crossin
         base: store.base()?.reach ?? null,
       };
     case 'head': {
-      const { size, root } = headOf(store, sealAt(store, asked.epoch));
-      return { size, root: toBase64(root) };
+      const seal = sealAt(store, asked.epoch);
+      const { size, root } = headOf(store, seal);
+      return { size, root: toBase64(root), time: `${seal.timestamp}`, row: `${seal.cursor.row}` };
     }
     case 'folder':
       return yield* unitFolder(logged, asked);

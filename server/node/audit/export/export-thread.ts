@@ -6,10 +6,11 @@ import type { CrossingsOf } from './answers.ts';
 import type { CutTask } from './cut.ts';
 import type { LogsPlace } from './open-logs.ts';
 
-/** A task is a bundle, a cut, or a question of another server that makes one of these. */
+/** A task is a bundle, a cut, all units' heads at an epoch, or another server's question for one of these. */
 export type ExportTask = { readonly place: LogsPlace; readonly self: number } & (
   | { readonly request: BundleRequest; readonly sealed: number }
   | { readonly cut: CutTask }
+  | { readonly headsAt: number }
   | { readonly unit: number; readonly question: Uint8Array }
 );
 

@@ -1,12 +1,14 @@
 import type { BundlePart, BundleRequest } from '../../../../ledger/audit/bundle/request.ts';
 import type { BackupRequest } from '../../../../ledger/backup/cut.ts';
 import { EvenkeelError } from '../../../core/error.ts';
+import { overloaded } from '../../../core/gateway/admission.ts';
 import type { Server } from '../../../core/server/server.ts';
 import type { ServerConfig } from '../../config/config.ts';
 import { cutSettingsOf } from './cut-settings.ts';
 import { type ExportTask, ExportThread } from './export-thread.ts';
 import { hostOf } from './host.ts';
 import type { LogsPlace } from './open-logs.ts';
+import type { Answers } from './questions.ts';
 
 export interface ExportsOptions {
   readonly config: ServerConfig;
@@ -39,6 +41,7 @@ export class Exports {
   readonly #own: Pick<ExportTask, 'place' | 'self'>;
   /** An export has been promised this epoch, so each holder must have reached it. */
   #sealed = 0;
+  #isAskingHeads = false;
   readonly #spares = new Map<ExportThread, NodeJS.Timeout>();
 
   constructor(options: ExportsOptions) {
@@ -94,6 +97,20 @@ export class Exports {
       ? cutSettingsOf(config, registry.topology!, registry.access, Date.now())
       : undefined;
     return this.#begin({ ...this.#own, cut: { ...cut, settings } });
+  }
+
+  /** Asks a replica of each unit about its seal of an epoch. Unit 1 comes first. Throws `unavailable`. */
+  async heads(epoch: number): Promise<Answers['head'][]> {
+    if (this.#isAskingHeads) throw overloaded('this server is checking another horizon');
+    const pieces = this.#begin({ ...this.#own, headsAt: epoch });
+    this.#isAskingHeads = true;
+    try {
+      // The heads of the most units fit into one piece.
+      return JSON.parse(Buffer.from((await pieces.next())!.bytes).toString());
+    } finally {
+      this.#isAskingHeads = false;
+      pieces.close();
+    }
   }
 
   /** Answers the question of another server about a unit. Throws `unavailable`. */

@@ -24,7 +24,7 @@ const { answerOfOther, askHolders, partsOfAnswer } = await import('./holders.ts'
 const { openEpochs } = await import('./open-logs.ts');
 const { answerOfOwn } = await import('./own-replica.ts');
 const { inPieces } = await import('./pieces.ts');
-const { decodeQuestion } = await import('./questions.ts');
+const { decodeQuestion, toJson, whole } = await import('./questions.ts');
 
 /** This thread has nothing else to do, so it waits for the main thread as it does for the disk. */
 function host<Name extends keyof ExportHost>(name: Name, ...values: Parameters<ExportHost[Name]>) {
@@ -60,6 +60,11 @@ function* partsOf(task: ExportTask): Generator<BundlePart> {
         : answerOfOther(question, (bytes) => piecesFrom(holder, unit, bytes)),
     pause: server.pause,
   });
+  if ('headsAt' in task) {
+    const question = { kind: 'head', epoch: task.headsAt } as const;
+    const heads = Array.from({ length: place.units }, (_, i) => whole(ask(i + 1, question))[0]);
+    return yield { path: 'heads', bytes: Buffer.from(toJson(heads)) };
+  }
   const logs = { ...openEpochs(place), ask };
   try {
     yield* 'cut' in task
