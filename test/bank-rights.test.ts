@@ -31,6 +31,7 @@ import { accountsOf, grantOf } from '../bank/loans/open.ts';
 import { claimId, keyOf } from '../bank/names/claims.ts';
 import {
   AccountFlag,
+  ArchivedError,
   ClientError,
   EvenkeelClient,
   id,
@@ -42,6 +43,7 @@ import { closeDays } from '../cmd/bank/day-close.ts';
 import { forEach, institutionsOf } from '../cmd/bank/institutions.ts';
 import { exitWith } from '../cmd/exit-with.ts';
 import { accountIdOf, parseAccount } from '../cmd/ledger/account-arg.ts';
+import { Bank } from '../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../proto/evenkeel/v1/cluster_pb.ts';
 import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
 import { issueClient } from '../server/node/tls/issue.ts';
@@ -301,8 +303,12 @@ describe('rights for one ledger', () => {
 });
 
 describe('a runner of several institutions', () => {
-  /** Runs `day close` without a date, and gives what it has printed as errors. */
-  async function runOn(client: EvenkeelClient, numbers: readonly number[]) {
+  /** Runs `day close`, and gives what it has printed as errors. */
+  async function runOn(
+    client: EvenkeelClient,
+    numbers: readonly number[],
+    { day, institution }: { day?: number; institution?: string[] } = {},
+  ) {
     const all = await client.ledgers();
     const listed = vi
       .spyOn(client, 'ledgers')
@@ -310,12 +316,13 @@ describe('a runner of several institutions', () => {
     const errors = vi.spyOn(console, 'error').mockImplementation(() => {});
     const lines = vi.spyOn(console, 'log').mockImplementation(() => {});
     try {
-      const flags = { all: true } as never;
+      const flags = { all: institution === undefined, institution, withMissed: true } as never;
       const found = await institutionsOf(client, flags);
-      await closeDays(found, undefined, flags);
+      await closeDays(found, day, flags);
       await forEach(found, flags, async (one) => void (await Array.fromAsync(workDays(one)))).catch(
         exitWith,
       );
+      expect(process.exitCode).toBe(1);
       return errors.mock.calls.join('\n');
     } finally {
       for (const spy of [listed, errors, lines]) spy.mockRestore();
@@ -343,6 +350,46 @@ describe('a runner of several institutions', () => {
     await bad.diary.enter(first, name, entries);
     expect(await runOn(operator, [ledgers - 1, ledgers])).toContain(bad.ledger.currency);
     expect(await isDone(good)).toBe(true);
+  });
+
+  it('serves the others if a named date is refused for one', async () => {
+    const [bad, good] = [
+      (await newBank(operator, ++ledgers)).institution,
+      (await recent()).institution,
+    ];
+    await bad.diary.enter(first, 'x', timeZoneEntries('Nowhere'));
+    const errors = await runOn(operator, [ledgers - 1, ledgers], { day: first + 2 });
+    expect([errors.includes(bad.ledger.currency), await isDone(good)]).toEqual([true, true]);
+  });
+
+  it('serves the others if one that is named is no institution', async () => {
+    const { institution: good } = await recent();
+    const institution = ['USD-2', good.ledger.currency];
+    await operator.createLedger({ number: 30_002, currency: 'USD-2', scale: 2 });
+    const errors = await runOn(operator, [30_002, ledgers], { institution });
+    expect([errors.includes('USD-2'), await isDone(good)]).toEqual([true, true]);
+  });
+
+  it("serves the others if one's control records are archived", async () => {
+    const [bad, good] = [(await recent()).institution, (await recent()).institution];
+    const query = operator.queryTransfers.bind(operator);
+    const reading = vi.spyOn(operator, 'queryTransfers').mockImplementation((asked) => {
+      if (asked?.ledger === bad.ledger.number) throw new ArchivedError('gone', 1n);
+      return query(asked);
+    });
+    const errors = await runOn(operator, [ledgers - 1, ledgers]).finally(() =>
+      reading.mockRestore(),
+    );
+    expect([errors.includes(bad.ledger.currency), await isDone(good)]).toEqual([true, true]);
+  });
+
+  it('lists the others through the service Bank if one has a zone that does not exist', async () => {
+    const [bad] = [(await recent()).institution, await recent()];
+    await bad.diary.enter(first, 'x', timeZoneEntries('Nowhere'));
+    await cluster.grant('cert:lister', 'reader');
+    const user = await cluster.as('cert:lister');
+    const page = await user.call(Bank.method.listInstitutions, { pageToken: `${ledgers - 1}` });
+    expect(page.institutions.map(({ ledger }) => ledger)).toEqual([ledgers]);
   });
 
   it('serves them if a writer of a currency has begun a diary there', async () => {

@@ -1,4 +1,15 @@
-import { ClientError } from '../../client/index.ts';
+import { ClientError, type ClientErrorCode } from '../../client/index.ts';
+
+const SHARED_FAULTS: readonly ClientErrorCode[] = [
+  'unavailable',
+  'disk_full',
+  'unauthenticated',
+  'untrusted_server',
+  'other_cluster',
+  'unimplemented',
+  'aborted',
+  'closed',
+];
 
 /**
  * False if the cluster or the connection has failed, as it would for any institution. A ledger's writers
@@ -6,7 +17,7 @@ import { ClientError } from '../../client/index.ts';
  */
 export function isOfOneInstitution(error: unknown): error is Error {
   if (!(error instanceof ClientError)) return error instanceof Error;
-  return ['permission_denied', 'invalid_argument', 'not_found'].includes(error.code);
+  return !SHARED_FAULTS.includes(error.code);
 }
 
 /** True if a request may have been refused because a server does not know one of its fields. */

@@ -1,4 +1,4 @@
-import type { TrialBalance } from '../../client/index.ts';
+import { ArchivedError, type TrialBalance } from '../../client/index.ts';
 import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
@@ -7,7 +7,14 @@ import type { ClosedDay } from '../diary/diary.ts';
 import { balanceEntry, type Cut, closedEntry, cutEntry, type Entry } from '../diary/entries.ts';
 import { isRehearsed, MS_NS } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
-import { assertShown, cutsOfDates, type Dates, type DayCut, sealUnits } from './cuts.ts';
+import {
+  assertShown,
+  cutsOfDates,
+  type Dates,
+  type DayCut,
+  needsArchived,
+  sealUnits,
+} from './cuts.ts';
 
 export interface Closing {
   readonly day: Day;
@@ -25,10 +32,16 @@ export interface Closed {
 }
 
 /** Hears how many events since the first midnight were read. */
-type Tell = (events: number) => void;
+export type Tell = (events: number) => void;
 
 /** Hears why an institution's dates are not closed. The others go on unless it throws. */
 type Refuse = (institution: Institution, error: unknown) => void;
+
+/** Has the last closed day of each institution that had one to close, or why it could not. */
+export interface Closings {
+  readonly closed: Closed[];
+  readonly refusals: Map<Institution, Error>;
+}
 
 const INSTITUTIONS_AT_ONCE = 32;
 /** Missed dates that share a cut are entered in one chain. */
@@ -38,29 +51,47 @@ export const MISSED_DATES_MAX = 1_000;
  * Closes a business day of institutions of one cluster, while bookings go on. A date that has ended
  * is cut at its midnight, and any other now. If the day is refused for one institution, none is closed.
  */
-export async function closeDay(
+export function closeDay(
   institutions: readonly Institution[],
   closing: Closing,
   tell?: Tell,
 ): Promise<Closed[]> {
-  const due: Dates[] = [];
-  await inParallel(institutions, INSTITUTIONS_AT_ONCE, async (institution) => {
-    const first = await institution.today();
-    await assertNext(institution, first, closing);
-    if (closing.day >= first) due.push({ institution, first, last: closing.day });
-  });
   const refuse: Refuse = (_, error) => {
     throw error;
   };
-  const won = due.length === 0 ? [] : await closeDates(due, await sealFor(due), refuse, tell);
-  const winners = new Set(won.filter(({ isNew }) => isNew).map(({ institution }) => institution));
-  return Promise.all(
-    institutions.map(async (institution) => ({
-      institution,
-      closed: await institution.diary.closed(closing.day),
-      isNew: winners.has(institution),
-    })),
-  );
+  return closeDate(institutions, closing, refuse, tell);
+}
+
+/** Does what `closeDay` does, but an institution whose day is refused does not hold up the others. */
+export async function closeDayOfEach(
+  institutions: readonly Institution[],
+  closing: Closing,
+  tell?: Tell,
+): Promise<Closings> {
+  const refusals: Closings['refusals'] = new Map();
+  return { closed: await closeDate(institutions, closing, noteIn(refusals), tell), refusals };
+}
+
+async function closeDate(
+  institutions: readonly Institution[],
+  closing: Closing,
+  refuse: Refuse,
+  tell: Tell | undefined,
+): Promise<Closed[]> {
+  const { day } = closing;
+  const due: Dates[] = [];
+  const closed: Closed[] = [];
+  const all = institutions.map((institution) => ({ institution }));
+  await forEach(all, refuse, async ({ institution }) => {
+    const first = await institution.today();
+    await assertNext(institution, first, closing);
+    if (day >= first) due.push({ institution, first, last: day });
+    else closed.push({ institution, closed: await institution.diary.closed(day), isNew: false });
+  });
+  const balance = await sealFor(due, refuse);
+  if (balance !== null) closed.push(...(await closeDates(due, balance, refuse, tell)));
+  const byInstitution = new Map(closed.map((one) => [one.institution, one]));
+  return institutions.flatMap((institution) => byInstitution.get(institution) ?? []);
 }
 
 /**
@@ -71,30 +102,20 @@ export async function closeEndedDays(
   institutions: readonly Institution[],
   nowMs: number,
   tell?: Tell,
-): Promise<{ closed: Closed[]; refusals: Map<Institution, Error> }> {
+): Promise<Closings> {
   const due: Dates[] = [];
-  const refusals = new Map<Institution, Error>();
-  const refuse: Refuse = (institution, error) => {
-    if (!isOfOneInstitution(error)) throw error;
-    refusals.set(institution, error);
-  };
-  await inParallel(institutions, INSTITUTIONS_AT_ONCE, async (institution) => {
-    try {
-      const first = await institution.today();
-      const last = dateIn(institution.timeZone, nowMs) - 1;
-      if (last < first) return;
-      await assertNext(institution, first, { day: last, withMissed: true, nowMs });
-      due.push({ institution, first, last });
-    } catch (error) {
-      refuse(institution, error);
-    }
+  const refusals: Closings['refusals'] = new Map();
+  const refuse = noteIn(refusals);
+  const all = institutions.map((institution) => ({ institution }));
+  await forEach(all, refuse, async ({ institution }) => {
+    const first = await institution.today();
+    const last = dateIn(institution.timeZone, nowMs) - 1;
+    if (last < first) return;
+    await assertNext(institution, first, { day: last, withMissed: true, nowMs });
+    due.push({ institution, first, last });
   });
-  if (due.length === 0) return { closed: [], refusals };
-  // The caller may lack the right to seal for these, and still have work to do for others.
-  const balance = await sealFor(due).catch((error: unknown) => {
-    for (const { institution } of due) refuse(institution, error);
-  });
-  if (balance === undefined) return { closed: [], refusals };
+  const balance = await sealFor(due, refuse);
+  if (balance === null) return { closed: [], refusals };
   // This machine's clock may be ahead of a unit's, in which the date has yet to end.
   const sealedMs = Math.min(...balance.cuts.map(({ timestamp }) => Number(timestamp / MS_NS)));
   const ended = due
@@ -104,6 +125,31 @@ export async function closeEndedDays(
     }))
     .filter(({ first, last }) => last >= first);
   return { closed: await closeDates(ended, balance, refuse, tell), refusals };
+}
+
+function noteIn(refusals: Closings['refusals']): Refuse {
+  return (institution, error) => {
+    if (!isOfOneInstitution(error)) throw error;
+    refusals.set(institution, error);
+  };
+}
+
+/** Does a step of the close for each institution, and gives those that were not refused. */
+async function forEach<Item extends Pick<Dates, 'institution'>>(
+  items: readonly Item[],
+  refuse: Refuse,
+  step: (item: Item) => Promise<void>,
+): Promise<Item[]> {
+  const passed: Item[] = [];
+  await inParallel(items, INSTITUTIONS_AT_ONCE, async (item) => {
+    try {
+      await step(item);
+      passed.push(item);
+    } catch (error) {
+      refuse(item.institution, error);
+    }
+  });
+  return passed;
 }
 
 async function assertNext(
@@ -139,8 +185,13 @@ async function assertNext(
   );
 }
 
-function sealFor(due: readonly Dates[]): Promise<TrialBalance> {
-  return sealUnits(due.map(({ institution }) => institution));
+/** The caller may lack the right to seal for these, and still have work to do for others. */
+async function sealFor(due: readonly Dates[], refuse: Refuse): Promise<TrialBalance | null> {
+  if (due.length === 0) return null;
+  return sealUnits(due.map(({ institution }) => institution)).catch((error: unknown) => {
+    for (const { institution } of due) refuse(institution, error);
+    return null;
+  });
 }
 
 async function closeDates(
@@ -149,39 +200,56 @@ async function closeDates(
   refuse: Refuse,
   tell: Tell | undefined,
 ): Promise<Closed[]> {
-  const fixed: Dates[] = [];
-  await inParallel(due, INSTITUTIONS_AT_ONCE, async (one) => {
-    try {
-      assertShown(one.institution, balance);
-      await one.institution.fixOpening(one.first);
-      fixed.push(one);
-    } catch (error) {
-      refuse(one.institution, error);
-    }
+  const fixed = await forEach(due, refuse, async ({ institution, first }) => {
+    assertShown(institution, balance);
+    await institution.fixOpening(first);
   });
-  if (fixed.length === 0) return [];
-  const cuts = await cutsOfDates(fixed, balance, tell);
   const closed: Closed[] = [];
-  await inParallel(
-    [...fixed.entries()],
-    INSTITUTIONS_AT_ONCE,
-    async ([i, { institution, last }]) => {
-      try {
-        const isNew = await enter(institution, cuts[i]!, balance.epoch);
-        closed.push({ institution, closed: await institution.diary.closed(last), isNew });
-      } catch (error) {
-        refuse(institution, error);
-      }
-    },
-  );
+  const cut = await withCuts(fixed, balance, refuse, tell);
+  await forEach(cut, refuse, async ({ institution, last, days }) => {
+    const isNew = await enter(institution, days, balance.epoch);
+    closed.push({ institution, closed: await institution.diary.closed(last), isNew });
+  });
   return closed;
+}
+
+/**
+ * All institutions share one reading of the events. If that meets a horizon, it begins again without
+ * those that need what is archived. Each round has a later horizon, so there are few.
+ */
+async function withCuts(
+  all: readonly Dates[],
+  balance: TrialBalance,
+  refuse: Refuse,
+  tell: Tell | undefined,
+  passed = 0n,
+): Promise<(Dates & { readonly days: DayCut[] })[]> {
+  if (all.length === 0) return [];
+  try {
+    const { client } = all[0]!.institution;
+    const cuts = await cutsOfDates(all, balance, { client, horizon: passed, tell });
+    return all.map((dates, i) => ({ ...dates, days: cuts[i]! }));
+  } catch (error) {
+    if (!(error instanceof ArchivedError) || error.horizon <= passed) {
+      for (const { institution } of all) refuse(institution, error);
+      return [];
+    }
+    const others = await forEach(all, refuse, async (dates) => {
+      if (!(await needsArchived(dates, balance, error.horizon))) return;
+      throw new BankError(
+        'archived',
+        `${dates.institution.ledger.currency} can't close ${formatDay(dates.first)}, because the transfers after that day's end are archived; restore the backup to a second cluster, and name it with 'evenkeel day close --restored' (docs/operate/archive.md#an-open-day-behind-the-horizon)`,
+      );
+    });
+    return withCuts(others, balance, refuse, tell, error.horizon);
+  }
 }
 
 /**
  * Enters the dates in order, and gives true if this call has closed the last. Others may close some
  * meanwhile. Each round finds one date more closed or throws, so there are no more rounds than dates.
  */
-async function enter(
+export async function enter(
   institution: Institution,
   days: readonly DayCut[],
   epoch: number,

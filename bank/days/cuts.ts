@@ -32,11 +32,23 @@ interface Period extends Pick<DayCut, 'day' | 'cuts'> {
   readonly since: Sums;
 }
 
+interface EventSource {
+  /** The trial balance is of this client's cluster. */
+  readonly client: EvenkeelClient;
+  /** No event up to this time is read. See `needsArchived`. */
+  readonly horizon: bigint;
+  /** Hears how many events were read. */
+  readonly tell: ((events: number) => void) | undefined;
+}
+
 const UNITS_AT_ONCE = 8;
 
 /** Seals all units once, and gives the sums of the institutions' ledgers. */
-export async function sealUnits(institutions: readonly Institution[]): Promise<TrialBalance> {
-  const { client, ledger, units } = institutions[0]!;
+export async function sealUnits(
+  institutions: readonly Institution[],
+  client: EvenkeelClient = institutions[0]!.client,
+): Promise<TrialBalance> {
+  const { ledger, units } = institutions[0]!;
   await assertClusterFits(client, units);
   const balance = await client.trialBalance(
     0,
@@ -55,31 +67,50 @@ export async function sealUnits(institutions: readonly Institution[]): Promise<T
   return balance;
 }
 
-/** Gives the cut of each date, in the order of `all`. `tell` hears how many events were read. */
+/** Gives the cut of each date, in the order of `all`. */
 export async function cutsOfDates(
   all: readonly Dates[],
   balance: TrialBalance,
-  tell: (events: number) => void = () => {},
+  { client, horizon, tell }: EventSource,
 ): Promise<DayCut[][]> {
   const sums = all.map(({ institution }) => sumsOf(institution, balance));
   const periods = all.map((dates) => periodsOf(dates, balance.cuts));
   const byLedger = new Map(
     all.map(({ institution }, i) => [institution.ledger.number, periods[i]!]),
   );
-  // Where nothing was ever posted there is nothing to take back, however long ago the dates ended.
-  for (const { ledger, codes } of balance.ledgers)
-    if (codes.every(({ debitsPosted }) => debitsPosted === 0n)) byLedger.delete(ledger);
+  for (const sums of balance.ledgers) if (isUnposted(sums)) byLedger.delete(sums.ledger);
   let events = 0;
   await inParallel([...balance.cuts.entries()], UNITS_AT_ONCE, async ([i, cut]) => {
     const starts = [...byLedger.values()].map(([first]) => first!.cuts[i]!.timestamp);
-    const after = starts.reduce(earlier, cut.timestamp);
-    for await (const batch of eventsUpTo(all[0]!.institution.client, after, cut)) {
+    const start = starts.reduce(earlier, cut.timestamp);
+    for await (const batch of eventsUpTo(client, start > horizon ? start : horizon, cut)) {
       for (const event of batch) addEvent(byLedger, i, event);
       events += batch.length;
-      tell(events);
+      tell?.(events);
     }
   });
   return periods.map((ofOne, i) => rolledBack(sums[i]!, ofOne));
+}
+
+/** Where nothing was ever posted there is nothing to take back, however long ago the dates ended. */
+function isUnposted({ codes }: TrialBalance['ledgers'][number]): boolean {
+  return codes.every(({ debitsPosted }) => debitsPosted === 0n);
+}
+
+/** Tells whether the balances of the first date rest on events up to the horizon. */
+export async function needsArchived(
+  { institution, first }: Dates,
+  { ledgers }: TrialBalance,
+  horizon: bigint,
+): Promise<boolean> {
+  const { client, diary, firstDay, ledger } = institution;
+  if ((lastMomentOf(institution, first) ?? horizon) >= horizon) return false;
+  if (isUnposted(ledgers.find((one) => one.ledger === ledger.number)!)) return false;
+  // A date that ended before the day before it was cut shares that day's balances.
+  const before = first > firstDay ? await diary.closed(first - 1) : null;
+  if (before?.cuts.every(({ timestamp }) => timestamp >= horizon)) return false;
+  const { rows } = await client.accountPage({ ledger: ledger.number, to: horizon, limit: 1 });
+  return rows.length > 0;
 }
 
 function sumsOf({ ledger }: Institution, { ledgers }: TrialBalance): Sums {

@@ -1,9 +1,10 @@
+import { isOfOneInstitution } from '../../bank/basics/own-fault.ts';
+import { closeDayOfEach } from '../../bank/days/close.ts';
 import {
   type Chart,
   type ChartCode,
   type Closed,
   chartOf,
-  closeDay,
   closeEndedDays,
   type Day,
   formatDay,
@@ -28,21 +29,24 @@ export async function closeDays(
   const tell = (events: number) => {
     if (events >= MANY_EVENTS) progress.update(`closing: ${events} events since midnight are read`);
   };
-  if (day !== undefined) {
-    const closing = { day, withMissed: flags.withMissed === true, nowMs: Date.now() };
-    for (const closed of await closeDay(all, closing, tell))
-      console.log(await lineOf(closed, json));
-    return;
-  }
-  const { closed, refusals } = await closeEndedDays(all, Date.now(), tell);
+  const [withMissed, nowMs] = [flags.withMissed === true, Date.now()];
+  const { closed, refusals } = await (day === undefined
+    ? closeEndedDays(all, nowMs, tell)
+    : closeDayOfEach(all, { day, withMissed, nowMs }, tell));
   const byInstitution = new Map(closed.map((one) => [one.institution, one]));
   for (const institution of all) {
     const [done, refusal] = [byInstitution.get(institution), refusals.get(institution)];
     const name = institution.ledger.currency;
-    if (done !== undefined) console.log(await lineOf(done, json));
-    else if (refusal !== undefined) exitWith(faultOf(institution, all, refusal), json);
-    else if (json) console.log(toJson({ ...namesOf(institution), day: null, ok: true }));
-    else console.log(`${name}: no open day has ended in ${institution.timeZone}`);
+    try {
+      if (refusal !== undefined) throw refusal;
+      if (done !== undefined) console.log(await lineOf(done, json));
+      else if (json) console.log(toJson({ ...namesOf(institution), day: null, ok: true }));
+      else console.log(`${name}: no open day has ended in ${institution.timeZone}`);
+    } catch (error) {
+      // Nothing more is done for a single institution whose date is refused.
+      if ((day !== undefined && all.length === 1) || !isOfOneInstitution(error)) throw error;
+      exitWith(faultOf(institution.ledger, error), json);
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import { isOfOneInstitution } from '../../bank/basics/own-fault.ts';
+import { closeArchivedDays } from '../../bank/days/restored.ts';
 import {
   checkDay,
   type Day,
@@ -10,11 +11,13 @@ import {
   parseDay,
 } from '../../bank/index.ts';
 import { overdueDays } from '../../bank/institution/calendar.ts';
+import { EvenkeelClient } from '../../client/index.ts';
 import { giveWayToServers } from '../../server/node/priority.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
+import { addressesOf } from '../cluster/servers.ts';
 import { exitWith } from '../exit-with.ts';
 import { parseRates, type RateFlags, withRates } from '../options/day-rates.ts';
 import { asList } from '../options/list.ts';
@@ -34,6 +37,7 @@ import {
 interface CloseFlags extends InstitutionsFlags, RateFlags {
   readonly withMissed?: true;
   readonly cutOnly?: true;
+  readonly restored?: string;
 }
 
 export function register(program: Command): void {
@@ -42,11 +46,16 @@ export function register(program: Command): void {
     withRates(day.command('close [date]'))
       .usage('[options]\n       evenkeel day close [options] <date>')
       .option('--with-missed', 'with a date: close earlier dates that are still open too')
-      .option('--cut-only', "only close the day; leave interest and charges to 'evenkeel day run'"),
+      .option('--cut-only', "only close the day; leave interest and charges to 'evenkeel day run'")
+      .option(
+        '--restored <servers>',
+        'first close the dates behind the horizon, from this cluster that was restored on this machine',
+      ),
   ).action((date: string | undefined, flags: CloseFlags) => {
     const asked = date === undefined ? undefined : parseDay('date', date);
     const rates = parseRates(flags);
     return forInstitutions(flags, async (all) => {
+      if (flags.restored !== undefined) await closeFromRestored(all, flags.restored, flags);
       await closeDays(all, asked, flags);
       if (!flags.cutOnly) await runDays(all, rates, flags);
     });
@@ -71,6 +80,19 @@ export function register(program: Command): void {
   );
 }
 
+/** A cluster that `restore` has made for `up` needs no credentials. */
+async function closeFromRestored(
+  all: readonly Institution[],
+  servers: string,
+  flags: InstitutionsFlags,
+): Promise<void> {
+  const addresses = addressesOf({ servers });
+  const restored = new EvenkeelClient({ addresses, retryWindowMs: flags.wait.ms });
+  await forEach(all, flags, (institution) => closeArchivedDays(institution, restored))
+    .catch((error: unknown) => exitWith(error, flags.json === true))
+    .finally(() => restored.close());
+}
+
 function forInstitutions(
   flags: InstitutionsFlags,
   use: (institutions: readonly Institution[]) => Promise<void>,
@@ -85,7 +107,7 @@ async function status(all: readonly Institution[], flags: InstitutionsFlags): Pr
       found.set(one, await statusOf(one));
     } catch (error) {
       if (all.length === 1 || !isOfOneInstitution(error)) throw error;
-      exitWith(faultOf(one, all, error), flags.json === true);
+      exitWith(faultOf(one.ledger, error), flags.json === true);
     }
   });
   const rows = all.flatMap((one) => found.get(one) ?? []);

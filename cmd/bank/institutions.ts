@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import { isOfOneInstitution } from '../../bank/basics/own-fault.ts';
 import { BankError, Institution } from '../../bank/index.ts';
-import type { EvenkeelClient } from '../../client/index.ts';
+import type { EvenkeelClient, Ledger } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue, parseLedger } from '../../tools/terminal/parse.ts';
 import { amountText } from '../../tools/terminal/show.ts';
@@ -56,14 +56,14 @@ export async function institutionsOf(
   client: EvenkeelClient,
   { institution: names, all, json }: InstitutionsFlags,
 ): Promise<Institution[]> {
-  if (names === undefined) {
-    if (all) return allInstitutions(client, (fault) => exitWith(fault, json === true));
-    return [theOnly(await allInstitutions(client))];
-  }
-  if (all) throw new MisuseError('--institution and --all exclude each other');
+  if (names === undefined && !all) return [theOnly(await allInstitutions(client))];
+  if (names !== undefined && all)
+    throw new MisuseError('--institution and --all exclude each other');
+  const skip = (fault: Error) => exitWith(fault, json === true);
+  if (names === undefined) return allInstitutions(client, skip);
   const ledgers = await client.ledgers();
   const named = new Set(names.map((name) => parseLedger(ledgers, name)));
-  return Promise.all([...named].map((ledger) => Institution.load(client, ledger)));
+  return readEach([...named], (ledger) => Institution.load(client, ledger), skip);
 }
 
 /** Does a job for each institution. A fault in the books of one does not keep the others from theirs. */
@@ -76,7 +76,7 @@ export async function forEach(
   await inParallel(institutions, JOBS_AT_ONCE, (institution) =>
     job(institution).catch((error: unknown) => {
       if (!isOfOneInstitution(error)) throw error;
-      faults.push(faultOf(institution, institutions, error));
+      faults.push(faultOf(institution.ledger, error));
     }),
   );
   const last = faults.pop();
@@ -84,9 +84,9 @@ export async function forEach(
   if (last !== undefined) throw last;
 }
 
-/** Gives an error that says which of several institutions it concerns. */
-export function faultOf({ ledger }: Institution, all: readonly Institution[], error: Error): Error {
-  if (all.length === 1 || error.message.startsWith(ledger.currency)) return error;
+/** Gives an error that says which institution it concerns. */
+export function faultOf(ledger: Ledger, error: Error): Error {
+  if (error.message.startsWith(ledger.currency)) return error;
   const message = `${ledger.currency}: ${error.message}`;
   if (error instanceof BankError) return new BankError(error.code, message);
   return new FailedError(message, { cause: error });
@@ -105,22 +105,38 @@ export function namesOf({ ledger }: Institution) {
   return { institution: ledger.currency, ledger: ledger.number };
 }
 
-/** A ledger whose diary can't be read is left out if `skip` is there to hear of it. */
-async function allInstitutions(
-  client: EvenkeelClient,
-  skip?: (fault: BankError) => void,
+/**
+ * A ledger whose diary can't be read is left out if `skip` is there to hear of it, and if another
+ * institution is found.
+ */
+async function readEach(
+  ledgers: readonly Ledger[],
+  read: (ledger: Ledger) => Promise<Institution | null>,
+  skip?: (fault: Error) => void,
 ): Promise<Institution[]> {
-  const [ledgers, { units }] = await Promise.all([client.ledgers(), client.topology()]);
-  const found: Institution[] = [];
+  const found = new Map<Ledger, Institution | null>();
+  const faults: Error[] = [];
   await inParallel(ledgers, LEDGERS_AT_ONCE, async (ledger) => {
     try {
-      const institution = await Institution.find(client, ledger, units);
-      if (institution !== null) found.push(institution);
+      found.set(ledger, await read(ledger));
     } catch (error) {
-      if (skip === undefined || !(error instanceof BankError)) throw error;
-      skip(error);
+      if (skip === undefined || !isOfOneInstitution(error)) throw error;
+      faults.push(faultOf(ledger, error));
     }
   });
+  const institutions = ledgers.flatMap((ledger) => found.get(ledger) ?? []);
+  const last = institutions.length === 0 ? faults.pop() : undefined;
+  for (const fault of faults) skip?.(fault);
+  if (last !== undefined) throw last;
+  return institutions;
+}
+
+async function allInstitutions(
+  client: EvenkeelClient,
+  skip?: (fault: Error) => void,
+): Promise<Institution[]> {
+  const [ledgers, { units }] = await Promise.all([client.ledgers(), client.topology()]);
+  const found = await readEach(ledgers, (ledger) => Institution.find(client, ledger, units), skip);
   if (found.length > 0) return found.sort((a, b) => a.ledger.number - b.ledger.number);
   throw new BankError(
     'institution_unknown',

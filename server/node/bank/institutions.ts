@@ -1,6 +1,7 @@
 import { inParallel } from '../../../bank/basics/in-parallel.ts';
 import { BankError, Institution } from '../../../bank/index.ts';
-import type { EvenkeelClient, Ledger } from '../../../client/index.ts';
+import { ClientError, type EvenkeelClient, type Ledger } from '../../../client/index.ts';
+import { EvenkeelError } from '../../core/error.ts';
 
 /**
  * Each kept institution counts 1, and each of its closed days 1 more. Beyond this, those that were
@@ -55,7 +56,8 @@ export class Institutions {
         rows[i] = await rowOf(this.#keep(institution), ledger);
         found += 1;
       } catch (error) {
-        if (!(error instanceof BankError)) throw error;
+        const isOfCall = error instanceof ClientError && error.code !== 'archived';
+        if (isOfCall || error instanceof EvenkeelError) throw error;
       }
     });
     return rows.filter((row) => row !== undefined).slice(0, count);

@@ -1,0 +1,51 @@
+import type { EvenkeelClient } from '../../client/index.ts';
+import { dateIn } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { isRehearsed, MS_NS } from '../institution/calendar.ts';
+import type { Institution } from '../institution/institution.ts';
+import { accountPages } from './accounts-at.ts';
+import { enter } from './close.ts';
+import { assertShown, cutsOfDates, sealUnits } from './cuts.ts';
+
+/**
+ * Closes the open dates that ended before the horizon. Their events are archived, so the balances come
+ * from a cluster that was restored from the backup. Each date is cut at its midnight, as any other is.
+ */
+export async function closeArchivedDays(
+  institution: Institution,
+  restored: EvenkeelClient,
+): Promise<void> {
+  const { client, ledger } = institution;
+  const { epoch = 0, timeMs = 0 } = (await client.topology()).archive ?? {};
+  const first = await institution.today();
+  const last = dateIn(institution.timeZone, timeMs) - 1;
+  if (last < first || isRehearsed(institution, first)) return;
+  const horizon = BigInt(timeMs + 1) * MS_NS - 1n;
+  // Posted sums only grow, so they are equal only if the restored cluster lacks no transfer.
+  const sums = [client, restored].map((source) => postedAt(source, institution, horizon));
+  const [wanted, found] = await Promise.all(sums);
+  if (found !== wanted)
+    throw new BankError(
+      'refused',
+      `${ledger.currency} has other transfers up to the horizon in the restored cluster; restore this cluster's backup to the first cut after epoch ${epoch}`,
+    );
+  const balance = await sealUnits([institution], restored);
+  assertShown(institution, balance);
+  await institution.fixOpening(first);
+  const source = { client: restored, horizon: 0n, tell: undefined };
+  const [days] = await cutsOfDates([{ institution, first, last }], balance, source);
+  await enter(institution, days!, epoch);
+}
+
+async function postedAt(
+  client: EvenkeelClient,
+  { ledger, units }: Institution,
+  at: bigint,
+): Promise<bigint> {
+  let sum = 0n;
+  for (const unit of units) {
+    for await (const page of accountPages(client, { unit, ledger: ledger.number, at }))
+      for (const { debitsPosted, creditsPosted } of page) sum += debitsPosted + creditsPosted;
+  }
+  return sum;
+}
