@@ -59,7 +59,7 @@ import { ServerProcess } from '../server/node/process/server-process.ts';
 import { addCut, defaultRate } from '../tools/backup/add-cut.ts';
 import { type Base, chunksIn, encodeChunks, hashOf } from '../tools/backup/base.ts';
 import { type BaseOptions, makeBase } from '../tools/backup/bases/make.ts';
-import { assertKeeps, baseToArchive } from '../tools/backup/bases/to-archive.ts';
+import { baseToArchive } from '../tools/backup/bases/to-archive.ts';
 import { foldersBefore, verifyBases, verifyToArchive } from '../tools/backup/bases/verify.ts';
 import { copyBase } from '../tools/backup/bases/write.ts';
 import { Chain, type ChainStart } from '../tools/backup/chain.ts';
@@ -695,10 +695,8 @@ describe(`a base (seed ${seed})`, () => {
     expect(await codeOf(toArchive(NONE, true))).toBe('base_differs');
   });
 
-  it('is not archived with another time than its cut, or without a rule that is needed', async () => {
+  it('is not archived with another time than its cut', async () => {
     const { text, cut, horizon } = bases[1]!;
-    assertKeeps(bases[1]!, [keep(7)], { timeMs: 0 });
-    expect(() => assertKeeps(bases[1]!, [keep(8)], { timeMs: 0 })).toThrow('base_differs');
     const forged = Buffer.from(text).toString().replace(`"${horizon.time}"`, '"1"');
     writeFileSync(join(copy, cut.folder, 'base.json'), forged);
     expect(await codeOf((await placeOf(copy)).baseAt(5, []))).toBe('base_differs');

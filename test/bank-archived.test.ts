@@ -9,6 +9,7 @@ import {
   chartOf,
   checkDay,
   claimName,
+  closeEndedDays,
   correct,
   draw,
   footprintOf,
@@ -28,8 +29,9 @@ import {
 import { ArchivedError, formatId, id } from '../client/index.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
+import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
 import { lookUpUnarchived } from '../tools/salvage/look-up.ts';
-import { FIRST, startBanks } from './bank-setup.ts';
+import { FIRST, startBanks, TERMS } from './bank-setup.ts';
 
 const httpListen = `127.0.0.1:${(await freePorts(1))[0]}`;
 const { client, newBank, addresses } = await startBanks({
@@ -111,12 +113,46 @@ function run(...args: string[]): Promise<string> {
   });
 }
 
-/** Archives all there is, and waits until the server has deleted it. */
-async function archive(): Promise<bigint> {
+async function newBase(): Promise<ClusterHorizon> {
   expect(await run('backup', place)).toMatch(/^0 /);
-  const { horizon } = JSON.parse(
-    /^0 .*?(\{.*)/s.exec(await run('backup', place, '--base', '--json'))![1]!,
-  );
+  const made = await run('backup', place, '--base', '--json');
+  return JSON.parse(/^0 .*?(\{.*)/s.exec(made)![1]!).horizon;
+}
+
+/** Gives the server's answers to horizons that differ from the base's in one field. */
+async function answersToChanged(base: ClusterHorizon): Promise<Record<string, string>> {
+  const { rules, units } = base;
+  const time = BigInt(base.time);
+  const lastRow = (by: bigint) =>
+    units.with(1, { ...units[1]!, row: `${BigInt(units[1]!.row) + by}` });
+  const changes: Record<string, Partial<ClusterHorizon>> = {
+    nothing: {},
+    'no rules': { rules: [] },
+    'a rule less': { rules: rules.slice(1) },
+    'a narrower rule': { rules: rules.with(0, { ...rules[0]!, codeTo: 7 }) },
+    'a rule that begins late': { rules: rules.with(0, { ...rules[0]!, since: '1' }) },
+    'a rule of the future': { rules: [...rules, { ...rules[0]!, since: `${time + 1n}` }] },
+    'an earlier time': { time: `${time - 1n}` },
+    'a later time': { time: `${time + 1_000_000n}` },
+    'a time long ago': {
+      ...{ time: '1000000', idsFromMs: 0, idsToMs: 0 },
+      units: units.map(({ root }) => ({ root, row: '1' })),
+    },
+    'an earlier row': { units: lastRow(-1n) },
+    'a later row': { units: lastRow(1n) },
+    'later ids': { idsToMs: base.idsToMs + 1 },
+    'earlier ids': { idsFromMs: 1 },
+  };
+  const answers: Record<string, string> = {};
+  for (const [name, change] of Object.entries(changes)) {
+    const asked = client.archive({ ...base, ...change }, { dryRun: true });
+    answers[name] = await asked.then(() => 'accepted', String);
+  }
+  return answers;
+}
+
+/** Archives all there is, and waits until the server has deleted it. */
+async function archive(horizon: ClusterHorizon): Promise<bigint> {
   await client.archive(horizon);
   await until('the end of deleting', 30_000, async () => {
     const { archive } = await client.topology();
@@ -133,7 +169,36 @@ function oldId(): bigint {
 const [twin, old] = [await oldBank(), await oldBank()];
 const unused = oldId();
 const expected = await twin.later();
-const horizon = await archive();
+const base = await newBase();
+const answers = await answersToChanged(base);
+const horizon = await archive(base);
+
+it("refuses a horizon that is not that of the seal, or does not keep the bank's history", () => {
+  const differs = (why: string) => expect.stringMatching(`base_differs: .*${why}`);
+  expect(answers).toEqual({
+    nothing: 'accepted',
+    'no rules': differs("history of the bank's loans"),
+    'a rule less': differs("history of the bank's loans"),
+    'a narrower rule': differs("history of the bank's loans"),
+    'a rule that begins late': differs("history of the bank's loans"),
+    'a rule of the future': differs('begins after its time'),
+    'an earlier time': differs('has another time'),
+    'a later time': differs('has another time'),
+    'a time long ago': differs('in unit 1'),
+    'an earlier row': differs('in unit 2'),
+    'a later row': differs('in unit 2'),
+    'later ids': differs('ids of the last day'),
+    'earlier ids': differs('before the cluster'),
+  });
+});
+
+it('closes the first days of an institution that is opened later, although they are behind it', async () => {
+  const firstDay = new Date(Date.now() - 3 * 86_400_000).toISOString().slice(0, 10);
+  const bank = await newBank([{ ...TERMS, from: firstDay }], { firstDay, timeZone: 'UTC' });
+  await bank.lend(1_000_00n);
+  const { closed, refusals } = await closeEndedDays([bank.institution], Date.now());
+  expect([closed.length, [...refusals.values()], await bank.wrong()]).toEqual([1, [], []]);
+});
 
 it('works, corrects, reverses and reports behind a horizon as a bank does without one', async () => {
   expect(await old.later()).toEqual({ ...expected, names: ['ACCOUNT1'], wrong: [] });

@@ -1,8 +1,7 @@
 import { type Command, Option } from 'commander';
-import { KEPT_HISTORY } from '../../bank/basics/kept.ts';
 import type { EvenkeelClient, Topology } from '../../client/index.ts';
 import { timeText } from '../../server/core/registry/horizon.ts';
-import { assertKeeps, baseToArchive } from '../../tools/backup/bases/to-archive.ts';
+import { baseToArchive } from '../../tools/backup/bases/to-archive.ts';
 import { verifyToArchive } from '../../tools/backup/bases/verify.ts';
 import { Place } from '../../tools/backup/place.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
@@ -13,7 +12,6 @@ import { unitsLeft, watchCluster } from '../cluster/watch-cluster.ts';
 import { type BackupFlags, onBackup, PLACE_HELP, policyOf, policyOption } from './backup-flags.ts';
 import { keptText } from './bases.ts';
 import { identitiesIn, identityOption } from './key-flags.ts';
-import { assertDaysClosed } from './open-days.ts';
 
 interface Flags extends BackupFlags, ChangeFlags {
   readonly before: string;
@@ -34,7 +32,7 @@ export function register(program: Command): void {
     .option('--confirm <code>', 'delete what was printed with this code')
     .option<readonly string[]>(
       '--ignore-feed <name>',
-      'go on although this feed is behind, and forget it; repeatable',
+      'go on although this feed is behind, and forget it; CALLER/* for all of one caller; repeatable',
       (name, names) => addValue(name, names ?? []),
     )
     .addHelpText('after', PLACE_HELP);
@@ -57,7 +55,6 @@ async function archive(flags: Flags): Promise<void> {
       // Verifying may take hours, so all that can refuse at once comes first.
       const base = await baseToArchive(place, point, cluster, keyFlags);
       const { horizon } = base;
-      assertKeeps(base, KEPT_HISTORY, cluster);
       if (confirm !== undefined && confirm !== codeOf(horizon))
         throw new FailedError(
           `${confirm} is not the code of the base of ${timeText(horizon.time)}`,
@@ -67,11 +64,6 @@ async function archive(flags: Flags): Promise<void> {
           },
         );
       await client.archive(horizon, { ignoredFeeds, dryRun: true });
-      const unread = await assertDaysClosed(client, topology, BigInt(horizon.time));
-      if (unread > 0)
-        work.onWarning(
-          `you may not read ${unread} ledgers: check with 'evenkeel day status' that no day before the horizon is open`,
-        );
       const isDeep = confirm !== undefined;
       return {
         base,

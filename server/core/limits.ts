@@ -474,6 +474,7 @@ export const ACCESS_OUTCOMES_KEPT = 1_024;
 /** By default a horizon lies at least so many days back, so that last month's statements work. */
 export const HORIZON_DAYS_MIN = 35;
 
-/** The registry knows so many feeds, whose names have at most so many characters. */
-export const FEEDS_MAX = 256;
+/** The registry knows so many feeds, and so many of one caller. Names have at most so many characters. */
+export const FEEDS_MAX = 1_024;
+export const FEEDS_PER_CALLER_MAX = 32;
 export const FEED_NAME_CHARS_MAX = 256;

@@ -1,17 +1,23 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { closeArchivedDays } from '../../bank/days/restored.ts';
+import { closeEndedDays, formatDay } from '../../bank/index.ts';
 import { EvenkeelClient, id, TransferFlag } from '../../client/index.ts';
-import { assertDaysClosed } from '../../cmd/backup/open-days.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
 import { areLevel } from '../../live/checks/views.ts';
 import { certsFolderOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
 import { configFileOf } from '../../live/cluster/cluster-folder.ts';
 import { until } from '../../live/until.ts';
+import { Access } from '../../proto/evenkeel/v1/access_pb.ts';
+import { Bank, BankStatus } from '../../proto/evenkeel/v1/bank_pb.ts';
+import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
 import { horizonAt } from '../../server/core/registry/testing/horizon.ts';
+import { GuardedCluster, ROOT } from '../../server/node/access/testing/cluster.ts';
 import { verifyBooks } from '../../server/node/books/verify/verify.ts';
-import { newBank } from '../bank-setup.ts';
+import { Archiving } from '../../server/node/process/archiving.ts';
+import { newBank, TERMS } from '../bank-setup.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -213,14 +219,6 @@ test('a cluster under load archives twice, loses servers, and is restored and pr
   await expectWhole(reopened);
   const foreign = `archive --before ${next.time} --backup ${place} --servers ${restored.addresses[0]}`;
   expect(await refused(foreign)).toContain('backup_foreign');
-  const daysAgo = (days: number) => new Date(Date.now() - days * DAY_MS);
-  const firstDay = daysAgo(3).toISOString().slice(0, 10);
-  const terms = [{ product: 1, from: firstDay, rate: '10%', dayCount: 'ACT/360' }];
-  await newBank(reopened, 7_001, { firstDay, terms });
-  const closedBy = async (days: number) =>
-    assertDaysClosed(reopened, await reopened.topology(), BigInt(+daysAgo(days)) * 1_000_000n);
-  await expect(closedBy(0)).rejects.toMatchObject({ facts: { code: 'day_open' } });
-  await closedBy(4);
   await restored.stop();
 
   const promote = `promote --config ${configFileOf(three)}`;
@@ -236,6 +234,99 @@ test('a cluster under load archives twice, loses servers, and is restored and pr
   await evenkeel(`backup ${file('anew')} ${successor}`);
   await evenkeel(`backup ${file('anew')} --verify`);
 }, 480_000);
+
+test('no horizon passes an open day, and a day that one has passed is closed from the backup', async () => {
+  // The server runs in this process, and so by this clock. It is about noon in this zone.
+  const realNow = Date.now;
+  let daysAgo = 3;
+  vi.spyOn(Date, 'now').mockImplementation(() => realNow() - daysAgo * DAY_MS);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const hours = new Date().getUTCHours() - 12;
+  const timeZone = `Etc/GMT${hours < 0 ? '' : '+'}${hours}`;
+  const first = Math.floor(Date.now() / DAY_MS);
+  const firstDay = formatDay(first);
+  const settings = { administrators: [ROOT, 'cert:bob'], archive: { minimumDays: 0 } };
+  const cluster = await GuardedCluster.start(1, settings);
+  onTestFinished(() => cluster.remove());
+  for (const role of ['reader', 'writer', 'operator', 'auditor'] as const)
+    await cluster.grant('local', role);
+  const client = connect(onTestFinished, cluster.addresses);
+  const servers = `--servers ${cluster.addresses[0]}`;
+  const fields = { firstDay, timeZone, terms: [{ ...TERMS, from: firstDay }] };
+  const [forgotten, twin] = [
+    await newBank(client, 7_001, fields),
+    await newBank(client, 7_002, fields),
+  ];
+  const live = async (amount: bigint): Promise<void> => {
+    for (const { institution, lend } of [forgotten, twin]) {
+      const loan = await lend(amount);
+      await client.transfer(
+        loan.transfer(99, institution.own('cash'), loan.account('current'), 7_00n),
+      );
+    }
+  };
+  await live(1_000_00n);
+  daysAgo = 2;
+  await live(2_000_00n);
+  daysAgo = 1;
+  await live(4_000_00n);
+  await closeEndedDays([twin.institution], Date.now());
+  const root = tempFolder(onTestFinished);
+  const place = join(root, 'backup');
+  await evenkeel(`backup ${place} ${servers}`);
+  const { horizon } = await json(`backup ${place} --base --keep-ids`);
+
+  // These administrators may read no ledger.
+  const [ann, bob] = [await cluster.as(ROOT), await cluster.as('cert:bob')];
+  const archive = () => ann.call(Cluster.method.archive, { horizon: JSON.stringify(horizon) });
+  const dayOpen = /^FAILED_PRECONDITION day_open: \D* for ledger 7001$/;
+  await expect(archive()).rejects.toThrow(dayOpen);
+  await ann.call(Access.method.enableRights, { keepLocal: true, fourEyes: true });
+  /** A server of release 0.3.0 does not look at the days. */
+  const asOlderServer = () => vi.spyOn(Archiving.prototype, 'check').mockResolvedValueOnce(true);
+  asOlderServer();
+  await expect(archive()).rejects.toThrow('approval_needed');
+  const approve = () => bob.call(Access.method.approve, { number: 1 });
+  await expect(approve()).rejects.toThrow(dayOpen);
+  await live(500_00n);
+  await evenkeel(`backup ${place} ${servers}`);
+  asOlderServer();
+  await approve();
+  await until('the horizon', WAIT_MS, async () => {
+    return (await client.topology()).archive!.adoptedUnitIds.length === 2;
+  });
+
+  daysAgo = 0;
+  const { status } = await (await cluster.as('local')).call(Bank.method.closeDay, {
+    ledger: 7_001,
+    day: firstDay,
+  });
+  expect(status).toBe(BankStatus.ARCHIVED);
+  const failure = await evenkeel(`day close --all ${servers}`, 1);
+  expect(failure).toContain(`archived: bank-7001 can't close ${firstDay}`);
+  expect(await twin.institution.today()).toBe(first + 3);
+
+  const other = await GuardedCluster.start(1, { administrators: [] });
+  onTestFinished(() => other.remove());
+  const foreign = connect(onTestFinished, other.addresses);
+  await newBank(foreign, 7_001, fields);
+  await expect(closeArchivedDays(forgotten.institution, foreign)).rejects.toThrow(
+    'other transfers',
+  );
+  await evenkeel(`restore ${place} --from 0 --into ${join(root, 'restored')}`);
+  const restored = await startCluster(onTestFinished, join(root, 'restored'), SETTINGS);
+  await evenkeel(`day close --all --restored ${restored.addresses.join()} ${servers}`);
+  const booksOf = async ({ institution }: typeof twin) => {
+    const days = await Promise.all([0, 1, 2].map((i) => institution.diary.closed(first + i)));
+    const { creditsPosted } = await client.accountBalance(institution.own('interestIncome'));
+    const balances = days.map((day) =>
+      day.balances.filter(({ code }) => [1010, 1110, 2010].includes(code)),
+    );
+    return { cuts: days.map(({ cuts }) => cuts), balances, interest: creditsPosted };
+  };
+  expect(await booksOf(forgotten)).toEqual({ ...(await booksOf(twin)), interest: 11_50n });
+  expect(await forgotten.wrong()).toEqual([]);
+}, 240_000);
 
 test('nothing is archived beside an older server, or without an audit log', async ({ skip }) => {
   const lack = lackOfRelease(RELEASE_0_2);

@@ -20,7 +20,7 @@ import {
   type ClusterChange,
   changeProblem,
 } from '../registry/cluster-change.ts';
-import type { FeedReport } from '../registry/feeds.ts';
+import type { FeedMark, FeedReport } from '../registry/feeds.ts';
 import { type ClusterHorizon, type HorizonRefusal, horizonProblem } from '../registry/horizon.ts';
 import { REGISTRY_UNIT } from '../topology.ts';
 import type { RequestHandle } from './api.ts';
@@ -31,6 +31,7 @@ type Answered<Answer> = (error: EvenkeelError | null, answer: Answer | null) => 
 interface Releases {
   releaseRefusalOf(change: LayoutChange): LayoutRefusal | null;
   horizonRefusalOf(horizon: ClusterHorizon | null): HorizonRefusal | null;
+  feedRefusalOf(mark: FeedMark): HorizonRefusal | null;
   serverBefore(rules: number): number | undefined;
   readonly newerRolesRefusal: { readonly code: string; readonly message: string } | null;
 }
@@ -123,10 +124,13 @@ export class ClusterChanges {
     );
   }
 
-  /** Throws `release_too_old` or `server_silent` if the registry's leader might never answer. */
+  /**
+   * Throws `release_too_old` or `server_silent` if the registry's leader might never answer, and
+   * `too_many_feeds`, because a leader of release 0.3.0 does not count the feeds of each caller.
+   */
   reportFeed(report: FeedReport, done: (error: EvenkeelError | null) => void): RequestHandle {
-    const tooOld = this.#registry.horizonRefusalOf(null);
-    if (tooOld !== null) throw errorOf(tooOld);
+    const refused = this.#registry.feedRefusalOf(report.mark);
+    if (refused !== null) throw errorOf(refused);
     return this.#askRegistry<HorizonRefusal>(RequestKind.reportFeed, report, (error, refusal) =>
       done(refusal === null ? error : errorOf(refusal)),
     );

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { type FeedMark, isBehind, isWorthAnEntry } from './feeds.ts';
+import { FEEDS_MAX, FEEDS_PER_CALLER_MAX } from '../limits.ts';
+import { type FeedMark, feedOwners, feedRefusal, isBehind, isWorthAnEntry } from './feeds.ts';
 import { RegistryState } from './state.ts';
 import { horizonAt } from './testing/horizon.ts';
 
@@ -48,4 +49,37 @@ it('a horizon forgets the feeds that it passes', () => {
   expect(state.feeds).toEqual(marks);
   state.apply({ entry: 'horizon', horizon }, 3);
   expect(state.feeds).toEqual(marks.slice(1));
+});
+
+const GRANTS = ['cert:ann', 'uri:spiffe://bank/app', 'uri:spiffe://bank/app/lake'].map((name) => ({
+  name,
+}));
+
+it.each([
+  ['cert:ann/evenkeel@/srv/lake', 'cert:ann/'],
+  ['cert:revoked/evenkeel@/srv/lake', 'cert:revoked/'],
+  ['uri:spiffe://bank/app/lakes/one', 'uri:spiffe://bank/app/'],
+  ['uri:spiffe://bank/app/lake/one', 'uri:spiffe://bank/app/lake/'],
+  ['evenkeel@s3://lake/retail', ''],
+  ['local/lake', ''],
+  ['lake', ''],
+])('the feed %s belongs to the caller with the prefix "%s"', (feed, prefix) => {
+  expect(feedOwners(GRANTS)(feed)).toBe(prefix);
+});
+
+it('a caller gets a part of the names, and keeps those that it has beyond it', () => {
+  const codeOf = (name: string, count: number) => {
+    const feeds = Array.from({ length: count }, (_, i) => ({
+      name: `cert:ann/${i}`,
+      beforeMs: 1,
+      atMs: 1,
+    }));
+    return feedRefusal(name, feeds, GRANTS)?.code;
+  };
+  expect(codeOf('cert:ann/new', FEEDS_PER_CALLER_MAX - 1)).toBeUndefined();
+  expect(codeOf('cert:ann/new', FEEDS_PER_CALLER_MAX)).toBe('too_many_feeds');
+  // Release 0.3.0 let one caller store 256.
+  expect(codeOf('cert:ann/255', 256)).toBeUndefined();
+  expect(codeOf('cert:bob/lake', 256)).toBeUndefined();
+  expect(codeOf('cert:bob/lake', FEEDS_MAX)).toBe('too_many_feeds');
 });

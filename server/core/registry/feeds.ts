@@ -1,7 +1,10 @@
-import type { ClusterHorizon } from './horizon.ts';
+import { type Grant, LOCAL, nameProblem } from '../access/grant.ts';
+import { FEEDS_MAX, FEEDS_PER_CALLER_MAX } from '../limits.ts';
+import type { ClusterHorizon, HorizonRefusal } from './horizon.ts';
 
 /** How far a feed's target has come. The registry stores it, so that no horizon passes the feed. */
 export interface FeedMark {
+  /** It begins with the `feedPrefix` of the caller that has reported it. */
   readonly name: string;
   /** The target has all events from before this time, in ms since 1970. */
   readonly beforeMs: number;
@@ -13,6 +16,38 @@ export interface FeedReport {
   readonly mark: FeedMark;
   /** A smaller change than this is not worth an entry. */
   readonly stepMs: number;
+}
+
+export function feedPrefix(caller: string): string {
+  return caller === '' || caller === LOCAL ? '' : `${caller}/`;
+}
+
+/**
+ * Gives a function that tells the prefix of the caller to whom a feed belongs. Names of callers may have
+ * slashes too, so the longest one with a grant counts.
+ */
+export function feedOwners(grants: readonly Pick<Grant, 'name'>[]): (feed: string) => string {
+  const granted = new Set(grants.map(({ name }) => name));
+  return (feed) => {
+    const callers = Array.from(feed.matchAll(/\//g), ({ index }) => feed.slice(0, index));
+    const owner = callers.findLast((name) => granted.has(name)) ?? callers[0] ?? '';
+    return nameProblem(owner) === null ? feedPrefix(owner) : '';
+  };
+}
+
+/** Refuses a new name for which its caller has no room. A known feed may always report. */
+export function feedRefusal(
+  name: string,
+  feeds: readonly FeedMark[],
+  grants: readonly Pick<Grant, 'name'>[],
+): HorizonRefusal | null {
+  if (feeds.some((mark) => mark.name === name)) return null;
+  const ownerOf = feedOwners(grants);
+  const owner = ownerOf(name);
+  const own = feeds.filter((mark) => ownerOf(mark.name) === owner).length;
+  if (own < FEEDS_PER_CALLER_MAX && feeds.length < FEEDS_MAX) return null;
+  const message = `the cluster knows ${own} feeds of this caller and ${feeds.length} in all, and takes ${FEEDS_PER_CALLER_MAX} and ${FEEDS_MAX}; keep a feed's name from one start to the next, and have 'evenkeel archive --ignore-feed' forget those that are gone`;
+  return { code: 'too_many_feeds', message };
 }
 
 /** The time counts and not the last rows, because erasures after these go too. */

@@ -40,6 +40,20 @@ export function horizonOfUnit(horizon: ClusterHorizon, unit: number): Horizon {
   });
 }
 
+/** One of the rules keeps all the accounts and codes that `wanted` has. */
+export function covers(
+  rules: readonly Omit<KeepRule, 'since'>[],
+  wanted: Omit<KeepRule, 'since'>,
+): boolean {
+  return rules.some(
+    (rule) =>
+      rule.accountFrom <= wanted.accountFrom &&
+      rule.accountTo >= wanted.accountTo &&
+      rule.codeFrom <= wanted.codeFrom &&
+      rule.codeTo >= wanted.codeTo,
+  );
+}
+
 export function timeText(ns: string | bigint): string {
   return isoTime(Number(BigInt(ns) / 1_000_000n));
 }

@@ -28,7 +28,6 @@ import { membersOf } from '../../../consensus/membership.ts';
 import { type Entry, EntryKind, type ServerId } from '../../../consensus/types.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { decodeJson, encodeJson } from '../json-words.ts';
-import { FEEDS_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { LogLine } from '../log-line.ts';
 import { ReplyOutcome, RequestKind, type RequestMessage } from '../peers/messages.ts';
@@ -54,7 +53,7 @@ import { refusalByHealth, refusalByState } from './change-refusal.ts';
 import type { ClusterChange } from './cluster-change.ts';
 import { clusterHealthOf, type KnownMembers } from './cluster-health.ts';
 import { decodeRegistryEntry, encodeRegistryEntry, type RegistryEntry } from './entry.ts';
-import { type FeedMark, type FeedReport, isBehind, isWorthAnEntry } from './feeds.ts';
+import { type FeedMark, type FeedReport, feedRefusal, isBehind, isWorthAnEntry } from './feeds.ts';
 import type { Former } from './former.ts';
 import { type ClusterHorizon, type HorizonRefusal, horizonRefusal } from './horizon.ts';
 import { comparableName } from './ledger-definition.ts';
@@ -197,6 +196,11 @@ export class RegistryUnit {
       horizonReleaseRefusal(topology, isProved, this.#options) ??
       (horizon && horizonRefusal(horizon, this.horizon, topology.units))
     );
+  }
+
+  /** Says why this mark may not be written. This replica may lag. */
+  feedRefusalOf({ name }: FeedMark): HorizonRefusal | null {
+    return feedRefusal(name, this.feeds, this.access.grants) ?? this.horizonRefusalOf(null);
   }
 
   /** True once this replica has applied its own server's removal. Soon it gets no more entries. */
@@ -410,10 +414,7 @@ export class RegistryUnit {
     const report = decodeJson(asWords(asked.request.body)) as FeedReport;
     const { mark } = report;
     const known = this.feeds.find(({ name }) => name === mark.name);
-    const refusal =
-      known === undefined && this.feeds.length >= FEEDS_MAX
-        ? { code: 'too_many_feeds', message: `the cluster knows ${FEEDS_MAX} feeds already` }
-        : this.horizonRefusalOf(null);
+    const refusal = this.feedRefusalOf(mark);
     if (refusal !== null || isBehind(mark, this.horizon) || !isWorthAnEntry(report, known))
       this.#reply(asked, ReplyOutcome.done, encodeJson(refusal));
     // Each report is judged by the result of the one before.

@@ -1,11 +1,10 @@
 import { create } from '@bufbuild/protobuf';
-import { headsIn } from '../../../ledger/audit/epochs.ts';
 import { type ArchiveStatus, ArchiveStatusSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { RequestHandle } from '../../core/gateway/api.ts';
 import { HORIZON_DAYS_MIN } from '../../core/limits.ts';
 import type { ArchiveOperation } from '../../core/registry/access-change.ts';
-import { isBehind } from '../../core/registry/feeds.ts';
+import { type FeedMark, feedOwners, feedPrefix, isBehind } from '../../core/registry/feeds.ts';
 import {
   type ClusterHorizon,
   horizonOfUnit,
@@ -15,11 +14,16 @@ import {
 } from '../../core/registry/horizon.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
+import { refusal as denial } from '../access/refusals.ts';
 import type { Audit } from '../audit/audit.ts';
 import type { Archiver } from '../books/storage/archiver.ts';
 import type { SqliteBooks } from '../books/storage/sqlite-books.ts';
+import type { ReadAll } from '../services/read-all.ts';
+import { assertBooksAllow } from './horizon-books.ts';
 
 const DAY_MS = 86_400_000;
+/** A refusal names at most so many feeds. */
+const NAMED_FEEDS_MAX = 8;
 
 type Done = (error: EvenkeelError | null) => void;
 
@@ -58,7 +62,7 @@ export class Archiving {
   }
 
   /** Rejects with the reason to refuse it. Gives false if the cluster has this horizon already. */
-  async check({ horizon, ignoredFeeds }: ArchiveOperation): Promise<boolean> {
+  async check({ horizon, ignoredFeeds }: ArchiveOperation, read: ReadAll): Promise<boolean> {
     const { registry, changes, units } = this.#core;
     if (this.#audit === null)
       throw refused(
@@ -80,26 +84,22 @@ export class Archiving {
     ].filter((one) => one !== null);
     if (refusal !== undefined) throw refused(refusal.code, refusal.message);
     await assertSealed(this.#audit, horizon);
-    const behind = registry.feeds.filter(
-      (mark) => isBehind(mark, horizon) && !ignoredFeeds.includes(mark.name),
-    );
-    if (behind.length === 0) return true;
-    const lags = behind.map(
-      ({ name, beforeMs }) =>
-        `feed '${name}' has stored events only up to ${new Date(beforeMs).toISOString()}`,
-    );
-    const text = `${lags.join(', and ')}, and would never get those up to ${timeText(horizon.time)}; let it catch up, or give --ignore-feed with its name if it is gone for good`;
-    throw refused('feed_behind', text);
+    assertFeedsPassed(registry.feeds, horizon, ignoredFeeds);
+    await assertBooksAllow(horizon, registry.horizon, read);
+    return true;
   }
 
-  /** Checks the horizon, and stores it in the registry. */
-  async carryOut(operation: ArchiveOperation, left: AbortSignal): Promise<void> {
-    await this.check(operation);
-    await asked((done) => this.#core.changes.changeHorizon(operation.horizon, done), left);
+  /** Stores a horizon that has passed `check` in the registry. */
+  store({ horizon }: ArchiveOperation, left: AbortSignal): Promise<void> {
+    return asked((done) => this.#core.changes.changeHorizon(horizon, done), left);
   }
 
   /** The registry knows a feed's place to within a day, which is a 35th of the nearest horizon. */
-  reportFeed(name: string, beforeMs: number, left: AbortSignal): Promise<void> {
+  reportFeed(caller: string, feed: string, beforeMs: number, left: AbortSignal): Promise<void> {
+    const prefix = feedPrefix(caller);
+    const name = `${prefix}${feed}`;
+    if (feedOwners(this.#core.registry.access.grants)(name).length > prefix.length)
+      throw denial('permission_denied', `'${name}' names a feed of another caller: rename yours`);
     const atMs = Date.now();
     const mark = { name, beforeMs: Math.min(beforeMs, atMs), atMs };
     const stepMs = Math.round(Math.min(this.#minimumDays / HORIZON_DAYS_MIN, 1) * DAY_MS);
@@ -107,20 +107,54 @@ export class Archiving {
   }
 }
 
-async function assertSealed(audit: Audit, { epoch, units }: ClusterHorizon): Promise<void> {
+/** The epoch fixes the time of a horizon, and the root and the last row of each unit. */
+async function assertSealed(audit: Audit, { epoch, time, units }: ClusterHorizon): Promise<void> {
   const differs = (why: string): EvenkeelError =>
     refused('base_differs', `${why}; give this cluster's own backup`);
   if (!audit.exports.hasTaken(epoch))
     throw differs(`the base is of epoch ${epoch}, which this cluster has not sealed`);
-  const [entry] = (await audit.thread.ask('knownHeads', [epoch])).entries;
-  const heads = entry === undefined ? [] : headsIn(entry);
-  if (heads.length === 0 || heads.some(({ size }) => size === 0))
-    throw refused('unavailable', `this server's log of epochs lacks epoch ${epoch} so far`);
-  const at = heads.findIndex(({ root }, i) => Buffer.from(root).toString('hex') !== units[i]!.root);
-  if (at >= 0)
+  let lastMs = 0n;
+  for (const [i, head] of (await audit.exports.heads(epoch)).entries()) {
+    if (head.time === undefined) {
+      const text = `a server with unit ${i + 1} is too old to check a horizon; upgrade all servers first`;
+      throw refused('release_too_old', text);
+    }
+    const { root, row } = units[i]!;
+    if (Buffer.from(head.root, 'base64').toString('hex') !== root || head.row !== `${BigInt(row)}`)
+      throw differs(
+        `in unit ${i + 1} the base has other records than epoch ${epoch} of this cluster`,
+      );
+    const ms = BigInt(head.time) / 1_000_000n;
+    if (ms > lastMs) lastMs = ms;
+  }
+  // A horizon has the last nanosecond of the millisecond in which the last unit sealed.
+  const sealed = (lastMs + 1n) * 1_000_000n - 1n;
+  if (BigInt(time) !== sealed)
     throw differs(
-      `in unit ${at + 1} the base has other records than epoch ${epoch} of this cluster`,
+      `epoch ${epoch} was sealed at ${timeText(sealed)}, and the base has another time`,
     );
+}
+
+/** `CALLER/*` among the ignored names stands for all that begin with `CALLER/`. */
+function assertFeedsPassed(
+  feeds: readonly FeedMark[],
+  horizon: ClusterHorizon,
+  ignored: readonly string[],
+): void {
+  const prefixes = ignored.filter((one) => one.endsWith('/*')).map((one) => one.slice(0, -1));
+  const behind = feeds
+    .filter((mark) => isBehind(mark, horizon) && !ignored.includes(mark.name))
+    .filter(({ name }) => !prefixes.some((prefix) => name.startsWith(prefix)));
+  if (behind.length === 0) return;
+  const lags = behind
+    .slice(0, NAMED_FEEDS_MAX)
+    .map(
+      ({ name, beforeMs }) =>
+        `feed '${name}' has stored events only up to ${new Date(beforeMs).toISOString()}`,
+    );
+  if (behind.length > lags.length) lags.push(`${behind.length - lags.length} more are behind`);
+  const text = `${lags.join(', and ')}, and would never get those up to ${timeText(horizon.time)}; let it catch up, or give --ignore-feed with its name if it is gone for good`;
+  throw refused('feed_behind', text);
 }
 
 function asked(ask: (done: Done) => RequestHandle, left: AbortSignal): Promise<void> {

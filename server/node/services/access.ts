@@ -22,12 +22,13 @@ import { changeCluster } from './cluster.ts';
 import { eraseApproved } from './erase-notes.ts';
 import { changeLayout } from './layout.ts';
 import { asyncHandlers } from './method-handler.ts';
+import { type ReadAllDeps, readAllFor } from './read-all.ts';
 import type { ServiceDeps } from './register.ts';
 
 /** A UTF-16 unit takes at most three bytes of UTF-8. */
 const NAME_BYTES_MAX = 3 * NAME_CHARS_MAX;
 
-export function accessHandlers(deps: ServiceDeps) {
+export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
   const { authority, administration, readiness } = deps.access;
   const { method } = Access;
   const answer = asyncHandlers(deps.onDefect, NAME_BYTES_MAX);
@@ -96,8 +97,8 @@ export function accessHandlers(deps: ServiceDeps) {
   };
 }
 
-function carryOut(
-  deps: ServiceDeps,
+async function carryOut(
+  deps: ServiceDeps & ReadAllDeps,
   caller: Caller,
   operation: Operation,
   number: number,
@@ -105,7 +106,11 @@ function carryOut(
 ): Promise<unknown> {
   if (operation.change === 'rotateKeys') return auditOf(deps).rotateKeys();
   if (operation.change === 'eraseNotes') return eraseApproved(deps, caller, operation, left);
-  if (operation.change === 'archive') return deps.archiving.carryOut(operation, left);
+  if (operation.change === 'archive') {
+    // The books may have changed since the request, and an older server may have taken it.
+    await deps.archiving.check(operation, readAllFor(deps, caller, left));
+    return deps.archiving.store(operation, left);
+  }
   if (isLayoutOperation(operation))
     return changeLayout(deps, operation, layoutRequestId(number), left);
   return changeCluster(deps, operation, left);

@@ -1,18 +1,18 @@
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import { LOCAL } from '../../core/access/grant.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { FEED_NAME_CHARS_MAX, FEEDS_MAX } from '../../core/limits.ts';
 import { describe } from '../../core/registry/access-change.ts';
 import type { ClusterHorizon } from '../../core/registry/horizon.ts';
 import { horizonSchema } from '../audit/export/cut-about.ts';
 import { asyncHandlers } from './method-handler.ts';
+import { type ReadAllDeps, readAllFor } from './read-all.ts';
 import type { ServiceDeps } from './register.ts';
 
 /** A horizon of the most units and rules fits. */
 const TEXT_BYTES_MAX = 64 << 10;
 const FEED_NAME = new RegExp(`^[^\\p{C}]{1,${FEED_NAME_CHARS_MAX}}$`, 'u');
 
-export function archiveHandlers(deps: ServiceDeps) {
+export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
   const { archiving } = deps;
   const answer = asyncHandlers(deps.onDefect, TEXT_BYTES_MAX);
   return {
@@ -25,10 +25,11 @@ export function archiveHandlers(deps: ServiceDeps) {
         horizon: parse(request.horizon),
         ignoredFeeds,
       } as const;
-      if (!(await archiving.check(operation)) || dryRun) return {};
+      const read = readAllFor(deps, caller, left);
+      if (!(await archiving.check(operation, read)) || dryRun) return {};
       await deps.access.administration.assertMayDoAlone(caller, operation);
       await caller.writeLine(describe(operation), 'begun');
-      await archiving.carryOut(operation, left);
+      await archiving.store(operation, left);
       return {};
     }),
     ReportFeed: answer(
@@ -36,9 +37,7 @@ export function archiveHandlers(deps: ServiceDeps) {
       async ({ name, beforeTimestamp }, caller, left) => {
         if (!FEED_NAME.test(name))
           throw invalid(`name: must be 1 to ${FEED_NAME_CHARS_MAX} printable characters`);
-        // No reader can speak for the feed of another.
-        const owner = caller.name === '' || caller.name === LOCAL ? '' : `${caller.name}/`;
-        await archiving.reportFeed(`${owner}${name}`, Number(beforeTimestamp / 1_000_000n), left);
+        await archiving.reportFeed(caller.name, name, Number(beforeTimestamp / 1_000_000n), left);
         return {};
       },
     ),

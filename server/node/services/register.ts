@@ -19,7 +19,6 @@ import type { Gateway } from '../../core/gateway/api.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
-import type { ArchiveOperation } from '../../core/registry/access-change.ts';
 import { slotOwners } from '../../core/topology.ts';
 import type { AccessParts } from '../access/access.ts';
 import { Allowances } from '../access/allowance.ts';
@@ -27,6 +26,7 @@ import type { Probed } from '../arbiter/fitness.ts';
 import type { Audit } from '../audit/audit.ts';
 import { JobThread } from '../jobs/thread.ts';
 import { plainStatuses } from '../net/plain-statuses.ts';
+import type { Archiving } from '../process/archiving.ts';
 import { accessHandlers } from './access.ts';
 import { accessLogHandlers } from './access-log.ts';
 import { archiveHandlers } from './archive.ts';
@@ -90,11 +90,7 @@ export interface ServiceDeps {
   readonly feeds: Feeds;
   /** A server without an audit log has null here. */
   readonly audit: Audit | null;
-  readonly archiving: {
-    check(operation: ArchiveOperation): Promise<boolean>;
-    carryOut(operation: ArchiveOperation, left: AbortSignal): Promise<void>;
-    reportFeed(name: string, beforeMs: number, left: AbortSignal): Promise<void>;
-  };
+  readonly archiving: Pick<Archiving, 'check' | 'store' | 'reportFeed'>;
   /** Takes errors that clients see only as INTERNAL. */
   readonly onDefect: Report;
   /** Is told how long each answered write has taken. */
@@ -147,11 +143,11 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   serve(Cluster, {
     ...clusterHandlers(deps),
     ...layoutHandlers(deps),
-    ...archiveHandlers(deps),
+    ...archiveHandlers({ ...deps, handlerOf }),
     RelayEvents,
   });
   serve(AuditService, auditHandlers(deps));
-  serve(Access, accessHandlers(deps));
+  serve(Access, accessHandlers({ ...deps, handlerOf }));
   const { accessLog, readiness } = deps.access;
   serve(AccessLog, accessLogHandlers(accessLog, readiness.serverId, onDefect));
   new ReflectionService({

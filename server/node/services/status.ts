@@ -119,6 +119,7 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'horizon_too_near':
     case 'base_differs':
     case 'feed_behind':
+    case 'day_open':
     case 'too_many_feeds':
     case 'other_cluster':
     case 'events_lost':

@@ -5,7 +5,6 @@ import { Cut } from '../cut.ts';
 import { basesTo, type CutPoint, chooseCut, lineTo } from '../cuts.ts';
 import { foreign, noBase } from '../errors.ts';
 import type { Place } from '../place.ts';
-import { covers, type Kept } from './make.ts';
 
 /** What a cluster says of itself and of its present horizon, whose epoch is 0 if it has none. */
 export interface ArchivingCluster {
@@ -64,20 +63,6 @@ export async function baseToArchive(
     `${store.name} has no base at the cut of ${time}`,
     `make one, with --keep-codes and --keep-ids if you need them:\nevenkeel backup ${words.join(' ')}`,
   );
-}
-
-/** Throws `base_differs` unless the base keeps all these rows that the cluster still has. */
-export function assertKeeps(
-  base: Base,
-  wanted: readonly Kept[],
-  cluster: Pick<ArchivingCluster, 'timeMs'>,
-): void {
-  const whole = base.horizon.rules.filter(
-    ({ since }) => BigInt(since) / 1_000_000n <= cluster.timeMs,
-  );
-  if (wanted.every((rule) => covers(whole, rule))) return;
-  const text = `${base.cut.folder} does not keep the history of the bank's loans; make it again with this release`;
-  throw refused('base_differs', text);
 }
 
 function assertFarEnough(ms: number, { minimumDays }: ArchivingCluster): void {

@@ -114,7 +114,7 @@ export class Harness {
       calls: { call: () => Promise.reject(new Error('no other server')) },
       feeds: this.feeds,
       audit: null,
-      archiving: { check: async () => true, carryOut: async () => {}, reportFeed: async () => {} },
+      archiving: { check: async () => true, store: async () => {}, reportFeed: async () => {} },
       onWritten: (_, messages) => {
         this.timedWrites += messages;
       },

@@ -1,0 +1,47 @@
+import { EventEmitter } from 'node:events';
+import {
+  type DescMessage,
+  type DescMethodUnary,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+} from '@bufbuild/protobuf';
+import { ALL_LEDGERS } from '../../core/access/grant.ts';
+import { encodeMessage } from '../../core/codec/messages.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { Caller } from '../access/caller.ts';
+import type { BankDeps } from './bank.ts';
+import { RelayedAgent } from './bank-agent.ts';
+import { headersFor } from './gate.ts';
+
+/** Makes a call to this server as a reader of all ledgers. Rejects with `unavailable` if it fails. */
+export type ReadAll = <Input extends DescMessage, Output extends DescMessage>(
+  method: DescMethodUnary<Input, Output>,
+  request: MessageInitShape<Input>,
+) => Promise<MessageShape<Output>>;
+
+export type ReadAllDeps = Pick<BankDeps, 'access' | 'handlerOf'>;
+
+/** Lets the server check a request against books that its caller may not read. Pass no answer on. */
+export function readAllFor(
+  { access, handlerOf }: ReadAllDeps,
+  caller: Caller,
+  left: AbortSignal,
+): ReadAll {
+  const metadata = headersFor(new RelayedAgent(access, caller, [ALL_LEDGERS]));
+  const getDeadline = () => Number.POSITIVE_INFINITY;
+  return (method, asked) =>
+    new Promise((resolve, reject) => {
+      left.throwIfAborted();
+      const request = encodeMessage(method.input, asked);
+      const call = Object.assign(new EventEmitter(), { request, metadata, getDeadline });
+      const cancel = () => call.emit('cancelled');
+      left.addEventListener('abort', cancel);
+      handlerOf(method)(call as never, (error, response) => {
+        left.removeEventListener('abort', cancel);
+        cancel();
+        if (error === null) resolve(fromBinary(method.output, response!));
+        else reject(new EvenkeelError('unavailable', `the books can't be read: ${error.details}`));
+      });
+    });
+}
