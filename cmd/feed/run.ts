@@ -4,13 +4,13 @@ import { metricsOf } from '../../tools/feed/metrics.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
+import { type Report, Reports } from './reports.ts';
 
 interface Display {
   readonly json: boolean;
   readonly isFromGiven: boolean;
   readonly metricsListen: string | undefined;
-  /** Tells the cluster that the target has all events from before this time. */
-  readonly report: (beforeMs: number, signal: AbortSignal) => Promise<void>;
+  readonly report: Report;
 }
 
 const SHOW_MS = 1_000;
@@ -32,12 +32,9 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
     progress.step(`feeding the ${units.length} units of cluster ${clusterId}`);
     const startMs = performance.now();
     let before = 0;
-    // Older servers refuse this, and a report that is lost is made again.
-    const report = async ({ storedBeforeMs: ms }: Feed): Promise<void> => {
-      if (ms !== null) await display.report(ms, AbortSignal.timeout(SHOW_MS)).catch(() => {});
-    };
+    const reports = new Reports(display.report, (text) => progress.note(text));
     const showing = setInterval(() => {
-      void report(feed);
+      reports.keepUp(feed.storedBeforeMs);
       const { status } = feed;
       const { events, lagSeconds } = summaryOf(status);
       // A target that gathers for minutes stores in leaps, so the rate is that of reading.
@@ -49,13 +46,19 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
     }, SHOW_MS);
     try {
       const hasCaughtUp = await feed.run(signal);
-      await report(feed);
+      await reports.send(feed.storedBeforeMs, signal.aborted ? SHOW_MS : undefined);
       // A job that was to catch up must not seem to have done so.
       if (options.endsCaughtUp && !hasCaughtUp) signal.throwIfAborted();
       progress.stop();
-      printEnd(feed.status, (performance.now() - startMs) / 1_000, display.json);
+      printEnd(
+        feed.status,
+        (performance.now() - startMs) / 1_000,
+        reports.isAccepted,
+        display.json,
+      );
     } finally {
       clearInterval(showing);
+      reports.close();
       progress.stop();
       endpoint?.close();
     }
@@ -115,7 +118,7 @@ function summaryOf({ units }: FeedStatus): { events: number; lagSeconds: number 
   };
 }
 
-function printEnd(status: FeedStatus, seconds: number, json: boolean): void {
+function printEnd(status: FeedStatus, seconds: number, reported: boolean, json: boolean): void {
   const { clusterId, targetFailures } = status;
   const { events, lagSeconds } = summaryOf(status);
   const units = status.units.map(({ lagMs, ...unit }) => ({ ...unit, lagSeconds: lagMs / 1_000 }));
@@ -126,7 +129,17 @@ function printEnd(status: FeedStatus, seconds: number, json: boolean): void {
   };
   console.log(
     json
-      ? toJson({ ok: true, clusterId, events, seconds, lagSeconds, targetFailures, ...cost, units })
+      ? toJson({
+          ok: true,
+          clusterId,
+          events,
+          seconds,
+          lagSeconds,
+          targetFailures,
+          reported,
+          ...cost,
+          units,
+        })
       : `${events} events stored in ${seconds.toFixed(1)} s; the lag is ${lagSeconds.toFixed(1)} s`,
   );
 }
