@@ -6,6 +6,7 @@ export const CHECKOUT = join(import.meta.dirname, '../../..');
 /** The commits of the releases. */
 export const RELEASE_0_1 = '6bc5e47';
 export const RELEASE_0_2 = '43f6afc3';
+export const RELEASE_0_3 = '021ce06a';
 /** Overrides of `startCluster` for servers of 0.2.0, which have no `consensus.stallMs`. */
 export const SETTINGS_0_2 = { consensus: {} };
 
