@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { IssuerSettings } from '../config/issuers.ts';
+import { startProxy } from '../net/testing/proxy.ts';
 import { issueCa, issueServer } from '../tls/issue.ts';
 import { pemOf } from '../tls/pem.ts';
 import { TestPki } from '../tls/testing/test-pki.ts';
@@ -70,6 +71,16 @@ it('fetches for the first token of a new key, and once only for many unknown one
     'token:bob',
   ]);
   expect(fetches).toBe(2);
+});
+
+it.each([
+  ['', ['CONNECT']],
+  ['127.0.0.1', []],
+])('fetches through HTTPS_PROXY unless NO_PROXY names the host: %j', async (direct, methods) => {
+  const proxy = await startProxy();
+  vi.stubEnv('HTTPS_PROXY', `http://${proxy.address}`).stubEnv('NO_PROXY', direct);
+  expect(await nameOf(await open(), ann)).toBe('token:ann');
+  expect(proxy.methods).toEqual(methods);
 });
 
 it('starts while the provider is down, tries again, and drops a withdrawn key in time', async () => {

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { get } from 'node:https';
+import { Agent, get } from 'node:https';
+import { proxyEnv } from '../net/proxy.ts';
 import { loadSmallFile, plainText } from '../text/text-file.ts';
 import { Authorities } from '../tls/authorities.ts';
 import { readCertificates } from '../tls/pem.ts';
@@ -27,17 +28,20 @@ export function keyUrl(url: string, caFile?: string): KeySource {
   const read = async (closed: AbortSignal): Promise<string> => {
     const ca = caFile === undefined ? undefined : await readCertificates(caFile);
     const timeout = AbortSignal.timeout(KEYS_FETCH_TIMEOUT_MS);
+    const signal = AbortSignal.any([closed, timeout]);
     const request = get(url, {
+      // A request that waits for a proxy's tunnel ignores the signal, hence the agent's timeout.
+      agent: new Agent({ proxyEnv: proxyEnv(), timeout: KEYS_FETCH_TIMEOUT_MS }),
       ...(ca && { ca: new Authorities(ca).pems }),
       // NODE_TLS_REJECT_UNAUTHORIZED must not let anybody on the way choose the keys.
       rejectUnauthorized: true,
       headers: { accept: 'application/jwk-set+json, application/json', 'user-agent': 'evenkeel' },
-      signal: AbortSignal.any([closed, timeout]),
+      signal,
     });
     // An error after the headers ends the response too, and is reported there.
     request.on('error', () => {});
     try {
-      const [response] = (await once(request, 'response')) as [IncomingMessage];
+      const [response] = (await once(request, 'response', { signal })) as [IncomingMessage];
       if (response.statusCode === 200) return await textOf(response);
       const moved = response.headers.location === undefined ? '' : ', and no redirect is followed';
       throw new Error(`the answer is HTTP ${response.statusCode}${moved}`);

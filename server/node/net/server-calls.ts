@@ -19,6 +19,8 @@ const OPTIONS = {
   // would cosign nothing until then.
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 1_000,
+  // Servers reach each other directly. A proxy in their environment is for buckets and token keys.
+  'grpc.enable_http_proxy': 0,
 };
 
 export interface Method<Input extends DescMessage, Output extends DescMessage>

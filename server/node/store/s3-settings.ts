@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs';
-import { Agent } from 'node:https';
+import { Agent as HttpAgent } from 'node:http';
+import { Agent as HttpsAgent } from 'node:https';
 import { getCACertificates } from 'node:tls';
 import type { PutObjectCommandInput, S3ClientConfig } from '@aws-sdk/client-s3';
 import { loadConfig, NODE_REGION_CONFIG_FILE_OPTIONS } from '@smithy/core/config';
+import { proxyEnv } from '../net/proxy.ts';
 import { badStore } from './store.ts';
 
 const CONNECT_MS_MAX = 10_000;
@@ -46,14 +48,24 @@ export async function s3Settings(): Promise<S3Settings> {
       requestHandler: {
         connectionTimeout: CONNECT_MS_MAX,
         socketTimeout: SILENCE_MS_MAX,
-        // Given options instead of an agent, the client would drop the CA for large uploads.
-        ...(caFile !== undefined && {
-          httpsAgent: new Agent({ keepAlive: true, ca: [...getCACertificates(), readCas(caFile)] }),
-        }),
+        ...agentsOf(caFile),
       },
     },
     put: encryptionOf(env.AWS_S3_SSE, env.AWS_S3_SSE_KMS_KEY_ID),
   };
+}
+
+/** Given options instead of agents, the client would drop the CA and the proxy for large uploads. */
+function agentsOf(caFile?: string): { httpAgent?: HttpAgent; httpsAgent?: HttpsAgent } {
+  const ca = caFile === undefined ? undefined : [...getCACertificates(), readCas(caFile)];
+  try {
+    // The client's own timeouts don't close the connection to a proxy that never answers.
+    const options = { keepAlive: true, proxyEnv: proxyEnv(), timeout: SILENCE_MS_MAX };
+    if (ca === undefined && options.proxyEnv === undefined) return {};
+    return { httpAgent: new HttpAgent(options), httpsAgent: new HttpsAgent({ ...options, ca }) };
+  } catch (error) {
+    throw badStore((error as Error).message);
+  }
 }
 
 function ofProfile(name: string): Promise<string | undefined> {

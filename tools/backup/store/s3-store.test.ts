@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { startProxy } from '../../../server/node/net/testing/proxy.ts';
 import type { SharedStore } from '../../../server/node/store/store.ts';
 import { issueServer } from '../../../server/node/tls/issue.ts';
 import { pemOf } from '../../../server/node/tls/pem.ts';
@@ -186,6 +187,52 @@ test.each(['environment', 'profile'])(
     const store = await storeWith(undefined, 'https://127.0.0.1');
     for (const bytes of [1, 8 << 20]) await store.put('a', Buffer.alloc(bytes));
     expect(requests).toHaveLength(2);
+  },
+);
+
+test.each([
+  ['HTTPS_PROXY', 'http://', 'https', ['CONNECT']],
+  ['https_proxy', '', 'https', ['CONNECT']],
+  ['HTTP_PROXY', 'http://', 'http', ['PUT', 'PUT']],
+  ['HTTPS_PROXY', 'http://', 'http', []],
+])('%s=%sHOST:PORT passes on of two uploads by %s: %j', async (name, scheme, protocol, methods) => {
+  const proxy = await startProxy();
+  setEnv({ [name]: `${scheme}${proxy.address}`, AWS_CA_BUNDLE: pki.caFile });
+  const store = await storeWith(undefined, `${protocol}://127.0.0.1`);
+  for (const bytes of [1, 8 << 20]) await store.put('a', Buffer.alloc(bytes));
+  expect([requests.length, proxy.methods]).toEqual([2, methods]);
+});
+
+test.each([
+  ['other.localhost', ['PUT']],
+  ['calhost', ['PUT']],
+  ['other.localhost, store.localhost', []],
+  ['localhost', []],
+  ['.localhost', []],
+  ['*', []],
+])('with NO_PROXY=%s the proxy gets %j for store.localhost', async (NO_PROXY, methods) => {
+  const { lookup } = dns;
+  vi.spyOn(dns, 'lookup').mockImplementation(((_: string, ...rest: [object, () => void]) =>
+    lookup('127.0.0.1', ...rest)) as never);
+  const proxy = await startProxy();
+  setEnv({ HTTP_PROXY: proxy.address, NO_PROXY });
+  await (await storeWith(undefined, 'http://store.localhost')).put('a', BODY);
+  expect([requests.length, proxy.methods]).toEqual([1, methods]);
+});
+
+test('a store behind a proxy must still have a known CA', async () => {
+  const proxy = await startProxy();
+  setEnv({ HTTPS_PROXY: proxy.address });
+  const store = await storeWith(undefined, 'https://127.0.0.1');
+  await expect(store.put('a', BODY)).rejects.toThrow(/store_failed.*certificate/);
+  expect([requests, proxy.methods[0]]).toEqual([[], 'CONNECT']);
+});
+
+test.each(['socks5://ann:secret@127.0.0.1:1', 'http://ann:secret@127.0.0.1:port'])(
+  'the proxy %s is refused without its password',
+  async (url) => {
+    setEnv({ https_proxy: url });
+    await expect(storeWith()).rejects.toThrow(/^bad_store: HTTPS_PROXY is not(?!.*secret)/);
   },
 );
 
