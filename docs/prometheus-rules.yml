@@ -162,6 +162,25 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} can't read the keys of {{ $labels.issuer }}, and will refuse tokens signed with a new key"
+      - alert: EvenkeelDayOverdue
+        # One server reports this. The range bridges the gap when another takes over.
+        expr: max by (job, cluster, ledger) (last_over_time(evenkeel_days_overdue[2m])) > 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "Ledger {{ $labels.ledger }} has not closed a day that has ended: repayments are refused an hour after its midnight"
+      - alert: EvenkeelInterestOverdue
+        expr: max by (job, cluster, ledger) (last_over_time(evenkeel_days_unworked[2m])) > 0
+        for: 6h
+        labels: { severity: ticket }
+        annotations:
+          summary: "Ledger {{ $labels.ledger }} has not booked the interest of a closed day"
+      - alert: EvenkeelErasurePending
+        expr: evenkeel_erasures_pending > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The files of {{ $labels.instance }} may still hold erased notes"
       - alert: EvenkeelFeedBehind
         # Feeds serve this metric themselves. Scrape them in a job whose name doesn't begin with `evenkeel`, or they count as servers.
         expr: max by (job, cluster, feed) (evenkeel_feed_lag_seconds) > 900

@@ -9,6 +9,7 @@ import { EvenkeelClient } from '../../client/index.ts';
 import { readClientFile } from '../../cmd/cluster/client-file.ts';
 import { control } from '../../live/cluster/control-client.ts';
 import { until } from '../../live/until.ts';
+import { CHECK_MS } from '../../server/node/arbiter/check.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { folderDigest } from './support/folder-digest.ts';
@@ -20,13 +21,15 @@ const UNITS = 4;
 const MACHINES = ['a-1', 'b-2', 'c-3'];
 const ARBITER = 's3://arbiter/retail';
 
-type Mode = 'sound' | 'unconditional' | 'away';
+type Mode = 'sound' | 'unconditional' | 'away' | 'read-only';
 
 /** Stands before the store. An `unconditional` one confirms every create. */
 async function startProxy(endpoint: string): Promise<{ mode: Mode; readonly url: string }> {
   const server = createServer((asked, answer) => {
     if (proxy.mode === 'away') return void asked.socket.destroy();
     const { method, headers } = asked;
+    if (proxy.mode === 'read-only' && method === 'PUT')
+      return void answer.writeHead(403).end('<Error><Code>AccessDenied</Code></Error>');
     const passed = request(`${endpoint}${asked.url}`, { method, headers }, (given) => {
       if (proxy.mode === 'unconditional' && given.statusCode === 412) {
         given.resume();
@@ -140,20 +143,18 @@ test('with an arbiter either city goes on without the other, and never both', as
   await says('both');
   expect(await evenkeel(set)).toContain(`arbiter ${ARBITER}: both (record 1): server 3 has every`);
 
-  proxy.mode = 'away';
-  await until(
-    'the silence to show',
-    15_000,
-    async () => !!(await near.topology()).arbiter?.problem,
-  );
-  expect(await evenkeel('status')).toContain('arbiter_silent: server');
-  await bookInAll();
-  proxy.mode = 'sound';
-  await until(
-    'the bucket to be back',
-    15_000,
-    async () => !(await near.topology()).arbiter?.problem,
-  );
+  for (const [mode, withinMs] of [
+    ['away', 15_000],
+    ['read-only', CHECK_MS + 15_000],
+  ] as const) {
+    const isSilent = async () => !!(await near.topology()).arbiter?.problem;
+    proxy.mode = mode;
+    await until(`a bucket that is ${mode} to show`, withinMs, isSilent);
+    expect(await evenkeel('status')).toContain('arbiter_silent: server');
+    await bookInAll();
+    proxy.mode = 'sound';
+    await until('the bucket to be back', 15_000, async () => !(await isSilent()));
+  }
   await sleep(1_000);
 
   const farLostMs = await kill(servers[2]!);

@@ -14,3 +14,13 @@ it('names a server that fails to delete archived rows', () => {
     /fail.*server 1: unit 2: disk/,
   );
 });
+
+it("names a server that can't use the arbiter", () => {
+  const config = { clusterId: 'a', server: 1, units: 0 } as ServerConfig;
+  const findings = (problem: string) => {
+    const topology = { ...config, serverId: 1, units: [], refusedPeers: [], arbiter: { problem } };
+    return serverFindings(config, null, { users: { topology } } as unknown as Visit, []);
+  };
+  expect(findings('')).toEqual([]);
+  expect(JSON.stringify(findings('Access Denied'))).toMatch(/warn.*server 1 .*: Access Denied/);
+});

@@ -86,6 +86,10 @@ function answerFindings(
     findings.push(
       fail('servers', `${name}: ${problem}`, 'see docs/operate/archive.md#if-deleting-fails'),
     );
+  if (topology.arbiter?.problem) {
+    const text = `${name} can't use the arbiter: ${topology.arbiter.problem}`;
+    findings.push(warn('servers', text, 'see docs/operate/city-loss.md#the-arbiter'));
+  }
   if (topology.units.length !== config.units) {
     const text = `${name} has ${topology.units.length} units, and this configuration ${config.units}`;
     findings.push(fail('servers', text, 'give all servers the units that the cluster began with'));

@@ -74,6 +74,7 @@ export interface ArbiterOptions {
 
 /** What this server last learned from the bucket. */
 export interface ArbiterView {
+  readonly setting: ArbiterSetting;
   /** This is null if there is no record yet, or none was read. */
   readonly newest: ArbiterRecord | null;
   /** Says why the last request to the bucket failed; null if it did not. */
@@ -84,6 +85,7 @@ export interface ArbiterView {
 
 /** One server's part in one generation of the arbiter. */
 export class Arbiter implements ArbiterView {
+  readonly setting: ArbiterSetting;
   readonly generation: number;
   newest: ArbiterRecord | null = null;
   problem: string | null = null;
@@ -109,6 +111,7 @@ export class Arbiter implements ArbiterView {
   #wellSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ArbiterOptions) {
+    this.setting = options.setting;
     this.generation = options.setting.generation;
     this.#options = options;
     this.#times = { ...TIMES, ...options.times };

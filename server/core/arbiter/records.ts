@@ -80,7 +80,7 @@ export class Records {
         return;
       }
       const number = missing === null ? low + step : Math.floor((low + missing) / 2);
-      this.#read(number, (error, record) => {
+      this.read(number, (error, record) => {
         if (error !== null) done(error, null);
         else if (record === null) probe(found, step, number);
         else probe(record, 2 * step, missing);
@@ -103,7 +103,8 @@ export class Records {
     });
   }
 
-  #read(number: number, done: Found): void {
+  /** The record is null if the bucket has none of this number. */
+  read(number: number, done: Found): void {
     const name = this.#nameOf(number);
     this.#bucket.read(this.#url, name, (error, text) => {
       if (error !== null || text === null) return done(error, null);

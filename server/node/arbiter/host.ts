@@ -39,10 +39,10 @@ export function isPromotionDue({ arbiter }: Server): boolean {
 }
 
 /** Gives the arbiter's part of GetTopology, if there is an arbiter. */
-export function arbiterStatusOf({
-  registry,
-  arbiter,
-}: Server): MessageInitShape<typeof ArbiterStatusSchema> | undefined {
+export function arbiterStatusOf(
+  { registry, arbiter }: Server,
+  checkProblem: string | null,
+): MessageInitShape<typeof ArbiterStatusSchema> | undefined {
   const setting = registry.topology?.layout?.arbiter;
   if (setting === undefined) return undefined;
   return {
@@ -52,7 +52,7 @@ export function arbiterStatusOf({
     state: arbiter?.newest?.says ?? '',
     record: arbiter?.newest?.number ?? 0,
     farServerId: arbiter?.newest?.far ?? 0,
-    problem: arbiter?.problem ?? '',
+    problem: arbiter?.problem ?? checkProblem ?? '',
     aloneMs: BigInt(Math.floor(arbiter?.aloneMs ?? 0)),
   };
 }

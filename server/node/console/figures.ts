@@ -97,7 +97,7 @@ function replicasOf({ topology, audit, unitOf }: Sources): ReplicaFigures[] {
 
 /** Lists what only this server knows of itself. The page judges what takes several views. */
 function troublesOf(topology: GetTopologyResponse): string[] {
-  const { ailment, units, tls } = topology;
+  const { ailment, units, tls, arbiter } = topology;
   const nameOf = (unit: number, zero: string) => (unit === 0 ? zero : `unit ${unit}`);
   return [
     ...units
@@ -111,6 +111,7 @@ function troublesOf(topology: GetTopologyResponse): string[] {
     ),
     ...(tls?.filesProblem ? [`it still uses its previous certificate: ${tls.filesProblem}`] : []),
     ...(tls?.plaintext === 'all' ? ['it accepts plaintext from everybody'] : []),
+    ...(arbiter?.problem ? [`it can't use the arbiter: ${arbiter.problem}`] : []),
     ...(topology.access?.troubles ?? []),
     ...units
       .filter(({ standstill }) => standstill !== '')

@@ -4,3 +4,5 @@ export const CONNECTIONS_MAX = 256;
 export const SILENCE_MS_MAX = 10_000;
 /** A connection that asks more while this many answers are not sent yet is closed. */
 export const UNANSWERED_MAX = 4;
+/** Scrapes have the institutions' days read at most this often, and a read may take this long. */
+export const BACKLOG_READ_MS = 60_000;

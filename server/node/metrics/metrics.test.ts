@@ -42,6 +42,7 @@ const FIGURES: Figures = {
   requestEnds: { answered: 9, refused: 2, diskFull: 0, sentAway: 1, cancelled: 0 },
   logFlushes: 77,
   erasuresPending: 2,
+  backlog: [{ ledger: 978, overdueDays: 3, unworkedDays: 1 }],
   audit: [
     {
       log: 2,
@@ -88,6 +89,8 @@ it('and of the server itself', async () => {
     'evenkeel_gateway_bytes 640',
     'evenkeel_log_flushes_total 77',
     'evenkeel_erasures_pending 2',
+    'evenkeel_days_overdue{ledger="978"} 3',
+    'evenkeel_days_unworked{ledger="978"} 1',
     'evenkeel_horizon_timestamp_seconds 0',
     'evenkeel_archive_deleting_units 0',
     'evenkeel_audit_behind_transfers{log="2"} 3',

@@ -9,6 +9,7 @@ import type { HealthView } from '../../core/leadership/health.ts';
 import { HEARD_MS } from '../../core/limits.ts';
 import type { AuditView } from '../audit/audit.ts';
 import { criticalTime, warningTime } from '../tls/expiry.ts';
+import type { Backlog } from './day-backlog.ts';
 
 /** Everything that a scrape reads of a server. The server counts all of it anyway. */
 export interface Figures {
@@ -19,6 +20,8 @@ export interface Figures {
   readonly requestEnds: RequestEnds;
   readonly logFlushes: number;
   readonly erasuresPending: number;
+  /** Only the registry's leader reads this. */
+  readonly backlog?: readonly Backlog[];
   /** There are none without an audit log. */
   readonly audit: readonly AuditView[];
   readonly accessLog: { readonly problem: string; readonly usedRatio: number };
@@ -146,6 +149,18 @@ export const METRICS = {
     help: "Units whose erased notes may still be in this server's files. It covers the erasures that the server has applied.",
     samples: ({ erasuresPending }) => [[erasuresPending]],
   },
+  evenkeel_days_overdue: {
+    type: 'gauge',
+    help: "Business days of the institution that have ended and are not closed. Read once a minute, and reported by the registry's leader only.",
+    label: 'ledger',
+    samples: ({ backlog = [] }) => backlog.map((one) => [one.overdueDays, one.ledger]),
+  },
+  evenkeel_days_unworked: {
+    type: 'gauge',
+    help: "Closed days of the institution whose interest is not booked yet. Read once a minute, and reported by the registry's leader only.",
+    label: 'ledger',
+    samples: ({ backlog = [] }) => backlog.map((one) => [one.unworkedDays, one.ledger]),
+  },
   evenkeel_horizon_timestamp_seconds: {
     type: 'gauge',
     help: 'Rows up to this time are archived. It is 0 if none are.',
@@ -217,7 +232,7 @@ export const METRICS = {
   },
   evenkeel_arbiter_silent: {
     type: 'gauge',
-    help: "1 if this server's last request to the arbiter failed. Reported only with an arbiter.",
+    help: "1 while this server cannot read or write the arbiter's bucket, or misses its newest record there. Reported only with an arbiter.",
     samples: ({ topology: { arbiter } }) => (arbiter ? [[Number(arbiter.problem !== '')]] : []),
   },
   evenkeel_arbiter_both: {

@@ -17,6 +17,8 @@ interface Scene {
   readonly series: Readonly<Record<string, string>>;
   /** The alarms are checked at this time, or else after 2 minutes. */
   readonly at?: string;
+  /** A scene of hours takes a longer interval. */
+  readonly interval?: string;
   /** The labels and the summary of each alarm that must sound. An empty list means silence. */
   readonly sounds: readonly (readonly [
     labels: Readonly<Record<string, string>>,
@@ -446,6 +448,67 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelDayOverdue: [
+    {
+      what: 'a day that stays open while another server takes over the report',
+      series: {
+        [`evenkeel_days_overdue{${a},ledger="978"}`]: '1x100 stale _',
+        [`evenkeel_days_overdue{${b},ledger="978"}`]: '_x106 1',
+        [`evenkeel_days_overdue{${b},ledger="840"}`]: '_x106 0',
+      },
+      at: '16m',
+      sounds: [
+        [
+          { ...JOB, ledger: '978', ...PAGE },
+          'Ledger 978 has not closed a day that has ended: repayments are refused an hour after its midnight',
+        ],
+      ],
+    },
+    {
+      what: 'a day that is closed ten minutes after midnight',
+      series: { [`evenkeel_days_overdue{${a},ledger="978"}`]: '1x120 0' },
+      at: '16m',
+      sounds: [],
+    },
+  ],
+  EvenkeelInterestOverdue: [
+    {
+      what: 'interest that is not booked for six hours',
+      series: { [`evenkeel_days_unworked{${a},ledger="978"}`]: '1x360 1' },
+      interval: '1m',
+      at: '6h1m',
+      sounds: [
+        [
+          { ...JOB, ledger: '978', ...TICKET },
+          'Ledger 978 has not booked the interest of a closed day',
+        ],
+      ],
+    },
+    {
+      what: 'work that takes an hour',
+      series: { [`evenkeel_days_unworked{${a},ledger="978"}`]: '1x60 0x300 0' },
+      interval: '1m',
+      at: '6h1m',
+      sounds: [],
+    },
+  ],
+  EvenkeelErasurePending: [
+    {
+      what: 'an erasure that one server does not finish',
+      series: {
+        [`evenkeel_erasures_pending{${a}}`]: '1x120 1',
+        [`evenkeel_erasures_pending{${b}}`]: '1x12 0x120 0',
+      },
+      at: '16m',
+      sounds: [[{ ...AT_A, ...TICKET }, 'The files of a may still hold erased notes']],
+    },
+    {
+      what: 'two erasures that take a minute each',
+      series: { [`evenkeel_erasures_pending{${a}}`]: '1x12 0x168 1x12 0' },
+      at: '16m',
+      sounds: [],
+    },
+  ],
   EvenkeelFeedBehind: [
     {
       what: 'one unit of two that is far behind',
@@ -490,13 +553,13 @@ function promtool(...args: string[]) {
 }
 
 /** Gives the scene in the form that promtool reads. JSON is valid YAML. */
-function testFile(alarm: string, { series, at, sounds }: Scene): object {
+function testFile(alarm: string, { series, at, interval = INTERVAL, sounds }: Scene): object {
   return {
     rule_files: [RULES],
-    evaluation_interval: INTERVAL,
+    evaluation_interval: interval,
     tests: [
       {
-        interval: INTERVAL,
+        interval,
         input_series: Object.entries(series).map(([name, values]) => ({
           series: name,
           values: `${values}${LASTS_10_MIN}`,

@@ -13,6 +13,7 @@ import type { Environment } from '../../core/server/environment.ts';
 import { Server } from '../../core/server/server.ts';
 import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
 import { Issuers } from '../access/issuers.ts';
+import { ArbiterCheck } from '../arbiter/check.ts';
 import { PROBE_MS_MAX, probe } from '../arbiter/fitness.ts';
 import { arbiterHost, isPromotionDue } from '../arbiter/host.ts';
 import { assertNoStopRequest } from '../arbiter/stop-request.ts';
@@ -38,6 +39,7 @@ import { NodeDisk } from '../files/disk.ts';
 import { FlushThread } from '../files/flush-thread.ts';
 import { assertNotPromoted } from '../files/promoted-folder.ts';
 import { type JsonPort, serveJson } from '../http/port.ts';
+import { DayBacklog } from '../metrics/day-backlog.ts';
 import { isGuarded, notReady, serveEndpoint } from '../metrics/endpoint.ts';
 import type { Figures } from '../metrics/metrics.ts';
 import { scrape } from '../metrics/scrape.ts';
@@ -104,6 +106,7 @@ export class ServerProcess {
   readonly #calls: ServerCalls;
   readonly #flushThread = new FlushThread();
   readonly #arbiter = new ArbiterThread();
+  readonly #arbiterCheck: ArbiterCheck;
   readonly #disk: NodeDisk;
   readonly #healthTimer: NodeJS.Timeout;
   readonly #cutOffTimer: NodeJS.Timeout;
@@ -302,6 +305,7 @@ export class ServerProcess {
     });
     this.#readiness = new Readiness(config.server, this.#core, this.#access.authority);
     this.#forecaster = new Forecaster(folder.path, memoryOf(config), this.#core.units, this.#audit);
+    this.#arbiterCheck = new ArbiterCheck(this.#arbiter, config.clusterId, config.server, log);
     this.#healthTimer = setInterval(() => this.#lookAtHealth(), HEALTH_MS);
     this.#cutOffTimer = setInterval(
       () => this.#input(() => this.#core.sendClientsAwayIfCutOff()),
@@ -332,6 +336,7 @@ export class ServerProcess {
 
   #lookAtHealth(): void {
     if (isPromotionDue(this.#core)) this.#guarded(() => assertNoStopRequest(this.#folder.path));
+    void this.#arbiterCheck.look(this.#core.arbiter);
     this.#services.setServing(this.#readiness.whyNotServing() === null);
     if (this.#metrics !== null) this.#input(() => this.#readiness.askLeaders(performance.now()));
   }
@@ -425,11 +430,16 @@ export class ServerProcess {
       tls !== null && isGuarded(metricsListen)
         ? { access: this.#access, tls, members: () => this.#peers.members }
         : null;
+    const backlog = new DayBacklog(this.#access, this.#config.server, this.#services, log);
+    const figures = (): Figures => ({
+      ...this.#figures(),
+      backlog: this.#core.registry.group.serving ? backlog.look() : [],
+    });
     this.#metrics = await serveEndpoint(metricsListen, tls, {
       whyNotReady: () =>
         this.#stopping ? STOPPING : this.#readiness.whyNotReady(performance.now()),
       scrape: async (request) =>
-        this.#stopping ? notReady(STOPPING) : scrape(request, gate, () => this.#figures()),
+        this.#stopping ? notReady(STOPPING) : scrape(request, gate, figures),
       onDefect: (error) =>
         log('error', 'a scrape or probe failed with an internal error', { error: String(error) }),
     });
@@ -518,6 +528,7 @@ export class ServerProcess {
       troubles,
       this.#tls?.state,
       this.#access,
+      this.#arbiterCheck.problem,
       {
         roomBytes: Math.max(0, this.#disk.freeBytes() - this.#config.limits.diskReserveBytes),
         booksBytes,

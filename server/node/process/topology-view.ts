@@ -35,13 +35,14 @@ export function topologyView(
   auditTroubles: readonly AuditTrouble[],
   tls: TlsState | undefined,
   access: Access,
+  arbiterProblem: string | null,
   disk: { readonly roomBytes: number; booksBytes(unit: number): number },
 ): GetTopologyResponse {
   const topology = core.registry.topology;
   const servers = serversOf(config, topology);
   const { ailment, clockErrorMs } = core.health;
   const { slotOwners } = core.registry;
-  const arbiter = arbiterStatusOf(core);
+  const arbiter = arbiterStatusOf(core, arbiterProblem);
   const unanswered = core.unansweredByUnit();
   const slots = slotOwners === null ? null : slotRanges(slotOwners);
   const consoleAddress = consoleAddressOf(config);
