@@ -16,7 +16,8 @@ export const CONTROL_PLANE = [
 ];
 
 /** The controllers that watch nodes are left out, for they would find the made-up ones dead. */
-const CONTROLLERS = 'statefulset,job,disruption,serviceaccount,persistentvolume-binder';
+const CONTROLLERS =
+  'statefulset,deployment,replicaset,disruption,serviceaccount,persistentvolume-binder';
 
 /** Runs kubectl with the words of `line`. An object in `input` is its stdin, as JSON. */
 export type Kubectl = (line: string, input?: object) => Promise<string>;

@@ -3,9 +3,9 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:
-  - includeTemplates: true
+  - includeSelectors: true
     pairs:
       app.kubernetes.io/name: evenkeel
       app.kubernetes.io/component: day-close
 resources:
-  - cron-job.yaml
+  - deployment.yaml
