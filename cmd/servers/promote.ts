@@ -17,6 +17,7 @@ interface Flags {
   readonly reason?: string;
   readonly acceptLoss?: true;
   readonly ignoreArbiter?: true;
+  readonly keepConfig?: true;
   readonly whenAlone?: string;
   readonly json?: true;
 }
@@ -33,11 +34,15 @@ export function register(program: Command): void {
       '--ignore-arbiter',
       'promote without the arbiter, whose bucket is lost; this may make two banks',
     )
+    .option(
+      '--keep-config',
+      'if the configuration is read-only: write the new one and the new secret into the data directory, for you to install',
+    )
     .addOption(
       new Option(
         '--when-alone <time>',
         'with an arbiter: keep running, and promote the running server once it has heard no other for so long and nothing would be lost',
-      ).conflicts(['confirm', 'reason', 'acceptLoss', 'ignoreArbiter']),
+      ).conflicts(['confirm', 'reason', 'acceptLoss', 'ignoreArbiter', 'keepConfig']),
     )
     .option('--json', 'print JSON')
     .action(run);
@@ -50,9 +55,9 @@ async function run(flags: Flags): Promise<void> {
   const progress = new Progress();
   const onStep = (step: string): void => progress.update(step);
   progress.step(confirm === undefined ? 'examining the server' : 'promoting the server');
-  const outcome = await promote({ configFile: flags.config, confirm, override, onStep }).finally(
-    () => progress.stop(),
-  );
+  const { config: configFile, keepConfig } = flags;
+  const options = { configFile, confirm, override, keepConfig, onStep } as const;
+  const outcome = await promote(options).finally(() => progress.stop());
   print(outcome, flags);
 }
 
@@ -79,7 +84,7 @@ function print(outcome: Outcome, flags: Flags): void {
   const { report, ...rest } = outcome;
   const resendFromTime = timeText(BigInt(report.resendFrom));
   const facts = { ok: true, ...rest, ...report, resendFromTime };
-  console.log(flags.json ? toJson(facts) : outcomeText(outcome, flags.config));
+  console.log(flags.json ? toJson(facts) : outcomeText(outcome, flags.config, flags.keepConfig));
 }
 
 function confirmOf({ confirm: code, reason }: Flags): PromoteOptions['confirm'] {

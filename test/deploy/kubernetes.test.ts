@@ -105,14 +105,44 @@ describe.skipIf(whyNot !== null)(titled('Kubernetes with made-up nodes', whyNot)
     await expect.poll(() => nodeOf('joining-0'), POLL).toMatch(/^b/);
   });
 
-  test('admits the job that closes days as restricted, outside the budget', async () => {
+  test('closes days from two zones, and replaces a runner that never ends', async () => {
     await kubectl(
       `apply --validate=strict --warnings-as-errors --kustomize=${MANIFESTS}/day-close`,
     );
-    await kubectl('create job now --from=cronjob/evenkeel-day-close');
-    const labels = () =>
-      kubectl('get pods -l job-name=now -o jsonpath={.items[*].metadata.labels}');
-    await expect.poll(labels, POLL).toContain('"app.kubernetes.io/component":"day-close"');
+    const runners = (path: string) =>
+      eachOf('pods -l app.kubernetes.io/component=day-close', path).then((text) =>
+        text.split(' ').filter(Boolean),
+      );
+    await expect.poll(() => runners('.spec.nodeName'), POLL).toHaveLength(2);
+    const [first, second] = await runners('.spec.nodeName');
+    expect(first![0]).not.toBe(second![0]);
+    // No kubelet confirms the end of this pod, as on a node that is lost.
+    await kubectl(`delete pod/${(await runners('.metadata.name'))[0]} --wait=false`);
+    await expect.poll(() => runners('.spec.nodeName'), POLL).toHaveLength(3);
+  });
+
+  test('gives the volumes of a stopped server to a pod for its promotion', async () => {
+    const type = (words: string) => kubectl(documented(words).replace(/^kubectl /, ''));
+    await allRun();
+    const node = await nodeOf(C);
+    await type('--copy-to');
+    await type('statefulsets --all --replicas 0');
+    await hasStopped(C);
+    await expect.poll(() => nodeOf('promote'), POLL).toBe(node);
+    const { metadata, spec } = JSON.parse(await kubectl('get pod/promote -o json'));
+    expect(metadata.labels).toBeUndefined();
+    expect(spec.volumes).toEqual(
+      expect.arrayContaining([
+        { name: 'data', persistentVolumeClaim: { claimName: `data-${C}` } },
+        { name: 'config', secret: expect.objectContaining({ secretName: 'evenkeel-c' }) },
+      ]),
+    );
+    const [{ command, livenessProbe, startupProbe }] = spec.containers;
+    expect([command, livenessProbe, startupProbe]).toEqual([
+      ['sleep', 'infinity'],
+      undefined,
+      undefined,
+    ]);
   });
 });
 

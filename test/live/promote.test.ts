@@ -1,13 +1,15 @@
 import {
   cpSync,
   existsSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { EvenkeelClient, NewTransfer } from '../../client/index.ts';
@@ -353,6 +355,56 @@ test('a server of the first city carries on without the far one, and without an 
   const ids = answered.map(({ transfer }) => transfer.id);
   expect(await successor.lookupTransfers(ids)).toHaveLength(ids.length);
   expect((await successor.trialBalance()).wrong).toEqual([]);
+});
+
+test('a configuration that is mounted like a Kubernetes Secret is kept, and replaced afterwards', async () => {
+  const root = tempFolder(onTestFinished);
+  const cluster = await startCluster(onTestFinished, root, SMALL_LOG);
+  await evenkeel(`survive city --servers ${cluster.addresses.join()}`);
+  const client = connect(onTestFinished, cluster.addresses);
+  const accounts = await openAccounts(client);
+  client.close();
+  await kill(cluster, 1, 2, 3);
+  const mount = tempFolder(onTestFinished);
+  const configFile = join(mount, 'config.json');
+  /** The kubelet writes each version into a folder of its own, and links the names. */
+  const install = (from: string): void => {
+    const version = mkdtempSync(join(mount, '..version-'));
+    cpSync(from, version, { recursive: true });
+    for (const name of readdirSync(version)) {
+      rmSync(join(mount, name), { force: true });
+      symlinkSync(join(version, name), join(mount, name));
+    }
+  };
+  const own = tempFolder(onTestFinished);
+  const config = JSON.parse(readFileSync(configFileOf(cluster.server(3).folder), 'utf8'));
+  const audit = { ...config.audit, secretFile: join(mount, 'secret.txt') };
+  writeFileSync(join(own, 'config.json'), JSON.stringify({ ...config, audit }));
+  cpSync(secretFileOf(root), join(own, 'secret.txt'));
+  install(own);
+
+  const mounted = () => [readdirSync(mount, { recursive: true }), readFileSync(configFile, 'utf8')];
+  const before = mounted();
+  const proposal = await evenkeel(`promote --config ${configFile} --keep-config`);
+  const [, line, code] = /evenkeel (promote .* --confirm (\w+)) --reason/.exec(proposal)!;
+  const onStep = (step: string): void => {
+    if (step === 'writing the report') throw new Error('crash');
+  };
+  const confirm = { code: code!, reason: REASON };
+  await expect(promote({ configFile, confirm, keepConfig: true, onStep })).rejects.toThrow('crash');
+  const [, folder] = /Install the files of (\S+):/.exec(await evenkeel(`${line} --reason flood`))!;
+  expect(mounted()).toEqual(before);
+  await expect(start(configFile)).rejects.toMatchObject({ code: 'folder_promoted' });
+  const { files } = JSON.parse(await evenkeel(`${line} --reason again --json`));
+  expect([files.successor, statSync(files.secret).mode & 0o077]).toEqual([folder, 0]);
+
+  install(folder!);
+  rmSync(folder!, { recursive: true });
+  const { secretFile } = loadConfig(configFile, {}, {}).audit;
+  expect(secretFile).toBe(join(mount, basename(files.secret)));
+  await serve(configFile);
+  const successor = connect(onTestFinished, [cluster.server(3).address]);
+  expectAllOk(await successor.createTransfers([payment(accounts[0]!, accounts[1]!, 1n)]));
 });
 
 test('a folder of 0.2.0 is promoted, and a server that joins it later in its turn', async ({

@@ -24,8 +24,11 @@ import type { Report } from './report.ts';
 /** The environment goes before the file, so these would undo the promotion's changes. */
 const REWRITTEN = ['EVENKEEL_CLUSTER_ID', 'EVENKEEL_ZONES', 'EVENKEEL_AUDIT_SECRET_FILE'];
 
-/** Throws `config_read_only` unless this process can make the file the successor's. */
-export function assertRewritable(file: string, { audit }: ServerConfig): void {
+/**
+ * Throws `config_read_only` unless this process can make the file the successor's, or with
+ * `keepConfig` unless the operator can.
+ */
+export function assertRewritable(file: string, { audit }: ServerConfig, keepConfig = false): void {
   const refuse = (why: string, cause?: unknown): never => {
     const text = `config_read_only: ${file} must be rewritten, but ${why}`;
     throw new EvenkeelError('config_read_only', text, { cause });
@@ -34,19 +37,26 @@ export function assertRewritable(file: string, { audit }: ServerConfig): void {
   const hasServers = process.env.EVENKEEL_SERVERS?.trim().match(/^\[\s*\{/) != null;
   const set = hasServers ? 'EVENKEEL_SERVERS' : REWRITTEN.find((name) => name in process.env);
   if (set !== undefined) refuse(`${set} overrides it; move that setting into the file`);
+  if (keepConfig) return;
   const folder = dirname(realpathSync(file));
   try {
     accessSync(folder, constants.W_OK);
   } catch (cause) {
-    refuse(`you can't write in ${folder}; run this as root, or with a copy of the file`, cause);
+    const todo =
+      'run this as root. If it is mounted read-only, as a Kubernetes Secret is, promote with --confirm and --keep-config';
+    refuse(`you can't write in ${folder}; ${todo}`, cause);
   }
   const models = [file, audit.secretFile].flatMap((one) => (one && statOf(one)) || []);
   if (!models.every(mayGiveTo)) refuse("it or the secret is another user's; run this as root");
 }
 
 /** The former secret's file stays as it is, for other servers on this machine may share it. */
-export function secretFileOf(configFile: string, { clusterId }: Report): string {
-  return join(dirname(realpathSync(configFile)), `audit-secret-${clusterId.slice(0, 8)}.txt`);
+export function secretFileOf(configFile: string, report: Report): string {
+  return join(dirname(realpathSync(configFile)), secretNameOf(report));
+}
+
+export function secretNameOf({ clusterId }: Report): string {
+  return `audit-secret-${clusterId.slice(0, 8)}.txt`;
 }
 
 /** The new secret may be read by the owner and the group that could read the former one. */
@@ -57,13 +67,18 @@ export function writeSecret(file: string, config: ServerConfig, { report, secret
 }
 
 /** Gives the text of the successor's configuration. All settings stay that don't name the cluster. */
-export function successorConfig(file: string, { report, secret }: Plan): string {
+export function successorConfig(
+  file: string,
+  { report, secret }: Plan,
+  keepConfig: boolean,
+): string {
   const { clusterId, server, zone, city } = report;
   const { join: _, ...former } = readJsonFile(file) as ConfigInput;
   // The folder is spelt as before, so that the files of a server that joins can be modelled on these.
   const [before, path] = [dirname(former.audit?.secretFile ?? '/'), secretFileOf(file, report)];
   const isBeside = existsSync(before) && realpathSync(before) === dirname(path);
-  const secretFile = isBeside ? join(before, basename(path)) : path;
+  // With `keepConfig` the operator puts the new secret beside the former one.
+  const secretFile = isBeside || keepConfig ? join(before, basename(path)) : path;
   const config: ConfigInput = {
     ...former,
     clusterId,

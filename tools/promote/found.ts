@@ -45,7 +45,7 @@ import {
 import { syncPath } from '../../server/node/files/sync-path.ts';
 import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
 import { firstKeyOf, handOverStore } from './audit-stores.ts';
-import { rewriteConfig, successorConfig, writeSecret } from './config-file.ts';
+import { rewriteConfig, secretNameOf, successorConfig, writeSecret } from './config-file.ts';
 import { cutOffLines } from './cut-off.ts';
 import type { Plan } from './plan.ts';
 import type { Report } from './report.ts';
@@ -58,6 +58,8 @@ export const FormerFile = {
   config: 'config.json',
   secret: 'audit-secret.txt',
   log: 'log',
+  /** With `keepConfig`, this folder has the files that the operator must install. */
+  successor: 'successor',
 } as const;
 
 /** These say what the former cluster's servers had, and what was signed under its name. */
@@ -74,6 +76,7 @@ export interface Founding {
   readonly configFile: string;
   /** This is the successor's already if an earlier run has come that far. */
   readonly config: ServerConfig;
+  readonly keepConfig: boolean;
   readonly folder: DataFolder;
   readonly plan: Plan;
   /** Is called before each step. If it throws, the folder is as after a crash. */
@@ -100,7 +103,7 @@ export function begin({ folder: { path }, plan, onStep }: Founding): void {
 
 /** Carries out all that promotion.json says. Without `remains` they are read again. */
 export async function finish(founding: Founding, remains?: Remains): Promise<void> {
-  const { configFile, config, folder, plan, onStep } = founding;
+  const { configFile, config, keepConfig, folder, plan, onStep } = founding;
   const { report } = plan;
   const former = formerFolderOf(folder.path, report.formerClusterId);
   onStep('giving the data directory to the new cluster');
@@ -116,18 +119,26 @@ export async function finish(founding: Founding, remains?: Remains): Promise<voi
   if (!existsSync(join(folder.path, 'log'))) await writeLog(founding);
   syncPath(folder.path);
   onStep('writing the new secret');
-  writeSecret(configFile, config, plan);
+  if (!keepConfig) writeSecret(configFile, config, plan);
   onStep('rewriting the configuration');
-  const text = successorConfig(configFile, plan);
+  const text = successorConfig(configFile, plan, keepConfig);
   writeWholeText(former, SUCCESSOR_CONFIG, text);
   keepOwner(folder.path);
-  rewriteConfig(configFile, text);
+  if (keepConfig) writeSuccessorFiles(founding, join(former, FormerFile.successor), text);
+  else rewriteConfig(configFile, text);
   onStep('writing the report');
   writeWhole(former, FormerFile.report, report);
   keepOwner(folder.path);
   onStep('ending the promotion');
   rmSync(join(folder.path, PROMOTION_FILE));
   syncPath(folder.path);
+}
+
+function writeSuccessorFiles({ configFile, plan }: Founding, folder: string, text: string): void {
+  const { report, secret } = plan;
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  if (secret !== null) writeWholeText(folder, secretNameOf(report), secret, OWNER_ONLY);
+  writeWholeText(folder, basename(configFile), text, OWNER_ONLY);
 }
 
 /** Does all that needs the former log, and then moves that aside. */

@@ -23,7 +23,7 @@ import {
   PROMOTION_FILE,
 } from '../../server/node/files/promoted-folder.ts';
 import { claimArbiter, type Override } from './arbiter.ts';
-import { assertRewritable, secretFileOf } from './config-file.ts';
+import { assertRewritable, secretFileOf, secretNameOf } from './config-file.ts';
 import { asRefusal, examine } from './examine.ts';
 import { begin, FormerFile, finish } from './found.ts';
 import { makePlan, type Plan, readPlan } from './plan.ts';
@@ -35,6 +35,8 @@ export interface PromoteOptions {
   /** Without this nothing is changed. Only the arbiter's `both` can take the place of a code. */
   readonly confirm?: { readonly code?: string; readonly reason: string } | undefined;
   readonly override?: Override | undefined;
+  /** The successor's configuration and secret go into the data folder, for the operator to install. */
+  readonly keepConfig?: boolean | undefined;
   /** Is called before each step. If it throws, the folder is as after a crash. */
   readonly onStep?: (step: string) => void;
 }
@@ -45,6 +47,8 @@ export interface PromotionFiles {
   readonly formerCheckpoint: string | null;
   /** The successor's secret. */
   readonly secret: string | null;
+  /** The folder with the files to install, if the configuration was kept. */
+  readonly successor: string | null;
 }
 
 export type Outcome =
@@ -82,7 +86,7 @@ function withWayOut(error: unknown, path: string): unknown {
 }
 
 async function promoteAnew(
-  { configFile, confirm, override, onStep = () => {} }: PromoteOptions,
+  { configFile, confirm, override, keepConfig = false, onStep = () => {} }: PromoteOptions,
   config: ServerConfig,
   identity: LogIdentity,
 ): Promise<Outcome> {
@@ -99,7 +103,7 @@ async function promoteAnew(
       if (confirm !== undefined) throw confirmationDiffers(configFile);
       return outcomeOf('already_promoted', founded, configFile, path);
     }
-    if (confirm !== undefined) assertRewritable(configFile, config);
+    if (confirm !== undefined) assertRewritable(configFile, config, keepConfig);
     const examined = await examine(config, stopped, onStep, override);
     const confirmation = confirmationOf(examined.findings);
     if (confirm === undefined) {
@@ -116,7 +120,7 @@ async function promoteAnew(
       onStep('recording the promotion at the arbiter');
       await claimArbiter(identity.clusterId, examined.survivor, says === 'alone');
     }
-    const founding = { configFile, config, folder, plan, onStep };
+    const founding = { configFile, config, keepConfig, folder, plan, onStep };
     begin(founding);
     await finish(founding, { log: stopped.log, folds, close: () => stopped.close() });
     return outcomeOf('promoted', plan.report, configFile, path);
@@ -127,7 +131,7 @@ async function promoteAnew(
 }
 
 async function resume(
-  { configFile, confirm, onStep = () => {} }: PromoteOptions,
+  { configFile, confirm, keepConfig = false, onStep = () => {} }: PromoteOptions,
   config: ServerConfig,
   plan: Plan,
 ): Promise<Outcome> {
@@ -137,14 +141,14 @@ async function resume(
   if (confirm === undefined) return outcomeOf('unfinished', report, configFile, path);
   if ((confirm.code ?? report.confirmation) !== report.confirmation)
     throw confirmationDiffers(configFile);
-  assertRewritable(configFile, config);
+  assertRewritable(configFile, config, keepConfig);
   const folder = lock(path, identityIn(path));
   try {
     // Another run may have held the lock until a moment ago.
     if (!existsSync(join(path, PROMOTION_FILE))) {
       return outcomeOf('already_promoted', report, configFile, path);
     }
-    await finish({ configFile, config, folder, plan, onStep });
+    await finish({ configFile, config, keepConfig, folder, plan, onStep });
     return outcomeOf('promoted', report, configFile, path);
   } finally {
     folder.release();
@@ -194,11 +198,16 @@ function outcomeOf(
   path: string,
 ): Outcome {
   const fileOf = (name: string): string => join(formerFolderOf(path, report.formerClusterId), name);
+  const successor = existsSync(fileOf(FormerFile.successor)) ? fileOf(FormerFile.successor) : null;
+  const secret = successor
+    ? join(successor, secretNameOf(report))
+    : secretFileOf(configFile, report);
   const files = {
     report: fileOf(FormerFile.report),
     cutOff: fileOf(FormerFile.cutOff),
     formerCheckpoint: report.formerCheckpoint && fileOf(FormerFile.checkpoint),
-    secret: report.hasSecret ? secretFileOf(configFile, report) : null,
+    secret: report.hasSecret ? secret : null,
+    successor,
   };
   return { state, report, files };
 }

@@ -8,11 +8,11 @@ const ACCOUNTS_NAMED = 20;
 const OVERRIDES = { both: '', alone: ' --accept-loss', ignored: ' --ignore-arbiter' } as const;
 
 /** Writes the report for people. */
-export function outcomeText(outcome: Outcome, configFile: string): string {
+export function outcomeText(outcome: Outcome, configFile: string, keepConfig = false): string {
   const { report } = outcome;
   const config = `--config ${shellWord(configFile)}`;
   const override = OVERRIDES[report.arbiter?.says ?? 'both'];
-  const command = `  evenkeel promote ${config}${override} --confirm ${report.confirmation} --reason 'WHY'`;
+  const command = `  evenkeel promote ${config}${keepConfig ? ' --keep-config' : ''}${override} --confirm ${report.confirmation} --reason 'WHY'`;
   const body = [unitsText(report), lossText(report), fenceText(report)];
   const who = `Server ${report.server} (${report.zone}) of cluster ${report.formerClusterId}`;
   if (outcome.state === 'proposed') {
@@ -105,6 +105,8 @@ function arbiterText(arbiter: Findings['arbiter']): string {
 
 function stepsText(report: Report, files: PromotionFiles, config: string): string {
   const steps = [
+    files.successor !== null &&
+      `Install the files of ${files.successor}: the configuration in place of the present one, and any secret beside the former one. Then delete that folder.`,
     `Start the server: 'systemctl start evenkeel', or 'evenkeel server ${config}'.`,
     !report.isLossless &&
       `Have programs send again from ${timeText(BigInt(report.resendFrom))}. Check 'evenkeel access list' and 'evenkeel ledger list', and run 'evenkeel day check' if you lend.`,

@@ -30,7 +30,7 @@ export function assertRewritable(file: string, config: ServerConfig): void {
   try {
     accessSync(folder, constants.W_OK);
   } catch (cause) {
-    const text = `${file} must be rewritten, and ${folder} is read-only for you: run this as root`;
+    const text = `${file} must be rewritten, and ${folder} is read-only for you: run this as root. If it is a read-only mount, give a copy of the file and --data-deleted, and install the copy with --start`;
     throw new MisuseError(text, { cause });
   }
 }
