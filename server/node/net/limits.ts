@@ -18,3 +18,9 @@ export const HANDSHAKES_ASIDE_MAX = 128;
 export const ARRIVALS_MAX = 2_048;
 /** A caller may send this much before its handshake begins. A TLS record has at most 16 KiB. */
 export const ARRIVAL_BYTES_MAX = 20 << 10;
+
+/**
+ * An HTTP connection stays open this long after an answer. A load balancer must close idle connections
+ * first, or it sends requests into ones that are closing. The usual ones wait for 60 to 600 s.
+ */
+export const KEEP_ALIVE_MS = 620_000;
