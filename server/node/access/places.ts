@@ -5,15 +5,19 @@ import type { Line } from '../net/line.ts';
 /** Shares a number of places among names, such as those for open calls. */
 export class Places<Holder> {
   readonly #byName = new Map<string, Set<Holder>>();
+  readonly #reserve: number;
   #free: number;
 
-  constructor(count: number) {
+  /** A name that is alone leaves `reserve` places free, so that a second name can get in. */
+  constructor(count: number, reserve = 0) {
+    this.#reserve = reserve;
     this.#free = count;
   }
 
-  /** A name that is alone may have all. Beside others it stops at as many as are left free. */
+  /** A name that is alone may have all but the reserve. Beside others it stops at as many as are left free. */
   hasOneFor(name: string): boolean {
-    return this.#free > (this.#byName.size > 1 ? this.heldBy(name) : 0);
+    const held = this.heldBy(name);
+    return this.#free > (this.#byName.size > 1 ? held : Math.min(held, this.#reserve));
   }
 
   heldBy(name: string): number {

@@ -8,20 +8,25 @@ const LARGE = Buffer.alloc(BODY_BYTES_MAX);
 const lengthOf = async ({ length }: Buffer) => length;
 const whole = (body: Buffer) => new PassThrough().end(body) as unknown as IncomingMessage;
 
-it('refuses large bodies while too many are incomplete, and ends those in time', async () => {
+it('refuses large bodies to a caller with too many incomplete ones, and ends those in time', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const bodies = new Bodies();
-  const stalled = Array.from({ length: HELD_BYTES_MAX / BODY_BYTES_MAX - 1 }, () => {
+  const stalled = Array.from({ length: HELD_BYTES_MAX / BODY_BYTES_MAX / 2 - 1 }, () => {
     const request = new PassThrough();
     request.write(LARGE);
-    return bodies.read(request as unknown as IncomingMessage, lengthOf).catch(({ code }) => code);
+    return bodies
+      .read('slow', request as unknown as IncomingMessage, lengthOf)
+      .catch(({ code }) => code);
   });
   await new Promise(setImmediate);
-  await expect(bodies.read(whole(LARGE), lengthOf)).rejects.toMatchObject({ code: 'overloaded' });
-  expect(await bodies.read(whole(Buffer.from('{}')), lengthOf)).toBe(2);
+  await expect(bodies.read('slow', whole(LARGE), lengthOf)).rejects.toMatchObject({
+    code: 'overloaded',
+  });
+  expect(await bodies.read('slow', whole(Buffer.from('{}')), lengthOf)).toBe(2);
+  expect(await bodies.read('other', whole(LARGE), lengthOf)).toBe(BODY_BYTES_MAX);
 
   vi.advanceTimersByTime(BODY_MS_MAX);
   expect(new Set(await Promise.all(stalled))).toEqual(new Set(['request_incomplete']));
-  expect(await bodies.read(whole(LARGE), lengthOf)).toBe(BODY_BYTES_MAX);
+  expect(await bodies.read('slow', whole(LARGE), lengthOf)).toBe(BODY_BYTES_MAX);
 });

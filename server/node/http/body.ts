@@ -9,12 +9,17 @@ import {
   SMALL_BODY_BYTES,
 } from './limits.ts';
 
-/** Reads the bodies of requests, and bounds the memory that they take together. */
+/** Reads the bodies of requests, and bounds the memory that they take together and for each caller. */
 export class Bodies {
+  readonly #byCaller = new Map<string, number>();
   #heldBytes = 0;
 
-  /** A body counts as held until `use` has settled. */
-  async read<T>(request: IncomingMessage, use: (body: Buffer) => Promise<T>): Promise<T> {
+  /** A body counts as held until `use` has settled. A caller may hold as much as is left free. */
+  async read<T>(
+    caller: string,
+    request: IncomingMessage,
+    use: (body: Buffer) => Promise<T>,
+  ): Promise<T> {
     const chunks: Buffer[] = [];
     let bytes = 0;
     let held = 0;
@@ -23,14 +28,23 @@ export class Bodies {
         chunks.push(chunk);
         bytes += chunk.length;
         held += chunk.length + PIECE_BYTES;
-        this.#heldBytes += chunk.length + PIECE_BYTES;
+        const own = this.#hold(caller, chunk.length + PIECE_BYTES);
         if (bytes > BODY_BYTES_MAX) return tooLarge();
-        return held > SMALL_BODY_BYTES && this.#heldBytes > HELD_BYTES_MAX ? tooMany() : null;
+        return held > SMALL_BODY_BYTES && own > HELD_BYTES_MAX - this.#heldBytes ? tooMany() : null;
       });
       return await use(Buffer.concat(chunks.splice(0)));
     } finally {
-      this.#heldBytes -= held;
+      this.#hold(caller, -held);
     }
+  }
+
+  /** Gives what the caller holds afterwards. */
+  #hold(caller: string, bytes: number): number {
+    const own = (this.#byCaller.get(caller) ?? 0) + bytes;
+    if (own === 0) this.#byCaller.delete(caller);
+    else this.#byCaller.set(caller, own);
+    this.#heldBytes += bytes;
+    return own;
   }
 }
 

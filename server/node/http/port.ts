@@ -1,14 +1,18 @@
 import type { IncomingMessage } from 'node:http';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
+import { JOBS_WORKER } from '../../../package/files.ts';
 import { ClusterHeader, Trailer } from '../../../proto/trailers.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { Caller } from '../access/caller.ts';
 import { OPENAPI_RULE, type Rule, ruleOf } from '../access/rules.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { isOwnHost } from '../console/addresses.ts';
+import { JobThread } from '../jobs/thread.ts';
 import { type Answer, serveHttp } from '../net/http-port.ts';
 import type { Line, LineRules } from '../net/line.ts';
 import { pathOf } from '../net/server-calls.ts';
 import { judgeCluster, type Lineage } from '../services/cluster-check.ts';
+import { askerOf } from '../services/doors.ts';
 import type { Gate } from '../services/gate.ts';
 import { CONNECTIONS_MAX } from '../services/limits.ts';
 import type { ServicesHandle } from '../services/register.ts';
@@ -25,7 +29,7 @@ export interface JsonPortDeps {
   readonly lineRules: LineRules | null;
   readonly gate: Gate;
   readonly lineage: Lineage;
-  readonly services: Pick<ServicesHandle, 'handlerOf' | 'jobs'>;
+  readonly services: Pick<ServicesHandle, 'handlerOf'>;
   readonly onDefect: Report;
 }
 
@@ -63,7 +67,9 @@ const NO_WORKER =
 
 /** Serves the unary calls as JSON, through the gate of the users' port. Throws `port_in_use`. */
 export async function serveJson(address: string, deps: JsonPortDeps): Promise<JsonPort> {
-  const api = new JsonApi(address, deps);
+  // In a thread of its own, no payment waits for a step of the service Bank.
+  const jobs = new JobThread(JOBS_WORKER, deps.onDefect);
+  const api = new JsonApi(address, deps, jobs);
   const port = await serveHttp(address, {
     tls: deps.lineRules?.tls ?? null,
     connectionsMax: CONNECTIONS_MAX,
@@ -72,19 +78,25 @@ export async function serveJson(address: string, deps: JsonPortDeps): Promise<Js
     answer: (request) => api.answer(request),
     onDefect: deps.onDefect,
   });
-  return { drain: () => api.drain(), close: () => port.close() };
+  const close = () => {
+    port.close();
+    void jobs.close();
+  };
+  return { drain: () => api.drain(), close };
 }
 
 /** Moves bytes between sockets, the worker and the handlers, and never looks into them. */
 class JsonApi {
   readonly #address: string;
   readonly #deps: JsonPortDeps;
+  readonly #jobs: JobThread;
   readonly #bodies = new Bodies();
   #document: Uint8Array | null = null;
   #unanswered = 0;
   #isDraining = false;
 
-  constructor(address: string, deps: JsonPortDeps) {
+  constructor(address: string, deps: JsonPortDeps, jobs: JobThread) {
+    this.#jobs = jobs;
     this.#address = address;
     this.#deps = deps;
   }
@@ -130,26 +142,31 @@ class JsonApi {
     if (!JSON_TYPE.test(request.headers['content-type'] ?? '')) {
       throw refused('wrong_content_type', 'send the header "Content-Type: application/json"');
     }
-    const read = async () => {
-      const { buffer, byteOffset, byteLength } = await this.#bodies.read(request, (bytes) =>
-        this.#translate({ kind: 'request', path, bytes }),
+    let name = '';
+    const read = async (caller: Caller) => {
+      name = askerOf(caller).caller;
+      const { buffer, byteOffset, byteLength } = await this.#bodies.read(name, request, (bytes) =>
+        this.#translate({ kind: 'request', path, bytes }, name),
       );
       return Buffer.from(buffer, byteOffset, byteLength);
     };
     const rule = ruleOf(pathOf(method));
     const outcome = await this.#serve(request, line, rule, read, services.handlerOf(method));
     if (!Buffer.isBuffer(outcome)) return outcome;
-    return this.#translate({ kind: 'response', path, bytes: outcome }).catch((cause: unknown) => {
-      // The call has been carried out, whatever the thread says of its own job.
-      if (!(cause instanceof EvenkeelError)) throw cause;
-      throw new EvenkeelError('outcome_unknown', cause.message, { cause });
-    });
+    return this.#translate({ kind: 'response', path, bytes: outcome }, name).catch(
+      (cause: unknown) => {
+        // The call has been carried out, whatever the thread says of its own job.
+        if (!(cause instanceof EvenkeelError)) throw cause;
+        throw new EvenkeelError('outcome_unknown', cause.message, { cause });
+      },
+    );
   }
 
-  #translate(job: Translation): Promise<Uint8Array> {
+  /** Errors and the OpenAPI document, which anybody can cause, share the time of one caller. */
+  #translate(job: Translation, caller = ''): Promise<Uint8Array> {
     // A view would take the whole of its buffer along.
     const input = 'bytes' in job ? { ...job, bytes: new Uint8Array(job.bytes) } : job;
-    return this.#deps.services.jobs.run('http', input);
+    return this.#jobs.run('http', input, { caller });
   }
 
   /** A browser shows its certificate, or counts as `local`, for any site that makes it call. */
@@ -185,12 +202,12 @@ class JsonApi {
     { socket, headers: { authorization } }: IncomingMessage,
     line: Line,
     rule: Rule,
-    read: () => Promise<Buffer>,
+    read: (caller: Caller) => Promise<Buffer>,
     handler: handleUnaryCall<Buffer, Buffer>,
   ): Promise<Buffer | CallStatus> {
     const leaving = new AbortController();
     const leave = () => leaving.abort();
-    const request = () => read().catch((error) => this.#statusOf(error));
+    const request = (caller: Caller) => read(caller).catch((error) => this.#statusOf(error));
     socket.once('close', leave);
     const call = { line, rule, authorization, request, left: leaving.signal };
     const outcome = await this.#deps.gate.serve(call, handler);

@@ -1,6 +1,12 @@
 /** The logic thread sends these. `job` is a number that is never used twice. */
 export type ToWorker =
-  | { readonly type: 'run'; readonly job: number; readonly kind: string; readonly input: unknown }
+  | {
+      readonly type: 'run';
+      readonly job: number;
+      readonly caller: string;
+      readonly kind: string;
+      readonly input: unknown;
+    }
   | { readonly type: 'cancel'; readonly job: number }
   | {
       readonly type: 'answer';

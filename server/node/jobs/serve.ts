@@ -1,6 +1,7 @@
 import { parentPort } from 'node:worker_threads';
 import { EvenkeelError } from '../../core/error.ts';
 import type { FromWorker, ToWorker } from './messages.ts';
+import { Turns } from './turns.ts';
 
 /** Asks the logic thread. Once the job has ended or was cancelled, this rejects with `unavailable`. */
 export type Ask<Asked, Answer> = (asked: Asked) => Promise<Answer>;
@@ -14,6 +15,7 @@ export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHand
   const port = parentPort!;
   const handlers = new Map<string, Promise<JobHandler>>();
   const running = new Map<number, Questions>();
+  const turns = new Turns();
   let lastQuestion = 0;
 
   const send = (message: FromWorker) => port.postMessage(message);
@@ -21,21 +23,26 @@ export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHand
     for (const { reject } of running.get(job)?.values() ?? []) reject(ended());
     running.delete(job);
   };
-  const ask = (job: number, asked: unknown) => {
+  const ask = async (job: number, caller: string, asked: unknown) => {
     const questions = running.get(job);
-    if (questions === undefined) return Promise.reject(ended());
+    if (questions === undefined) throw ended();
     const question = ++lastQuestion;
     send({ type: 'ask', job, question, asked });
     questions.set(question, Promise.withResolvers());
-    return questions.get(question)!.promise;
+    return questions.get(question)!.promise.then(async (answer) => {
+      await turns.take(caller);
+      return answer;
+    });
   };
-  const run = async (job: number, kind: string, input: unknown) => {
+  const run = async (job: number, caller: string, kind: string, input: unknown) => {
     running.set(job, new Map());
     try {
       if (!handlers.has(kind)) handlers.set(kind, loaders[kind]!());
       const handle = await handlers.get(kind)!;
+      await turns.take(caller);
       if (!running.has(job)) return;
-      send({ type: 'done', job, result: await handle(input as never, (one) => ask(job, one)) });
+      const result = await handle(input as never, (one) => ask(job, caller, one));
+      send({ type: 'done', job, result });
     } catch (error) {
       if (!(error instanceof EvenkeelError))
         send({ type: 'failed', job, code: null, text: String(error) });
@@ -46,7 +53,7 @@ export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHand
   };
 
   port.on('message', (message: ToWorker) => {
-    if (message.type === 'run') void run(message.job, message.kind, message.input);
+    if (message.type === 'run') void run(message.job, message.caller, message.kind, message.input);
     else if (message.type === 'cancel') end(message.job);
     else {
       const questions = running.get(message.job);

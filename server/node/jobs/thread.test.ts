@@ -17,6 +17,14 @@ it('answers the questions of each job from its own caller', async () => {
   expect(await Promise.all([times(2), times(3)])).toEqual([14, 21]);
 });
 
+it("runs a caller's job before the many that another has sent earlier", async () => {
+  const ended: string[] = [];
+  const run = (caller: string, ms: number) =>
+    thread.run('work', ms, { caller }).then(() => ended.push(caller));
+  await Promise.all([...Array.from({ length: 100 }, () => run('many', 2)), run('one', 0)]);
+  expect(ended.at(-1)).toBe('many');
+});
+
 it('keeps the code of a refusal, and gives a defect none', async () => {
   await expect(thread.run('fail', 'overloaded')).rejects.toMatchObject({ code: 'overloaded' });
   await expect(thread.run('fail', null)).rejects.toEqual(new Error('TypeError: a defect'));

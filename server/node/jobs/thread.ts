@@ -8,6 +8,8 @@ export const RESTART_MS = 1_000;
 const HEAP_MIB_MAX = 1_024;
 
 export interface JobOptions<Asked> {
+  /** Callers share the thread's time equally, however many jobs each has. */
+  readonly caller?: string;
   /** Cancels the job. `run` then rejects at once, with the signal's reason. */
   readonly left?: AbortSignal;
   /** Answers the job's questions, on the logic thread. It must not reject. */
@@ -47,7 +49,7 @@ export class JobThread {
     input: unknown,
     options: JobOptions<Asked> = {},
   ): Promise<Result> {
-    const { left } = options;
+    const { caller = '', left } = options;
     left?.throwIfAborted();
     this.#worker ??= this.#start();
     const job = ++this.#lastJob;
@@ -56,7 +58,7 @@ export class JobThread {
       this.#send({ type: 'cancel', job });
       reject(left!.reason);
     };
-    this.#send({ type: 'run', job, kind, input });
+    this.#send({ type: 'run', job, caller, kind, input });
     this.#jobs.set(job, { ...options, resolve, reject });
     left?.addEventListener('abort', cancel);
     try {

@@ -9,14 +9,17 @@ import {
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { Caller } from '../access/caller.ts';
+import { Places } from '../access/places.ts';
 import type { Exports, Pieces } from '../audit/export/exports.ts';
 import { requestOf } from '../audit/export/request.ts';
-import { EXPORTS_MAX, NOTE_BYTES_MAX } from './limits.ts';
+import { EXPORT_UNREAD_MS_MAX, EXPORTS_MAX, EXPORTS_RESERVE, NOTE_BYTES_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
 /** Streams need only this much of Exports. */
 export type Exporting = Pick<Exports, 'seal' | 'hasTaken' | 'export' | 'backup' | 'answer'>;
+
+type Reader = Pick<Caller, 'onRefused'> & Partial<Pick<Caller, 'name'>>;
 
 interface Begun {
   readonly thread: Pieces;
@@ -48,35 +51,38 @@ const readUnit: Reading = (bytes) => {
 export class ExportStreams {
   readonly #audit: Exporting | null;
   readonly #report: Report;
-  readonly #max: number;
-  #count = 0;
+  readonly #places: Places<Call>;
+  /** A unit is sent for an export on another server, which has its caller's share and time limit. */
+  readonly #isForUnits: boolean;
 
-  constructor(audit: Exporting | null, report: Report, max = EXPORTS_MAX) {
-    this.#max = max;
+  constructor(audit: Exporting | null, report: Report, unitsMax?: number) {
+    this.#isForUnits = unitsMax !== undefined;
+    this.#places =
+      unitsMax === undefined
+        ? new Places(EXPORTS_MAX + EXPORTS_RESERVE, EXPORTS_RESERVE)
+        : new Places(unitsMax);
     this.#audit = audit;
     this.#report = report;
   }
 
-  readonly open = (call: Call, caller: Pick<Caller, 'onRefused'>): void =>
-    this.#open(call, caller, readExport);
+  readonly open = (call: Call, caller: Reader): void => this.#open(call, caller, readExport);
 
-  readonly openBackup = (call: Call, caller: Pick<Caller, 'onRefused'>): void =>
-    this.#open(call, caller, readBackup);
+  readonly openBackup = (call: Call, caller: Reader): void => this.#open(call, caller, readBackup);
 
-  readonly openUnit = (call: Call, caller: Pick<Caller, 'onRefused'>): void =>
-    this.#open(call, caller, readUnit);
+  readonly openUnit = (call: Call, caller: Reader): void => this.#open(call, caller, readUnit);
 
-  #open(call: Call, caller: Pick<Caller, 'onRefused'>, read: Reading): void {
-    this.#count += 1;
+  #open(call: Call, caller: Reader, read: Reading): void {
     this.#serve(call, caller, read)
       .then(() => call.end())
       .catch((error: unknown) => call.emit('error', toReportedStatus(error, this.#report)))
-      .finally(() => {
-        this.#count -= 1;
-      });
+      .finally(() => this.#places.giveBack(this.#nameOf(caller), call));
   }
 
-  async #serve(call: Call, caller: Pick<Caller, 'onRefused'>, read: Reading): Promise<void> {
+  #nameOf({ name = '' }: Reader): string {
+    return this.#isForUnits ? '' : name;
+  }
+
+  async #serve(call: Call, caller: Reader, read: Reading): Promise<void> {
     let refusal: Error | null = null;
     const left = new Promise<'left'>((resolve) => {
       caller.onRefused = (error) => {
@@ -89,15 +95,22 @@ export class ExportStreams {
     const audit = this.#audit;
     if (audit === null)
       throw new EvenkeelError('audit_off', 'audit_off: this server has no audit log');
-    if (this.#count > this.#max) {
-      const text = `this server has ${this.#max} exports under way, which is the maximum; ask another one`;
+    const name = this.#nameOf(caller);
+    if (!this.#places.hasOneFor(name)) {
+      const text = `this server has as many exports under way as it allows ${name || 'this caller'}; ask another one`;
       throw new EvenkeelError('overloaded', text);
     }
+    this.#places.take(name, call);
     let { thread, piece } = await begin(audit);
     try {
       while (piece !== null && refusal === null) {
         const sent = new Promise((resolve) => call.write(encode(piece!), resolve));
-        if ((await Promise.race([sent, left])) === 'left') break;
+        const timer = setTimeout(() => {
+          if (!this.#isForUnits) caller.onRefused(unread());
+        }, EXPORT_UNREAD_MS_MAX);
+        const outcome = await Promise.race([sent, left]);
+        clearTimeout(timer);
+        if (outcome === 'left') break;
         piece = await thread.next();
       }
       if (refusal !== null) throw refusal as Error;
@@ -105,6 +118,11 @@ export class ExportStreams {
       thread.close();
     }
   }
+}
+
+function unread(): EvenkeelError {
+  const text = `the export was ended, because none of it was read for ${EXPORT_UNREAD_MS_MAX / 1_000} s; start it again`;
+  return new EvenkeelError('unavailable', text);
 }
 
 function encode({ path, bytes }: BundlePart): Buffer {

@@ -139,6 +139,17 @@ it('ends what stands still, and nothing that moves or owes nothing', async () =>
   expect([await moving.end, await idleStream.end]).toEqual([status.OK, status.OK]);
 });
 
+it('ends a request that trickles in for too long', async () => {
+  const server = await serve({ trickleLooks: 9 });
+  const call = new RawClient(server.address).call('CreateTransfers');
+  for (const byte of most(9)) {
+    await send(server, call, Buffer.of(byte));
+    server.front.look();
+  }
+  expect(server.front.unfinishedBytes).toBe(0);
+  expect(await call.end).toBe(status.RESOURCE_EXHAUSTED);
+});
+
 it('blames no client for a message that the server itself reads no further', async () => {
   const server = await serve({ standstillLooks: 3 });
   const call = new RawClient(server.address).call('SubmitTransfers');
@@ -183,6 +194,20 @@ it('keeps to its connections when many come at once', async () => {
   const calls = open().map((client) => client.call('CreateTransfers'));
   for (const call of calls) call.stream.end(transfers(server));
   expect(await Promise.all(calls.map(({ end }) => end))).toEqual(Array(3).fill(status.OK));
+});
+
+it('lets a new connection take the place of the newest of a name that keeps all busy', async () => {
+  const server = await serve({ connections: 3 });
+  const busy: RawClient[] = [];
+  while (busy.length < 3) {
+    busy.push(new RawClient(server.address));
+    const { stream } = busy.at(-1)!.call('SubmitTransfers');
+    stream.write(transfers(server));
+    await new Promise((resolve) => stream.once('data', resolve));
+  }
+  const next = new RawClient(server.address);
+  await until(() => [next, ...busy].some(({ isClosed }) => isClosed));
+  expect([next, ...busy].map(({ isClosed }) => isClosed)).toEqual([false, false, false, true]);
 });
 
 it('closes a new connection when all others have calls', async () => {

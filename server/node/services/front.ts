@@ -13,6 +13,7 @@ import type {
   ServerOptions,
 } from '@grpc/grpc-js';
 import { EvenkeelError } from '../../core/error.ts';
+import { Places } from '../access/places.ts';
 import { Acceptor } from '../net/acceptor.ts';
 import { type Line, type LineRules, lineOf } from '../net/line.ts';
 import {
@@ -23,6 +24,7 @@ import {
   REFUSED_LOOKS_MAX,
   STANDSTILL_LOOKS_MAX,
   STRANGERS_SHARE,
+  TRICKLE_LOOKS_MAX,
   UNFINISHED_BYTES_MAX,
   UNFINISHED_LOOK_MS,
 } from './limits.ts';
@@ -42,6 +44,7 @@ const LIMITS: FrontLimits = {
   headerBytes: HEADER_BYTES_MAX,
   unfinishedBytes: UNFINISHED_BYTES_MAX,
   standstillLooks: STANDSTILL_LOOKS_MAX,
+  trickleLooks: TRICKLE_LOOKS_MAX,
   lookMs: UNFINISHED_LOOK_MS,
 };
 
@@ -62,6 +65,8 @@ interface Connection {
   readonly session: ServerHttp2Session;
   readonly socket: Socket;
   readonly line: Line;
+  /** The gate has let the first call in under this name. */
+  name: string | null;
   calls: number;
   /** The server has looked so often since it refused the certificate. */
   refusedLooks: number;
@@ -95,7 +100,8 @@ export class Front {
   readonly #connections = new Map<ServerHttp2Session, Connection>();
   /** Connections without a call are here, that which has been idle for longest first. */
   readonly #idle = new Set<Connection>();
-  readonly #openLines = new Set<Line>();
+  readonly #openLines = new Map<Line, Connection>();
+  readonly #named: Places<Connection>;
   /**
    * With TLS, connections are here until the gate lets a call of theirs in, the oldest first.
    * Anybody can keep health checks open, so these give way when the server is full.
@@ -118,6 +124,7 @@ export class Front {
     this.#acceptor = rules === null ? null : new Acceptor(rules.tls, 'users');
     this.#limits = { ...LIMITS, ...limits };
     this.#unfinished = new Unfinished(this.#limits);
+    this.#named = new Places(this.#limits.connections);
   }
 
   /** Gives the call that is being set up. Only an interceptor may ask, and at once. */
@@ -129,7 +136,13 @@ export class Front {
   readonly isOpen = (line: Line): boolean => this.#openLines.has(line);
 
   /** The caller at this line has proved who it is. */
-  readonly welcome = (line: Line): void => void this.#strangers.delete(line);
+  readonly welcome = (line: Line, name: string): void => {
+    const connection = this.#openLines.get(line);
+    if (connection?.name !== null) return;
+    this.#strangers.delete(line);
+    connection.name = name;
+    this.#named.take(name, connection);
+  };
 
   get connections(): number {
     return this.#connections.size;
@@ -189,16 +202,25 @@ export class Front {
 
   #connected(session: ServerHttp2Session, socket: Socket): void {
     const line = lineOf(socket, this.#rules);
-    const connection: Connection = { session, socket, line, calls: 0, refusedLooks: 0, looks: 0 };
+    const connection: Connection = {
+      session,
+      socket,
+      line,
+      name: null,
+      calls: 0,
+      refusedLooks: 0,
+      looks: 0,
+    };
     session.prependListener('stream', (stream: Http2Stream, headers: IncomingHttpHeaders) => {
       this.#arriving = { line, stream, headers };
     });
     this.#connections.set(session, connection);
     this.#idle.add(connection);
-    this.#openLines.add(line);
+    this.#openLines.set(line, connection);
     if (this.#rules !== null) this.#strangers.set(line, connection);
     socket.once('close', () => {
       this.#openLines.delete(line);
+      this.#named.giveBack(connection.name ?? '', connection);
       this.#strangers.delete(line);
       this.#connections.delete(session);
       this.#idle.delete(connection);
@@ -208,12 +230,23 @@ export class Front {
     if (hasManyStrangers && this.#dropStranger((one) => one !== connection)) return;
     // The newcomer is the last of the idle ones, and goes only if all others are at work.
     const [longest] = this.#idle;
+    if (longest === connection && this.#dropOverShare()) return;
     // Other connections may come before this one is closed, and must not choose it again.
     this.#idle.delete(longest!);
     this.#strangers.delete(longest!.line);
     // Node would give what a newcomer has sent already to its session, even if that has ended.
     if (longest === connection && socket.readableLength > 0) socket.read();
     longest!.session.destroy();
+  }
+
+  /** Closes the newest connection of a name that has more than half of all, and tells whether one has. */
+  #dropOverShare(): boolean {
+    const newest = this.#named.yieldingTo('');
+    if (newest === undefined || this.#named.heldBy(newest.name!) <= this.#limits.connections / 2)
+      return false;
+    this.#named.giveBack(newest.name!, newest);
+    newest.session.destroy();
+    return true;
   }
 
   /** Closes the oldest connection of a stranger that `mayGo`, and tells whether there was one. */

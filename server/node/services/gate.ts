@@ -17,7 +17,7 @@ import { ConnectionLimits, Places } from '../access/places.ts';
 import { type Rule, ruleOf } from '../access/rules.ts';
 import { type Line, type LineRules, lineOf } from '../net/line.ts';
 import type { Front } from './front.ts';
-import { CALLS_MAX } from './limits.ts';
+import { CALLS_MAX, CALLS_RESERVE } from './limits.ts';
 import { Passage, type Room } from './passage.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
@@ -49,7 +49,7 @@ export interface WholeCall {
   readonly rule: Rule;
   readonly authorization: string | undefined;
   /** Gives the request, or why there is none. It is asked once the caller has been let in. */
-  readonly request: () => Promise<Buffer | CallStatus>;
+  readonly request: (caller: Caller) => Promise<Buffer | CallStatus>;
   /** The port aborts this when the caller waits no longer. */
   readonly left: AbortSignal;
 }
@@ -72,7 +72,7 @@ export class Gate {
     this.#access = access;
     // The front shares calls among connections. Names are known only here.
     this.#room = {
-      calls: new Places(CALLS_MAX),
+      calls: new Places(CALLS_MAX, CALLS_MAX * CALLS_RESERVE),
       connections: new ConnectionLimits((line) => front.isOpen(line) || this.#otherLines.has(line)),
     };
   }
@@ -120,7 +120,10 @@ export class Gate {
       );
     const begin = (request: Buffer | CallStatus) =>
       Buffer.isBuffer(request) ? passage.begin(request, () => handle(request)) : end(request);
-    passage.enter(call.authorization, () => void call.request().then(begin).catch(refuse));
+    passage.enter(
+      call.authorization,
+      () => void call.request(passage.caller).then(begin).catch(refuse),
+    );
     return promise;
   }
 
@@ -152,7 +155,7 @@ function gatedCall(
   const onReceiveMetadata = (headers: Metadata, pass: (headers: Metadata) => void) => {
     callers.set(headers, caller);
     passage.enter(headers.get('authorization')[0]?.toString(), () => {
-      welcome(caller.line);
+      welcome(caller.line, caller.name);
       if (streams.responseStream) timer = setInterval(recheck, RECHECK_MS).unref();
       pass(headers);
     });

@@ -38,6 +38,8 @@ export const CALLS_PER_CONNECTION_MAX = 1_024;
  * always get some.
  */
 export const CALLS_MAX = 32_768;
+/** A name that is alone leaves this part of the calls, and of the calls of Bank, to others. */
+export const CALLS_RESERVE = 1 / 8;
 /** One connection too many takes the place of the one that is longest without a call. */
 export const CONNECTIONS_MAX = 4_096;
 /** HTTP/2 counts 32 bytes for each header beside its name and value. */
@@ -57,6 +59,8 @@ export const PIECE_BYTES = 256;
 export const UNFINISHED_LOOK_MS = 1_000;
 /** A request is ended if nothing more of it came for so many looks. */
 export const STANDSTILL_LOOKS_MAX = 30;
+/** A request that trickles in is ended after so many looks. */
+export const TRICKLE_LOOKS_MAX = 300;
 /** A connection that the server has ended may wait for so many looks for its client to read. */
 export const CLOSING_LOOKS_MAX = 10;
 /** A connection whose certificate was refused is asked to leave after so many looks. */
@@ -64,8 +68,12 @@ export const REFUSED_LOOKS_MAX = 5;
 
 /** Each event stream holds a message of at most 256 KiB, or 1 MiB with notes, and 4.3 MiB of balances. */
 export const WATCH_STREAMS_MAX = 32;
-/** Each export has a thread of its own, with a hash of every account. */
+/** A name may have so many exports. Each has a thread of its own, with a hash of every account. */
 export const EXPORTS_MAX = 2;
+/** A server takes so many more from other names, so that one name's exports can't keep out a backup. */
+export const EXPORTS_RESERVE = 1;
+/** An export holds a snapshot of the books open, and is ended if its reader takes nothing for this long. */
+export const EXPORT_UNREAD_MS_MAX = 600_000;
 /** A server sends so many units at once for the exports of others, each from a thread of its own. */
 export const EXPORTED_UNITS_MAX = 4;
 /** Streams that have caught up look for news so often. One look is two comparisons. */

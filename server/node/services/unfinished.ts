@@ -9,6 +9,7 @@ const ROOM_SHARE = 1 / 16;
 export interface UnfinishedLimits {
   readonly unfinishedBytes: number;
   readonly standstillLooks: number;
+  readonly trickleLooks: number;
 }
 
 /** A request that has not come whole may be ended for these reasons. */
@@ -66,8 +67,12 @@ export class Unfinished {
 
   look(): void {
     this.#looks += 1;
+    const { standstillLooks, trickleLooks } = this.#limits;
     for (const request of this.#requests) {
-      if (request.quietLooks(this.#looks) >= this.#limits.standstillLooks) {
+      if (
+        request.quietLooks(this.#looks) >= standstillLooks ||
+        request.age(this.#looks) >= trickleLooks
+      ) {
         this.#end(request, 'standstill');
       }
     }
@@ -116,6 +121,11 @@ export class PartialRequest {
     this.sender = sender;
     this.#sinceLook = look;
     this.#movedLook = look;
+  }
+
+  /** Counts the looks since the first byte of the unfinished message. */
+  age(look: number): number {
+    return this.bytes === 0 ? 0 : look - this.#sinceLook;
   }
 
   weight(look: number): number {
