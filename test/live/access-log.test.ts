@@ -1,15 +1,20 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { correct, draw, openInstalmentLoan, setLimit, writeOff } from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
 import { AccessLog } from '../../proto/evenkeel/v1/access_log_pb.ts';
+import { Bank, CorrectionKind } from '../../proto/evenkeel/v1/bank_pb.ts';
+import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
 import { GuardedCluster, ROOT } from '../../server/node/access/testing/cluster.ts';
+import { LogShares } from '../../server/node/access-log/shares.ts';
 import {
   editLines,
   firstFile,
   relinked,
   stored,
 } from '../../server/node/access-log/testing/logs.ts';
+import { FIRST, newBank } from '../bank-setup.ts';
 import { connect } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { forFile } from './support/defer.ts';
@@ -70,6 +75,111 @@ test('a log that fails stops administration and no payment', BUDGET, async () =>
   renameSync(`${folder}.away`, folder);
   await cluster.grant('cert:bob', 'reader');
   expect(await accessLog('--verify')).toMatchObject({ code: 0 });
+});
+
+/** Opens an institution whose first day is closed. */
+async function startBank(ledger: number) {
+  for (const role of ['operator', 'reader', 'writer'] as const) await cluster.grant('local', role);
+  const client = connect(defer, [cluster.addresses[0]!]);
+  await until('the newest rules', WAIT_MS, async () => {
+    const { units, ruleVersion } = await client.topology();
+    return units.every((unit) => unit.ruleVersion === ruleVersion);
+  });
+  return newBank(client, ledger);
+}
+
+async function linesOf(name: string, chain: 'calls' | 'refusals' = 'calls'): Promise<string[]> {
+  return (await stored(dataOf(1), chain))
+    .filter(({ who }) => who === name)
+    .map(({ call, detail, outcome }) => `${call} ${detail} ${outcome}`);
+}
+
+test("a lender's decisions are logged without amounts or text, in its share", BUDGET, async () => {
+  const { close } = await startBank(7_001);
+  await cluster.grant('cert:loans', 'lender');
+  const lender = await cluster.as('cert:loans');
+  const { method } = Bank;
+  const loan = { ledger: 7_001, borrower: '7' };
+  const note = { text: 'for Erika' };
+  await lender.call(method.openLoan, { ...loan, product: 1, limit: '100' });
+  await close(0);
+  await lender.call(method.setLimit, { ...loan, id: `${'0'.repeat(99)}1`, limit: '5000' });
+  const late = { kind: CorrectionKind.DRAW, day: '2024-01-01', amount: '100', note };
+  await lender.call(method.correct, { ...loan, id: '2', ...late });
+  await lender.call(method.draw, { ...loan, id: '3', amount: '100' });
+  await lender.call(method.writeOff, { ...loan, id: '4', note });
+  await lender.call(method.setLimit, { ...loan, id: '5', limit: '1' });
+  await expect(lender.call(method.writeOff, { ...loan, id: 'Erika' })).rejects.toThrow('id: ');
+  const both = (call: string, fields: object, outcome = 'ok') =>
+    ['begun', outcome].map(
+      (one) => `Bank/${call} ${JSON.stringify({ ...loan, ...fields })} ${one}`,
+    );
+  const logged = [
+    ...both('OpenLoan', { product: 1 }),
+    ...both('SetLimit', { id: '1' }),
+    ...both('Correct', { id: '2', kind: 'CORRECTION_KIND_DRAW', day: '2024-01-01' }),
+    ...both('WriteOff', { id: '4' }),
+    ...both('SetLimit', { id: '5' }, 'written_off'),
+    ...both('WriteOff', { id: '?' }, 'invalid_argument'),
+  ];
+  expect(await linesOf('cert:loans')).toEqual(logged);
+
+  // One further call counts as if its lines took half of the log.
+  const add = Reflect.get(LogShares.prototype, 'add');
+  const spy = vi.spyOn(LogShares.prototype, 'add');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: LogShares, name, bytes) {
+    add.call(this, name, name === 'cert:loans' ? 2 ** 28 : bytes);
+  });
+  const again = () => lender.call(method.writeOff, { ...loan, id: '4', note });
+  await again();
+  await expect(again()).rejects.toThrow('cert:loans has used its share');
+  await lender.call(method.repay, { ...loan, id: '6', amount: '1', payIn: true });
+  await cluster.revoke('cert:loans', 'lender');
+  expect(await linesOf('cert:loans')).toHaveLength(logged.length + 2);
+});
+
+test('the same decisions are logged when the library books them', BUDGET, async () => {
+  const { institution, close, lend } = await startBank(7_002);
+  const line = await lend(100n);
+  const terms = { principal: 900n, count: 3, every: 1, step: 'months', start: FIRST } as const;
+  const asked = { party: line.party, number: 1, product: 1, ...terms };
+  const { loan } = await openInstalmentLoan(institution, asked);
+  await close(0);
+  await setLimit(line, { id: 11n, limit: 9_000n });
+  await correct(line, { id: 12n, kind: 'draw', day: FIRST, amount: 5n });
+  await correct(loan, { id: 13n, kind: 'draw', day: FIRST, amount: 900n });
+  await draw(line, { id: 14n, amount: 5n });
+  await writeOff(line, { id: 15n });
+  const booked = async () =>
+    (await linesOf('local'))
+      .filter((one) => /ledger 7002.* created$/.test(one))
+      .map((one) => one.replace(/^\S+ | created$|\d{21,}/g, ''));
+  const borrower = `ledger 7002, borrower ${line.party}`;
+  await expect.poll(booked, { timeout: WAIT_MS }).toEqual([
+    // A loan with a number adds terms that keep older releases out.
+    'set terms by transfer : ledger 7002',
+    'set terms by transfer : ledger 7002',
+    'close a day by transfer : ledger 7002',
+    `set the limit by transfer 11: ${borrower}`,
+    `backdate a draw by transfer 12: ${borrower}`,
+    `backdate a draw by transfer 13: ${borrower}`,
+    `write off by transfer 15: ${borrower}`,
+  ]);
+});
+
+test('the refused calls of a program go only to the chain of refusals', BUDGET, async () => {
+  const limits = { ledgers: [978], codes: [{ first: 5, last: 5 }] };
+  for (const role of ['reader', 'writer'] as const) await cluster.grant('cert:cards', role, limits);
+  const cards = await cluster.as('cert:cards');
+  for (const call of [
+    () => cards.call(Bank.method.closeDay, { ledger: 7_001, day: '2024-01-01' }),
+    () => cards.call(Cluster.method.getTrialBalance, {}),
+    () => cards.call(Bank.method.previewSchedule, {}),
+  ])
+    await expect(call()).rejects.toThrow('PERMISSION_DENIED');
+  expect(await linesOf('cert:cards')).toEqual([]);
+  await expect.poll(() => linesOf('cert:cards', 'refusals'), { timeout: WAIT_MS }).toHaveLength(3);
 });
 
 test('a log that is rewritten on one server is found out by another', BUDGET, async () => {

@@ -97,13 +97,15 @@ it('tells how full it is, also after files were archived', async () => {
   }
 });
 
-it('pushes back on writers and readers, but still tells its heads', async () => {
+it('pushes back on a writer and a reader, but still serves others and tells its heads', async () => {
   const { log } = openLog();
   const writes = Array.from({ length: 1_024 }, () => log.write(record()));
+  writes.push(log.write(record({ who: 'cert:bob' })));
   await expect(log.write(record())).rejects.toMatchObject(FAILED);
   const reads = Array.from({ length: 8 }, () => log.page('calls', ''));
   await expect(log.page('calls', '')).rejects.toMatchObject({ code: 'overloaded' });
-  expect((await log.heads()).calls.line).toBe(1_024);
+  reads.push(log.page('calls', '', 0, 'cert:bob'));
+  expect((await log.heads()).calls.line).toBe(1_025);
   await Promise.all([...writes, ...reads]);
 });
 

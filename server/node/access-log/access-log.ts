@@ -1,29 +1,33 @@
 import { join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
+import { Places } from '../access/places.ts';
 import { shortText } from '../text/plain-text.ts';
 import { Chain } from './chain.ts';
 import { DiskQueue } from './disk-queue.ts';
 import {
   ACCESS_LOG_FOLDER,
   type ChainName,
+  EMPTY_HEAD,
   type Entry,
+  encodeLines,
   type Head,
   RECORD_CHAINS,
   type RecordChain,
   type RecordEntry,
 } from './format.ts';
 import {
-  CALLS_BYTES_MAX,
   DETAIL_CHARS_MAX,
   FIELD_CHARS_MAX,
   MEASURE_MS,
+  READS_RESERVE,
   READS_WAITING_MAX,
   RETENTION,
   TALLY_MS,
   WRITES_WAITING_MAX,
 } from './limits.ts';
 import { type Page, readPage } from './segments.ts';
+import { LogShares } from './shares.ts';
 import { leftOut, Tally } from './tally.ts';
 
 /** No field may hold an amount or a token. Any text is safe here, and long ones are cut. */
@@ -41,6 +45,7 @@ export type Heads = Readonly<Record<RecordChain, Head>>;
 /** The records of a batch share one sync. */
 interface Batch {
   readonly entries: RecordEntry[];
+  readonly linesByName: Map<string, number>;
   readonly durable: Promise<void>;
 }
 
@@ -54,17 +59,18 @@ export class AccessLog {
   /** The tally of calls counts the records that `write` has failed on. */
   readonly #tallies = { calls: new Tally(), refusals: new Tally() };
   readonly #measureTimer = setInterval(() => void this.#measure(), MEASURE_MS).unref();
-  #callsBytes = 0;
+  readonly #shares = new LogShares();
+  readonly #reads = new Places<object>(READS_WAITING_MAX, READS_RESERVE);
   #tallyTimer: NodeJS.Timeout | null = null;
   #nextBatch: Batch | null = null;
   #lastBatchEnded: Promise<void> = Promise.resolve();
   #heads: Promise<Heads> | null = null;
-  #reads = 0;
   #isClosed = false;
 
   constructor(dataFolder: string, log: LogLine) {
     this.#folder = join(dataFolder, ACCESS_LOG_FOLDER);
     this.#log = log;
+    void this.#measure();
   }
 
   /** Says why the log can't be written, or is empty if all is well. */
@@ -72,9 +78,15 @@ export class AccessLog {
     return this.#problems.values().next().value ?? '';
   }
 
-  /** Says how full the chain of calls was within the last minute. At 1 it takes no more. */
+  /** Says how full the chain of calls is, or the fullest share of it. At 1 it takes no more. */
   get usedRatio(): number {
-    return this.#callsBytes / CALLS_BYTES_MAX;
+    return this.#shares.usedRatio;
+  }
+
+  /** Gives `access_log_failed` if the name has no room for a further call, or null. */
+  refusalOf(name: string, isStaff: boolean): EvenkeelError | null {
+    const why = this.#shares.refusalOf(name, isStaff);
+    return why === null ? null : failed('written', new Error(`${why}: archive its oldest files`));
   }
 
   /**
@@ -92,11 +104,13 @@ export class AccessLog {
     try {
       this.#checkOpen();
       this.#nextBatch ??= this.#newBatch();
-      const { entries, durable } = this.#nextBatch;
-      if (entries.length >= WRITES_WAITING_MAX)
-        throw new Error('too many lines are waiting to be written');
+      const { entries, linesByName, durable } = this.#nextBatch;
+      const lines = linesByName.get(record.who) ?? 0;
+      if (lines >= WRITES_WAITING_MAX) throw new Error('too many lines are waiting to be written');
+      linesByName.set(record.who, lines + 1);
       entries.push(entry);
       await durable;
+      this.#shares.add(record.who, encodeLines(EMPTY_HEAD, [entry]).bytes.length);
     } catch (error) {
       // Trying to write this count is also how the log finds out that it is well again.
       this.#tallies.calls.add(leftOut(entry, entry.who, entry.from));
@@ -122,17 +136,18 @@ export class AccessLog {
     return this.#heads;
   }
 
-  async page(chain: ChainName, pageToken: string, fromMs = 0): Promise<Page> {
-    if (this.#reads >= READS_WAITING_MAX)
+  async page(chain: ChainName, pageToken: string, fromMs = 0, reader = ''): Promise<Page> {
+    if (!this.#reads.hasOneFor(reader))
       throw new EvenkeelError(
         'overloaded',
         'overloaded: too many callers are reading the access log; ask again',
       );
-    this.#reads += 1;
+    const read = {};
+    this.#reads.take(reader, read);
     try {
       return await this.#read(() => readPage(join(this.#folder, chain), pageToken, fromMs));
     } finally {
-      this.#reads -= 1;
+      this.#reads.giveBack(reader, read);
     }
   }
 
@@ -148,7 +163,10 @@ export class AccessLog {
 
   async #measure(): Promise<void> {
     const measured = this.#disk.run(() => this.#chain('calls').bytes());
-    this.#callsBytes = await measured.catch(() => this.#callsBytes);
+    await measured.then(
+      (bytes) => this.#shares.measured(bytes),
+      () => {},
+    );
   }
 
   #newBatch(): Batch {
@@ -158,7 +176,7 @@ export class AccessLog {
       return this.#append('calls', entries);
     });
     this.#lastBatchEnded = durable.catch(() => {});
-    return { entries, durable };
+    return { entries, linesByName: new Map(), durable };
   }
 
   #writeTalliesSoon(): void {

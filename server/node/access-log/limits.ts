@@ -13,6 +13,10 @@ export interface Retention {
 }
 
 export const CALLS_BYTES_MAX = 1_024 * MIB;
+/** Lenders and writers leave this much of it to administration. */
+export const STAFF_RESERVE_BYTES = 128 * MIB;
+/** A name that has written less than this is not over its share, however little is free. */
+export const SHARE_BYTES_MIN = MIB;
 /** Operators archive files while the server runs, so their size is looked at this often. */
 export const MEASURE_MS = 60_000;
 
@@ -33,7 +37,7 @@ export const TALLY_LINES_MAX = 100;
 /** One caller's flood must leave room for the refusals of others. */
 export const TALLY_LINES_PER_CALLER_MAX = 25;
 
-/** With this many lines waiting for the disk, further calls fail with `access_log_failed`. */
+/** With this many lines of one name waiting for the disk, its further calls fail with `access_log_failed`. */
 export const WRITES_WAITING_MAX = 1_024;
 /** A disk that takes longer for one step counts as failed, until it answers. */
 export const DISK_MS_MAX = 10_000;
@@ -41,7 +45,9 @@ export const DISK_MS_MAX = 10_000;
 export const PAGE_BYTES_MAX = MIB;
 export const PAGE_MS_MAX = 15_000;
 /** With this many pages being read, further reads are refused as overloaded. */
-export const READS_WAITING_MAX = 8;
+export const READS_WAITING_MAX = 16;
+/** One name leaves this many of them to others. */
+export const READS_RESERVE = 8;
 
 export const NOTE_HEADS_MS = 60_000;
 /** The first round comes early, so that a server that restarts often takes notes too. */

@@ -6,16 +6,18 @@ import { blockedSidesOf, sidesText } from '../../../proto/block.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
 import type { Caller } from './caller.ts';
+import { detailOfLoanTransfer } from './loan-log.ts';
 
-/** So many lines share a sync. The log takes only WRITES_WAITING_MAX at once from all callers. */
+/** So many lines share a sync. The log takes only WRITES_WAITING_MAX at once from a caller. */
 const LINES_TOGETHER = 128;
 const STATUS_NAMES = new Map<number, string>(
   Object.entries(TransferStatus).map(([name, status]) => [status, name]),
 );
 
 /**
- * Calls `create` for a request of transfers. Each one that sets or lifts a block is first written to
- * the access log, and again with its outcome, like an administrative call. The lines have no note.
+ * Calls `create` for a request of transfers. Each one that sets or lifts a block, or books a decision
+ * on a loan, is first written to the access log, and again with its outcome, like an administrative
+ * call. The lines have no note.
  */
 export function withBlocksLogged(
   caller: Caller,
@@ -24,15 +26,20 @@ export function withBlocksLogged(
   done: GatewayDone,
   create: (done: GatewayDone) => RequestHandle,
 ): RequestHandle {
-  const blocking: number[] = [];
-  if (caller.mayBlock) {
-    for (let i = 0; i < count; i += 1) if (isBlocking(records, i * RECORD_WORDS)) blocking.push(i);
+  const { mayBlock, writes } = caller;
+  const events: number[] = [];
+  const details: string[] = [];
+  for (let i = 0, at = 0; i < count; i += 1, at += RECORD_WORDS) {
+    const isBlock = mayBlock && isBlocking(records, at);
+    const detail = isBlock ? detailOf(records, at) : detailOfLoanTransfer(records, at, writes);
+    if (detail === null) continue;
+    events.push(i);
+    details.push(detail);
   }
-  if (blocking.length === 0) return create(done);
+  if (events.length === 0) return create(done);
 
-  const details = blocking.map((i) => detailOf(records, i * RECORD_WORDS));
   const write = async (outcomeOf: (event: number) => string): Promise<void> => {
-    const outcomes = blocking.map(outcomeOf);
+    const outcomes = events.map(outcomeOf);
     for (let from = 0; from < details.length; from += LINES_TOGETHER) {
       const some = details.slice(from, from + LINES_TOGETHER);
       await Promise.all(some.map((detail, i) => caller.writeLine(detail, outcomes[from + i]!)));

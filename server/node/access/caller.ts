@@ -1,6 +1,6 @@
 import { isOfFirstForms, LOCAL, type Role } from '../../core/access/grant.ts';
 import { ALL_RIGHTS, NO_RIGHTS, type Rights } from '../../core/access/rights.ts';
-import type { IsInside } from '../../core/access/scope.ts';
+import type { IsInside, Scope } from '../../core/access/scope.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { LedgerGateway } from '../../core/gateway/api.ts';
 import { ScopedGateway } from '../../core/gateway/scoped-gateway.ts';
@@ -66,6 +66,11 @@ export class Caller {
   /** True if the caller had the role `compliance` when it was judged last. */
   get mayBlock(): boolean {
     return this.#rights.roles.has('compliance');
+  }
+
+  /** The caller might book on these accounts when it was judged last. */
+  get writes(): Scope {
+    return this.#rights.writes;
   }
 
   /** Throws if the caller is refused by now. It is cheap enough for each message of a stream. */

@@ -22,6 +22,8 @@ export interface Rule {
 }
 
 export const ADMINISTRATIVE_ROLES: readonly Role[] = ['operator', 'auditor', 'administrator'];
+/** The calls of these roles may use all of the access log. */
+export const STAFF_ROLES: readonly Role[] = [...ADMINISTRATIVE_ROLES, 'compliance'];
 
 const RULES: ReadonlyMap<string, Rule> = new Map([
   ...rows(Ledger, {
@@ -150,7 +152,6 @@ function rows<Service extends DescService>(
   return Object.entries(table).map(([method, who]) => {
     const { name, input } = service.method[method]!;
     const isLogged =
-      service.method[method] === Bank.method.closeDay ||
       service.method[method] === Ledger.method.eraseNotes ||
       ADMINISTRATIVE_ROLES.some((role) => who.includes(role));
     const rule = { call: `${service.name}/${name}`, who, ...(isLogged && { logged: input }) };

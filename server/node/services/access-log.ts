@@ -8,14 +8,14 @@ import type { Report } from './unary.ts';
 export function accessLogHandlers(log: AccessLog, serverId: number, report: Report) {
   const { method } = AccessLogService;
   return {
-    ReadAccessLog: methodHandler(method.readAccessLog, report, (request, reply) => {
+    ReadAccessLog: methodHandler(method.readAccessLog, report, (request, reply, { name }) => {
       const fromMs = Number(request.timestampMin / 1_000_000n);
-      const reading = log.page(chainOf(request.chain), request.pageToken, fromMs);
+      const reading = log.page(chainOf(request.chain), request.pageToken, fromMs, name);
       reading.then((page) => reply(null, () => page), reply);
       return null;
     }),
-    ListNotedHeads: methodHandler(method.listNotedHeads, report, (request, reply) => {
-      const reading = log.page(`noted-${chainOf(request.chain)}`, request.pageToken);
+    ListNotedHeads: methodHandler(method.listNotedHeads, report, (request, reply, { name }) => {
+      const reading = log.page(`noted-${chainOf(request.chain)}`, request.pageToken, 0, name);
       reading.then((page) => reply(null, () => page), reply);
       return null;
     }),

@@ -1,5 +1,6 @@
 import { ALL_LEDGERS, type Role, unlimitedGrant } from '../../core/access/grant.ts';
 import { ALL_RIGHTS, holdsWhole, type Rights, rightsOf } from '../../core/access/rights.ts';
+import type { EvenkeelError } from '../../core/error.ts';
 import { Caller, type CallerDeps } from '../access/caller.ts';
 import { refusal } from '../access/refusals.ts';
 import type { Rule } from '../access/rules.ts';
@@ -23,6 +24,7 @@ export class BankAgent extends Caller {
     this.ledgers =
       ledger === null ? [...granted].filter((one) => mayUse(own, one, principal.rule)) : [ledger];
     this.#principal = principal;
+    if (this.ledgers.length === 0) throw this.#denied('any ledger');
     const roles: Role[] = isWrite(this.rule) ? ['reader', 'writer'] : ['reader'];
     const grants = this.ledgers.flatMap((one) =>
       roles.map((role) => ({ ...unlimitedGrant(principal.name, role), ledger: one })),
@@ -40,14 +42,16 @@ export class BankAgent extends Caller {
     const own = this.#principal.rights();
     if (own === this.#checked) return this.#rights;
     const closed = this.ledgers.find((one) => !mayUse(own, one, this.rule));
-    if (closed !== undefined) {
-      const where = closed === ALL_LEDGERS ? 'all ledgers' : `ledger ${closed}`;
-      const others = isWrite(this.rule) ? 'reader and writer' : 'reader';
-      const text = `${this.name} may not call ${this.rule.call} in ${where}: ask an administrator for the role lender there, or for ${others} in all codes`;
-      throw refusal('permission_denied', text);
-    }
+    if (closed !== undefined)
+      throw this.#denied(closed === ALL_LEDGERS ? 'all ledgers' : `ledger ${closed}`);
     this.#checked = own;
     return this.#rights;
+  }
+
+  #denied(where: string): EvenkeelError {
+    const others = isWrite(this.rule) ? 'reader and writer' : 'reader';
+    const text = `${this.name} may not call ${this.rule.call} in ${where}: ask an administrator for the role lender there, or for ${others} in all codes`;
+    return refusal('permission_denied', text);
   }
 }
 

@@ -1,7 +1,13 @@
 import { EventEmitter, setMaxListeners } from 'node:events';
 import { type DescMethod, fromBinary } from '@bufbuild/protobuf';
-import type { handleUnaryCall, Metadata, ServerUnaryCall } from '@grpc/grpc-js';
-import { Bank, GetInstitutionRequestSchema } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { type handleUnaryCall, type Metadata, type ServerUnaryCall, status } from '@grpc/grpc-js';
+import {
+  Bank,
+  BankStatus,
+  BankStatusSchema,
+  GetInstitutionRequestSchema,
+} from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { parseServers, Trailer } from '../../../proto/trailers.ts';
@@ -9,7 +15,8 @@ import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { Allowances } from '../access/allowance.ts';
-import type { CallerDeps } from '../access/caller.ts';
+import type { Caller, CallerDeps } from '../access/caller.ts';
+import { detailOfBankCall } from '../access/loan-log.ts';
 import { Places } from '../access/places.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
@@ -17,8 +24,8 @@ import type { Calls } from '../net/server-calls.ts';
 import { BankAgent, isWrite, RelayedAgent } from './bank-agent.ts';
 import { askerOf } from './doors.ts';
 import { callerOf, headersFor } from './gate.ts';
-import { BANK_CALLS_MAX, BANK_REQUEST_BYTES_MAX } from './limits.ts';
-import { type CallStatus, withTrailer } from './status.ts';
+import { BANK_CALLS_MAX, BANK_REQUEST_BYTES_MAX, CALLS_RESERVE } from './limits.ts';
+import { type CallStatus, toCallStatus, withTrailer } from './status.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Handler = handleUnaryCall<Buffer, Buffer>;
@@ -57,7 +64,7 @@ const LEDGER_CALLS: ReadonlyMap<string, DescMethod> = new Map(
 
 /** Serves the service Bank. This thread only judges the caller; the work is done in ../bank/. */
 export function bankHandlers(deps: BankDeps): Record<string, Handler> {
-  const places = new Places<Call>(BANK_CALLS_MAX);
+  const places = new Places<Call>(BANK_CALLS_MAX, BANK_CALLS_MAX * CALLS_RESERVE);
   const answer = async (method: DescMethod, call: Call, left: AbortSignal) => {
     const caller = callerOf(call);
     const agent = new BankAgent(deps.access, caller, ledgerOf(method, call.request));
@@ -67,7 +74,9 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
       throw overloaded(`${name} has its share of this server's ${BANK_CALLS_MAX} calls of Bank`);
     places.take(name, call);
     try {
-      return await runJob(deps, method, call, agent, left);
+      const run = () => runJob(deps, method, call, agent, left);
+      const detail = detailOfBankCall(method, call.request);
+      return await (detail === null ? run() : logged(caller, detail, run, left));
     } finally {
       places.giveBack(name, call);
     }
@@ -77,6 +86,32 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
     handlerWith((call, left) => answer(method, call, left), deps.onDefect),
   ]);
   return Object.fromEntries(handlers);
+}
+
+/** Writes the call to the access log before it begins, and again with its outcome. */
+async function logged(
+  caller: Caller,
+  detail: string,
+  run: () => Promise<Buffer | CallStatus>,
+  left: AbortSignal,
+): Promise<Buffer | CallStatus> {
+  await caller.writeLine(detail, 'begun');
+  // What was done can't be refused any more, and the log tells of its own failure.
+  const end = (outcome: string) => caller.writeLine(detail, outcome.toLowerCase()).catch(() => {});
+  const answer = await run().catch(async (error: unknown) => {
+    await end(status[left.aborted ? status.CANCELLED : toCallStatus(error).code]);
+    throw error;
+  });
+  await end(Buffer.isBuffer(answer) ? outcomeOf(answer) : status[answer.code]);
+  return answer;
+}
+
+/** All responses have their status in field 1. */
+function outcomeOf(response: Buffer): string {
+  const reader = new BinaryReader(response);
+  reader.tag();
+  const told = reader.int32() as BankStatus;
+  return told === BankStatus.CREATED ? 'ok' : BankStatusSchema.value[told]!.localName;
 }
 
 function handlerWith(
@@ -151,7 +186,8 @@ async function runJob(
     return horizon === undefined ? failure : { ...failure, horizon: BigInt(horizon) };
   };
   const job: BankJob = { method, request: new Uint8Array(call.request), ledgers: agent.ledgers };
-  const result = await jobs.run<BankResult, LedgerCall>('bank', job, { left, answer });
+  const { caller } = askerOf(agent);
+  const result = await jobs.run<BankResult, LedgerCall>('bank', job, { caller, left, answer });
   if (typeof result !== 'number')
     return Buffer.from(result.buffer, result.byteOffset, result.byteLength);
   return hasWritten ? withoutNothingDone(failures[result]!) : failures[result]!;

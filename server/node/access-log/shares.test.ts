@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest';
+import { LogShares } from './shares.ts';
+
+const MIB = 2 ** 20;
+
+/** Gives the MiB that the name could write. */
+function flood(shares: LogShares, name: string, isStaff = false): number {
+  let written = 0;
+  for (; shares.refusalOf(name, isStaff) === null; written += 1) shares.add(name, MIB);
+  return written;
+}
+
+it('gives each name half of what is left, and the end only to staff', () => {
+  const shares = new LogShares();
+  expect(['a', 'b', 'c', 'd'].map((name) => flood(shares, name))).toEqual([512, 256, 128, 0]);
+  expect(shares.refusalOf('d', false)).toContain('reserved for administration');
+  expect(flood(shares, 'officer', true)).toBe(64);
+  expect(shares.refusalOf('administrator', true)).toBeNull();
+});
+
+it('warns before a name is refused, and gives room back once files are archived', () => {
+  const shares = new LogShares();
+  shares.add('a', 448 * MIB);
+  expect(shares.usedRatio).toBeGreaterThan(0.75);
+  expect(flood(shares, 'a')).toBe(64);
+  expect(shares.usedRatio).toBe(1);
+  shares.measured(256 * MIB);
+  expect(flood(shares, 'a')).toBe(256);
+});
