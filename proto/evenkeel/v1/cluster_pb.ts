@@ -24,7 +24,7 @@ export type ArchiveRequest = Message<"evenkeel.v1.ArchiveRequest"> & {
   horizon: string;
 
   /**
-   * These feeds may be behind the horizon, and are then forgotten.
+   * These feeds may be behind the horizon, and are then forgotten. `CALLER/*` stands for all of one caller.
    *
    * @generated from field: repeated string ignored_feeds = 2;
    */
@@ -2791,7 +2791,8 @@ export const Cluster: GenService<{
    * Sets the horizon, after which all servers delete the rows up to it. Servers can't see the backup: the
    * caller must have verified that it holds these rows, as `evenkeel archive` does. The call returns once the
    * change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
-   * `horizon_too_near`, `base_differs`, `feed_behind`, `audit_off`, `release_too_old` or `server_silent`.
+   * `horizon_too_near`, `base_differs`, `day_open`, `feed_behind`, `audit_off`, `release_too_old` or
+   * `server_silent`.
    *
    * @generated from rpc evenkeel.v1.Cluster.Archive
    */
@@ -2802,8 +2803,8 @@ export const Cluster: GenService<{
   },
   /**
    * Tells how far a reader of WatchEvents has stored its events, so that no horizon passes it. The cluster
-   * remembers this to within a day. Fails with FAILED_PRECONDITION: `too_many_feeds`, `release_too_old` or
-   * `server_silent`.
+   * remembers this to within a day, for up to 32 feeds of each caller. Fails with FAILED_PRECONDITION:
+   * `too_many_feeds`, `release_too_old` or `server_silent`, and with PERMISSION_DENIED for another caller's feed.
    *
    * @generated from rpc evenkeel.v1.Cluster.ReportFeed
    */
