@@ -198,7 +198,7 @@ export const METRICS = {
   },
   evenkeel_access_log_used_ratio: {
     type: 'gauge',
-    help: "Used share of the access log's space for administrative calls. At 1, further such calls are refused.",
+    help: "Used share of the access log's space for calls, or of one caller's part of it if that is fuller. At 1, further such calls are refused.",
     samples: ({ accessLog }) => [[accessLog.usedRatio]],
   },
   evenkeel_tls_certificate_expiry_timestamp_seconds: {
