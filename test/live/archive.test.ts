@@ -314,7 +314,9 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
     'other transfers',
   );
   await evenkeel(`restore ${place} --from 0 --into ${join(root, 'restored')}`);
-  const restored = await startCluster(onTestFinished, join(root, 'restored'), SETTINGS);
+  const restored = await startCluster(onTestFinished, join(root, 'restored'), SETTINGS, {
+    units: 2,
+  });
   await evenkeel(`day close --all --restored ${restored.addresses.join()} ${servers}`);
   const booksOf = async ({ institution }: typeof twin) => {
     const days = await Promise.all([0, 1, 2].map((i) => institution.diary.closed(first + i)));

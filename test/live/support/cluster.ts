@@ -15,7 +15,10 @@ export async function startCluster(
   dataDir: string,
   overrides?: LocalClusterOptions['overrides'],
   more?: Partial<
-    Pick<LocalClusterOptions, 'command' | 'serversPerZone' | 'drill' | 'metrics' | 'administrators'>
+    Pick<
+      LocalClusterOptions,
+      'units' | 'command' | 'serversPerZone' | 'drill' | 'metrics' | 'administrators'
+    >
   >,
 ): Promise<LocalCluster> {
   const cluster = await LocalCluster.create({
