@@ -20,6 +20,8 @@ class FakeAudit implements Exporting {
   made = 0;
   closed = 0;
   pieces = Infinity;
+  /** This piece takes until the export is closed. */
+  slowPiece = 0;
   /** The next export is refused by this code. */
   refusal: string | null = null;
 
@@ -47,15 +49,18 @@ class FakeAudit implements Exporting {
     this.requests.push(request);
     const { refusal } = this;
     this.refusal = null;
+    const ended = Promise.withResolvers<null>();
     return {
       next: (): Promise<BundlePart | null> => {
         if (refusal !== null) return Promise.reject(new EvenkeelError(refusal, refusal));
         if (this.made === this.pieces) return Promise.resolve(null);
         this.made += 1;
+        if (this.made === this.slowPiece) return ended.promise;
         return Promise.resolve({ path: 'unit-1/records.bin', bytes: new Uint8Array(PIECE_BYTES) });
       },
       close: () => {
         this.closed += 1;
+        ended.resolve(null);
       },
     };
   }
@@ -108,6 +113,17 @@ describe('an export by gRPC', () => {
     expect(audit.closed).toBe(0);
     await pieces.return(undefined);
     await until(() => audit.closed === 1);
+  });
+
+  it.each([1, 3])('is closed once if its caller leaves while piece %i is made', async (piece) => {
+    audit.slowPiece = piece;
+    const leaving = new AbortController();
+    const reading = Array.fromAsync(calls.export(address, ALL, leaving.signal));
+    await until(() => audit.made === piece);
+    leaving.abort();
+    await expect(reading).rejects.toThrow();
+    await until(() => audit.closed > 0);
+    expect([await settled(() => audit.closed), audit.made]).toEqual([1, piece]);
   });
 
   it('gives each piece, and then ends', async () => {

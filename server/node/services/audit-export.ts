@@ -26,22 +26,25 @@ interface Begun {
   readonly piece: BundlePart | null;
 }
 
+/** This resolves once the caller has left or is refused. */
+type Left = Promise<'left'>;
+
 /** Reads a request, and gives what begins its stream. */
-type Reading = (request: Buffer) => (audit: Exporting) => Promise<Begun>;
+type Reading = (request: Buffer) => (audit: Exporting, left: Left) => Promise<Begun>;
 
 const readExport: Reading = (bytes) => {
   const request = requestOf(decodeRequest(ExportRequestSchema, bytes, NOTE_BYTES_MAX));
-  return (audit) => begin(audit, request);
+  return (audit, left) => begin(audit, request, left);
 };
 
 const readBackup: Reading = (bytes) => {
   const request = decodeRequest(BackupRequestSchema, bytes, NOTE_BYTES_MAX);
-  return async (audit) => withFirst(await audit.backup(request));
+  return async (audit, left) => withFirst(await audit.backup(request), left);
 };
 
 const readUnit: Reading = (bytes) => {
   const { unit, question } = decodeRequest(ExportUnitRequestSchema, bytes);
-  return (audit) => withFirst(audit.answer(unit, question));
+  return (audit, left) => withFirst(audit.answer(unit, question), left);
 };
 
 /**
@@ -101,7 +104,7 @@ export class ExportStreams {
       throw new EvenkeelError('overloaded', text);
     }
     this.#places.take(name, call);
-    let { thread, piece } = await begin(audit);
+    let { thread, piece } = await begin(audit, left);
     try {
       while (piece !== null && refusal === null) {
         const sent = new Promise((resolve) => call.write(encode(piece!), resolve));
@@ -129,7 +132,17 @@ function encode({ path, bytes }: BundlePart): Buffer {
   return encodeMessage(ExportResponseSchema, { path, content: bytes });
 }
 
-async function withFirst(thread: Pieces): Promise<Begun> {
+/** A piece may take long, so the export is closed as soon as its caller leaves. */
+async function withFirst(pieces: Pieces, left: Left): Promise<Begun> {
+  let isOpen = true;
+  const thread: Pieces = {
+    next: () => (isOpen ? pieces.next() : Promise.resolve(null)),
+    close() {
+      if (isOpen) pieces.close();
+      isOpen = false;
+    },
+  };
+  void left.then(() => thread.close());
   try {
     return { thread, piece: await thread.next() };
   } catch (error) {
@@ -142,10 +155,10 @@ async function withFirst(thread: Pieces): Promise<Begun> {
  * Gives the export with its first piece. Books that no seal covers yet are sealed before, and an epoch
  * that was just taken is waited for.
  */
-async function begin(audit: Exporting, request: BundleRequest): Promise<Begun> {
+async function begin(audit: Exporting, request: BundleRequest, left: Left): Promise<Begun> {
   const { to } = request;
-  if (to === null) return begin(audit, { ...request, to: { epoch: await audit.seal(0) } });
-  const first = () => withFirst(audit.export(request));
+  if (to === null) return begin(audit, { ...request, to: { epoch: await audit.seal(0) } }, left);
+  const first = () => withFirst(audit.export(request), left);
   try {
     return await first();
   } catch (error) {

@@ -25,6 +25,12 @@ export interface ExportHost {
   pause(ms: number): Promise<void>;
 }
 
+/** The main thread sets these, which reaches the worker even while it takes no messages. */
+export interface ExportFlags {
+  readonly replied: Int32Array;
+  readonly unwanted: Int32Array;
+}
+
 export type HostReply = { readonly value: unknown } | { readonly trouble: string };
 export type ToExport = ExportTask | null | 'next' | 'close';
 /** A piece that is null ends the export. */
@@ -35,16 +41,19 @@ export type FromExport =
 
 /**
  * Makes an export in a thread of its own, so that neither transfers nor checkpoints wait for it.
- * The thread makes a piece only when asked for one. Call nothing while `next` is under way.
+ * The thread makes a piece only when asked for one. Call only `close` while `next` is under way.
  */
 export class ExportThread {
   readonly #worker: Worker;
   readonly #replied = new Int32Array(new SharedArrayBuffer(4));
+  readonly #unwanted = new Int32Array(new SharedArrayBuffer(4));
+  #isBusy = false;
   #asked = Promise.withResolvers<BundlePart | null>();
   #hasEnded = false;
 
   constructor(host: ExportHost) {
-    this.#worker = new Worker(EXPORT_WORKER, { workerData: this.#replied });
+    const workerData: ExportFlags = { replied: this.#replied, unwanted: this.#unwanted };
+    this.#worker = new Worker(EXPORT_WORKER, { workerData });
     this.#asked.resolve(null);
     this.#worker.on('message', (message: FromExport) => {
       if ('name' in message) void this.#serve(host[message.name], message.values);
@@ -64,6 +73,11 @@ export class ExportThread {
     return this.#hasEnded;
   }
 
+  /** True while `next` is under way. */
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
   /** Ends the task before, and closes its files. */
   begin(task: ExportTask | null): void {
     this.#post(task);
@@ -74,11 +88,18 @@ export class ExportThread {
     if (this.#hasEnded) return Promise.reject(new Error('the thread of an export ended'));
     this.#asked = Promise.withResolvers();
     this.#post('next');
-    return this.#asked.promise;
+    this.#isBusy = true;
+    return this.#asked.promise.finally(() => {
+      this.#isBusy = false;
+    });
   }
 
+  /** Ends the thread. It gives up a piece that it is making, and that `next` gives null. */
   close(): void {
-    this.#post('close');
+    Atomics.store(this.#unwanted, 0, 1);
+    // A busy worker would take the message for the reply of its host.
+    const end = (): void => this.#post('close');
+    this.#asked.promise.then(end, end);
   }
 
   async #serve(work: (...values: never[]) => unknown, values: readonly unknown[]): Promise<void> {

@@ -123,6 +123,7 @@ export class Exports {
     const thread = this.#takeSpare() ?? new ExportThread(hostOf(this.#options));
     thread.begin({ ...this.#own, unit, question: new Uint8Array(question) });
     const close = () => {
+      if (thread.isBusy) return thread.close();
       thread.begin(null);
       const end = () => this.#spares.delete(thread) && thread.close();
       this.#spares.set(thread, setTimeout(end, SPARE_MS).unref());

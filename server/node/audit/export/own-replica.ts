@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { booksFile } from '../../books/file/connection.ts';
+import type { BooksSource } from '../log/base.ts';
 import { storeFile } from '../log/store.ts';
 import { answer, type CrossingsOf } from './answers.ts';
 import { type Holders, unavailable } from './holders.ts';
@@ -12,6 +13,12 @@ import type { Answering, Question } from './questions.ts';
 const LOOKS_MAX = 40;
 const LOOK_MS = 50;
 
+interface OwnServer extends Pick<Holders, 'pause'> {
+  readonly crossings: CrossingsOf;
+  /** This is called before each batch of records, and throws once the caller has left. */
+  assertWanted(): void;
+}
+
 /**
  * Answers from the replica of a running server. Throws `unavailable` if there is none, if it lags,
  * or if it is removed or replaced before the answer is complete.
@@ -20,7 +27,7 @@ export function* answerOfOwn(
   place: LogsPlace,
   unit: number,
   question: Question,
-  server: Pick<Holders, 'pause'> & { readonly crossings: CrossingsOf },
+  server: OwnServer,
 ): Answering {
   const files = [storeFile(place.dataDir, unit), booksFile(join(place.dataDir, 'books'), unit)];
   const inodes = () => files.map((file) => statSync(file, { throwIfNoEntry: false })?.ino);
@@ -34,7 +41,15 @@ export function* answerOfOwn(
     try {
       logged = openUnit(place, unit);
       if (coveredEpoch(logged.store) < question.epoch) continue;
-      const answered = yield* answer(logged, question, server.crossings);
+      const books = logged.source;
+      const source: BooksSource = {
+        base: () => books.base(),
+        read(after, limit) {
+          server.assertWanted();
+          return books.read(after, limit);
+        },
+      };
+      const answered = yield* answer({ ...logged, source }, question, server.crossings);
       assertKept();
       return answered;
     } catch (error) {

@@ -2,12 +2,18 @@ import { setPriority } from 'node:os';
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import type { BundlePart } from '../../../../ledger/audit/bundle/request.ts';
 import { EvenkeelError } from '../../../core/error.ts';
-import type { ExportHost, ExportTask, FromExport, HostReply, ToExport } from './export-thread.ts';
+import type {
+  ExportFlags,
+  ExportHost,
+  ExportTask,
+  FromExport,
+  HostReply,
+  ToExport,
+} from './export-thread.ts';
 
 /** Makes one export at a time, a piece each time it is asked for one. */
 const port = parentPort!;
-/** The main thread sets this once it has replied. */
-const replied = workerData as Int32Array;
+const { replied, unwanted } = workerData as ExportFlags;
 
 /**
  * Linux gives threads priorities from -20 to 19, where 19 is the lowest. An export takes only the
@@ -24,10 +30,18 @@ const { answerOfOther, askHolders, partsOfAnswer } = await import('./holders.ts'
 const { openEpochs } = await import('./open-logs.ts');
 const { answerOfOwn } = await import('./own-replica.ts');
 const { inPieces } = await import('./pieces.ts');
-const { decodeQuestion, toJson, whole } = await import('./questions.ts');
+const { decodeQuestion, looking, toJson, whole } = await import('./questions.ts');
+
+const isWanted = (): boolean => Atomics.load(unwanted, 0) === 0;
+
+/** Terminating a thread within a call of SQLite can abort the process, so the work checks this as it goes. */
+function assertWanted(): void {
+  if (!isWanted()) throw new Error('the caller has left');
+}
 
 /** This thread has nothing else to do, so it waits for the main thread as it does for the disk. */
 function host<Name extends keyof ExportHost>(name: Name, ...values: Parameters<ExportHost[Name]>) {
+  assertWanted();
   Atomics.store(replied, 0, 0);
   post({ name, values });
   Atomics.wait(replied, 0, 0);
@@ -37,6 +51,7 @@ function host<Name extends keyof ExportHost>(name: Name, ...values: Parameters<E
 }
 
 const server = {
+  assertWanted,
   pause: (ms: number) => host('pause', ms),
   crossings: (unit: number, epoch: number) => host('crossings', unit, epoch),
 };
@@ -81,7 +96,7 @@ port.on('message', (message: ToExport) => {
   if (message === 'close') process.exit(0);
   if (message === 'next') return post(next());
   pieces?.return(undefined);
-  pieces = message && inPieces(partsOf(message));
+  pieces = message && inPieces(looking(partsOf(message), assertWanted));
 });
 
 function next(): FromExport {
@@ -89,6 +104,7 @@ function next(): FromExport {
     const { value, done } = pieces!.next();
     return { piece: done === true ? null : value };
   } catch (error) {
+    if (!isWanted()) return { piece: null };
     const { code = 'export_failed', message } = error as Error & { code?: string };
     return { code, message };
   }
