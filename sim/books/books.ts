@@ -1,5 +1,6 @@
 import type { AuditSource } from '../../ledger/audit/source.ts';
 import type { BooksImage, Fold } from '../../ledger/fold.ts';
+import { sealIndexOf } from '../../server/core/books/base.ts';
 import type {
   AccountTransfersQuery,
   Books,
@@ -177,6 +178,11 @@ export class SimulatedBooks implements Books {
 
   get erasedIndex(): number {
     return this.#tables.erasedIndex;
+  }
+
+  get archivedIndex(): number {
+    const { stored, stepsLeft } = this.#tables.archive;
+    return stored === null || stepsLeft > 0 ? 0 : sealIndexOf(stored);
   }
 
   /** What a power cut would bring back is overwritten once the erasure is durable. */

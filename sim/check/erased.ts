@@ -1,8 +1,10 @@
 import { noteName, noteNamesIn } from '../load/notes.ts';
 import { Outcome } from '../load/request-log.ts';
+import type { World } from '../world/world.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import { erasedTimes, isErasing } from './notes.ts';
 import { idsIn } from './transactions.ts';
+import { copiesOf, unitNumbers } from './unit-copies.ts';
 
 /**
  * No file of any server has the text of a note whose erasure was acknowledged, nor that of another
@@ -12,18 +14,41 @@ export const erasedEverywhere: Checker<CheckedRun> = {
   name: 'erased notes in no file',
   appliesTo: (run) => erasedTimes(run).size > 0,
   check(run) {
-    const gone = goneNames(run);
-    const { members } = run.world;
-    const wrong = members.flatMap(({ id, disk }) =>
-      disk.list().flatMap((file) =>
-        noteNamesIn(disk.peek(file))
-          .filter((name) => gone.has(name))
-          .map((name) => `${file} of server ${id} has ${name}`),
-      ),
-    );
-    return resultOf(this.name, members.length, wrong);
+    return resultOf(this.name, run.world.members.length, filesWith(run.world, goneNames(run)));
   },
 };
+
+/** No file of any server has the text of a note that the books have deleted, unless it was sent again. */
+export const archivedEverywhere: Checker<CheckedRun> = {
+  name: 'archived notes in no file',
+  appliesTo: ({ world, load }) => world.backup.askedUs.size > 0 && load.notes.share > 0,
+  check({ world, watch }) {
+    const gone = new Set<string>();
+    const sentLater = new Set<string>();
+    for (const unit of unitNumbers(world)) {
+      const books = copiesOf(world, unit)[0]?.unit.books;
+      const namesIn = (notes?: Uint32Array) => new Set(notes && noteNamesIn(notes));
+      const all = namesIn(world.backup.whole(unit)!.notes.between(0, Infinity, Infinity));
+      for (const name of all.difference(namesIn(books?.notesBetween(0, Infinity, Infinity))))
+        gone.add(name);
+      for (const { index, payload } of watch.logs.get(unit)!.commands()) {
+        if (index > (books?.archivedIndex ?? 0))
+          for (const name of noteNamesIn(payload)) sentLater.add(name);
+      }
+    }
+    return resultOf(this.name, world.members.length, filesWith(world, gone.difference(sentLater)));
+  },
+};
+
+function filesWith({ members }: World, names: ReadonlySet<string>): string[] {
+  return members.flatMap(({ id, disk }) =>
+    disk.list().flatMap((file) =>
+      noteNamesIn(disk.peek(file))
+        .filter((name) => names.has(name))
+        .map((name) => `${file} of server ${id} has ${name}`),
+    ),
+  );
+}
 
 function goneNames(run: CheckedRun): ReadonlySet<string> {
   const { requests, readings, wire, notes } = run.load;

@@ -2,7 +2,7 @@ import { agrees } from './agrees.ts';
 import { audit } from './audit.ts';
 import type { CheckedBooks, CheckedHistory, Checker } from './checker.ts';
 import { copies } from './copies.ts';
-import { erasedEverywhere } from './erased.ts';
+import { archivedEverywhere, erasedEverywhere } from './erased.ts';
 import { found } from './found.ts';
 import { nothingLost, onlyBehind } from './horizons.ts';
 import { kept } from './kept.ts';
@@ -68,6 +68,7 @@ export const CHECKERS: readonly Checker[] = [
   sweepsEnd,
   notesKept,
   erasedEverywhere,
+  archivedEverywhere,
   onlyBehind,
   nothingLost,
 ];

@@ -19,6 +19,8 @@ class Host {
   readonly run: LogRun;
   readonly state = {
     erasedIndex: ERASURE_INDEX,
+    archivedIndex: 0,
+    scrubs: 0,
     hasBuild: false,
     isRead: false,
     match: ENTRIES,
@@ -57,12 +59,18 @@ class Host {
       get erasedIndex() {
         return state.erasedIndex;
       },
+      get archivedIndex() {
+        return state.archivedIndex;
+      },
       get hasBuild() {
         return state.hasBuild;
       },
       index: () => ENTRIES,
       sync: (done) => done(null, ENTRIES),
-      scrub: (done) => done(null, !state.isRead),
+      scrub: (done) => {
+        state.scrubs += 1;
+        done(null, !state.isRead);
+      },
     } satisfies Partial<Books> as unknown as Books;
     const status = () => ({ peers: [{ recentlyActive: true, match: state.match }] });
     const group = { raft: { role: 'leader', status }, membershipAt: () => votersOnly([1, 2, 3]) };
@@ -92,10 +100,16 @@ class Host {
   }
 }
 
-test.each(['crash', 'kill'] as const)('the text leaves the log, whenever a %s comes', (how) => {
+test.each([
+  ['erased', 'crash'],
+  ['erased', 'kill'],
+  ['archived', 'kill'],
+] as const)('an %s text leaves the log, whenever a %s comes', (why, how) => {
   for (let ms = 3_000; ms < 14_000; ms += TICK_MS) {
     const host = new Host(ms);
     const { run } = host;
+    if (why === 'archived')
+      Object.assign(host.state, { erasedIndex: 0, archivedIndex: ERASURE_INDEX });
     host.pass(ms);
     run.forget();
     run.disk[how](run.random);
@@ -143,6 +157,15 @@ test('the log is purged once a round at most, and not again after a start', () =
   host.start();
   host.pass(10_000);
   expect([host.erasures.pending, host.run.disk.list()]).toEqual([0, later]);
+});
+
+test('the books are scrubbed after archiving, though a later erasure is done', () => {
+  const host = new Host(1);
+  host.pass(ERASURE_ROUND_MS);
+  Object.assign(host.state, { archivedIndex: 5, scrubs: 0 });
+  expect(host.erasures.pending).toBe(1);
+  host.pass(ERASURE_ROUND_MS);
+  expect([host.erasures.pending, host.state.scrubs]).toEqual([0, 1]);
 });
 
 test('the entries of a deleted replica are purged', () => {

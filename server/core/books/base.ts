@@ -4,8 +4,9 @@
  * the count and sum of all that is kept. Every replica computes the same base for a horizon.
  */
 import { crc32 } from 'node:zlib';
-import type { BasePart } from '../../../ledger/audit/base.ts';
+import { type BasePart, contentOf, imageOf, type StoredBase } from '../../../ledger/audit/base.ts';
 import { HORIZON_WORDS, Horizon } from '../../../ledger/horizon.ts';
+import { SealWord } from '../../../ledger/layout.ts';
 import { NOTE_BODY_WORDS, noteEnd } from '../../../ledger/note.ts';
 import { readSafeU64, readU64, writeSafeU64, writeU64 } from '../../../ledger/words.ts';
 import { concat } from '../words.ts';
@@ -26,7 +27,10 @@ const COUNTS = [
 /** The counts are those that the books had at the horizon's seal. */
 export interface BooksBase extends Readonly<Record<(typeof COUNTS)[number], number>> {
   readonly horizon: Horizon;
-  /** Notes are kept from this timestamp on, because their transfers were on the way at the seal. */
+  /**
+   * A horizon without the rule REMOTE_NOTES keeps all notes from this timestamp on, because some of
+   * their transfers were on the way at the seal.
+   */
   readonly notesFrom: bigint;
 }
 
@@ -47,6 +51,11 @@ export function decodeBase(words: Uint32Array): BooksBase {
   const counts = COUNTS.map((name, i) => [name, readSafeU64(words, countAt(i))]);
   const notesFrom = readU64(words, HORIZON_WORDS);
   return { ...Object.fromEntries(counts), horizon: new Horizon(words), notesFrom };
+}
+
+/** No later entry of the unit's log has booked anything that lies behind the base. */
+export function sealIndexOf(stored: StoredBase): number {
+  return readSafeU64(contentOf(stored, imageOf(stored)), SealWord.index);
 }
 
 function countAt(i: number): number {

@@ -111,8 +111,10 @@ export interface Books {
   erasuresAfter(sequence: number, limit: number): Uint32Array[];
   /** No later entry in the books has an erasure that a user asked for. It is 0 if none has. */
   readonly erasedIndex: number;
+  /** The books have deleted what is archived of the entries up to this index. It is 0 at first. */
+  readonly archivedIndex: number;
   /**
-   * Removes from the files of the books in force what committed erasures have overwritten, later.
+   * Removes from the files of the books in force what was overwritten or deleted, later.
    * `isDone` is false if a reader still needs the former state; the caller then tries again.
    */
   scrub(done: (error: Error | null, isDone: boolean) => void): void;

@@ -1,3 +1,4 @@
+import type { Books } from '../books/books.ts';
 import { ERASURE_ROUND_MS, ERASURE_STEP_MS, ERASURE_WAIT_MS } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
@@ -17,8 +18,11 @@ export interface ErasureTimes {
 
 const TIMES = { roundMs: ERASURE_ROUND_MS, waitMs: ERASURE_WAIT_MS, stepMs: ERASURE_STEP_MS };
 
-/** The texts that were erased up to this index of a unit's log are being removed. */
-interface Task {
+type Indexes = Pick<Books, 'erasedIndex' | 'archivedIndex'>;
+
+/** The texts that were erased or archived up to these indexes of a unit's log are being removed. */
+interface Task extends Indexes {
+  /** The greater of the two. */
   readonly index: number;
   books: 'waiting' | 'scrubbing' | 'scrubbed';
 }
@@ -27,7 +31,8 @@ interface Task {
  * Removes erased notes from this server's files. A fold has overwritten them in the books by then.
  * They remain in what the books keep of former states, in new books that are being copied, and in
  * the log entries that brought them. So the books are scrubbed, the unit's log is compacted past the
- * erasure, and the segments with those entries are purged.
+ * erasure, and the segments with those entries are purged. Archived notes go the same way, once the
+ * books have deleted them.
  *
  * A replica that was deleted here learns of no later erasure, so its entries are purged at once.
  *
@@ -39,8 +44,8 @@ export class Erasures {
   readonly #log: Log;
   readonly #env: Pick<Environment, 'log' | 'fatal'>;
   readonly #times: ErasureTimes;
-  /** Each replica's erasures are done up to this index. */
-  readonly #done = new WeakMap<ErasingUnit, number>();
+  /** Each replica's erasures are done up to these indexes. */
+  readonly #done = new WeakMap<ErasingUnit, Indexes>();
   readonly #tasks = new WeakMap<ErasingUnit, Task>();
   #stepDueMs = 0;
   /** This is null while nothing waits for a round. */
@@ -63,7 +68,7 @@ export class Erasures {
     this.#env = env;
   }
 
-  /** Counts the units of which a file here may still have an erased note, deleted replicas as one. */
+  /** Counts the units of which a file here may still have an erased or deleted note, deleted replicas as one. */
   get pending(): number {
     const units = this.#units.filter((unit) => unit.hasUnfoldedErasure || this.#isBehind(unit));
     return units.length + Number(!this.#log.isPurged(this.#log.emptiedIn));
@@ -93,7 +98,8 @@ export class Erasures {
   }
 
   #isBehind(unit: ErasingUnit): boolean {
-    return unit.books.erasedIndex > (this.#done.get(unit) ?? 0);
+    const { erasedIndex = 0, archivedIndex = 0 } = this.#done.get(unit) ?? {};
+    return unit.books.erasedIndex > erasedIndex || unit.books.archivedIndex > archivedIndex;
   }
 
   #beginRoundIfDue(nowMs: number): void {
@@ -108,8 +114,9 @@ export class Erasures {
     this.#purgeDueMs = nowMs + 2 * waitMs;
     this.#emptiedIn = emptiedIn;
     for (const unit of waiting) {
-      const index = unit.books.erasedIndex;
-      this.#tasks.set(unit, { index, books: 'waiting' });
+      const { erasedIndex, archivedIndex } = unit.books;
+      const index = Math.max(erasedIndex, archivedIndex);
+      this.#tasks.set(unit, { erasedIndex, archivedIndex, index, books: 'waiting' });
       unit.compactThrough(index);
     }
   }
@@ -122,11 +129,11 @@ export class Erasures {
     });
   }
 
-  #finish(unit: ErasingUnit, { index }: Task): void {
+  #finish(unit: ErasingUnit, task: Task): void {
     this.#tasks.delete(unit);
-    this.#done.set(unit, index);
+    this.#done.set(unit, task);
     this.#env.log('info', `unit ${unit.unit}: no file of this server has an erased note`, {
-      index,
+      index: task.index,
     });
   }
 }

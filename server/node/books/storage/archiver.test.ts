@@ -28,10 +28,15 @@ test('work ends when the books are closed, and goes on when they are open again'
   first.close();
   await Promise.all([work, first.closed]);
   const second = open();
-  expect(second.isArchiving).toBe(true);
+  expect(second).toMatchObject({ isArchiving: true, archivedIndex: 0 });
   await archive(second, SALT_KEY);
-  expect(second.isArchiving).toBe(false);
+  // The seal is in the entry before that of the horizon.
+  const done = { isArchiving: false, archivedIndex: second.index() - 1 };
+  expect(second).toMatchObject(done);
   expect(verifyBooks(second.file, () => {})).toMatchObject({ rows: 0, difference: null });
+  second.close();
+  await second.closed;
+  expect(open()).toMatchObject(done);
 });
 
 test('a server without the audit secret says why it deletes nothing', async () => {

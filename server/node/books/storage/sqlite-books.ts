@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import type { BooksImage, Fold } from '../../../../ledger/fold.ts';
 import { Horizon } from '../../../../ledger/horizon.ts';
 import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
+import { sealIndexOf } from '../../../core/books/base.ts';
 import type {
   AccountTransfersQuery,
   Books,
@@ -50,6 +51,7 @@ export class SqliteBooks implements Books {
   isArchiving: boolean;
   /** The epoch of the horizon that the file has, or 0. */
   horizonEpoch = 0;
+  archivedIndex = 0;
   readonly #clusterId: string;
   #reader: BooksReader;
   readonly #storage: UnitStorage;
@@ -161,9 +163,11 @@ export class SqliteBooks implements Books {
   }
 
   #hasArchived(): boolean {
-    const { horizon } = this.#reader.archive;
+    const { archive } = this.#reader;
+    const { horizon, base, isPruned } = archive;
     this.horizonEpoch = horizon === undefined ? 0 : new Horizon(horizon).epoch;
-    return this.lacksBase || !this.#reader.archive.isPruned;
+    if (base !== null && isPruned) this.archivedIndex = sealIndexOf(archive.stored(base));
+    return this.lacksBase || !isPruned;
   }
 
   index(): number {
