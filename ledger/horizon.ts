@@ -4,7 +4,7 @@
  * deletes at its own pace, and apply and reads treat a row as gone even while it is still there.
  *
  * Two kinds of rows stay: those that a rule names, and pending transfers that were unresolved at the
- * seal.
+ * seal. Their notes stay with them (server/core/books/retention.ts).
  *
  * No id may book twice. Most ids begin with their time, and those from before the horizon are
  * retired: they leave the index, and no transfer may have one any more. That depends on the id alone.
@@ -25,6 +25,22 @@ export interface KeepRule {
   readonly codeTo: number;
   /** Only later rows are kept. A rule that a later horizon adds has the time of the one before. */
   readonly since: bigint;
+}
+
+/**
+ * A chain's notes are stored in the unit where it begins, also those of members that have no account
+ * there. That unit can't tell whether the rows of such remote notes stay. With this rule, which matches
+ * no row, it keeps them all. It needs RuleVersion.keptNotes.
+ */
+export const REMOTE_NOTES: Omit<KeepRule, 'since'> = {
+  accountFrom: 1,
+  accountTo: 0,
+  codeFrom: 0,
+  codeTo: 0,
+};
+
+export function isRemoteNotesRule({ accountFrom, accountTo }: Omit<KeepRule, 'since'>): boolean {
+  return accountFrom === REMOTE_NOTES.accountFrom && accountTo === REMOTE_NOTES.accountTo;
 }
 
 export interface HorizonFields {
@@ -135,6 +151,11 @@ export class Horizon implements HorizonFields {
       this.keepsFor(rows, at, TransferWord.debitAccountId) ||
       this.keepsFor(rows, at, TransferWord.creditAccountId)
     );
+  }
+
+  /** A note with this timestamp stays if its unit has no row of its transfer. */
+  keepsRemoteNote(timestamp: bigint): boolean {
+    return this.rules.some((rule) => isRemoteNotesRule(rule) && timestamp > rule.since);
   }
 
   /** Apply and reads must treat the TRANSFER row as gone. `state` is that of its transfer now. */

@@ -175,8 +175,13 @@ export const RuleVersion = {
   blocks: 23,
   /** Old rows may be archived (horizon.ts). The books go over to format 16. */
   horizon: 24,
+  /**
+   * Money moves as before. A horizon may keep remote notes (horizon.ts), and units search the notes
+   * behind it for erasures. Units adopt these rules only once every server of the cluster knows them.
+   */
+  keptNotes: 25,
   /** This release can apply no newer rules. */
-  last: 24,
+  last: 25,
 } as const;
 
 /**

@@ -27,6 +27,7 @@ import {
   writeOff,
 } from '../bank/index.ts';
 import { ArchivedError, formatId, id } from '../client/index.ts';
+import { isRemoteNotesRule } from '../ledger/horizon.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
@@ -129,6 +130,7 @@ async function answersToChanged(base: ClusterHorizon): Promise<Record<string, st
     nothing: {},
     'no rules': { rules: [] },
     'a rule less': { rules: rules.slice(1) },
+    'no rule for notes': { rules: rules.filter((rule) => !isRemoteNotesRule(rule)) },
     'a narrower rule': { rules: rules.with(0, { ...rules[0]!, codeTo: 7 }) },
     'a rule that begins late': { rules: rules.with(0, { ...rules[0]!, since: '1' }) },
     'a rule of the future': { rules: [...rules, { ...rules[0]!, since: `${time + 1n}` }] },
@@ -179,6 +181,7 @@ it("refuses a horizon that is not that of the seal, or does not keep the bank's 
     nothing: 'accepted',
     'no rules': differs("history of the bank's loans"),
     'a rule less': differs("history of the bank's loans"),
+    'no rule for notes': differs('the notes of all transfers'),
     'a narrower rule': differs("history of the bank's loans"),
     'a rule that begins late': differs("history of the bank's loans"),
     'a rule of the future': differs('begins after its time'),

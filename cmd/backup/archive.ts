@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import type { EvenkeelClient, Topology } from '../../client/index.ts';
+import { RuleVersion } from '../../ledger/layout.ts';
 import { timeText } from '../../server/core/registry/horizon.ts';
 import { baseToArchive } from '../../tools/backup/bases/to-archive.ts';
 import { verifyToArchive } from '../../tools/backup/bases/verify.ts';
@@ -100,12 +101,13 @@ function codeOf({ baseHash }: { readonly baseHash: string }): string {
   return baseHash.slice(0, 12);
 }
 
-function archiveOf({ archive, serverId }: Topology): NonNullable<Topology['archive']> {
-  if (archive?.hasAuditLog) return archive;
-  const [code, why] =
-    archive === undefined
-      ? ['release_too_old', "is of an older release, which can't archive; upgrade it first"]
-      : ['audit_off', 'has no audit log, and so no backup; set audit.secretFile on all servers'];
+/** A server of release 0.3.0 would accept the base, overlook one of its rules, and lose notes. */
+function archiveOf({ archive, serverId, ruleVersion }: Topology): NonNullable<Topology['archive']> {
+  const isOld = ruleVersion < RuleVersion.keptNotes;
+  if (archive?.hasAuditLog && !isOld) return archive;
+  const [code, why] = isOld
+    ? ['release_too_old', 'is of an older release; upgrade all servers first']
+    : ['audit_off', 'has no audit log, and so no backup; set audit.secretFile on all servers'];
   throw new FailedError(`server ${serverId} ${why}`, { code });
 }
 

@@ -9,9 +9,9 @@ import { type ConnectionFlags, withClient, withConnection } from '../cluster/con
 const TEXTS: Readonly<Record<EraseNoteResult['status'], string>> = {
   erased: 'note erased',
   already_erased: 'note was erased before',
-  no_note: 'has no note of its own',
+  no_note: 'has no note',
   not_found: 'not found',
-  archived: 'archived: servers no longer give its note, and only the backup has it',
+  archived: 'archived: the servers keep no note of it, but the backup may',
 };
 
 export function register(program: Command): void {

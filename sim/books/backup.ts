@@ -5,7 +5,7 @@ import { AUDIT_RECORD_WORDS, AuditRecordWord } from '../../ledger/audit-layout.t
 import { type BlockWithNotes, voidsIn } from '../../ledger/backup/block.ts';
 import { contentsOf, Erasures, notesOf } from '../../ledger/backup/notes.ts';
 import { Rebuild } from '../../ledger/backup/rebuild.ts';
-import { CODE_MAX, Horizon, type HorizonFields } from '../../ledger/horizon.ts';
+import { CODE_MAX, Horizon, type HorizonFields, REMOTE_NOTES } from '../../ledger/horizon.ts';
 import type { BooksChunk, BooksState } from '../../server/core/books/copy.ts';
 import type { ClusterHorizon } from '../../server/core/registry/horizon.ts';
 import type { Archive } from '../plan/faults.ts';
@@ -144,7 +144,7 @@ export class SimulatedBackup {
     };
     const common: Omit<HorizonFields, 'row' | 'root'> = {
       ...{ epoch, time, idsFromMs, idsToMs: Math.max(floorMs, former?.idsToMs ?? idsFromMs) },
-      rules: [...(former?.rules ?? []), ...(rule ? [rule] : [])],
+      rules: [...(former?.rules ?? [{ ...REMOTE_NOTES, since }]), ...(rule ? [rule] : [])],
     };
     const parts = this.#units.map(({ log }) =>
       Horizon.of({ ...common, row: log.cursor.row, root: log.root() }),

@@ -4,10 +4,14 @@ import { Horizon } from '../../ledger/horizon.ts';
 import { PendingState, SubBatchKind, TransferRowWord } from '../../ledger/layout.ts';
 import { hasOwnId } from '../../ledger/leg.ts';
 import { unpackTransfer } from '../../ledger/model/unpack.ts';
+import { NoteWord, noteEnd } from '../../ledger/note.ts';
 import { TransferStatus } from '../../ledger/status.ts';
-import { asWords } from '../../server/core/words.ts';
+import { toBigInt } from '../../ledger/u128.ts';
+import { NOTE_KEY_WORDS } from '../../server/core/books/notes.ts';
+import { asWords, u64At } from '../../server/core/words.ts';
 import { ALL_ROWS, type BooksTables } from '../books/tables.ts';
 import { RequestKind } from '../load/requests.ts';
+import type { World } from '../world/world.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import { judgementOf } from './judge.ts';
 import { rowTimestampOf } from './rows.ts';
@@ -144,7 +148,9 @@ export const nothingLost: Checker = {
         const { base } = tables.archive;
         const isOfBackup = restored.some(({ archive }) => isDeepStrictEqual(archive.base, base));
         const problem =
-          isOfBackup || base === null ? differenceOf(tables, whole) : 'the backup has no such base';
+          isOfBackup || base === null
+            ? (differenceOf(tables, whole) ?? lostNote(world, tables, whole))
+            : 'the backup has no such base';
         if (problem !== null) wrong.push(`unit ${unit}, ${name}: ${problem}`);
         made += 1;
       }
@@ -152,6 +158,30 @@ export const nothingLost: Checker = {
     return resultOf(this.name, made, wrong);
   },
 };
+
+/** A row that stays in any unit keeps its note. Other notes go if their own unit had a row. */
+function lostNote(world: World, tables: BooksTables, whole: BooksTables): string | null {
+  const { base } = tables.archive;
+  if (base === null) return null;
+  const parts = world.backup.horizons.find(([part]) => part!.epoch === base.horizon.epoch)!;
+  const notes = whole.notes.between(0, base.eventCount, Infinity);
+  for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+    const key = notes.subarray(at, at + NOTE_KEY_WORDS);
+    const rowIn = (books: BooksTables) =>
+      books.lookUp(key.subarray(0, 4)).find((row) => row instanceof Uint32Array);
+    const isOfNote = (row: Uint32Array | undefined): row is Uint32Array =>
+      row !== undefined && unpackTransfer(row, 0).timestamp === u64At(key, NoteWord.timestamp);
+    const isNeeded = parts.some((part, i) => {
+      const row = rowIn(world.backup.whole(i + 1)!);
+      return isOfNote(row) && !mayGo(part, row);
+    });
+    const [isThere, id] = [tables.notes.at(key)[0] !== null, idText(toBigInt(key, 0))];
+    if (isNeeded && !isThere) return `the note of ${id} is lost`;
+    if (isThere && isOfNote(rowIn(whole)) && !isOfNote(rowIn(tables)))
+      return `the note of ${id} is not deleted`;
+  }
+  return null;
+}
 
 function differenceOf(tables: BooksTables, whole: BooksTables): string | null {
   const { horizon = null, eventCount = 0 } = tables.archive.base ?? {};

@@ -41,15 +41,20 @@ export class Retention {
     return resolved === 0n || resolved > this.base.horizon.row;
   }
 
-  /** A note stays with the row of its transfer, if this unit has that. */
+  /**
+   * A note stays with the row of its transfer. Notes are deleted before rows, so a note without a row
+   * is remote, or its transfer is on the way or was refused.
+   */
   hasNote(notes: Uint32Array, at: number): boolean {
     const timestamp = u64At(notes, at + NoteWord.timestamp);
-    const { eventCount, notesFrom } = this.base;
-    if (sequenceOfNote(notes, at) > eventCount || timestamp >= notesFrom) return true;
+    const { horizon, eventCount, notesFrom } = this.base;
+    if (sequenceOfNote(notes, at) > eventCount) return true;
+    const keepsRemote = horizon.keepsRemoteNote(timestamp);
+    if (!keepsRemote && timestamp >= notesFrom) return true;
     const [row] = this.#rows.lookUp(notes.subarray(at + NoteWord.id, at + NoteWord.id + 4));
     if (!(row instanceof Uint32Array) || u64At(row, TransferWord.timestamp) !== timestamp) {
-      return false;
+      return keepsRemote;
     }
-    return this.base.horizon.covers(row, 0) && this.hasRow(row, 0);
+    return (keepsRemote || horizon.covers(row, 0)) && this.hasRow(row, 0);
   }
 }

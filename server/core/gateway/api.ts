@@ -142,7 +142,7 @@ export const ErasureStatus = {
 } as const;
 
 export interface ErasureRequest {
-  /** Each id has four words. */
+  /** Each id has four words. There are at most ERASED_IDS_MAX. */
   readonly ids: Uint32Array;
   /** Transfers of other ledgers count as not found. */
   readonly isAllowed: (ledger: number) => boolean;

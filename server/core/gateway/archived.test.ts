@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { horizonSubBatch, sealSubBatch } from '../../../ledger/entry-builder.ts';
-import { Horizon } from '../../../ledger/horizon.ts';
-import { RECORD_WORDS, TransferFlag } from '../../../ledger/layout.ts';
+import { Horizon, type KeepRule, REMOTE_NOTES } from '../../../ledger/horizon.ts';
+import { RECORD_WORDS, RuleVersion, TransferFlag } from '../../../ledger/layout.ts';
+import { isErased } from '../../../ledger/note.ts';
 import { CREATED, TransferStatus as S } from '../../../ledger/status.ts';
 import { packNote } from '../../../ledger/testing/notes.ts';
 import {
@@ -17,12 +18,14 @@ import { rightsOf } from '../access/rights.ts';
 import { ArchivedError } from '../reads/archived.ts';
 import { ConsistentReads, ConsistentStep, HeadWord, headOf } from '../reads/consistent-reads.ts';
 import { isArchived } from '../reads/notes.ts';
+import { OLD_NOTES_PAGE } from '../reads/old-notes.ts';
 import type { AccountTransfersRequest } from '../reads/query.ts';
 import { concat } from '../words.ts';
-import { ErasureStatus, type GatewayDone, type LedgerGateway } from './api.ts';
+import { type ErasureDone, ErasureStatus, type GatewayDone, type LedgerGateway } from './api.ts';
 import { AgreedTransferLookup } from './lookups.ts';
 import { NoteErasure } from './note-erasure.ts';
 import { readNotes } from './note-lookup.ts';
+import { NoteRules } from './note-rules.ts';
 import { ScopedGateway } from './scoped-gateway.ts';
 import { BareCluster } from './testing/bare-cluster.ts';
 
@@ -55,10 +58,10 @@ function newCluster(seed: number) {
     cluster.runUntil(() => result !== undefined, 5_000);
     return result!;
   };
-  const archive = (units: readonly number[] = UNITS) => {
+  const archive = (units: readonly number[] = UNITS, rules: readonly KeepRule[] = []) => {
     cluster.settle();
     for (const unit of units) cluster.of(unit).commit(sealSubBatch(1));
-    const rest = { epoch: 1, time: cluster.nowNs, root: new Uint8Array(32), rules: [] };
+    const rest = { epoch: 1, time: cluster.nowNs, root: new Uint8Array(32), rules };
     for (const unit of units) {
       const row = cluster.of(unit).plain.lastRowTimestamp;
       const horizon = Horizon.of({ ...rest, row, idsFromMs: 1, idsToMs: 9 });
@@ -72,7 +75,28 @@ function newCluster(seed: number) {
       (done) =>
         new AgreedTransferLookup(cluster.context, concat(ids.map(idWords)), ids.length, done),
     );
-  return { cluster, wait, archive, send, lookUp };
+  const sendNoted = (...events: Partial<TransferFields>[]) => {
+    const transfers = events.map((one) => transferOf({ ...one, flags: (one.flags ?? 0) | noted }));
+    const notes = events.map(() => packNote(Uint8Array.of(1)));
+    return cluster.finish(cluster.sendNoted(transfers, notes))[0]!.status;
+  };
+  const noteOf = (id: bigint) => {
+    const note = wait<[unknown, readonly (Uint32Array | null)[]]>((done) =>
+      readNotes(cluster.context, [lookUp(id)[1]], done),
+    )[1][0]!;
+    return isArchived(note) ? 'archived' : isErased(note, 0) ? 'erased' : 'text';
+  };
+  /** Gives the status, or the code of the error. Server 3 is of an older release if `older` says so. */
+  const erase = (id: bigint, { isAllowed = true, isDryRun = false, older = false } = {}) => {
+    const releases = { doAllKnow: () => !older, serverBefore: () => 3 };
+    const rules = new NoteRules(cluster.context, releases, RuleVersion.keptNotes);
+    const request = { ids: idWords(id), isAllowed: () => isAllowed, isDryRun };
+    const [error, results] = wait<Parameters<ErasureDone>>(
+      (done) => new NoteErasure(cluster.context, rules, request, done),
+    );
+    return error?.code ?? results[0]!.status;
+  };
+  return { cluster, archive, send, sendNoted, lookUp, noteOf, erase };
 }
 
 it.each([1n, TIMED + 1n])('answers posts without accounts of old holds from id %i on', (hold) => {
@@ -106,24 +130,36 @@ it('gives the credit side of a transfer whose debit side alone is archived', () 
   expect(lookUp(1n, 3n)[0]).toBeNull();
 });
 
-it('says that the note of a hold is archived once it is posted, and does not erase it', () => {
-  const { cluster, wait, archive, send, lookUp } = newCluster(2);
-  const hold = transferOf({ ...HOLD, id: 1n, flags: pending | noted });
-  const repeat = () => cluster.finish(cluster.sendNoted([hold], [packNote(Uint8Array.of(1))]));
-  const noteOf = (id: bigint) =>
-    wait<[unknown, readonly (Uint32Array | null)[]]>((done) =>
-      readNotes(cluster.context, [lookUp(id)[1]], done),
-    )[1][0]!;
+it('says that the note of a hold is archived once it is posted, and still erases it', () => {
+  const { archive, send, sendNoted, noteOf, erase } = newCluster(2);
+  const others = Array.from({ length: OLD_NOTES_PAGE + 1 }, (_, i) => BigInt(100 + i));
+  sendNoted(...others.map((id) => ({ id, debit: B, credit: C })));
+  const repeat = () => sendNoted({ ...HOLD, id: 1n });
   repeat();
   archive();
-  expect([repeat()[0]!.status, isArchived(noteOf(1n))]).toEqual([S.exists, false]);
+  expect([repeat(), noteOf(1n)]).toEqual([S.exists, 'text']);
   send(postOf(2n, 1n));
-  expect([repeat()[0]!.status, isArchived(noteOf(2n))]).toEqual([S.exists_archived, true]);
-  const request = { ids: idWords(1n), isAllowed: () => true, isDryRun: false };
-  expect(wait((done) => new NoteErasure(cluster.context, request, done))).toEqual([
-    null,
-    [{ status: ErasureStatus.archived, ledgers: [] }],
+  expect([repeat(), noteOf(2n)]).toEqual([S.exists_archived, 'archived']);
+  const { archived, erased, alreadyErased } = ErasureStatus;
+  expect(erase(1n, { older: true })).toBe('release_too_old');
+  expect([erase(1n, { isAllowed: false }), erase(1n, { isDryRun: true })]).toEqual([
+    archived,
+    erased,
   ]);
+  expect([erase(1n), erase(1n), erase(TIMED)]).toEqual([erased, alreadyErased, archived]);
+});
+
+it('gives and erases notes that lie in a unit without the rows of their transfers', () => {
+  const { archive, sendNoted, noteOf, erase } = newCluster(4);
+  sendNoted(
+    { id: 1n, debit: A, credit: B, flags: linked },
+    { ...HOLD, id: TIMED, flags: pending | linked },
+    { id: 3n, debit: B, credit: C },
+  );
+  archive(UNITS, [{ ...REMOTE_NOTES, since: 0n }]);
+  const { erased, archived } = ErasureStatus;
+  expect([noteOf(TIMED), erase(TIMED), noteOf(TIMED)]).toEqual(['text', erased, 'erased']);
+  expect([erase(3n), erase(3n)]).toEqual([erased, archived]);
 });
 
 it('begins a consistent read again that a horizon has overtaken', () => {

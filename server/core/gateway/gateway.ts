@@ -112,6 +112,7 @@ const NO_TOKEN = new Uint8Array(0);
 export class UnitGateway implements Gateway {
   readonly #ledgerCheck: LedgerCheck;
   readonly #noteRules: NoteRules;
+  readonly #keptNoteRules: NoteRules;
   readonly #randomWords: (count: number) => Uint32Array;
   readonly #context: GatewayContext;
   #delayed: Delayed[] = [];
@@ -158,7 +159,9 @@ export class UnitGateway implements Gateway {
       later: (dueMs, callback) => this.#delayed.push({ dueMs, callback }),
     };
     const serverBefore = (ruleVersion: number) => registry.serverBefore(ruleVersion);
-    this.#noteRules = new NoteRules(this.#context, { doAllKnow, serverBefore });
+    const releases = { doAllKnow, serverBefore };
+    this.#noteRules = new NoteRules(this.#context, releases);
+    this.#keptNoteRules = new NoteRules(this.#context, releases, RuleVersion.keptNotes);
   }
 
   get hasRoom(): boolean {
@@ -311,7 +314,7 @@ export class UnitGateway implements Gateway {
         results = all;
         finish(error, NO_WORDS);
       };
-      const begin = () => new NoteErasure(this.#context, request, end);
+      const begin = () => new NoteErasure(this.#context, this.#keptNoteRules, request, end);
       return this.#noteRules.beginIfAdopted('ids', 'notes', begin, (error) => end(error, []));
     };
     return this.#start(0, (error) => done(error, results), check);

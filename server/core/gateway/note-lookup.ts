@@ -6,7 +6,7 @@
  */
 import { Leg, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { isImported, legOf, resolves, startsAtCredit } from '../../../ledger/leg.ts';
-import { isErased, isNoted, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { isErased, isNoted, NOTE_HEAD_WORDS, NoteWord, noteEnd } from '../../../ledger/note.ts';
 import { creditHome, debitHome } from '../../../ledger/spread.ts';
 import { copy } from '../../../ledger/u128.ts';
 import { copyWords } from '../../../ledger/words.ts';
@@ -17,7 +17,8 @@ import { NOTE_KEYS_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
 import { ARCHIVED_LEG } from '../reads/look-ups.ts';
 import { archivedNote, hasKey, isArchived } from '../reads/notes.ts';
-import { concat } from '../words.ts';
+import { OLD_NOTES_HEADS_WORD, OldNotesWord } from '../reads/old-notes.ts';
+import { concat, putU64, u64At } from '../words.ts';
 import type { NotesDone, RequestHandle } from './api.ts';
 import type { ReadContext } from './context.ts';
 import { WaitingRead } from './waiting-read.ts';
@@ -73,6 +74,46 @@ export function readNotes(
     }
   });
   return waiting;
+}
+
+/**
+ * Gives the heads of the notes that units still store of these archived transfers, none of which is
+ * later than `through`. The time limit is that of each page.
+ */
+export function findOldNotes(
+  context: ReadContext,
+  ids: Uint32Array,
+  through: bigint,
+  done: Found,
+): RequestHandle {
+  const found: StoredNote[] = [];
+  const waiting = new Map<number, WaitingRead>();
+  const cancel = () => {
+    for (const one of waiting.values()) one.cancel();
+  };
+  const fail = (error: EvenkeelError) => {
+    cancel();
+    done(error, []);
+  };
+  const ask = (unit: number, after: bigint) => {
+    const query = concat([new Uint32Array(OldNotesWord.ids), ids]);
+    putU64(query, OldNotesWord.after, after);
+    putU64(query, OldNotesWord.through, through);
+    const page = waitForNotes(context, fail);
+    waiting.set(unit, page);
+    const answered = (_outcome: number, words: Uint32Array) => {
+      page.cancel();
+      waiting.delete(unit);
+      for (let at = OLD_NOTES_HEADS_WORD; at < words.length; at += NOTE_HEAD_WORDS)
+        found.push({ unit, note: words.slice(at, at + NOTE_HEAD_WORDS) });
+      const next = u64At(words, 0);
+      if (next !== 0n) ask(unit, next);
+      else if (waiting.size === 0) done(null, found);
+    };
+    page.keep(context.router.request(unit, RequestKind.oldNotes, query, answered));
+  };
+  for (const unit of context.units()) ask(unit, 0n);
+  return { cancel };
 }
 
 function waitForNotes(context: ReadContext, done: (error: EvenkeelError, none: []) => void) {

@@ -17,21 +17,23 @@ export interface Releases {
 const NO_WORDS = new Uint32Array(0);
 
 /**
- * Begins requests that need RuleVersion.notes only once all servers know those rules. A unit that has
- * not adopted them by then does so before it proposes such a request (unit/leader.ts).
+ * Begins requests that need RuleVersion.notes, or `keptNotes`, only once all servers know those rules. A
+ * unit that has not adopted the former by then does so before it proposes such a request (unit/leader.ts).
  */
 export class NoteRules {
   readonly #context: ReadContext;
   readonly #releases: Releases;
+  readonly #version: number;
   #areKnown = false;
 
-  constructor(context: ReadContext, releases: Releases) {
+  constructor(context: ReadContext, releases: Releases, version: number = RuleVersion.notes) {
+    this.#version = version;
     this.#context = context;
     this.#releases = releases;
   }
 
   get areKnown(): boolean {
-    this.#areKnown ||= this.#releases.doAllKnow(RuleVersion.notes);
+    this.#areKnown ||= this.#releases.doAllKnow(this.#version);
     return this.#areKnown;
   }
 
@@ -48,11 +50,11 @@ export class NoteRules {
     if (this.areKnown) return begin();
     const waiting = new WaitingRead(this.#context, () => 'the cluster version', refuse);
     const tooOld = (why: string) => {
-      const text = `release_too_old: ${field}: ${what} need cluster version ${RuleVersion.notes} on all servers, but ${why}`;
+      const text = `release_too_old: ${field}: ${what} need cluster version ${this.#version} on all servers, but ${why}`;
       waiting.cancel();
       refuse(new EvenkeelError('release_too_old', text, { nothingDone: true }));
     };
-    const older = this.#releases.serverBefore(RuleVersion.notes);
+    const older = this.#releases.serverBefore(this.#version);
     if (older !== undefined) {
       waiting.afterPause(() => tooOld(`server ${older} is of an older release; upgrade it first`));
       return waiting;
@@ -62,7 +64,7 @@ export class NoteRules {
     let [unanswered, begun]: [number, RequestHandle] = [units.length, waiting];
     const answered = (_outcome: number, [ruleVersion]: Uint32Array) => {
       unanswered -= 1;
-      if (ruleVersion! >= RuleVersion.notes) {
+      if (ruleVersion! >= this.#version) {
         this.#areKnown = true;
         waiting.cancel();
         try {

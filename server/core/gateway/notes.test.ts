@@ -91,9 +91,13 @@ function textsOf(cluster: BareCluster, rows: readonly Uint32Array[]): (string | 
 
 function erase(cluster: BareCluster, ids: readonly bigint[], how = {}): number[] {
   const request = { ids: concat(ids.map(idWords)), isAllowed: () => true, isDryRun: false, ...how };
+  const rules = new NoteRules(cluster.context, {
+    doAllKnow: () => true,
+    serverBefore: () => undefined,
+  });
   const [results] = awaited<[readonly ErasureResult[]]>(
     cluster,
-    (done) => new NoteErasure(cluster.context, request, done),
+    (done) => new NoteErasure(cluster.context, rules, request, done),
   );
   return results.map(({ status }) => status);
 }

@@ -4,7 +4,7 @@ import { NOTE_HEAD_WORDS, NoteForm, NoteWord, noteEnd, referenceOf } from '../..
 import { NOTE_KEY_WORDS, pageOfKeys, type ReferenceQuery } from '../books/notes.ts';
 import { sameId } from '../books/row.ts';
 import { concat, u64At } from '../words.ts';
-import { findUnarchived } from './look-ups.ts';
+import { findTransfers } from './look-ups.ts';
 import type { Source } from './source.ts';
 
 /** True if the note or key at `a` has the id and the timestamp of that at `b`. */
@@ -19,19 +19,31 @@ export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: nu
 
 /**
  * The packed notes found, in the order of the keys. Up to the horizon's time a note counts only as
- * long as this unit has the row of its transfer. Other such keys get the form `archived`.
+ * long as its row does, or if it is remote and kept. Other such keys get the form `archived`.
  */
 export function lookupNotes(source: Source, keys: Uint32Array): Uint32Array {
-  const horizon = source.machine.horizon?.time ?? -1n;
+  const { machine } = source;
+  const { horizon } = machine;
   const notes = notesAt(source, keys).map((note, i) => {
     const key = keys.subarray(i * NOTE_KEY_WORDS, (i + 1) * NOTE_KEY_WORDS);
     const timestamp = u64At(key, NoteWord.timestamp);
-    if (timestamp > horizon) return note;
-    const [row] = note === null ? [] : findUnarchived(source, key.subarray(0, 4));
-    const hasRow = row instanceof Uint32Array && u64At(row, TransferWord.timestamp) === timestamp;
-    return hasRow || row === 'open' ? note : archivedNote(key);
+    if (horizon === null || timestamp > horizon.time) return note;
+    if (note === null) return archivedNote(key);
+    const row = rowOf(source, note);
+    const counts =
+      row instanceof Uint32Array
+        ? !horizon.archives(row, 0, machine.pendingStateOf(row))
+        : row === 'open' || horizon.keepsRemoteNote(timestamp);
+    return counts ? note : archivedNote(key);
   });
   return concat(notes.filter((note) => note !== null));
+}
+
+/** Gives the row of a note's transfer if the unit has it, even if it is archived. */
+export function rowOf(source: Source, note: Uint32Array): Uint32Array | 'open' | null {
+  const [row] = findTransfers(source, note.subarray(NoteWord.id, NoteWord.id + 4));
+  if (!(row instanceof Uint32Array)) return row === 'open' ? row : null;
+  return u64At(row, TransferWord.timestamp) === u64At(note, NoteWord.timestamp) ? row : null;
 }
 
 export function archivedNote(key: ArrayLike<number> = []): Uint32Array {
@@ -45,7 +57,7 @@ export function isArchived(note: Uint32Array): boolean {
   return note[NoteWord.form] === NoteForm.archived;
 }
 
-function notesAt({ machine, books }: Source, keys: Uint32Array): (Uint32Array | null)[] {
+export function notesAt({ machine, books }: Source, keys: Uint32Array): (Uint32Array | null)[] {
   const found = books.notesAt(keys);
   applyNotes(machine.unfoldedNotes(), keys, found);
   return found;

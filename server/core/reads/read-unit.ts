@@ -29,6 +29,7 @@ import { accountBalance } from './account-balance.ts';
 import { accountTransfers } from './account-transfers.ts';
 import { locateTransfers, lookupAccounts, lookupTransfers } from './look-ups.ts';
 import { lookupNotes } from './notes.ts';
+import { scanOldNotes } from './old-notes.ts';
 import { queryAccounts } from './query-accounts.ts';
 import { queryTransfers } from './query-transfers.ts';
 import type { Source } from './source.ts';
@@ -52,6 +53,8 @@ export function readUnit(source: Source, kind: number, words: Uint32Array): Uint
       return queryAccounts(source, words);
     case RequestKind.notes:
       return lookupNotes(source, words);
+    case RequestKind.oldNotes:
+      return scanOldNotes(source, words);
     case RequestKind.rules:
       return Uint32Array.of(source.machine.ruleVersion);
     default:

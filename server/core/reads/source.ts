@@ -44,6 +44,7 @@ export type BooksReads = Pick<
   | 'balancesAt'
   | 'requestedAt'
   | 'notesAt'
+  | 'notesBetween'
   | 'notesWithReference'
   | 'erasuresAfter'
 >;

@@ -2,6 +2,7 @@ import {
   ACCOUNT_END_MAX,
   CODE_MAX,
   Horizon,
+  isRemoteNotesRule,
   KEEP_RULES_MAX,
   type KeepRule,
 } from '../../../ledger/horizon.ts';
@@ -47,6 +48,7 @@ export function covers(
 ): boolean {
   return rules.some(
     (rule) =>
+      isRemoteNotesRule(rule) === isRemoteNotesRule(wanted) &&
       rule.accountFrom <= wanted.accountFrom &&
       rule.accountTo >= wanted.accountTo &&
       rule.codeFrom <= wanted.codeFrom &&

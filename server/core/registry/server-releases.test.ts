@@ -1,7 +1,13 @@
 import { expect, it } from 'vitest';
+import { REMOTE_NOTES } from '../../../ledger/horizon.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { balanced, topologyOf } from '../placement/situation.fixture.ts';
-import { currencyReleaseRefusal, fewerKeepersRefusal, releaseRefusal } from './server-releases.ts';
+import {
+  currencyReleaseRefusal,
+  fewerKeepersRefusal,
+  releaseRefusal,
+  remoteNotesRefusal,
+} from './server-releases.ts';
 
 it.each([
   [undefined, RuleVersion.layout, false],
@@ -37,4 +43,15 @@ it.each([
   const ruleVersionOf = (server: number) => (server === 3 ? third : RuleVersion.horizon);
   const known = { ruleVersionOf, hasUnitGoneOver: () => true };
   expect(fewerKeepersRefusal(balanced(topologyOf(['hz1', 'hz2', 'sh1'])), known)?.code).toBe(code);
+});
+
+it.each([
+  [undefined, RuleVersion.keptNotes],
+  ['release_too_old', RuleVersion.horizon],
+  ['server_silent', 0],
+])('a horizon that keeps remote notes is refused as %s beside rules %i', (code, third) => {
+  const ruleVersionOf = (server: number) => (server === 3 ? third : RuleVersion.keptNotes);
+  const known = { ruleVersionOf, hasUnitGoneOver: () => false };
+  const horizon = { rules: [{ ...REMOTE_NOTES, since: '0' }] };
+  expect(remoteNotesRefusal(topologyOf(['hz1', 'hz2', 'sh1']), horizon, known)?.code).toBe(code);
 });

@@ -1,9 +1,11 @@
 import type { ServerId } from '../../../consensus/types.ts';
+import { isRemoteNotesRule } from '../../../ledger/horizon.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { type Grant, isFirstRole } from '../access/grant.ts';
 import { refusal } from '../placement/decision.ts';
 import type { LayoutChange, LayoutRefusal } from '../placement/request.ts';
 import type { Topology } from '../topology.ts';
+import type { ClusterHorizon } from './horizon.ts';
 
 export interface KnownReleases {
   /** The newest rules that a server can apply, this one included; 0 while it is silent. */
@@ -71,6 +73,20 @@ export function horizonReleaseRefusal(
 ): LayoutRefusal | null {
   const about = { field: 'horizon: ', lack: "which can't archive", isProved };
   return refusalBefore(RuleVersion.horizon, topology, known, about);
+}
+
+/** An older server would overlook the rule REMOTE_NOTES, and delete notes that the others keep. */
+export function remoteNotesRefusal(
+  topology: Topology,
+  { rules }: Pick<ClusterHorizon, 'rules'>,
+  known: KnownReleases,
+): LayoutRefusal | null {
+  if (!rules.some(isRemoteNotesRule)) return null;
+  return refusalBefore(RuleVersion.keptNotes, topology, known, {
+    field: 'horizon: ',
+    lack: 'which would delete notes that must stay',
+    isProved: known.hasUnitGoneOver(RuleVersion.keptNotes),
+  });
 }
 
 /**

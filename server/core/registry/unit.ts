@@ -68,6 +68,7 @@ import {
   type KnownReleases,
   newerRolesRefusal,
   releaseRefusal,
+  remoteNotesRefusal,
 } from './server-releases.ts';
 import { checkConfigured, LedgerOutcome, missingLedgers, type RegistryState } from './state.ts';
 
@@ -194,6 +195,7 @@ export class RegistryUnit {
       this.horizon !== null || this.feeds.length > 0 || topology.layout?.sharesEpochs === true;
     return (
       horizonReleaseRefusal(topology, isProved, this.#options) ??
+      (horizon && remoteNotesRefusal(topology, horizon, this.#options)) ??
       (horizon && horizonRefusal(horizon, this.horizon, topology.units))
     );
   }

@@ -237,7 +237,7 @@ export function openGateway(
 /**
  * True if the cluster's state proves that all servers know these rules. Up to RuleVersion.layout a
  * layout does, and so does one unit that has adopted them, for without a layout all servers replicate
- * all units. No unit adopts RuleVersion.serializable or RuleVersion.notes before all servers have said
+ * all units. No unit adopts the rules `serializable`, `notes` or `keptNotes` before all servers have said
  * that they know it.
  */
 export function isAdopted(

@@ -214,7 +214,7 @@ export class UnitLeader {
 
   /**
    * The newest rules that all servers of the unit's group can apply, or those in force if these are
-   * as new. RuleVersion.serializable and RuleVersion.notes change what units and gateways say to each
+   * as new. The rules `serializable`, `notes` and `keptNotes` change what units and gateways say to each
    * other, so they need all servers of the cluster.
    */
   #nextRules(): number {
@@ -225,7 +225,7 @@ export class UnitLeader {
     for (const server of [...voters, ...outgoing, ...learners]) {
       if (server !== self) common = Math.min(common, ruleVersionOf(server));
     }
-    for (const shared of [RuleVersion.serializable, RuleVersion.notes]) {
+    for (const shared of [RuleVersion.serializable, RuleVersion.notes, RuleVersion.keptNotes]) {
       const isKnown = this.#neededRules >= shared || this.#options.doAllKnow(shared);
       common = isKnown ? Math.max(common, shared) : Math.min(common, shared - 1);
     }

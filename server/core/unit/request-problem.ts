@@ -1,11 +1,12 @@
 import { subBatchProblem } from '../../../ledger/entry.ts';
 import { SubBatchKind, SubBatchWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { NOTE_KEY_WORDS } from '../books/notes.ts';
-import { NOTE_KEYS_MAX, READ_ROWS_MAX } from '../limits.ts';
+import { ERASED_IDS_MAX, NOTE_KEYS_MAX, READ_ROWS_MAX } from '../limits.ts';
 import { RequestKind, type RequestMessage } from '../peers/messages.ts';
 import { BALANCE_QUERY_WORDS } from '../reads/account-balance.ts';
 import { stepProblem } from '../reads/consistent-reads.ts';
 import { filterProblem } from '../reads/filter.ts';
+import { OldNotesWord } from '../reads/old-notes.ts';
 import { SEAL_QUERY_WORDS } from '../reads/seal.ts';
 import { asWords } from '../words.ts';
 import { crossingsQueryProblem } from './open-crossings.ts';
@@ -47,6 +48,10 @@ export function requestProblem(unit: number, { kind, body }: RequestMessage): st
       return bytes % KEY_BYTES === 0 && bytes <= NOTE_KEYS_MAX * KEY_BYTES
         ? null
         : 'no list of keys';
+    case RequestKind.oldNotes: {
+      const ids = (bytes - OldNotesWord.ids * WORD_BYTES) / ID_BYTES;
+      return Number.isInteger(ids) && ids >= 1 && ids <= ERASED_IDS_MAX ? null : 'no list of ids';
+    }
     case RequestKind.rules:
       return bytes === 0 ? null : 'rules are asked for with nothing';
     default:

@@ -3,6 +3,7 @@
 import { DAY_MS, parseDay } from '../../../bank/basics/dates.ts';
 import { KEPT_HISTORY } from '../../../bank/basics/kept.ts';
 import { endOfDate } from '../../../bank/institution/calendar.ts';
+import { REMOTE_NOTES } from '../../../ledger/horizon.ts';
 import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
@@ -42,6 +43,7 @@ function rulesProblem(
   const whole = rules.filter(({ since }) => BigInt(since) <= BigInt(former?.time ?? 0));
   if (!KEPT_HISTORY.every((rule) => covers(whole, rule)))
     return "does not keep the history of the bank's loans";
+  if (!covers(whole, REMOTE_NOTES)) return 'does not keep the notes of all transfers that stay';
   const isInForce = rules.every(({ since }) => BigInt(since) <= BigInt(time));
   return isInForce ? null : 'has a keep rule that begins after its time';
 }

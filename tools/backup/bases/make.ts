@@ -1,12 +1,16 @@
 import { kindAt } from '../../../ledger/audit/log.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../../../ledger/audit-layout.ts';
-import { KEEP_RULES_MAX, type KeepRule } from '../../../ledger/horizon.ts';
+import { KEEP_RULES_MAX, type KeepRule, REMOTE_NOTES } from '../../../ledger/horizon.ts';
 import { AccountWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { type BooksChunk, COPY_ROW_WORDS, CopyTable } from '../../../server/core/books/copy.ts';
 import { asciiText, encodeState } from '../../../server/core/catch-up/state-text.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
-import { type ClusterHorizon, horizonRefusal } from '../../../server/core/registry/horizon.ts';
+import {
+  type ClusterHorizon,
+  covers,
+  horizonRefusal,
+} from '../../../server/core/registry/horizon.ts';
 import { CopyReader } from '../../../server/node/books/copy/reader.ts';
 import {
   BASE_FORMAT,
@@ -107,9 +111,10 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
  */
 async function startOf(
   place: Place,
-  { before, from, rules: given, keepsIds }: BaseOptions,
+  { before, from, rules: asked, keepsIds }: BaseOptions,
 ): Promise<{ chain: Chain; cut: NamedCut; former?: ClusterHorizon | undefined; rules: Kept[] }> {
   const { newest, finished } = place;
+  const given = [...asked, REMOTE_NOTES];
   const adopted = (await Cut.read(place.filesOf(newest), newest)).about.registry.horizon;
   const after = adopted?.epoch ?? 0;
   const cut = lineTo(finished, newest).findLast((one) => one.epoch > after && isUpTo(one, before));
@@ -153,19 +158,6 @@ async function planOf(
   const idsFromMs = former?.idsFromMs ?? Math.max(0, (await firstAccountMs(chain, ms)) - DAY_MS);
   const idsToMs = Math.max(former?.idsToMs ?? idsFromMs, keepsIds ? 0 : ms - DAY_MS);
   return { epoch, time: horizonTimeOf(chain.last), idsFromMs, idsToMs, rules };
-}
-
-export function covers(
-  rules: readonly Kept[],
-  { accountFrom, accountTo, codeFrom, codeTo }: Kept,
-): boolean {
-  return rules.some(
-    (rule) =>
-      rule.accountFrom <= accountFrom &&
-      rule.accountTo >= accountTo &&
-      rule.codeFrom <= codeFrom &&
-      rule.codeTo >= codeTo,
-  );
 }
 
 /** Gives `latest` if there is no account. */

@@ -9,13 +9,13 @@ import {
 } from '../../../../ledger/note.ts';
 import { rowsOf } from '../../../../ledger/testing/memory-books.ts';
 import type { Books } from '../../books/books.ts';
-import { hasAskedErasure, NOTE_KEY_WORDS, pageOfKeys } from '../../books/notes.ts';
+import { hasAskedErasure, NOTE_KEY_WORDS, pageOfKeys, sequenceOfNote } from '../../books/notes.ts';
 import { concat, u64At } from '../../words.ts';
 
 /** Reads notes as books do that have got these folds. */
 export function notesIn(
   folds: readonly Fold[],
-): Pick<Books, 'notesAt' | 'notesWithReference' | 'erasuresAfter'> {
+): Pick<Books, 'notesAt' | 'notesBetween' | 'notesWithReference' | 'erasuresAfter'> {
   const keyOf = (words: Uint32Array) => words.subarray(0, NOTE_KEY_WORDS);
   const stored = () => {
     const byKey = new Map<string, Uint32Array>();
@@ -33,6 +33,12 @@ export function notesIn(
     notesAt: (keys) => {
       const byKey = stored();
       return [...rowsOf(keys, NOTE_KEY_WORDS)].map((key) => byKey.get(key.join()) ?? null);
+    },
+    notesBetween: (after, through, limit) => {
+      const isWithin = (note: Uint32Array) =>
+        sequenceOfNote(note, 0) > after && sequenceOfNote(note, 0) <= through;
+      const notes = [...stored().values()].filter((note) => note !== undefined && isWithin(note));
+      return concat(notes.slice(0, limit));
     },
     notesWithReference: (query) => {
       const found = [...stored().values()].filter((note) => {

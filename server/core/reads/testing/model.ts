@@ -358,6 +358,7 @@ export class ModelUnit implements Source {
     return {
       notesAt: () => [],
       notesWithReference: () => ({ keys: new Uint32Array(0), next: null }),
+      notesBetween: () => new Uint32Array(0),
       erasuresAfter: () => [],
       lookUp: (ids) =>
         Array.from({ length: ids.length / 4 }, (_, i) => {

@@ -45,6 +45,7 @@ function sourceOf({ machine, reader }: Replica): Source {
   const books = Object.assign(reader, {
     notesAt: notes.at.bind(notes),
     notesWithReference: notes.withReference.bind(notes),
+    notesBetween: notes.between.bind(notes),
     erasuresAfter: notes.erasuresAfter.bind(notes),
   });
   return { machine, books };

@@ -11,7 +11,7 @@ import {
   sealSubBatch,
   unitInitSubBatch,
 } from '../../../../ledger/entry-builder.ts';
-import { ACCOUNT_END_MAX, CODE_MAX, Horizon } from '../../../../ledger/horizon.ts';
+import { ACCOUNT_END_MAX, CODE_MAX, Horizon, REMOTE_NOTES } from '../../../../ledger/horizon.ts';
 import { AccountFlag, RESULT_WORDS, RuleVersion, TransferFlag } from '../../../../ledger/layout.ts';
 import { Machine } from '../../../../ledger/machine/machine.ts';
 import { packNote, withNotes } from '../../../../ledger/testing/notes.ts';
@@ -133,6 +133,8 @@ export class AgingUnit {
   );
   replicas: Replica[];
   rules: number;
+  /** The bases of release 0.3.0 lack that rule. */
+  keepsRemoteNotes = true;
   #accounts = 0;
   #ms = START_MS;
   readonly #random: Random;
@@ -174,8 +176,12 @@ export class AgingUnit {
     this.apply(createAccountsSubBatch(packAccounts(accounts), count));
   }
 
-  send(transfers: readonly TransferFields[]): number[] {
-    const subBatch = createTransfersSubBatch(packTransfers(transfers), transfers.length);
+  send(transfers: readonly TransferFields[], subBatchFlags = 0): number[] {
+    const subBatch = createTransfersSubBatch(
+      packTransfers(transfers),
+      transfers.length,
+      subBatchFlags,
+    );
     const texts = transfers.filter(({ flags }) => flags & noted).map(({ id }) => noteOf(id));
     return this.apply(
       texts.length === 0
@@ -220,6 +226,7 @@ export class AgingUnit {
           codeTo: KEPT.code,
           since: 0n,
         },
+        ...(this.keepsRemoteNotes ? [{ ...REMOTE_NOTES, since: 0n }] : []),
       ],
     });
   }

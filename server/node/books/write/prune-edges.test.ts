@@ -15,6 +15,7 @@ import {
 } from '../../../../ledger/layout.ts';
 import { slotOf } from '../../../../ledger/slot.ts';
 import { CREATED, InternalStatus, TransferStatus as S } from '../../../../ledger/status.ts';
+import { unpackNotes } from '../../../../ledger/testing/notes.ts';
 import {
   accountOf,
   idWords,
@@ -89,8 +90,35 @@ test('a chain that repeats a post for other units fails alike on all replicas', 
   expect(unit.apply(subBatch)[2]! & 0xff).toBe(S.exists_archived);
 });
 
-test('a late chain from another unit does not claim notes that are deleted', () => {
+test.each([
+  [true, [2n]],
+  [false, []],
+])('remote notes stay over horizons and snapshots by their rule (%s)', async (hasRule, kept) => {
   const { unit, replica } = amongOthers();
+  unit.keepsRemoteNotes = hasRule;
+  const chain = [
+    transferOf({ id: 1n, debit: 1n, credit: IN_2, flags: F.noted | F.linked }),
+    transferOf({ id: 2n, debit: IN_2, credit: IN_3, flags: F.noted | F.pending }),
+  ];
+  unit.send(chain, SubBatchFlag.overUnits);
+  const ends = [1, 2].map((sequenceLo) => ({ sequenceLo, sequenceHi: 0, status: CREATED }));
+  unit.apply(completeSubBatch(2, ends));
+  for (let window = 0; window < 2; window += 1) {
+    unit.adopt(unit.seal());
+    replica.makeBase();
+    replica.prune();
+  }
+  unit.whole.makeBase();
+  expect(replica.reader.archive.base).toEqual(unit.whole.reader.archive.base);
+  for (const { file, reader } of [replica, await replica.copy(null, null)]) {
+    expect(unpackNotes(reader.notes.between(0, 99, 99)).map(({ id }) => id)).toEqual(kept);
+    expect(verifyBooks(file, () => {}).difference).toBeNull();
+  }
+});
+
+test.each([true, false])('a late chain does not claim notes that are deleted (%s)', (hasRule) => {
+  const { unit, replica } = amongOthers();
+  unit.keepsRemoteNotes = hasRule;
   unit.send([transferOf({ id: 1n, debit: 1n, credit: 2n, flags: F.noted })]);
   const timestamp = unit.whole.machine.lastRowTimestamp - 9n;
   unit.adopt(unit.seal());
