@@ -10,6 +10,7 @@ import {
   Institution,
   Loan,
   type Order,
+  openInstalmentLoan,
   openInstitution,
   openLoan,
   parseCharter,
@@ -237,6 +238,72 @@ describe('a note', () => {
     expect(await notesOn(loan, 'current')).toMatchObject(
       Array(2).fill({ amount: 5_00n, note: { valueDay: '2024-01-01' } }),
     );
+  });
+
+  it.each([
+    ['a credit line', 0],
+    ['a numbered credit line', 1],
+    ['an instalment loan', 2],
+  ])('on %s is erased from all transfers by the id of its order', async (_, number) => {
+    const { institution, close } = await newBank();
+    const contract = { party: await client.partyIn(1), number, product: 1 };
+    const plan = { principal: 900_00n, count: 3, every: 2, step: 'days' } as const;
+    const { loan } = await (number === 2
+      ? openInstalmentLoan(institution, { ...contract, ...plan })
+      : openLoan(institution, { ...contract, margin: 0, dueDate: 6, limit: 1_000_00n }));
+    const noted = (amount: bigint, text: string) => order(amount, { paysIn: true, note: { text } });
+    const [drawn, paid, other] = [
+      noted(900_00n, 'draw'),
+      noted(50_00n, 'paid'),
+      noted(9n, 'other'),
+    ];
+    const [corrected, reversed] = [noted(7_00n, 'corrected'), noted(1n, 'reversed')];
+    await draw(loan, drawn);
+    await close(1);
+    for (const one of [paid, other]) await repay(loan, one);
+    await bookCorrection(loan, { ...corrected, kind: 'repayment', day: FIRST + 1 });
+    await reverseRepayment(loan, { ...reversed, repaymentId: paid.id });
+    const texts = async () => [
+      ...new Set((await notesOn(loan, 'current')).flatMap((row) => row.note!.text || [])),
+    ];
+    const erase = async (one: bigint) => (await client.eraseNotes([one]))[0]!.status;
+    const left = ['draw', 'paid', 'other', 'corrected', 'reversed'];
+    expect(await texts()).toEqual(left);
+    for (const [i, one] of [drawn, paid].entries()) {
+      expect([await erase(one.id), await erase(one.id)]).toEqual(['erased', 'already_erased']);
+      expect(await texts()).toEqual(left.slice(i + 1));
+    }
+    await client.eraseNotes([corrected.id, reversed.id]);
+    expect(await texts()).toEqual(['other']);
+    // A statement shows the ids of the members.
+    const copies = (await notesOn(loan, 'current')).filter((row) => row.note!.text === 'other');
+    expect([copies.length > 1, await erase(copies.at(-1)!.id)]).toEqual([true, 'erased']);
+    expect(await texts()).toEqual([]);
+  });
+
+  it('stays on a transfer that only names an order', async () => {
+    const loan = await (await newBank()).lend(1_000_00n);
+    const paid = order(5_00n, { paysIn: true, note });
+    await repay(loan, paid);
+    const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
+    const [first, second] = ['first', 'second'].map((text) => ({
+      ...loan.transfer(TransferCode.payment, cash, current, 1n),
+      ...{ userData128: paid.id, note: { text } },
+    }));
+    await client.createTransfers([first!, second!]);
+    const texts = async () =>
+      (await notesOn(loan, 'current')).flatMap((row) => row.note!.text || []);
+    await client.eraseNotes([first!.id]);
+    expect(await texts()).toEqual([note.text, note.text, 'second']);
+    await client.eraseNotes([paid.id]);
+    expect(await texts()).toEqual(['second']);
+  });
+
+  it('with a long printed IBAN is the same in a retry', async () => {
+    const loan = await (await newBank()).lend(1_00n);
+    const one = order(1n, { note: { partyAccount: 'MT84 MALT 0110 0001 2345 MTLC AST0 01S' } });
+    await draw(loan, one);
+    expect(await refusal(draw(loan, one))).toBe('done');
   });
 
   it('is refused with its field', async () => {

@@ -12,6 +12,7 @@ import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
+import { orderIdOf } from '../basics/order-members.ts';
 import { assertAmount, type Loan } from './loan.ts';
 
 // An order is one chain in the loan's unit. Its first transfer, the head, has the caller's id and
@@ -24,7 +25,10 @@ export type OrderNote = Omit<Note, 'valueDay' | 'erased' | 'archived'>;
 export interface Order {
   readonly id: bigint;
   readonly amount: bigint;
-  /** Each transfer of the order that moves money on the current account gets it, or else the first. */
+  /**
+   * Each transfer of the order that moves money on the current account gets it, or else the first.
+   * `eraseNotes` with the order's id erases all these copies.
+   */
   readonly note?: OrderNote | undefined;
 }
 
@@ -46,15 +50,6 @@ export interface BookedOrder {
 const ID_MAX = 2n ** 128n - 2n;
 /** No order has more rows on one account, with the refunds of the charges in its chain. */
 const ORDER_ROWS_MAX = 32;
-/** Transfers with these codes may have the id of their order in `userData128`. */
-const MEMBERS: readonly number[] = [
-  TransferCode.draw,
-  TransferCode.payment,
-  TransferCode.correction,
-  TransferCode.returned,
-  TransferCode.paidIn,
-  TransferCode.recovery,
-];
 const HEAD_FIELDS = [
   'debitAccountId',
   'creditAccountId',
@@ -163,9 +158,7 @@ export async function bookedBefore(
       const text = `id: the order ${formatId(id)} was booked, and its receipt is archived; don't send it again`;
       throw new BankError('archived', text);
     });
-  const transfers = rows.filter(
-    (row) => row.id === id || (row.userData128 === id && MEMBERS.includes(row.code)),
-  );
+  const transfers = rows.filter((row) => row.id === id || orderIdOf(row) === id);
   const noted = transfers.find(({ flags }) => (flags & TransferFlag.noted) !== 0);
   const isSame =
     noted === undefined || !hasContent(note)
@@ -180,7 +173,8 @@ function contentOf(note: OrderNote = {}): string[] {
   const pairs = Object.keys(metadata)
     .sort()
     .flatMap((key) => [key, metadata[key]!]);
-  return [reference, text, partyName, partyAccount, ...pairs];
+  // Servers store a long printed IBAN without its spaces.
+  return [reference, text, partyName, partyAccount.replace(/\p{Zs}/gu, ''), ...pairs];
 }
 
 function idUsed(id: bigint, how: string): BankError {

@@ -1,14 +1,18 @@
 import { closeSync, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { draw, repay } from '../../bank/index.ts';
 import { drawTransfer, loadCount, openLoad } from '../../bench/runner/load.ts';
+import { block, blockAccount, chain, id, liftOf } from '../../client/index.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
 import { Views } from '../../live/checks/views.ts';
 import type { LocalServer } from '../../live/cluster/local-server.ts';
 import { until } from '../../live/until.ts';
 import { verifyBooks } from '../../server/node/books/verify/verify.ts';
 import { CompressedSegment } from '../../server/node/files/compressed-segment.ts';
+import { newBank } from '../bank-setup.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
+import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 
 const BUDGET_MS = 180_000;
@@ -17,7 +21,7 @@ const [KILLED, AWAY] = [2, 3];
 const NOTES = 16;
 
 /** Lists the files that have the text, as they are or decompressed. */
-function filesWith(text: string, { folder }: LocalServer): string[] {
+function filesWith(text: string, { folder }: Pick<LocalServer, 'folder'>): string[] {
   const found: string[] = [];
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
@@ -37,12 +41,12 @@ function filesWith(text: string, { folder }: LocalServer): string[] {
   return found;
 }
 
-async function untilErased(server: LocalServer): Promise<void> {
+async function untilErased(server: LocalServer, text = 'Erika'): Promise<void> {
   await until(`no pending erasure on server ${server.plan.id}`, ERASED_MS_MAX, async () => {
     const answer = await fetch(`http://${server.plan.config.metricsListen}/metrics`);
     return /^evenkeel_erasures_pending 0$/m.test(await answer.text());
   });
-  expect(filesWith('Erika', server)).toEqual([]);
+  expect(filesWith(text, server)).toEqual([]);
 }
 
 test(
@@ -69,7 +73,7 @@ test(
     await views.untilLevel(ERASED_MS_MAX);
 
     cluster.kill(AWAY, 'SIGKILL', { hold: true });
-    const answers = await client.eraseNotes(erased.map(({ id }) => id));
+    const answers = await client.eraseNotes(erased.map((one) => one.id));
     expect(answers.map(({ status }) => status)).toEqual(erased.map(() => 'erased'));
     await until('the erasure in the books', ERASED_MS_MAX, async () => {
       const answer = await fetch(
@@ -79,8 +83,8 @@ test(
     });
     await cluster.restart(KILLED);
     // A read needs both servers, so the restarted one has applied the erasure again afterwards.
-    await client.lookupTransfers(erased.map(({ id }) => id));
-    for (const id of [1, KILLED]) await untilErased(cluster.server(id));
+    await client.lookupTransfers(erased.map((one) => one.id));
+    for (const server of [1, KILLED]) await untilErased(cluster.server(server));
     expect(filesWith('Erika', cluster.server(AWAY))).not.toEqual([]);
 
     await cluster.restart(AWAY);
@@ -97,6 +101,81 @@ test(
         expect(verifyBooks(file, () => {}).difference).toBe(null);
       }
     }
+  },
+  BUDGET_MS,
+);
+
+test(
+  'archiving removes the notes of the rows that go, and the others can still be erased',
+  async () => {
+    const root = tempFolder(onTestFinished);
+    const settings = { archive: { minimumDays: 0 } };
+    const cluster = await startCluster(onTestFinished, join(root, 'bank'), settings, {
+      metrics: true,
+    });
+    const client = connect(onTestFinished, cluster.addresses);
+    const evenkeel = async (...words: string[]) => {
+      const end = await run(onTestFinished, [...words, '--json']);
+      expect(end.code, end.stderr).toBe(0);
+      return JSON.parse(end.stdout);
+    };
+    const ledger = 7_001;
+    const bank = await newBank(client, ledger);
+    const [near, far] = [await bank.lend(100n, 1), await bank.lend(100n, 2)];
+    await bank.close(0);
+    await client.createAccounts([blockAccount(ledger)]);
+    const blocks = [near, far, far].map((loan, i) => {
+      const reason = i === 1 ? 'Order against Konrad' : 'Order against Erika';
+      return block({
+        id: id(),
+        accountId: loan.account('feesDue'),
+        ledger,
+        sides: 'debits',
+        reason,
+      });
+    });
+    const cash = bank.institution.own('cash');
+    const rent = {
+      ...near.transfer(99, cash, near.account('current'), 1n),
+      note: { text: 'Paula' },
+    };
+    const results = await client.createTransfers([...chain(blocks), rent]);
+    expect(results.filter(({ ok }) => !ok)).toEqual([]);
+    const order = { id: id(), amount: 5n, paysIn: true, note: { partyName: 'Erika' } };
+    await draw(near, { ...order, id: order.id + 1n });
+    await repay(far, order);
+
+    const place = join(root, 'backup');
+    await evenkeel('backup', place, '--servers', cluster.addresses.join());
+    await client.archive((await evenkeel('backup', place, '--base', '--keep-ids')).horizon);
+    const hasDeleted = async (server: LocalServer) => {
+      const answer = await fetch(`http://${server.plan.config.metricsListen}/metrics`);
+      const text = await answer.text();
+      const hasHorizon = /^evenkeel_horizon_timestamp_seconds [1-9]/m.test(text);
+      return hasHorizon && /^evenkeel_archive_deleting_units 0$/m.test(text);
+    };
+    for (const server of cluster.servers)
+      await until('the end of deleting', ERASED_MS_MAX, () => hasDeleted(server));
+    cluster.kill(KILLED, 'SIGKILL', { hold: true });
+    await cluster.restart(KILLED);
+    for (const server of cluster.servers) await untilErased(server, 'Paula');
+    const [standing] = await client.lookupTransfers([blocks[1]!.id], { notes: true });
+    expect(standing!.note).toMatchObject({ text: 'Order against Konrad' });
+
+    const lifted = [blocks[0]!, blocks[2]!];
+    await client.createTransfers(lifted.map((one) => liftOf(one, { id: id() })));
+    const ids = [...lifted.map((one) => one.id), order.id, order.id + 1n, rent.id];
+    const statuses = (await client.eraseNotes(ids)).map(({ status }) => status);
+    expect(statuses).toEqual(['erased', 'erased', 'erased', 'erased', 'archived']);
+    await new Views(cluster).untilLevel(ERASED_MS_MAX);
+    for (const server of cluster.servers) await untilErased(server);
+
+    await evenkeel('backup', place, '--servers', cluster.addresses.join());
+    await cluster.stop();
+    const folder = join(root, 'restored');
+    await evenkeel('restore', place, '--into', folder);
+    const has = (text: string) => filesWith(text, { folder }).length > 0;
+    expect(['Konrad', 'Erika', 'Paula'].filter(has)).toEqual(['Konrad']);
   },
   BUDGET_MS,
 );

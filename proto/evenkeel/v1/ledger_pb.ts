@@ -1905,7 +1905,7 @@ export const ErasureStatus = {
   ALREADY_ERASED: 2,
 
   /**
-   * The transfer has no note. For a post or void that shows the note of its pending transfer, erase that one.
+   * The transfer has no note.
    *
    * @generated from enum value: ERASURE_STATUS_NO_NOTE = 3;
    */
@@ -1919,7 +1919,8 @@ export const ErasureStatus = {
   NOT_FOUND: 4,
 
   /**
-   * The transfer or its note is behind the horizon. Servers no longer give the note, and the backup has it.
+   * The transfer is behind the horizon, and the servers keep no note of it in the caller's ledgers. The
+   * backup may have one, which is not erased.
    *
    * @generated from enum value: ERASURE_STATUS_ARCHIVED = 5;
    */
@@ -3221,6 +3222,9 @@ export const Ledger: GenService<{
    * stay valid. Needs the role `compliance` in their ledgers, and an answer from every unit. It can be
    * repeated safely. Where a second person must approve, the call fails with FAILED_PRECONDITION and names
    * the waiting request. docs/develop/notes.md says when each copy of an erased note is gone.
+   *
+   * The id of a loan order erases its note from all of the order's transfers. The id of a post or void
+   * without a note erases that of its pending transfer.
    *
    * @generated from rpc evenkeel.v1.Ledger.EraseNotes
    */

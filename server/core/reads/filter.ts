@@ -75,6 +75,8 @@ export const FilterBit = {
   oneUnit: 1 << 11,
   /** This only ends a page sooner, so older releases may overlook it, and no token depends on it. */
   brief: 1 << 12,
+  /** Releases before RuleVersion.keptNotes overlook this bit, and answer `archived`. */
+  pastHorizon: 1 << 13,
   /** Releases before RuleVersion.blocks would overlook this bit, so they must never get it. */
   blocks: 1 << 16,
   /** Releases before RuleVersion.notes would refuse such a filter, so they must never get it. */
@@ -105,6 +107,7 @@ export function packTransferQuery(query: TransferQuery): Uint32Array {
   words[FilterWord.pendingState] = query.pendingState ?? PendingState.none;
   putU128(words, FilterWord.amountMin, query.amountMin ?? 0n);
   if (query.amountMax !== undefined) putU128(words, FilterWord.amountMax, query.amountMax);
+  if (query.pastHorizon === true) words[FilterWord.bits]! |= FilterBit.pastHorizon;
   if (query.reference === undefined) return words;
   words[FilterWord.bits]! |= FilterBit.reference;
   const reference = new Uint32Array(REFERENCE_WORDS);

@@ -44,7 +44,7 @@ export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array
 
 function gapOfQuery({ machine }: Source, filter: Uint32Array): Gap | null {
   const { horizon } = machine;
-  if (horizon === null) return null;
+  if (horizon === null || hasBit(filter, FilterBit.pastHorizon)) return null;
   // A note may lie in a unit that has no row of its transfer.
   if (hasBit(filter, FilterBit.reference)) return { row: horizon.time, time: horizon.time };
   if (filter[FilterWord.pendingState] === PendingState.pending) return null;

@@ -37,6 +37,8 @@ export interface TransferQuery extends AccountQuery {
   readonly pendingState?: PendingState;
   /** The UTF-8 of a note's reference. Range and order then go by the transfers' own timestamps. */
   readonly reference?: Uint8Array;
+  /** Lists the rows behind the horizon that are not deleted, where other queries fail. Only for erasures. */
+  readonly pastHorizon?: boolean;
   /** The service adds notes to the rows. */
   readonly notes?: boolean;
 }

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { BorrowerCode, borrowerAccountId, TransferCode } from '../../../bank/basics/chart.ts';
+import { TransferFlag } from '../../../ledger/layout.ts';
 import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { ErasureStatus, EventKind, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { ACCESS_LOG_FOLDER } from '../access-log/format.ts';
@@ -21,15 +23,15 @@ describe('notes under rights', () => {
     });
     return results.map(({ status }) => status);
   };
-  const texts = async (name: string) => {
+  const texts = async (name: string, wanted = ids) => {
     const { transfers } = await (await cluster.as(name)).call(method.lookupTransfers, {
-      ids,
+      ids: wanted,
       notes: true,
     });
     return transfers.map(({ note }) => (note!.erased ? 'erased' : note!.text));
   };
-  const approve = async (name: string) =>
-    (await cluster.as(name)).call(Access.method.approve, { number: 1 });
+  const approve = async (name: string, number = 1) =>
+    (await cluster.as(name)).call(Access.method.approve, { number });
 
   beforeAll(async () => {
     cluster = await GuardedCluster.start(1, { administrators: [ROOT, 'cert:second'] });
@@ -121,6 +123,29 @@ describe('notes under rights', () => {
     expect(waiting).toEqual([]);
   });
 
+  it("erases a loan order's copies, and the hold's note that a post shows, under four eyes", async () => {
+    const bank = await cluster.as('cert:bank');
+    const [principal, current] = [BorrowerCode.principal, BorrowerCode.current].map((code) =>
+      Buffer.from(borrowerAccountId(EUR, 7n, code).toString(16).padStart(32, '0'), 'hex'),
+    );
+    const accounts = [principal!, current!].map((id) => ({ id, ledger: EUR, code: 1 }));
+    await bank.call(method.createAccounts, { accounts });
+    const sides = { debitAccountId: principal!, creditAccountId: current!, ledger: EUR };
+    const noted = { ...sides, code: TransferCode.draw, note: { text: 'secret' } };
+    const transfers = [
+      { ...sides, id: u128(5), code: TransferCode.limit, flags: TransferFlag.linked },
+      { ...noted, id: u128(6), userData128: u128(5) },
+      { ...noted, id: u128(7), flags: TransferFlag.pending },
+      { id: u128(8), pendingId: u128(7), amount: u128(0), flags: TransferFlag.postPendingTransfer },
+    ];
+    await bank.call(method.createTransfers, { transfers });
+    expect(await erase('cert:ursula', 5, 8)).toEqual([NOT_FOUND, NOT_FOUND]);
+    await expect(erase('cert:eve', 5, 8)).rejects.toThrow('approval_needed: request 2 waits');
+    expect(await texts('cert:all', [6, 8].map(u128))).toEqual(['secret', 'secret']);
+    await approve('cert:emil', 2);
+    expect(await texts('cert:all', [6, 8].map(u128))).toEqual(['erased', 'erased']);
+  });
+
   it('logs who erased which notes, and none of their texts', async () => {
     await cluster.stop(1);
     const folder = join(cluster.path('data-1'), ACCESS_LOG_FOLDER);
@@ -132,6 +157,7 @@ describe('notes under rights', () => {
       .join('');
     expect(log).toMatch(/cert:eve.*Ledger\/EraseNotes.*erased the notes of 0x1, 0x2/);
     expect(log).toMatch(/cert:emil.*Access\/Approve.*erased the notes of 0x4/);
+    expect(log).toMatch(/cert:emil.*Access\/Approve.*erased the notes of 0x6, 0x7/);
     expect(log).not.toContain('secret');
   });
 });

@@ -1,16 +1,18 @@
-import { u128Words } from '../../../ledger/books/settle-cut.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { u128Of } from '../../core/codec/values.ts';
-import type { ErasureResult } from '../../core/gateway/api.ts';
+import { type ErasureResult, ErasureStatus } from '../../core/gateway/api.ts';
 import { ERASED_IDS_MAX } from '../../core/limits.ts';
 import type { NoteErasureOperation } from '../../core/registry/access-change.ts';
 import type { Caller } from '../access/caller.ts';
 import { asyncHandlers } from './method-handler.ts';
+import { answerOf, findNoteCopies, idWordsOf, type NoteCopies } from './note-copies.ts';
 import type { ServiceDeps } from './register.ts';
 
 /** So many ids fit into a line of the access log. */
 const IDS_PER_LINE = 48;
+/** An id with several copies gets the first of these statuses that one of them has. */
+const PRECEDENCE = [ErasureStatus.erased, ErasureStatus.alreadyErased, ErasureStatus.archived];
 
 export function eraseNotesHandler(deps: ServiceDeps) {
   const { authority, administration } = deps.access;
@@ -20,7 +22,7 @@ export function eraseNotesHandler(deps: ServiceDeps) {
         `ids: ${ids.length}, must be 1 .. ${ERASED_IDS_MAX}; send more in further calls`,
       );
     }
-    const given = ids.map((id, i) => `0x${u128Of(id, `ids[${i}]`).toString(16)}`);
+    const given = ids.map((id, i) => hexOf(u128Of(id, `ids[${i}]`)));
     if (authority.state.isInForce) await authority.catchUp();
     const { complies } = caller.rights();
     const isAllowed = (ledger: number) => complies.touches(ledger);
@@ -54,15 +56,21 @@ async function erase(
   isDryRun: boolean,
   left: AbortSignal,
 ): Promise<readonly ErasureResult[]> {
-  const ids = Uint32Array.from(transfers.flatMap((id) => u128Words(BigInt(id))));
-  const results = await new Promise<readonly ErasureResult[]>((resolve, reject) => {
-    left.throwIfAborted();
-    const handle = gateway.eraseNotes({ ids, isAllowed, isDryRun }, (error, all) =>
-      error === null ? resolve(all) : reject(error),
+  const copies = await findNoteCopies(gateway, transfers.map(BigInt), isAllowed, left);
+  const all = [...new Set(copies.flatMap(({ ids }) => ids))];
+  const results = new Map<bigint, ErasureResult>();
+  while (all.length > 0) {
+    const part = all.splice(0, ERASED_IDS_MAX);
+    const answers = await answerOf<readonly ErasureResult[]>(left, (done) =>
+      gateway.eraseNotes({ ids: idWordsOf(part), isAllowed, isDryRun }, done),
     );
-    left.addEventListener('abort', () => handle.cancel());
-  });
-  const noted = withNotes(transfers, results);
+    for (const [i, id] of part.entries()) results.set(id, answers[i]!);
+    await record(caller, withNotes(part.map(hexOf), answers), isDryRun);
+  }
+  return copies.map((one) => resultOf(one, results));
+}
+
+async function record(caller: Caller, noted: readonly string[], isDryRun: boolean): Promise<void> {
   const what = isDryRun ? 'asked to erase the notes of' : 'erased the notes of';
   for (let from = 0; from < noted.length; from += IDS_PER_LINE) {
     await caller.writeLine(
@@ -70,7 +78,22 @@ async function erase(
       isDryRun ? 'begun' : 'ok',
     );
   }
-  return results;
+}
+
+function resultOf(
+  { ids, isArchived }: NoteCopies,
+  all: ReadonlyMap<bigint, ErasureResult>,
+): ErasureResult {
+  const own = ids.map((id) => all.get(id)!);
+  const status = PRECEDENCE.find((wanted) => own.some((one) => one.status === wanted));
+  return {
+    status: status ?? (isArchived ? ErasureStatus.archived : own[0]!.status),
+    ledgers: own.flatMap(({ ledgers }) => ledgers),
+  };
+}
+
+function hexOf(id: bigint): string {
+  return `0x${id.toString(16)}`;
 }
 
 function withNotes(ids: readonly string[], results: readonly ErasureResult[]): string[] {

@@ -1,0 +1,126 @@
+import { isWithinBank, type OrderTransfer, orderIdOf } from '../../../bank/basics/order-members.ts';
+import { u128Words } from '../../../ledger/books/settle-cut.ts';
+import { EVENTS_PER_REQUEST_MAX, TransferWord } from '../../../ledger/layout.ts';
+import { resolves } from '../../../ledger/leg.ts';
+import { isNoted } from '../../../ledger/note.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
+import { rowsOf } from '../../core/codec/read-responses.ts';
+import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
+import { READ_ROWS_MAX } from '../../core/limits.ts';
+import { ArchivedError } from '../../core/reads/archived.ts';
+import type { TransferQuery } from '../../core/reads/query.ts';
+import { rowTimestampOf } from '../../core/reads/row.ts';
+
+/** The transfers that store the note which a caller knows by one id. */
+export interface NoteCopies {
+  /** The caller's id comes first. */
+  readonly ids: readonly bigint[];
+  /** Archiving may have deleted further ones. */
+  readonly isArchived: boolean;
+}
+
+/** The members of a chain have consecutive timestamps. */
+const CHAIN_NS = BigInt(EVENTS_PER_REQUEST_MAX);
+
+/**
+ * A post or void without a note shows that of its pending transfer, and a loan order has copies of its
+ * note on several transfers whose ids the lender never sees. This finds them, in the allowed ledgers.
+ */
+export async function findNoteCopies(
+  gateway: Gateway,
+  ids: readonly bigint[],
+  isAllowed: (ledger: number) => boolean,
+  left: AbortSignal,
+): Promise<NoteCopies[]> {
+  const lookUp = async (wanted: readonly bigint[]): Promise<Uint32Array[]> => {
+    const words = await answerOf<Uint32Array>(left, (done) =>
+      gateway.lookupTransfers(idWordsOf(wanted), wanted.length, (error, found) =>
+        done(error instanceof ArchivedError ? null : error, found),
+      ),
+    );
+    return rowsOf(words).filter((row) => isAllowed(row[TransferWord.ledger]!));
+  };
+  const rows = new Map((await lookUp(ids)).map((row) => [fieldsOf(row).id, row]));
+  const copiesOf = async (id: bigint): Promise<NoteCopies> => {
+    const row = rows.get(id);
+    if (row !== undefined && resolves(row) && !isNoted(row, 0))
+      return { ids: [id, toBigInt(row, TransferWord.pendingId)], isArchived: false };
+    if (row === undefined || !isWithinBank(fieldsOf(row))) return { ids: [id], isArchived: false };
+    const orderId = orderIdOf(fieldsOf(row)) ?? id;
+    const [head] = orderId === id ? [row] : await lookUp([orderId]);
+    if (head === undefined || !isWithinBank(fieldsOf(head)))
+      return { ids: [id], isArchived: false };
+    const members = await membersOf(gateway, head, left);
+    if (orderId !== id && !members.ids.includes(id)) return { ids: [id], isArchived: false };
+    return { ...members, ids: [...new Set([id, orderId, ...members.ids])] };
+  };
+  return Array.fromAsync(ids, copiesOf);
+}
+
+/** Gives the transfers with a note in the chain of this order. */
+async function membersOf(
+  gateway: Gateway,
+  head: Uint32Array,
+  left: AbortSignal,
+): Promise<NoteCopies> {
+  const { id } = fieldsOf(head);
+  const read = async (pastHorizon: boolean): Promise<NoteCopies> => {
+    const query: TransferQuery = {
+      userData128: id,
+      ledger: head[TransferWord.ledger]!,
+      fromTimestamp: rowTimestampOf(head),
+      toTimestamp: rowTimestampOf(head) + CHAIN_NS,
+      reversed: false,
+      limit: READ_ROWS_MAX,
+      pastHorizon,
+    };
+    const ids: bigint[] = [];
+    let pageToken: Uint8Array = new Uint8Array(0);
+    do {
+      const [words, next] = await answerOf<[Uint32Array, Uint8Array]>(left, (done) =>
+        gateway.queryTransfers({ ...query, pageToken }, (error, ...page) => done(error, page)),
+      );
+      const noted = rowsOf(words)
+        .filter((row) => isNoted(row, 0))
+        .map(fieldsOf);
+      ids.push(...noted.filter((one) => orderIdOf(one) === id).map((one) => one.id));
+      pageToken = next;
+    } while (pageToken.length > 0);
+    return { ids, isArchived: pastHorizon };
+  };
+  return read(false).catch((error: unknown) => {
+    if (!(error instanceof ArchivedError)) throw error;
+    return read(true);
+  });
+}
+
+function fieldsOf(row: Uint32Array): OrderTransfer & { readonly id: bigint } {
+  return {
+    id: toBigInt(row, TransferWord.id),
+    debitAccountId: toBigInt(row, TransferWord.debitAccountId),
+    creditAccountId: toBigInt(row, TransferWord.creditAccountId),
+    code: row[TransferWord.codeAndFlags]! & 0xffff,
+    userData128: toBigInt(row, TransferWord.userData128),
+  };
+}
+
+export function idWordsOf(ids: readonly bigint[]): Uint32Array {
+  return Uint32Array.from(ids.flatMap(u128Words));
+}
+
+/** Asks the gateway, and cancels the request if the caller has left. */
+export function answerOf<Answer>(
+  left: AbortSignal,
+  ask: (done: (error: Error | null, answer: Answer) => void) => RequestHandle,
+): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    left.throwIfAborted();
+    const cancel = () => handle.cancel();
+    const handle = ask((error, answer) => {
+      left.removeEventListener('abort', cancel);
+      if (error === null) resolve(answer);
+      else reject(error);
+    });
+    left.addEventListener('abort', cancel);
+  });
+}
