@@ -42,7 +42,10 @@ export interface NoteProblem {
 
 export interface EraseNoteResult {
   readonly id: bigint;
-  /** `no_note` is also the answer for a post or void that only shows the note of its hold. */
+  /**
+   * The id of a loan order stands for all copies of its note, and a post or void without a note for
+   * its hold. With `archived` the servers keep no note in the caller's ledgers, but the backup may.
+   */
   readonly status: 'erased' | 'already_erased' | 'no_note' | 'not_found' | 'archived';
 }
 
