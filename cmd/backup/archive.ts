@@ -22,6 +22,9 @@ interface Flags extends BackupFlags, ChangeFlags {
   readonly ignoreFeed?: readonly string[];
 }
 
+/** The server reads the open day of every institution before it answers. */
+const CHECK_SECONDS = 60;
+
 export function register(program: Command): void {
   const command = program
     .command('archive')
@@ -37,7 +40,7 @@ export function register(program: Command): void {
       (name, names) => addValue(name, names ?? []),
     )
     .addHelpText('after', PLACE_HELP);
-  withChange(command, 'all units have the horizon', '60').action(archive);
+  withChange(command, 'all units have the horizon', '60', CHECK_SECONDS).action(archive);
 }
 
 async function archive(flags: Flags): Promise<void> {

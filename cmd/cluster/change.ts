@@ -18,9 +18,14 @@ export interface ChangeFlags extends ConnectionFlags {
   readonly background?: true;
 }
 
-export function withChange(command: Command, until: string, timeoutSeconds: string): Command {
+export function withChange(
+  command: Command,
+  until: string,
+  timeoutSeconds: string,
+  waitSeconds?: number,
+): Command {
   return (
-    withConnection(command)
+    withConnection(command, waitSeconds)
       .option('--background', `do not wait until ${until}`)
       .option('--timeout <seconds>', 'how long to wait for the change to finish', timeoutSeconds)
       // A wrong value must be refused before anything is changed.

@@ -29,6 +29,8 @@ export interface ExportHost {
 export interface ExportFlags {
   readonly replied: Int32Array;
   readonly unwanted: Int32Array;
+  /** A caller waits for a few reads, so the thread keeps the server's priority. */
+  readonly isBrief: boolean;
 }
 
 export type HostReply = { readonly value: unknown } | { readonly trouble: string };
@@ -51,8 +53,8 @@ export class ExportThread {
   #asked = Promise.withResolvers<BundlePart | null>();
   #hasEnded = false;
 
-  constructor(host: ExportHost) {
-    const workerData: ExportFlags = { replied: this.#replied, unwanted: this.#unwanted };
+  constructor(host: ExportHost, isBrief = false) {
+    const workerData: ExportFlags = { replied: this.#replied, unwanted: this.#unwanted, isBrief };
     this.#worker = new Worker(EXPORT_WORKER, { workerData });
     this.#asked.resolve(null);
     this.#worker.on('message', (message: FromExport) => {

@@ -42,6 +42,8 @@ export class Exports {
   /** An export has been promised this epoch, so each holder must have reached it. */
   #sealed = 0;
   #isAskingHeads = false;
+  /** A seal never changes, and the same horizon is checked several times. */
+  #heads: { readonly epoch: number; readonly all: Answers['head'][] } | null = null;
   readonly #spares = new Map<ExportThread, NodeJS.Timeout>();
 
   constructor(options: ExportsOptions) {
@@ -99,14 +101,23 @@ export class Exports {
     return this.#begin({ ...this.#own, cut: { ...cut, settings } });
   }
 
-  /** Asks a replica of each unit about its seal of an epoch. Unit 1 comes first. Throws `unavailable`. */
+  /**
+   * Asks a replica of each unit about its seal of an epoch. Unit 1 comes first. Throws `unavailable`,
+   * and `overloaded` while it asks about another epoch.
+   */
   async heads(epoch: number): Promise<Answers['head'][]> {
+    if (this.#heads?.epoch === epoch) return this.#heads.all;
     if (this.#isAskingHeads) throw overloaded('this server is checking another horizon');
     const pieces = this.#begin({ ...this.#own, headsAt: epoch });
     this.#isAskingHeads = true;
     try {
       // The heads of the most units fit into one piece.
-      return JSON.parse(Buffer.from((await pieces.next())!.bytes).toString());
+      const all: Answers['head'][] = JSON.parse(
+        Buffer.from((await pieces.next())!.bytes).toString(),
+      );
+      // An older holder, which gives no time, may be upgraded before the next question.
+      if (all.every(({ time }) => time !== undefined)) this.#heads = { epoch, all };
+      return all;
     } finally {
       this.#isAskingHeads = false;
       pieces.close();
@@ -142,7 +153,7 @@ export class Exports {
 
   #begin(task: ExportTask): Pieces {
     const host = hostOf(this.#options);
-    const thread = new ExportThread(host);
+    const thread = new ExportThread(host, 'headsAt' in task);
     thread.begin(task);
     const close = () => {
       host.close();

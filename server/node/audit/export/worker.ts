@@ -13,7 +13,7 @@ import type {
 
 /** Makes one export at a time, a piece each time it is asked for one. */
 const port = parentPort!;
-const { replied, unwanted } = workerData as ExportFlags;
+const { replied, unwanted, isBrief } = workerData as ExportFlags;
 
 /**
  * Linux gives threads priorities from -20 to 19, where 19 is the lowest. An export takes only the
@@ -21,7 +21,7 @@ const { replied, unwanted } = workerData as ExportFlags;
  */
 const NICENESS = 15;
 
-if (process.platform === 'linux') setPriority(NICENESS);
+if (process.platform === 'linux' && !isBrief) setPriority(NICENESS);
 
 // Loading these takes longer than a small export does, so it comes after the priority is lowered.
 const { exportBundle } = await import('./bundle.ts');
