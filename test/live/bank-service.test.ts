@@ -335,7 +335,12 @@ describe('rights', () => {
     await expect.poll(() => lines('refusals'), patiently).toContain('Bank/Draw permission_denied');
     await expect
       .poll(() => lines('calls'), patiently)
-      .toEqual(['Bank/CloseDay begun', 'Bank/CloseDay ok']);
+      .toEqual([
+        'Bank/OpenLoan begun',
+        'Bank/OpenLoan ok',
+        'Bank/CloseDay begun',
+        'Bank/CloseDay ok',
+      ]);
   });
 
   test.each<[string, Partial<Record<'reader' | 'writer', Limits>>, string]>([

@@ -18,9 +18,9 @@ import { NOTED_REQUEST_BYTES_MAX } from '../../core/limits.ts';
 import { renewed } from '../../core/renewed.ts';
 import { concat } from '../../core/words.ts';
 import type { Allowance, Allowances } from '../access/allowance.ts';
-import { withBlocksLogged } from '../access/block-log.ts';
 import type { Caller } from '../access/caller.ts';
 import { isRefusal } from '../access/refusals.ts';
+import { withDecisionsLogged } from '../access/transfer-log.ts';
 import { type Lookups, withChainRetries } from './chain-retries.ts';
 import { askerOf, type Door } from './doors.ts';
 import { joinMessages } from './frames.ts';
@@ -286,7 +286,7 @@ export class SubmitStream {
       const done: GatewayDone = (error, words) => this.#answered(request, gateway, error, words);
       const isBundle = isShared(request);
       const create = (finish: GatewayDone) =>
-        withBlocksLogged(this.#caller, records, count, finish, (then) =>
+        withDecisionsLogged(this.#caller, records, count, finish, (then) =>
           gateway.createTransfers(records, count, balances, then, isBundle, members.length),
         );
       request.handle = isBundle

@@ -39,8 +39,8 @@ import { mayShowNote } from '../../core/gateway/note-lookup.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
 import { readStatements } from '../../core/gateway/statements.ts';
 import type { Allowances } from '../access/allowance.ts';
-import { withBlocksLogged } from '../access/block-log.ts';
 import type { Caller } from '../access/caller.ts';
+import { withDecisionsLogged } from '../access/transfer-log.ts';
 import { type Lookups, withChainRetries } from './chain-retries.ts';
 import { askerOf, type Door, type Doors } from './doors.ts';
 import { callerOf } from './gate.ts';
@@ -78,7 +78,7 @@ export function unaryHandlers(
       const answer = answerWith(reply, (words) => encodeTransferResults(words, balances));
       const own = caller.gateway();
       return withChainRetries(gateway, 'lookupTransfers', { records, count }, answer, (done) =>
-        withBlocksLogged(caller, records, count, done, (then) =>
+        withDecisionsLogged(caller, records, count, done, (then) =>
           own.createTransfers(records, count, balances, then),
         ),
       );

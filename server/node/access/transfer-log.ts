@@ -19,7 +19,7 @@ const STATUS_NAMES = new Map<number, string>(
  * on a loan, is first written to the access log, and again with its outcome, like an administrative
  * call. The lines have no note.
  */
-export function withBlocksLogged(
+export function withDecisionsLogged(
   caller: Caller,
   records: Uint32Array,
   count: number,
@@ -38,18 +38,23 @@ export function withBlocksLogged(
   }
   if (events.length === 0) return create(done);
 
-  const write = async (outcomeOf: (event: number) => string): Promise<void> => {
-    const outcomes = events.map(outcomeOf);
-    for (let from = 0; from < details.length; from += LINES_TOGETHER) {
-      const some = details.slice(from, from + LINES_TOGETHER);
-      await Promise.all(some.map((detail, i) => caller.writeLine(detail, outcomes[from + i]!)));
+  /** Only these get an outcome, so that a caller without room in the log adds nothing to it. */
+  let begun = 0;
+  const write = async (outcomes: readonly string[]): Promise<void> => {
+    for (let from = 0; from < outcomes.length; from += LINES_TOGETHER) {
+      const some = outcomes.slice(from, from + LINES_TOGETHER);
+      await Promise.all(some.map((outcome, i) => caller.writeLine(details[from + i]!, outcome)));
+      begun = Math.max(begun, from + some.length);
     }
   };
+  const beginning = write(events.map(() => 'begun'));
   let hasEnded = false;
   const end = (outcomeOf: (event: number) => string): void => {
-    // What was done can't be refused any more, and the log tells of its own failure.
-    if (!hasEnded) write(outcomeOf).catch(() => {});
+    if (hasEnded) return;
     hasEnded = true;
+    const outcomes = events.map(outcomeOf);
+    // What was done can't be refused any more, and the log tells of its own failure.
+    beginning.finally(() => write(outcomes.slice(0, begun))).catch(() => {});
   };
   const finish: GatewayDone = (error, results) => {
     if (hasEnded) return;
@@ -59,7 +64,7 @@ export function withBlocksLogged(
     done(error, results);
   };
   let handle: RequestHandle | null = null;
-  write(() => 'begun').then(
+  beginning.then(
     () => {
       if (!hasEnded) handle = create(finish);
     },
