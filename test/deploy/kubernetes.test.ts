@@ -121,28 +121,30 @@ describe.skipIf(whyNot !== null)(titled('Kubernetes with made-up nodes', whyNot)
     await expect.poll(() => runners('.spec.nodeName'), POLL).toHaveLength(3);
   });
 
-  test('gives the volumes of a stopped server to a pod for its promotion', async () => {
-    const type = (words: string) => kubectl(documented(words).replace(/^kubectl /, ''));
+  test('gives a server an idle pod for its promotion, and then its own again', async () => {
+    const type = (words: string) =>
+      kubectl(
+        documented(words)
+          .replace(/^kubectl /, '')
+          .replace('deploy/kubernetes', MANIFESTS),
+      );
+    const nextPodAfter = async (words: string): Promise<object> => {
+      await type(words);
+      await expect
+        .poll(() => field('statefulset/evenkeel-c', '.status.observedGeneration'), POLL)
+        .toBe(await field('statefulset/evenkeel-c', '.metadata.generation'));
+      await hasStopped(C);
+      await runs(C, 'False');
+      const [{ command, startupProbe, livenessProbe }] = JSON.parse(
+        await field(`pod/${C}`, '.spec.containers'),
+      );
+      return { command, isProbed: Boolean(startupProbe ?? livenessProbe) };
+    };
     await allRun();
-    const node = await nodeOf(C);
-    await type('--copy-to');
-    await type('statefulsets --all --replicas 0');
-    await hasStopped(C);
-    await expect.poll(() => nodeOf('promote'), POLL).toBe(node);
-    const { metadata, spec } = JSON.parse(await kubectl('get pod/promote -o json'));
-    expect(metadata.labels).toBeUndefined();
-    expect(spec.volumes).toEqual(
-      expect.arrayContaining([
-        { name: 'data', persistentVolumeClaim: { claimName: `data-${C}` } },
-        { name: 'config', secret: expect.objectContaining({ secretName: 'evenkeel-c' }) },
-      ]),
-    );
-    const [{ command, livenessProbe, startupProbe }] = spec.containers;
-    expect([command, livenessProbe, startupProbe]).toEqual([
-      ['sleep', 'infinity'],
-      undefined,
-      undefined,
-    ]);
+    await type('evenkeel-a evenkeel-b --replicas 0');
+    const idle = await nextPodAfter('--patch-file');
+    expect(idle).toEqual({ command: ['sleep', 'infinity'], isProbed: false });
+    expect(await nextPodAfter('rollout undo')).toEqual({ command: undefined, isProbed: true });
   });
 });
 
