@@ -1,9 +1,13 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { CityRunbook, KILL } from './support/city-runbook.ts';
 import { mayOverlay, type Shell } from './support/machines.ts';
 import { mayIsolate } from './support/networks.ts';
 
-test('the runbooks for a promotion and the way back work line by line', async ({ skip }) => {
+test('the runbooks for a promotion and the way back work line by line, after archiving', async ({
+  skip,
+}) => {
   skip(
     !mayIsolate() || !mayOverlay(),
     'it needs root, overlayfs, ip, curl, useradd and util-linux',
@@ -11,7 +15,13 @@ test('the runbooks for a promotion and the way back work line by line', async ({
   const runbook = await CityRunbook.boot();
   const { far, office } = runbook;
   const type = (shell: Shell, lines: readonly string[]) => runbook.type(shell, lines);
-  await runbook.deploy();
+  await runbook.deploy(() => {
+    for (const server of ['hz1-1', 'hz2-2', 'sh1-3']) {
+      const file = join(runbook.root, 'retail', server, 'config.json');
+      const config = JSON.parse(readFileSync(file, 'utf8'));
+      writeFileSync(file, JSON.stringify({ ...config, archive: { minimumDays: 0 } }));
+    }
+  });
   await type(office, [
     'evenkeel cert client bob --dir retail/certs',
     'evenkeel access grant cert:bob administrator',
@@ -23,7 +33,18 @@ test('the runbooks for a promotion and the way back work line by line', async ({
     'evenkeel account create 2 --ledger EUR --code 1',
     'evenkeel transfer 1 2 12.50 --ledger EUR',
     'evenkeel audit policy > policy.txt',
-    'evenkeel backup retail-backup',
+  ]);
+  // No backup follows the horizon, so only the cluster knows which base it needs.
+  const cut = await type(office, ['evenkeel backup retail-backup --json']);
+  const horizon = `--before ${/"time": ?"(.*?)"/.exec(cut)![1]} --policy policy.txt`;
+  const archive = `evenkeel archive --backup retail-backup ${horizon}`;
+  const dryRun = await type(office, [
+    `evenkeel backup retail-backup --base ${horizon}`,
+    `${archive} --dry-run --json`,
+  ]);
+  await type(office, [
+    `${archive} --confirm ${/"confirmation": ?"(\w+)"/.exec(dryRun)![1]}`,
+    'evenkeel transfer 1 2 2.00 --ledger EUR',
   ]);
   const hasCheckpoint = 'evenkeel audit export held --servers 10.1.0.1:7401';
   await type(office, [hasCheckpoint]);
@@ -48,5 +69,9 @@ test('the runbooks for a promotion and the way back work line by line', async ({
   await runbook.takeWayBack();
   expect(runbook.transcript).toContain('waiting for a second person');
   expect(runbook.transcript).toMatch(/are still the first of evenkeel\/.*^VERIFIED$/ms);
-  await type(office, ['evenkeel access log --verify']);
+  expect(runbook.transcript).toContain('retail-backup-2 has the base of');
+  await type(office, [
+    'evenkeel access log --verify',
+    'evenkeel backup retail-backup-2 --verify --policy new-policy.txt',
+  ]);
 }, 480_000);

@@ -6,6 +6,7 @@ import { bootMachine, openOffice, type Shell, stepsOf } from './machines.ts';
 import { connectMachines, MACHINES } from './networks.ts';
 import { CHECKOUT } from './releases.ts';
 
+const PAGE = readFileSync(join(CHECKOUT, 'docs/operate/city-loss.md'), 'utf8');
 const AS_BOB = '--tls-cert retail/certs/bob.crt --tls-key retail/certs/bob.key';
 export const KILL = ['kill -9 "$(cat /run/server.pid)"', 'systemctl stop evenkeel'];
 
@@ -42,8 +43,7 @@ export class CityRunbook {
 
   /** The four lines of a promotion, in which CODE stands for the confirmation. */
   get promoting(): string[] {
-    const page = readFileSync(join(CHECKOUT, 'docs/operate/city-loss.md'), 'utf8');
-    return /^## Promoting$.*?^#/ms.exec(page)![0].match(/(?<=^ {4})\S.*/gm)!;
+    return /^## Promoting$.*?^#/ms.exec(PAGE)![0].match(/(?<=^ {4})\S.*/gm)!;
   }
 
   /** Gives what the last line has said. Bob approves whatever waits for a second person. */
@@ -84,7 +84,16 @@ export class CityRunbook {
     await this.type(this.office, fetch!);
     // The machines share their processes, so the user that the first line adds can't be removed.
     await this.typeNear(installing().slice(1));
-    await this.type(this.office, [...add!, ...check!]);
+    await this.type(this.office, add!);
+    const status = await this.type(this.office, ['evenkeel status']);
+    const epoch = /^horizon: .*\(epoch (\d+)\)/m.exec(status)?.[1];
+    const copyBase = PAGE.match(/^evenkeel backup .* --copy-base .*/gm) ?? [];
+    if (epoch !== undefined)
+      await this.type(
+        this.office,
+        copyBase.map((line) => line.replace('EPOCH', epoch)),
+      );
+    await this.type(this.office, check!);
     await expect
       .poll(async () => JSON.parse((await this.office('evenkeel status --json')).said).promotion, {
         timeout: 60_000,
