@@ -37,7 +37,7 @@ were committed. No folder is changed. After any interruption, run the same comma
 
 Exit codes:
   0  the list or the export is complete; with --book, nothing is left for a person to decide
-  1  with --book, some lines have CHECK; or the command failed
+  1  a warning says that some disks or units were not read; with --book, some lines have CHECK; or the command failed
   2  an option is wrong; nothing was done`;
 
 interface Flags extends ConnectionFlags {
@@ -109,18 +109,18 @@ async function list(
   for (const warning of warnings) progress.note(`warning: ${warning}`);
   const tally = new Tally();
   // A reader that closes the pipe ends the run, which is no success if it was to book.
-  if (books) process.exitCode = EXIT_FAILED;
+  if (books || warnings.length > 0) process.exitCode = EXIT_FAILED;
   await printing(async (closed) => {
     for await (const line of salvage(old, client, books, pause, complies)) {
       tally.add(line);
       progress.update(`compared so far: ${tally.text.split('\n', 1)[0]}`);
       await printLine(json ? toJson(lineFields(line)) : lineText(line, ledgers), closed);
     }
-    const ok = !books || tally.counts.toCheck === 0;
+    const ok = warnings.length === 0 && (!books || tally.counts.toCheck === 0);
     const summary = { kind: 'summary', ok, ...tally.counts, warnings };
     const text = [tally.text, ...warnings.map((warning) => `warning: ${warning}`)].join('\n');
     await printLine(json ? toJson(summary) : text, closed);
-    if (ok) process.exitCode = 0;
+    process.exitCode = ok ? 0 : EXIT_FAILED;
   });
 }
 

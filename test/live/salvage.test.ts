@@ -135,7 +135,9 @@ test('what a city booked while it was cut off is salvaged, and shown to an audit
     .find((name) => /\d{4}/.test(name))!;
   const bytes = readFileSync(file(`corrupt/log/${segment}`));
   writeFileSync(file(`corrupt/log/${segment}`), bytes.fill(0xa5, 128 << 10, 160 << 10));
-  expect(await evenkeel(`salvage ${file('corrupt')} --report ${report} ${far}`)).toMatch(
+  const partly = `salvage ${file('corrupt')} --report ${report} ${far}`;
+  expect(await evenkeel(`${partly} --json`, 1)).toMatch(/"kind":"summary","ok":false/);
+  expect(await evenkeel(partly, 1)).toMatch(
     /^present +committed .*^missing +committed +transfer .* 1\.00 EUR from .*server 1 is corrupt.*other old servers \(2\)/ms,
   );
 

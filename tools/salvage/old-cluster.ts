@@ -105,6 +105,8 @@ export async function loadOldCluster(
     const found = await loadUnit(unit, disks, kept, registry, warnings, pause);
     if (found === null) lacking.push(unit);
     else units.push(found);
+    if ((found?.machine.horizon?.row ?? 0n) > kept.units[unit - 1]!.lastRowTimestamp)
+      warnings.push(`unit ${unit} has archived transfers after the cut, which only its backup has`);
   }
   if (units.length === 0) {
     const text = `nothing_to_salvage: no unit can be read from these folders (${warnings.join('; ') || 'they have no books'}); name the folder of another old server`;
@@ -138,7 +140,8 @@ async function loadUnit(
   for (const disk of holders) {
     try {
       const books = disk.booksOf(unit);
-      if (books === null) continue;
+      if (books === null && logs.get(disk.server)!.lastIndex() === 0) continue;
+      if (books === null) throw new Error('the folder has its log, but not its books');
       const stopped = new StoppedUnit(unit, books, disk.log);
       const applied = await applyLog(stopped, commitOf(stopped, logs, kept, registry), kept, pause);
       if (applied.machine.initialised) return applied;
