@@ -32,7 +32,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/feed': ['tools/backup', 'server/node', 'server/core', 'client', 'proto'],
   'tools/promote': ['tools/terminal', 'package', 'proto', ...SERVER],
   'tools/migrate': ['tools/terminal', 'client'],
-  'tools/salvage': ['tools/promote', 'tools/terminal', ...SERVER, 'client'],
+  'tools/salvage': ['tools/promote', 'tools/terminal', ...SERVER, 'client', 'bank'],
   'tools/doctor': SERVER,
   'tools/audit-reports': ['tools/terminal', ...SERVER, 'client', 'bank', 'proto'],
   'tools/init': ['tools/terminal', 'live', 'server/node', 'server/core', 'client', 'package'],

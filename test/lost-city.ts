@@ -40,12 +40,17 @@ export class LostCity {
   #server = 1;
   #lastAccount = 1_000_000n;
   #kept: Kept | null = null;
-  readonly #lost = new Set<string>();
+  readonly #lost = new Map<string, 'corrupt' | 'gone'>();
 
-  constructor(seed: number) {
+  /** The clocks move in steps, as real ones do, so different units may give the same timestamps. */
+  constructor(seed: number, clockStepMs = 1) {
     this.world = new World({ seed, units: UNITS.length });
     // Timestamps of different units then contradict the order of events.
-    this.world.host(2).clockOffsetMs = seed % 2 === 0 ? 0 : -20;
+    const offsets = [0, seed % 2 === 0 ? 0 : -20];
+    for (const [i, offset] of offsets.entries()) {
+      const get = () => offset - ((this.world.scheduler.nowUs / 1_000) % clockStepMs);
+      Object.defineProperty(this.world.host(1 + i), 'clockOffsetMs', { get });
+    }
     this.world.start();
     this.until(() => this.#running.registry.topology !== null && leadersAreHome(this.world));
     this.run(500);
@@ -95,8 +100,8 @@ export class LostCity {
     this.#kept = { ...this.#kept!, units };
   }
 
-  lose(server: number, unit: number): void {
-    this.#lost.add(`${server} ${unit}`);
+  lose(server: number, unit: number, how: 'corrupt' | 'gone' = 'corrupt'): void {
+    this.#lost.set(`${server} ${unit}`, how);
   }
 
   /** Ends without warning after `linesMax` lines. */
@@ -105,6 +110,7 @@ export class LostCity {
       server,
       log: this.world.host(server).readLog(),
       booksOf: (unit: number) => {
+        if (this.#lost.get(`${server} ${unit}`) === 'gone') return null;
         if (this.#lost.has(`${server} ${unit}`)) throw new Error('the books are corrupt');
         return this.world.host(server).books.get(unit)!;
       },
@@ -143,7 +149,7 @@ export class LostCity {
   }
 
   book(events: readonly Event[]): void {
-    expect(this.#call(events)).toEqual(events.map(() => ({ status: 'created' })));
+    expect(this.call(events)).toEqual(events.map(() => ({ status: 'created' })));
   }
 
   addLedger({ number, ...rest }: Ledger): void {
@@ -168,7 +174,7 @@ export class LostCity {
 
   get #successor(): Successor {
     const { ledgers } = this.#running.registry.topology!;
-    const send = (events: readonly Event[]) => Promise.resolve(this.#call(events) as never);
+    const send = (events: readonly Event[]) => Promise.resolve(this.call(events) as never);
     return {
       ledgers: () =>
         Promise.resolve(ledgers.map(({ ledger, ...rest }) => ({ number: ledger, ...rest }))),
@@ -180,11 +186,12 @@ export class LostCity {
       lookupTransfers: (ids) => Promise.resolve(this.#transfers(ids)),
       createAccounts: send,
       createTransfers: send,
+      queryTransfers: () => expect.unreachable('there are no loans'),
       eraseNotes: () => expect.unreachable('these transfers have no notes'),
     };
   }
 
-  #call(events: readonly Event[]): Results {
+  call(events: readonly Event[]): Results {
     return this.#ask((done) => this.send(this.#server, events, done));
   }
 

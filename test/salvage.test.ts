@@ -112,7 +112,7 @@ describe.each(SEEDS)('with seed %i', (seed) => {
   it.each(['has its logs', 'has compacted its logs'])(
     'all that a city booked while it was cut off is booked with the same results, if it %s',
     async (logs) => {
-      const city = new LostCity(seed);
+      const city = new LostCity(seed, seed % 2 === 0 ? 0.001 : 1);
       const load = new Load(city, seed);
       city.cutOff();
       load.start();
@@ -128,9 +128,11 @@ describe.each(SEEDS)('with seed %i', (seed) => {
       await city.salvage([1, 2], true, listed.length - 50);
       const lines = await city.salvage([1, 2], true);
       const left = lines.filter(needsPerson);
-      // Rows alone don't tell two chains apart that have the same timestamps, and no unit in common.
+      expect(left.filter(({ notSent }) => notSent?.startsWith('chain_'))).toEqual([]);
+      // Chains with the same timestamps may be booked as one, ahead of what came between them.
+      const times = listed.flatMap((line) => (line.kind === 'transfer' ? line.timestamp : []));
       const isExact =
-        logs === 'has its logs' || !left.some(({ notSent }) => notSent === 'chain_incomplete');
+        logs === 'has its logs' || new Set(times).size === times.length || left.length === 0;
       if (isExact) expect(left).toEqual([]);
       if (isExact) expect(city.balances(load.accounts)).toEqual(balances);
       for (const { events, ok } of load.requests) {
@@ -250,6 +252,127 @@ it('lists what the successor refuses, books otherwise, or has otherwise, and bur
   expect(toCheck(lines)).toHaveLength(8);
   expect(toCheck(await city.salvage([1, 2], true))).toEqual(toCheck(lines));
   expect(city.find([account(late)])[0]!.flags).toBe(AccountFlag.closed);
+});
+
+describe('chains that have the same timestamps in different units, and no log', () => {
+  /** Each chain pays within one unit, and then twice within another. */
+  function lose() {
+    const city = new LostCity(2, 10);
+    const payers = UNITS.map((unit) => city.accountIn(unit));
+    city.create([account(BANK, AccountFlag.spread), ...payers.map((id) => account(id, LIMITED))]);
+    city.book(payers.map((payer, i) => payment(BigInt(1 + i), BANK, payer, 2n)));
+    city.cutOff();
+    const chains = [0, 1].map((i) =>
+      chain(
+        [i, i + 2, i + 2].map((at, k) => payment(BigInt(10 + 3 * i + k), payers[at]!, BANK, 1n)),
+      ),
+    );
+    city.book(chains.flat());
+    const [one, other] = chains.map((members) => city.find(members)[0]!.timestamp);
+    expect(one).toBe(other);
+    city.run(1_000);
+    city.promote();
+    city.forgetLogs();
+    return { city, payers, chains, found: () => chains.map((one) => city.find(one).length) };
+  }
+
+  it('are booked together or not at all', async () => {
+    const { city, payers, found } = lose();
+    city.book([payment(20n, payers[3]!, BANK, 1n)]);
+    await city.salvage([1, 2], true);
+    expect(found()).toEqual([0, 0]);
+    city.book([payment(21n, BANK, payers[3]!, 1n)]);
+    expect((await city.salvage([1, 2], true)).filter(needsPerson)).toEqual([]);
+    expect(found()).toEqual([3, 3]);
+    expect((await city.salvage([1, 2], true)).filter(({ state }) => state !== 'present')).toEqual(
+      [],
+    );
+  });
+
+  it('are booked without one that was sent again', async () => {
+    const { city, chains, found } = lose();
+    city.book(chains[1]!);
+    expect((await city.salvage([1, 2], true)).filter(needsPerson)).toEqual([]);
+    expect(found()).toEqual([3, 3]);
+  });
+
+  it('are left to a person if the successor has a part of one', async () => {
+    const { city, chains, found } = lose();
+    city.book(chain([chains[1]![0]!, { ...chains[1]![1]!, id: 30n }]));
+    const lines = await city.salvage([1, 2], true);
+    expect(lineOf(lines, 14n)).toMatchObject({ notSent: 'chain_partly_present' });
+    expect(found()).toEqual([0, 1]);
+  });
+});
+
+it.each([0, 1])(
+  'books chains of accounts without their log, of which number %i was sent again',
+  async (again) => {
+    const city = new LostCity(2, 10);
+    const chains = [0, 1].map(() => chain([1, 2].map((unit) => account(city.accountIn(unit)))));
+    city.cutOff();
+    city.create(chains.flat());
+    city.run(1_000);
+    city.promote();
+    city.forgetLogs();
+    city.create(chains[again]!);
+    expect((await city.salvage([1, 2], true)).filter(needsPerson)).toEqual([]);
+    expect(city.find(chains.flat())).toMatchObject(chains.flat());
+  },
+);
+
+it('warns of a unit whose books are gone, although another disk has it', async () => {
+  const city = new LostCity(SEED);
+  city.promote();
+  city.lose(1, 1, 'gone');
+  await city.salvage([1, 2], false);
+  expect(city.warnings).toEqual([expect.stringMatching(/^unit 1 of server 1 .* not its books/)]);
+});
+
+it('keeps the id of what the successor refuses for now, and of all that depends on it', async () => {
+  const city = new LostCity(SEED);
+  const [ann, bob, eve, joe] = UNITS.map((unit) => city.accountIn(unit)) as [
+    bigint,
+    bigint,
+    bigint,
+    bigint,
+  ];
+  city.create([
+    account(BANK, AccountFlag.spread),
+    ...[ann, bob, eve, joe].map((id) => account(id, LIMITED)),
+  ]);
+  city.book([payment(1n, BANK, ann, 10n)]);
+  city.cutOff();
+  const hold = pending(payment(11n, bob, BANK, 10n));
+  const lost = [
+    payment(10n, ann, bob, 10n),
+    hold,
+    post(hold, { id: 12n }),
+    payment(13n, BANK, eve, 1n),
+    payment(14n, ann, joe, 1n),
+    payment(15n, joe, BANK, 1n),
+  ];
+  city.book([payment(9n, BANK, ann, 1n)]);
+  for (const transfer of lost) city.book([transfer]);
+  city.run(100);
+  city.promote();
+  // A program sends 14 again when there is no money for it, which burns the id.
+  const closing = pending(payment(3n, eve, BANK, 0n, closingDebit));
+  city.book([payment(2n, ann, BANK, 10n), closing]);
+  expect(city.call([lost[4]!])).toEqual([{ status: 'exceeds_credits' }]);
+
+  const lines = await city.salvage([1, 2], true);
+  expect(ids(lost).map((id) => lineOf(lines, id))).toMatchObject([
+    { status: 'exceeds_credits' },
+    { status: 'exceeds_credits' },
+    { notSent: 'needs_pending_transfer' },
+    { status: 'credit_account_already_closed' },
+    { status: 'id_already_failed' },
+    { status: 'exceeds_credits' },
+  ]);
+  city.book([payment(4n, BANK, ann, 9n), voidOf(closing, { id: 5n }), payment(6n, BANK, joe, 1n)]);
+  await city.salvage([1, 2], true);
+  expect(ids(city.find(lost))).toEqual([10n, 11n, 12n, 13n, 15n]);
 });
 
 it('finds imports, whose timestamps lie long before the cut', async () => {

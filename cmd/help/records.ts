@@ -178,7 +178,7 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
   ],
   salvage: [
     'find and book what a promotion has lost',
-    'Read the data folders of lost servers, and list each account and transfer from a minute before the cut on as present, missing or different in the promoted cluster.',
+    'Read the data folders of lost servers, and list each account and transfer from a minute before the cut on as present, missing, different or replaced in the promoted cluster.',
     'salvage /mnt/hz1/data /mnt/hz2/data --report report.json',
     'salvage /mnt/hz1/data /mnt/hz2/data --report report.json --book',
     'salvage /mnt/hz1/data --report report.json --bundle lost --secret audit-secret.txt',

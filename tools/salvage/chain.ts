@@ -19,6 +19,8 @@ export interface Chain<Asked> {
   readonly isCommitted: boolean;
   /** Otherwise the chain may have members that the disks don't show. */
   readonly isWhole: boolean;
+  /** These are several chains that the disks don't tell apart. They are booked as one. */
+  readonly isMerged?: boolean;
   /** This is a single pending transfer whose timeout has released it again. */
   readonly hasExpired?: boolean;
 }

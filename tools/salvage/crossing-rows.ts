@@ -36,12 +36,19 @@ type Stored = Record<'unit' | 'at' | 'channel' | 'isChained' | 'rowid', bigint> 
 };
 type Found = Part & Pick<Stored, 'rowid' | 'chain'>;
 
-/** A chain while its members are collected. */
-interface Draft {
+/** One chain, or several that the rows don't tell apart. */
+interface Group {
   readonly members: Found[][];
+  isWhole: boolean;
+}
+
+/** Members that are known to follow each other, while they are collected. */
+interface Draft {
+  group: Group;
   /** In each unit, and on each channel, the members lie this far from their timestamps. */
   readonly offsets: Map<string, bigint>;
-  isWhole: boolean;
+  /** The last member so far is linked. */
+  isOpen: boolean;
 }
 
 /**
@@ -50,7 +57,7 @@ interface Draft {
  *
  * No row names its chain. But the members have consecutive timestamps from the chain's first unit,
  * consecutive sequences on each channel, and consecutive events in each unit. That tells chains apart
- * to which two units have given the same timestamps. Where it does not, they count as not whole.
+ * to which two units have given the same timestamps. Where it does not, they are merged into one.
  */
 export class CrossingRows {
   readonly #database = new Sqlite('');
@@ -92,26 +99,32 @@ export class CrossingRows {
       for (const time of times as bigint[]) {
         const all = membersOf(this.#atTime.all(time));
         const left = all.filter((parts) => parts.every(({ isChained }) => isChained));
-        const extended = time === last + 1n ? extend(waiting, left) : [];
-        for (const draft of waiting.filter((one) => !extended.includes(one))) {
-          this.#store({ ...draft, isWhole: false });
+        const follows = time === last + 1n;
+        const extended = follows ? extend(waiting, left) : [];
+        const stuck = waiting.filter((draft) => !extended.includes(draft));
+        const unsure = stuck.filter(
+          (draft) => follows && left.some((one) => mayFollow(draft, one)),
+        );
+        for (const { group } of stuck.filter((draft) => !unsure.includes(draft))) {
+          group.isWhole = false;
           // What follows a gap would look like a chain of its own.
           doubtfulThrough = last + BigInt(EVENTS_PER_REQUEST_MAX);
         }
         const begun = left.map((parts) => {
           // A crossing has all members of its chain.
           const isWhole = !parts.every(isRow) || (time > doubtfulThrough && time <= horizon);
-          return append({ members: [], offsets: new Map(), isWhole }, parts);
+          const group = { members: [], isWhole };
+          return append({ group, offsets: new Map(), isOpen: false }, parts);
         });
-        waiting = [];
-        for (const draft of [...extended, ...begun]) {
-          if (isLinked(draft.members.at(-1)![0]!.words, 0)) waiting.push(draft);
-          else this.#store(draft);
-        }
+        const drafts = [...stuck, ...extended, ...begun];
+        const sequels = begun.filter((_, i) => unsure.some((draft) => mayFollow(draft, left[i]!)));
+        if (unsure.length > 0) merge(unsure, sequels, drafts);
+        waiting = [...extended, ...begun].filter(({ isOpen }) => isOpen);
+        for (const group of groupsOf(drafts).difference(groupsOf(waiting))) this.#store(group);
         last = time;
       }
     }
-    for (const draft of waiting) this.#store({ ...draft, isWhole: false });
+    for (const group of groupsOf(waiting)) this.#store({ ...group, isWhole: false });
   }
 
   /** Gives the chain, or the single transfer, of a row that was added. */
@@ -128,7 +141,7 @@ export class CrossingRows {
     this.#database.close();
   }
 
-  #store({ members, isWhole }: Draft): void {
+  #store({ members, isWhole }: Group): void {
     this.#chains += 1;
     const chain = BigInt(isWhole ? this.#chains : -this.#chains);
     for (const { rowid } of members.flat()) this.#mark.run(chain, rowid);
@@ -139,10 +152,6 @@ export class CrossingRows {
 function extend(drafts: readonly Draft[], left: Found[][]): Draft[] {
   const take = (draft: Draft, parts: Found[]): Draft =>
     append(draft, left.splice(left.indexOf(parts), 1)[0]!);
-  const agreements = ({ offsets }: Draft, parts: readonly Part[]): boolean[] =>
-    parts
-      .filter((part) => offsets.has(laneOf(part)))
-      .map((part) => offsets.get(laneOf(part)) === offsetOf(part));
   const extended = drafts.flatMap((draft) => {
     const next = left.find((parts) => agreements(draft, parts).includes(true));
     return next === undefined ? [] : [take(draft, next)];
@@ -150,9 +159,7 @@ function extend(drafts: readonly Draft[], left: Found[][]): Draft[] {
   // The next member may lie in units that the chain has not touched so far.
   const rest = drafts.filter((draft) => !extended.includes(draft));
   const choices = rest.map((draft) => {
-    const apart = left.filter(
-      (parts) => parts.every(isRow) && agreements(draft, parts).length === 0,
-    );
+    const apart = left.filter((parts) => mayFollow(draft, parts));
     // Only a post or a void crosses as a chain of one, so other unlinked members end some chain.
     const ends = apart.filter(([one]) => !isLinked(one!.words, 0) && !resolves(one!.words));
     return rest.length === 1 && ends.length > 0 ? ends : apart;
@@ -165,8 +172,52 @@ function extend(drafts: readonly Draft[], left: Found[][]): Draft[] {
   return extended;
 }
 
+function agreements({ offsets }: Draft, parts: readonly Part[]): boolean[] {
+  return parts
+    .filter((part) => offsets.has(laneOf(part)))
+    .map((part) => offsets.get(laneOf(part)) === offsetOf(part));
+}
+
+/** Nothing shows whether this member is the draft's next one. */
+function mayFollow(draft: Draft, parts: readonly Part[]): boolean {
+  return parts.every(isRow) && agreements(draft, parts).length === 0;
+}
+
+/** Each of `unsure` goes on in one of `sequels`, so one group of them all splits no chain. */
+function merge(unsure: readonly Draft[], sequels: readonly Draft[], all: readonly Draft[]): void {
+  const groups = groupsOf([...unsure, ...sequels]);
+  const merged = {
+    members: [...groups].flatMap(({ members }) => members),
+    isWhole: sequels.length >= unsure.length && groups.values().every(({ isWhole }) => isWhole),
+  };
+  for (const draft of all) if (groups.has(draft.group)) draft.group = merged;
+}
+
+function groupsOf(drafts: readonly Draft[]): Set<Group> {
+  return new Set(drafts.map(({ group }) => group));
+}
+
+/** Orders the members of merged chains as each unit has booked them, where the units agree. */
+export function inOrderOfRows(members: Assembled['members']): Assembled['members'] {
+  const rows = members.flat().filter(isRow);
+  rows.sort((a, b) => Number(b.at - a.at));
+  const stacks = Map.groupBy(rows, ({ unit }) => unit);
+  const isNext = (part: Part): boolean => !isRow(part) || stacks.get(part.unit)!.at(-1) === part;
+  const left = [...members];
+  return members.map(() => {
+    const at = left.findIndex((parts) => parts.every(isNext));
+    const [next] = left.splice(Math.max(at, 0), 1);
+    for (const row of next!.filter(isRow)) {
+      const stack = stacks.get(row.unit)!;
+      stack.splice(stack.lastIndexOf(row), 1);
+    }
+    return next!;
+  });
+}
+
 function append(draft: Draft, parts: Found[]): Draft {
-  draft.members.push(parts);
+  draft.group.members.push(parts);
+  draft.isOpen = isLinked(parts[0]!.words, 0);
   for (const part of parts) draft.offsets.set(laneOf(part), offsetOf(part));
   return draft;
 }

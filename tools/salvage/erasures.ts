@@ -1,9 +1,40 @@
 import { ClientError, type EvenkeelClient, TransferFlag } from '../../client/index.ts';
+import { loanOf } from './bank-chains.ts';
+import type { AskedTransfer, Chain } from './chain.ts';
 import { lookUpUnarchived } from './look-up.ts';
 import type { Line } from './salvage.ts';
 
 /** `eraseNotes` takes no more ids at once. */
 const IDS_AT_ONCE = 256;
+/** The transfers of an order have consecutive timestamps, and are fewer than this. */
+const ORDER_NS_MAX = 100n;
+
+/**
+ * A loan order has its note on several transfers. If one of these is erased, this takes the note off
+ * all, and adds to `erased` the copies that the successor has, under whichever ids.
+ */
+export async function withOrderErased(
+  chain: Chain<AskedTransfer>,
+  successor: Pick<EvenkeelClient, 'lookupTransfers' | 'queryTransfers'>,
+  erased: Set<bigint>,
+): Promise<Chain<AskedTransfer>> {
+  if (!chain.members.some(({ lostNote }) => lostNote === 'erased') || !loanOf(chain)) return chain;
+  const { id, ledger, code } = chain.members[0]!.asked;
+  const [head] = await lookUpUnarchived(successor, [id]);
+  if (head?.ledger === ledger && head.code === code) {
+    const times = { from: head.timestamp, to: head.timestamp + ORDER_NS_MAX };
+    const others = successor.queryTransfers({ ledger, userData128: id, ...times });
+    for (const one of [head, ...(await Array.fromAsync(others))])
+      if ((one.flags & TransferFlag.noted) !== 0) erased.add(one.id);
+  }
+  const members = chain.members.map((member) => {
+    const { note, ...asked } = member.asked;
+    if (note === undefined) return member;
+    const left = note.valueDay === undefined ? {} : { note: { valueDay: note.valueDay } };
+    return { ...member, asked: { ...asked, ...left }, lostNote: 'erased' as const };
+  });
+  return { ...chain, members };
+}
 
 /**
  * Yields a line for each transfer whose note the former cluster has erased. It is missing if the

@@ -40,10 +40,12 @@ interface Run extends Place {
  *
  * An account does not record which chain over units it came in. The logs do, as far back as they
  * reach. Before that, linked accounts are chained to the unlinked one of another unit that was created
- * nearest in time, which creates each with the flags that it had.
+ * nearest in time, which creates each with the flags that it had. Accounts that the successor has would
+ * fail such a chain, so they stay out of it. `lookUp` finds them.
  */
 export async function* oldAccounts(
   old: OldCluster,
+  lookUp: (ids: readonly bigint[]) => Promise<ReadonlyMap<bigint, unknown>>,
   pause: Pause,
 ): AsyncGenerator<Chain<AskedAccount>> {
   const inChains = new Set<bigint>();
@@ -57,17 +59,26 @@ export async function* oldAccounts(
   }
   const runs = old.units.flatMap((unit) => runsOf(unit, inChains));
   runs.sort((a, b) => Number(a.timestamp - b.timestamp));
-  const joined = new Set(runs.filter((run, i) => run.isOpen && joinNearest(old, runs, i)));
+  const idAt = (place: Place): bigint => memberAt(place).asked.id;
+  const present = await lookUp(
+    runs.some(({ isOpen }) => isOpen) ? runs.flatMap(placesOf).map(idAt) : [],
+  );
+  const isMissing = (place: Place): boolean => !present.has(idAt(place));
+  const wanted = runs.filter((run) => run.isOpen || placesOf(run).every(isMissing));
+  const joined = new Set(wanted.filter((run, i) => run.isOpen && joinNearest(old, wanted, i)));
   for (const run of runs) {
-    if (joined.has(run)) continue;
-    const places = [...(run.before ?? []), run].flatMap(({ unit, handle, count }) =>
-      Array.from({ length: count }, (_, i) => ({ unit, handle: handle + i })),
-    );
+    const own = placesOf(run).filter((place) => !joined.has(run) || !isMissing(place));
+    const places = [...(run.before ?? []).flatMap(placesOf).filter(isMissing), ...own];
+    if (places.length === 0) continue;
     const members = places.map(memberAt);
     yield { members, isCommitted: places.every(isCommitted), isWhole: !run.isOpen };
   }
   // These are never imported, and an import must come before all newer accounts.
   yield* chains;
+}
+
+function placesOf({ unit, handle, count }: Run): Place[] {
+  return Array.from({ length: count }, (_, i) => ({ unit, handle: handle + i }));
 }
 
 function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): Run[] {

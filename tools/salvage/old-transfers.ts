@@ -2,6 +2,7 @@ import { kindOf, openFlagsOf } from '../../ledger/crossing-kind.ts';
 import { isLinked, sequenceOf } from '../../ledger/crossings/members.ts';
 import {
   CrossingKind,
+  EVENTS_PER_REQUEST_MAX,
   Leg,
   OpenFlag,
   OpenRowWord,
@@ -30,12 +31,21 @@ import { TimeRows } from '../../server/core/reads/time-rows.ts';
 import { u64At } from '../../server/core/words.ts';
 import { isBlock } from './blocks.ts';
 import type { AskedTransfer, Chain, Member } from './chain.ts';
-import { type Assembled, CrossingRows, isRow, type Part, timeOf } from './crossing-rows.ts';
+import {
+  type Assembled,
+  CrossingRows,
+  inOrderOfRows,
+  isRow,
+  type Part,
+  timeOf,
+} from './crossing-rows.ts';
 import { loggedChains, recordsOf } from './logged-chains.ts';
 import type { OldCluster, OldUnit, Pause } from './old-cluster.ts';
 import type { OldNotes } from './old-notes.ts';
 
 const ROWS_AT_ONCE = 1_024;
+/** A transfer with the longest note fills a request as much as this many without one. */
+const NOTED_SIZE = 11;
 
 /** A chain whose row is the next one of some unit. */
 interface Head extends Assembled {
@@ -136,7 +146,9 @@ class Queue {
     const sideOf = chain.members.length === 1 && startsAtCredit(words) ? creditHome : debitHome;
     const first = this.unit.machine.ownerOf(slotOf(words, sideOf(words, 0)));
     const rows = chain.members.flat().filter(isRow);
-    const after = new Map(rows.toReversed().map((row) => [row.unit, row.at]));
+    const after = new Map(
+      rows.toSorted((a, b) => Number(b.at - a.at)).map((row) => [row.unit, row.at]),
+    );
     const others = [...after.keys()].filter((unit) => unit !== first);
     after.set(first, timeOf(words));
     return {
@@ -206,18 +218,20 @@ function chainOf(
   notes: OldNotes,
 ): Chain<AskedTransfer> {
   const { members, rows, first, last, isWhole } = head;
-  const isCommitted = rows.some(
-    ({ unit, at, isChained }) =>
-      // The first unit books its side only after the last one has committed.
-      at <= queues.get(unit)!.unit.committedRow || (isChained && unit === first && first !== last),
-  );
+  const isMerged = members.filter(([one]) => !isLinked(one!.words, 0)).length > 1;
+  const showsCommit = ({ unit, at, isChained }: Part): boolean =>
+    // The first unit books its side only after the last one has committed.
+    at <= queues.get(unit)!.unit.committedRow ||
+    (!isMerged && isChained && unit === first && first !== last);
+  const size = members.reduce((sum, [one]) => sum + (isNoted(one!.words, 0) ? NOTED_SIZE : 1), 0);
   const hasExpired =
     members.length === 1 &&
     rows.some(({ words }) => words[TransferRowWord.pendingState] === PendingState.expired);
   return {
-    members: members.map((parts) => withNote(parts, notes)),
-    isCommitted,
-    isWhole,
+    members: (isMerged ? inOrderOfRows(members) : members).map((parts) => withNote(parts, notes)),
+    isCommitted: isMerged ? rows.every(showsCommit) : rows.some(showsCommit),
+    isWhole: isWhole && (!isMerged || size <= EVENTS_PER_REQUEST_MAX),
+    isMerged,
     hasExpired,
   };
 }

@@ -7,7 +7,8 @@ import { type Line, needsPerson, type Obstacle } from './salvage.ts';
 const OBSTACLES: Readonly<Record<Obstacle, string>> = {
   only_logged: 'these disks do not show that it was committed',
   chain_incomplete: 'these disks do not show its whole chain',
-  chain_partly_present: 'the successor has other members of its chain',
+  chain_partly_present:
+    'the successor has other members of its chain, which may have been sent again with other ids',
   expired: 'it has expired, so it moves nothing',
   needs_ledger: 'the successor lacks its ledger, or has another one under that number or name',
   needs_account: 'the successor lacks one of its accounts, or has another one under that id',
@@ -16,6 +17,10 @@ const OBSTACLES: Readonly<Record<Obstacle, string>> = {
   needs_compliance: 'it needs the role compliance for all ledgers',
   note_missing: 'its note lies in a unit that these disks lack',
   account_blocked: 'the successor has blocked one of its accounts',
+  loan_changed:
+    'its loan has changed since; send the order to the bank again with the same id, and book none of its transfers by hand',
+  day_not_closed:
+    "the successor must close the day itself; run 'evenkeel day close', and then salvage again",
 };
 const VERBS = [
   [TransferFlag.postPendingTransfer, 'posts '],
@@ -25,7 +30,15 @@ const VERBS = [
 
 /** Counts lines. */
 export class Tally {
-  readonly counts = { present: 0, missing: 0, different: 0, booked: 0, toBook: 0, toCheck: 0 };
+  readonly counts = {
+    present: 0,
+    missing: 0,
+    different: 0,
+    replaced: 0,
+    booked: 0,
+    toBook: 0,
+    toCheck: 0,
+  };
 
   add(line: Line): void {
     const { counts } = this;
@@ -37,9 +50,12 @@ export class Tally {
   }
 
   get text(): string {
-    const { present, missing, different, booked, toBook, toCheck } = this.counts;
+    const { present, missing, different, replaced, booked, toBook, toCheck } = this.counts;
     return [
       `${present} present, ${missing} missing, ${different} different`,
+      ...(replaced > 0
+        ? [`${replaced} replaced by the successor's own bookings: never book these`]
+        : []),
       ...(booked > 0 ? [`${booked} booked now`] : []),
       ...(toBook > 0 ? [`${toBook} to book: run the same command with --book`] : []),
       ...(toCheck > 0 ? [`${toCheck} for a person to decide: the lines with CHECK`] : []),
