@@ -1,4 +1,4 @@
-import { BorrowerCode, OwnCode, TransferCode } from '../basics/chart.ts';
+import { BorrowerCode, NUMBERED_CODES, OwnCode, TransferCode } from '../basics/chart.ts';
 import { type Booking, bankAccountOf } from './line.ts';
 
 /** The subfamilies of loans, by the code of the account that tells what a booking is. */
@@ -15,10 +15,17 @@ const OF_LOANS: Readonly<Record<number, string>> = {
 const REVERSED_BIT = 1n << 79n;
 const REFUSALS_BITS = 0x7fffn << 64n;
 
-/** True if the booking takes back an earlier one. */
-export function isReversal(booking: Booking): boolean {
+/** A reversal on a credit line begins with a transfer of 0 with one of these codes. */
+export const REVERSAL_CODES: readonly number[] = [
+  TransferCode.reversal,
+  TransferCode.reversal + NUMBERED_CODES,
+];
+
+/** True if the booking takes back an earlier one. `orders` has the ids of those transfers of 0. */
+export function isReversal(booking: Booking, orders?: ReadonlySet<bigint>): boolean {
   const { id, code, userData128 } = booking;
-  if (code === TransferCode.returned && bankAccountOf(booking) !== null) return true;
+  const isOfOrder = code === TransferCode.correction && orders?.has(userData128);
+  if ((code === TransferCode.returned || isOfOrder) && bankAccountOf(booking) !== null) return true;
   return userData128 !== 0n && ((id ^ userData128) & ~REFUSALS_BITS) === REVERSED_BIT;
 }
 

@@ -1,4 +1,5 @@
 import { dateIn, formatDay } from '../../bank/basics/dates.ts';
+import { REVERSAL_CODES } from '../../bank/statements/transaction-code.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import {
   currencyOf,
@@ -56,6 +57,9 @@ export async function printCamt053(
   const limit = (await limitOf?.()) ?? 0n;
   if ([...sums, limit].some((minor) => minor > MINOR_MAX || -minor > MINOR_MAX))
     throw new MisuseError('--camt053 cannot represent amounts of more than 18 digits; use --json');
+  const reversals = new Set<bigint>();
+  for (const code of REVERSAL_CODES)
+    for await (const row of period.rows({ code })) if (row.amount === 0n) reversals.add(row.id);
   const names = new AccountNames(client, ledger.number, calendar);
   await names.read(others);
 
@@ -71,6 +75,6 @@ export async function printCamt053(
   const summary = { id, made, accountId: account.id, ...ends, opening, limit, credits, debits };
   await printText(documentHead(identification(`message ${subject}`), made), signal);
   await printText(writer.head(summary), signal);
-  for (const entry of entries) await printText(writer.entry(entry), signal);
+  for (const entry of entries) await printText(writer.entry(entry, reversals), signal);
   await printText(STATEMENT_END + DOCUMENT_END, signal);
 }

@@ -507,7 +507,10 @@ describe('the console of a bank', BUDGET, () => {
       });
     await pay(loan.institution.own('cash'), current.account, 10_00n, 'Payer');
     await pay(current.account, loan.institution.own('interestIncome'), 211_00n, 'Payer');
-    await pay(loan.account('current'), current.account, 1_00n, 'Holder');
+    const neighbour = (8n << 64n) | 1n;
+    await client.createAccounts([{ id: neighbour, ledger: BANK, code: 200 }]);
+    await claimName(client, { name: 'NEIGHBOUR', accountId: neighbour });
+    await pay(neighbour, current.account, 1_00n, 'Holder');
     const page = await open(`#/account/${formatId(current.account)}`);
     await seesRows(page, 'Statement', (row) => row.slice(3, 7)).toEqual([
       [expect.stringMatching(/^0x/), '', '+1.00 CNY', '-200.00 CNY'],

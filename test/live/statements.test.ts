@@ -155,7 +155,7 @@ it("shows an overdraft limit beside the balance, and not as the customer's money
   await changeLimit(client, current, id(), 300_00n);
   await spend(150_00n);
   await changeLimit(client, current, id(), 200_00n);
-  const { timestamp } = await spend(50_00n);
+  await spend(50_00n);
   const amounts = async (flags: string) =>
     (await ok(`statement ${formatId(current.account)} ${flags}`))
       .match(/(limit )?-?\d+\.00/g)!
@@ -163,7 +163,7 @@ it("shows an overdraft limit beside the balance, and not as the customer's money
   expect(await amounts('--all')).toBe('0.00 -150.00 -150.00 -50.00 -200.00 -200.00 limit 500.00');
   expect(await amounts('--limit 1')).toBe('-150.00 -50.00 -200.00 -200.00 limit 500.00');
   expect(await amounts('--credits')).toBe('0.00 -200.00 limit 500.00');
-  expect(await amounts(`--from ${timestamp + 1n}`)).toBe('-200.00 -200.00 limit 500.00');
+  expect(await amounts(`--from ${new Date().toISOString()}`)).toBe('-200.00 -200.00 limit 500.00');
 });
 
 const noTools = lackOfCamtTools();
@@ -228,7 +228,7 @@ describe.skipIf(noTools !== null)(`camt.053 ${noTools ?? ''}`, () => {
     const body = (xml: string) => xml.slice(xml.indexOf('<FrToDt>'));
     const single = await ok(`statement ${account} ${days} --camt053`);
     expect(parsed(single).statements).toMatchObject([
-      { OpeningBalance: '-1.00', ClosingBalance: '-200.00' },
+      { OpeningBalance: '-1.0', ClosingBalance: '-200.0' },
     ]);
     expect(importStatement(join(folder, 'statement.xml'))).toEqual([
       'minibank -19900',
@@ -254,6 +254,19 @@ describe.skipIf(noTools !== null)(`camt.053 ${noTools ?? ''}`, () => {
       stdout: '',
       stderr: expect.stringContaining('lacks a part of the days'),
     });
+  });
+
+  it("marks the reversal of a credit line's repayment, and no other correction", async () => {
+    const [loan] = rowsOf(await ok('loan open 10 --product 1 --limit 500 --json'));
+    const { currentAccountId: account } = loan as { currentAccountId: string };
+    await ok('loan draw 10 100');
+    await ok('loan repay 10 30 --id 700');
+    await ok('loan reverse 10 700');
+    await ok(`audit export ${folder}/line --account ${account}`);
+    const marks = (xml: string) => entriesOf(xml)!.map((entry) => entry.includes('<RvslInd>true'));
+    for (const line of [`statement ${account} --camt053`, `audit camt053 ${folder}/line`])
+      expect(marks(await ok(line))).toEqual([false, false, true]);
+    expect(marks(await ok(`statement ${IBAN} --camt053`))).not.toContain(true);
   });
 
   it('has the same entries from the cluster and from bundles, whatever a note says', async () => {

@@ -118,6 +118,10 @@ export async function makeBundle(
     progress.done();
     const unsealed = period.to === null ? source.unsealed() : null;
     if (unsealed !== null) progress.note(unsealed);
+    if (Object.keys(days).length > 0)
+      progress.note(
+        "the bundle runs from seal to seal around these business days; 'audit camt053' takes the same dates",
+      );
     const fromEpoch = fromEpochOf(folder);
     if (period.from === null && fromEpoch > 0)
       progress.note(

@@ -33,9 +33,11 @@ print(found.bank_id, *(int(line.amount * 100) for line in found.lines))`,
   ],
   'iso20022.js': [
     process.execPath,
+    '--input-type=module',
     '-e',
-    `const { CashManagementEndOfDayReport } = require(${JSON.stringify(join(CAMT_TOOLS, 'node_modules/iso20022.js'))});
-const xml = require('node:fs').readFileSync(process.argv[1], 'utf8');
+    `import { readFileSync } from 'node:fs';
+import { CashManagementEndOfDayReport } from ${JSON.stringify(join(CAMT_TOOLS, 'node_modules/iso20022.js/dist/index.mjs'))};
+const xml = readFileSync(process.argv[1], 'utf8');
 const [{ agent, entries }] = CashManagementEndOfDayReport.fromXML(xml).statements;
 const amounts = entries.map((one) => (one.creditDebitIndicator === 'debit' ? -one.amount : one.amount));
 console.log([agent.routingNumber, ...amounts].join(' '));`,

@@ -51,7 +51,7 @@ export interface BundleUnit {
   readonly statesTo: string;
   /** Null means that the period starts with the books. */
   readonly statesFrom: string | null;
-  /** The unit sealed its opening and its closing balances at these times, in ns. */
+  /** The unit sealed its opening and closing balances at these times. A seal has what came earlier. */
   readonly fromTime: bigint;
   readonly toTime: bigint;
 }

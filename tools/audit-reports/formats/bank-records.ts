@@ -80,8 +80,8 @@ function limitsIn(bundle: Bundle): Map<string, bigint> {
 async function limitAt(client: EvenkeelClient, bundle: Bundle): Promise<Map<string, bigint>> {
   const ids = Array.from(accountsOf(bundle), ({ id }) => limitAccountId(id));
   const [lender] = await client.lookupAccounts(ids);
-  if (lender === undefined || lender.timestamp > bundle.fromTime) return new Map();
-  const opening = await client.accountBalance(lender.id, bundle.fromTime);
+  if (lender === undefined || lender.timestamp >= bundle.fromTime) return new Map();
+  const opening = await client.accountBalance(lender.id, bundle.fromTime - 1n);
   return new Map([[`${lender.ledger}/${lender.id}`, debitBalance(opening)]]);
 }
 

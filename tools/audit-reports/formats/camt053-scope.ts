@@ -1,4 +1,5 @@
 import { type Day, formatDay } from '../../../bank/basics/dates.ts';
+import { REVERSAL_CODES } from '../../../bank/statements/transaction-code.ts';
 import { type Ledger, limitAccountId } from '../../../client/index.ts';
 import { Leg, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { isoScale } from '../../../proto/iso-4217.ts';
@@ -102,12 +103,12 @@ function spansOf(bundle: Bundle, scope: CamtScope, days: BusinessDays): Map<stri
   if (from === undefined && to === undefined) return spans;
   for (const ledger of checkScope(bundle, scope)) {
     for (const { unit, fromTime, toTime } of bundle.units) {
-      const after = from === undefined ? fromTime : days.endOf(ledger, unit, from - 1);
+      const after = from === undefined ? fromTime - 1n : days.endOf(ledger, unit, from - 1);
       const through = to === undefined ? toTime : days.endOf(ledger, unit, to);
       if (
         after === null ||
         through === null ||
-        after < fromTime ||
+        after < fromTime - 1n ||
         through > toTime ||
         after > toTime ||
         through < fromTime
@@ -154,6 +155,8 @@ export async function indexPostings(
     if (only !== null && !only.equals(id)) return;
     const minor = u128At(words, body + TransferWord.amount);
     if (minor > MINOR_MAX) throw contradiction(u128At(words, body + at));
+    const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
+    if (minor === 0n && REVERSAL_CODES.includes(code)) postings.reversals.add(u128At(words, body));
     if (minor > 0n) postings.add(id, { unit, entry, isCredit }, minor, partOf(leg, at, isCredit));
   };
   let legs = 0;

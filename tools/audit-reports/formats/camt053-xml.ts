@@ -110,10 +110,13 @@ ${this.#balance('CLBD', opening + net, lastDay)}${limit > 0n ? this.#balance('IN
 `;
   }
 
-  entry({ booking, isCredit, bookingDay, valueDay }: Entry): string {
+  entry(
+    { booking, isCredit, bookingDay, valueDay }: Entry,
+    reversals?: ReadonlySet<bigint>,
+  ): string {
     const { id, amount, code, note = {} } = booking;
     const { holder, other, isInternal } = partiesOf(booking, isCredit, this.#directory);
-    const isBack = isReversal(booking);
+    const isBack = isReversal(booking, reversals);
     const [debtor, creditor] = isCredit ? [other, holder] : [holder, other];
     const words = wordsOf(booking);
     const [domain, family, subfamily] = transactionCodeOf(booking, isCredit, isInternal);

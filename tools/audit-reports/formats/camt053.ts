@@ -42,10 +42,8 @@ export function* camt053(
       const { unit } = bundle.units.find((one) => one[end] === bundle[end])!;
       return days.of(number, unit, time) ?? utcDayOf(time);
     };
-    const firstDay = formatDay(
-      Math.max(from ?? dayAt('fromTime', begin + 1n), days.firstOf(number)),
-    );
-    const lastDay = formatDay(to ?? dayAt('toTime', bundle.toTime));
+    const firstDay = formatDay(Math.max(from ?? dayAt('fromTime', begin), days.firstOf(number)));
+    const lastDay = formatDay(to ?? dayAt('toTime', bundle.toTime - 1n));
     return {
       writer: new StatementWriter(ledger, scope.currency ?? currencyOf(ledger)!, directory),
       from: from === undefined ? timeText(begin) : firstDay,
@@ -87,7 +85,7 @@ export function* camt053(
         const booking = bookingOf(leg, notes);
         const businessDay = days.of(number, unit, booked);
         const dates = datesOfLine(booking, booked, businessDay, days.firstOf(number));
-        yield writer.entry({ booking, isCredit: isCredit === 1, ...dates });
+        yield writer.entry({ booking, isCredit: isCredit === 1, ...dates }, postings.reversals);
       }
       yield STATEMENT_END;
     }

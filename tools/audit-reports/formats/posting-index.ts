@@ -18,6 +18,8 @@ export type Part = 'before' | 'entry' | 'after' | 'limit';
  */
 export class PostingIndex {
   count = 0;
+  /** The ids of the orders that reversed a credit line's repayment. */
+  readonly reversals = new Set<bigint>();
   readonly #db = new Database('');
   readonly #insert: Database.Statement;
   readonly #select: Database.Statement;
