@@ -25,14 +25,15 @@ export function arbiterReport(views: readonly Topology[]): ArbiterReport | null 
 }
 
 export function arbiterText(report: ArbiterReport): string {
-  const { url, city, state, record, farServerId: far, isChanging } = report;
+  const { url, city, state, record, farServerId: far, isChanging, silent } = report;
   const meanings: Readonly<Record<string, string>> = {
     both: `server ${far} has every commit`,
     alone: `${city} may commit without the far server`,
     promoted: `server ${far} goes on as a new cluster; 'evenkeel promote' there finishes that`,
   };
   const says = state === '' ? 'no record yet' : `${state} (record ${record}): ${meanings[state]}`;
-  return `arbiter ${url}: ${says}${isChanging ? '; it is being changed or dropped' : ''}`;
+  const failing = silent.length === 0 ? '' : 'failing (see arbiter_silent); last read: ';
+  return `arbiter ${url}: ${failing}${says}${isChanging ? '; it is being changed or dropped' : ''}`;
 }
 
 export function arbiterWarnings({ state, city, silent }: ArbiterReport): string[] {
