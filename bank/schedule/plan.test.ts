@@ -58,6 +58,28 @@ it('gives the cost, and the rate compounded over a year', () => {
   expect(planLoan({ ...LOAN, rate: 0 }).effectiveRate).toBe(0);
 });
 
+it.each([
+  ['2026-01-05', 7, 52],
+  ['2028-01-03', 14, 26],
+  ['2026-01-05', 28, 13],
+  ['2026-01-05', 10, 36.5],
+  ['2028-01-03', 10, 36.6],
+])(
+  'from %s has a year of periods of %i days that the EU directive gives: %d',
+  (start, every, perYear) => {
+    const timing = { start: parseDay('start', start), every, step: 'days' } as const;
+    const plan = planLoan({
+      ...LOAN,
+      ...timing,
+      dayCount: 'ACT/360',
+      rate: 360_000,
+      interestOnly: 2,
+    });
+    // A day costs a thousandth.
+    expect(plan.effectiveRate).toBe(Math.round(((1 + every / 1_000) ** perYear - 1) * 1e6));
+  },
+);
+
 it.each<[Partial<PlanRequest>, string]>([
   [{ count: 0 }, 'count'],
   [{ count: 601 }, 'count'],

@@ -1,4 +1,6 @@
+import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { partsBetween, YEAR_PARTS } from '../interest/day-count.ts';
 import { DEBTS, RATE_MAX } from '../interest/terms.ts';
 import { type Agreement, assertAgreement, type Schedule } from './agreement.ts';
 import { Course, type Instalment } from './course.ts';
@@ -51,17 +53,12 @@ export function scheduleOf(asked: NewSchedule, start: Schedule['start']): Schedu
   return { start, count, every, step, method, interestOnly, balloon, sizedOver };
 }
 
-/** As in the EU's annual percentage rate of charge, a year has 12 equal months or 365 days. */
-function effectiveRateOf(
-  { every, step }: Schedule,
-  principal: bigint,
-  schedule: Plan['schedule'],
-): number {
-  const years = every / (step === 'months' ? 12 : 365);
+/** This is the annual percentage rate of charge of Directive 2008/48/EC, Annex I. */
+function effectiveRateOf(timing: Schedule, principal: bigint, schedule: Plan['schedule']): number {
+  const years = schedule.map(({ due }, i) => yearsUntil(timing, i + 1, due));
   const worthAt = (growth: number) =>
     schedule.reduce(
-      (sum, row, i) =>
-        sum + Number(row.principal + row.interest) * Math.exp(-growth * years * (i + 1)),
+      (sum, row, i) => sum + Number(row.principal + row.interest) * Math.exp(-growth * years[i]!),
       0,
     );
   let [low, high] = [0, GROWTH_MAX];
@@ -71,4 +68,12 @@ function effectiveRateOf(
     else high = middle;
   }
   return Math.round(Math.expm1(low) * 1_000_000);
+}
+
+/** The directive's year has 12 equal months, 52 weeks, or 365 days and 366 in a leap year. */
+function yearsUntil({ start, every, step }: Schedule, periods: number, due: Day): number {
+  if (step === 'months') return (periods * every) / 12;
+  if (every % 7 === 0) return (periods * every) / 7 / 52;
+  const term = { start, end: due, months: 0, isLast: false };
+  return partsBetween('ACT/ACT', term, start, due) / YEAR_PARTS;
 }
