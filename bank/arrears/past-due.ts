@@ -34,15 +34,13 @@ export async function pastDueOf(loans: readonly Loan[], present: Present): Promi
   return loans.map((loan) => found.get(loan)!);
 }
 
-async function ofInstalments(
-  loans: readonly Loan[],
-  { terms, today }: Present,
-): Promise<PastDue[]> {
+async function ofInstalments(loans: readonly Loan[], present: Present): Promise<PastDue[]> {
+  const { today } = present;
   const newest = await readNewestSteps(loans);
   const ids = loans.map((loan) => loan.account('principal'));
   const principals: Account[] = await loans[0]!.institution.client.lookupAccounts(ids);
   return (await completed(newest, principals.map(debitBalance))).map((history) => {
-    const { unpaidSince, due } = replay(history, terms, history.steps, today).course;
+    const { unpaidSince, due } = replay(history, present, history.steps, today).course;
     return { days: today - (unpaidSince ?? today), amount: due };
   });
 }

@@ -41,8 +41,11 @@ const NEGATIVE = 0x80;
 /** The rounding `even` sets this bit there, for the same reason. */
 const EVEN = 0x40;
 
-/** Version 1 has loans with numbers. An institution without an entry has version 0. */
-export const BOOKS_VERSION = 1;
+/**
+ * Version 1 has loans with numbers, and version 2 the revised rules of schedules (schedule/course.ts).
+ * An institution without an entry has version 0.
+ */
+export const BOOKS_VERSION = 2;
 
 export function pageKey(ledger: number, page: Day): bigint {
   return (BigInt(ledger) << 32n) | BigInt(page);
@@ -152,9 +155,10 @@ export function noticeEntries(): Entry[] {
   return timeZoneEntries(text).map((entry) => ({ ...entry, userData32: NOTICE }));
 }
 
-export function versionEntry(): Entry {
+/** From version 2 on, `day` was open when the entry was made. */
+export function versionEntry(version: number, day: Day = 0): Entry {
   const code = TransferCode.version;
-  return { code, page: SET_UP_PAGE, userData32: BOOKS_VERSION, userData128: 0n };
+  return { code, page: SET_UP_PAGE, userData32: version, userData128: BigInt(day) };
 }
 
 /** Says that a day is closed by the cut of this epoch, which stands on the page of `cutDay`. */

@@ -19,6 +19,8 @@ export interface SetUp {
   readonly timeZone: string;
   /** See `BOOKS_VERSION`. */
   readonly version: number;
+  /** This entry has brought version 2. */
+  readonly revision: Transfer | undefined;
   /** In the order of booking. */
   readonly entered: readonly EnteredTerms[];
   /** The page has so many entries. */
@@ -54,6 +56,9 @@ export function setUpOf(page: readonly Transfer[]): SetUp {
     isFixed: userData128 !== 0n,
     timeZone: timeZoneOf(page),
     version: page.findLast(({ code }) => code === TransferCode.version)?.userData32 ?? 0,
+    revision: page.find(
+      ({ code, userData32 }) => code === TransferCode.version && userData32 === 2,
+    ),
     entered: entered.filter(({ terms }) => terms.product !== GUARD_PRODUCT),
     length: page.length,
     nextOpening: `the opening after ${openings.length}`,

@@ -95,9 +95,9 @@ function collectAlone(loan: Loan, day: Day): Promise<Collected> {
  * refused collection books that alone, by a step that leaves the loan on the day of the step before.
  */
 async function postponed(reading: Reading, refusal: BankError): Promise<BankError> {
-  const { history, terms, today, accounts } = reading;
+  const { history, today, accounts } = reading;
   const { loan, steps, turn } = history;
-  const memo = overdueTransfer(reading, replay(history, terms, steps, today).course.payable);
+  const memo = overdueTransfer(reading, replay(history, reading, steps, today).course.payable);
   if (memo.amount === 0n || memo.debitAccountId !== loan.account('overdue')) return refusal;
   const day = lastDayOf(history);
   const step = userDataOfStep({ kind: 'collection', day, amount: 0n, bookedOn: day });
@@ -132,14 +132,14 @@ async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
 }
 
 function collectionOf(reading: Reading, day: Day): Settlement | BankError | null {
-  const { history, accounts, terms, today } = reading;
+  const { history, accounts, today } = reading;
   const { loan, agreement, steps } = history;
   const bookedOn = lastDayOf(history);
   // A checkpoint says that nothing was payable after it.
   if (history.principal !== undefined && bookedOn >= day) return null;
   const funds = fundsOn(accounts.find(({ id }) => id === loan.account('current'))!);
   const settled = settle(reading, ({ payable, payOff }) => {
-    const then = day === today ? payable : replay(history, terms, steps, day).course.payable;
+    const then = day === today ? payable : replay(history, reading, steps, day).course.payable;
     const amount = [then, payable, STEP_AMOUNT_MAX].reduce(min, funds);
     const hasFallenDue =
       payOff > 0n && indexOn(agreement, today) > Math.max(0, indexOn(agreement, bookedOn));

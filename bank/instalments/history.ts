@@ -2,7 +2,7 @@ import type { AccountTransfers } from '../../client/index.ts';
 import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
-import type { Terms } from '../interest/terms.ts';
+import type { Present } from '../institution/institution.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Turn } from '../loans/turn.ts';
 import type { Agreement } from '../schedule/agreement.ts';
@@ -69,7 +69,7 @@ export function lastDayOf({ steps }: History): Day {
 /** Works the loan out up to and including a day, from those of these steps that count by then. */
 export function replay(
   { loan, agreement, principal }: History,
-  terms: readonly Terms[],
+  { terms, revisedOn }: Present,
   steps: readonly Step[],
   day: Day,
 ): { course: Course; payments: Payment[] } {
@@ -77,8 +77,15 @@ export function replay(
   const resumed = principal === undefined ? undefined : steps[0]!;
   const draw = steps.find(({ kind }) => kind === 'draw');
   const course = resumed
-    ? new Course(agreement, rates, resumed.day, principal!, resumed.checkpoint)
-    : new Course(agreement, rates, draw?.day ?? agreement.start, draw?.amount ?? 0n);
+    ? new Course(agreement, rates, resumed.day, principal!, resumed.checkpoint, revisedOn)
+    : new Course(
+        agreement,
+        rates,
+        draw?.day ?? agreement.start,
+        draw?.amount ?? 0n,
+        null,
+        revisedOn,
+      );
   const reversals = steps.filter(({ kind }) => kind === 'reversal');
   const reversed = new Set(reversals.map(({ amount }) => Number(amount)));
   const standing = steps.filter(

@@ -49,7 +49,8 @@ export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> 
         : `day: loan ${loan.number} is a credit line, and has no schedule for other days; leave it out`,
     );
   const history = await readHistory(loan);
-  const { terms, today } = await institution.present();
+  const present = await institution.present();
+  const { terms, today } = present;
   const { agreement } = history;
   const draw = history.steps.find(({ kind }) => kind === 'draw');
   if (on !== undefined)
@@ -58,7 +59,7 @@ export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> 
   const writeOff = history.steps.find((step) => isWriteOff(step) && step.day <= (on ?? today));
   const day = writeOff?.day ?? on ?? today;
   const steps = history.steps.filter((step) => !isWriteOff(step));
-  const { course, payments } = replay(history, terms, steps, day);
+  const { course, payments } = replay(history, present, steps, day);
   const { owed, running, due, payOff, unpaidSince } = course;
   const standing = { owed: { ...owed, running }, due, payOff };
   const rates = ratesOf(loan, terms);

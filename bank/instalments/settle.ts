@@ -40,9 +40,9 @@ export function settle(
   reading: Reading,
   decide: (course: Course) => NewStep | BankError | null,
 ): Settlement | BankError | null {
-  const { history, terms, today } = reading;
+  const { history, today } = reading;
   const { loan, steps, turn } = history;
-  let { course } = replay(history, terms, steps, lastDayOf(history));
+  let { course } = replay(history, reading, steps, lastDayOf(history));
   const mismatch = mismatchOf(reading, course.owed);
   if (mismatch !== null) return mismatch;
   const was = { paid: { ...course.paid }, charged: chargedOf(course) };
@@ -50,10 +50,7 @@ export function settle(
   const step = decide(course);
   if (step === null || step instanceof BankError) return step;
   if (step.day === today && step.kind !== 'draw' && step.kind !== 'reversal') take(course, step);
-  else {
-    const all = [...steps, { ...step, id: 0n, turn: turn.number, bookedOn: today }];
-    ({ course } = replay(history, terms, all, today));
-  }
+  else course = courseAfter(reading, step);
   const paid = DEBTS.map((debt) => [debt, course.paid[debt] - was.paid[debt]] as const);
   const isLoss = step.kind === 'write-off';
   const source = isLoss ? loan.institution.own('losses') : loan.account('current');
@@ -88,6 +85,13 @@ export function settle(
     }),
   });
   return { step, mark: { ...markOf(loan, turn), ...userData }, transfers: debtsFirst(loan, all) };
+}
+
+/** Works the loan out up to today, with one more step. */
+export function courseAfter(reading: Reading, step: NewStep): Course {
+  const { history, today } = reading;
+  const next = { ...step, id: 0n, turn: history.turn.number, bookedOn: today };
+  return replay(history, reading, [...history.steps, next], today).course;
 }
 
 /** Interest counts as charged once it has fallen due, or is paid ahead. */

@@ -15,7 +15,7 @@ import { isOfOlderServer } from '../basics/own-fault.ts';
 import { unitsOf } from '../basics/units.ts';
 import { Diary, diaryUnitOf, readPage } from '../diary/diary.ts';
 import { BOOKS_VERSION, openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
-import { type EnteredTerms, type SetUp, setUpOf } from '../diary/set-up.ts';
+import { type SetUp, setUpOf } from '../diary/set-up.ts';
 import type { Terms } from '../interest/terms.ts';
 
 /** An institution stands so at one moment. */
@@ -24,6 +24,8 @@ export interface Present {
   readonly today: Day;
   /** The terms of all products ascend by the day from which they hold. */
   readonly terms: readonly Terms[];
+  /** Schedules follow the revised rules from this day on. It is infinite in books before version 2. */
+  readonly revisedOn: Day;
 }
 
 /** An institution is a ledger with the bank's accounts and a diary. All that it keeps is in there. */
@@ -190,9 +192,16 @@ export class Institution {
     const terms = await Promise.all(
       setUp.entered
         .toSorted((a, b) => a.terms.from - b.terms.from)
-        .map((one) => this.#termsInForce(one, today)),
+        .map(async ({ terms, timestamp }) => ({
+          ...terms,
+          from: await this.#inForceFrom(terms.from, timestamp, today),
+        })),
     );
-    const present = { today, terms: terms.sort((a, b) => a.from - b.from) };
+    const { revision } = setUp;
+    const revisedOn = revision
+      ? await this.#inForceFrom(Number(revision.userData128), revision.timestamp, today)
+      : Number.POSITIVE_INFINITY;
+    const present = { today, terms: terms.sort((a, b) => a.from - b.from), revisedOn };
     this.#present = { present, setUp };
     return present;
   }
@@ -236,16 +245,16 @@ export class Institution {
     return day <= this.firstDay ? 0n : this.diary.cutOf(day - 1, unit);
   }
 
-  /** Terms that were entered while their day was being closed hold from the next one that was open. */
-  async #termsInForce({ terms, timestamp }: EnteredTerms, today: Day): Promise<Terms> {
-    let from = Math.max(terms.from, this.firstDay);
+  /** What was entered while its day was being closed holds from the next one that was open. */
+  async #inForceFrom(day: Day, timestamp: bigint, today: Day): Promise<Day> {
+    let from = Math.max(day, this.firstDay);
     while (
       from < today &&
       this.hasClosed(from) &&
       (await this.diary.closed(from)).enteredTimestamp < timestamp
     )
       from += 1;
-    return { ...terms, from };
+    return from;
   }
 }
 

@@ -10,6 +10,7 @@ import { assertKeepsCharts, enterChart } from './chart.ts';
 import type { Charter } from './charter.ts';
 import { assertClusterFits, Institution } from './institution.ts';
 import { enterOpening } from './own-accounts.ts';
+import { reviseSchedules } from './version.ts';
 
 export interface Opened {
   readonly institution: Institution;
@@ -111,6 +112,8 @@ async function addTerms(
     const setUp = await institution.readSetUp();
     const { added, unlistedTerms } = termsToAdd(setUp, asked, today);
     if (added.length === 0) return { addedTerms: 0, lateTerms: [], unlistedTerms };
+    // A new rate sizes instalments anew.
+    if (setUp.version === 1) await reviseSchedules(institution);
     if ((await institution.diary.enter(0, setUp.nextTerms, added.map(termsEntry))) !== 'created')
       continue;
     const now = await institution.present();

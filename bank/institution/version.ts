@@ -2,13 +2,7 @@ import { hash } from 'node:crypto';
 import { AccountFlag } from '../../client/index.ts';
 import { BorrowerCode, borrowerAccountId, LaterOwnCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
-import {
-  BOOKS_VERSION,
-  GUARD_PRODUCT,
-  guardEntry,
-  noticeEntries,
-  versionEntry,
-} from '../diary/entries.ts';
+import { GUARD_PRODUCT, guardEntry, noticeEntries, versionEntry } from '../diary/entries.ts';
 import type { Institution } from './institution.ts';
 
 /**
@@ -18,7 +12,7 @@ import type { Institution } from './institution.ts';
  * guard's product. Later releases stop at a version that they don't know.
  */
 export async function allowNumberedLoans(institution: Institution): Promise<void> {
-  if (institution.version === BOOKS_VERSION) return;
+  if (institution.version > 0) return;
   const { client, diary, ledger, secret } = institution;
   const { today } = await institution.present();
   // Due days are dates, which could not move with the first day.
@@ -36,7 +30,19 @@ export async function allowNumberedLoans(institution: Institution): Promise<void
     },
   ]);
   await createLaterAccounts(institution);
-  await diary.enter(0, `version ${BOOKS_VERSION}`, [versionEntry()]);
+  // Release 0.3.0 could otherwise enter this after version 2, and the last entry counts.
+  await diary.enter(0, 'version 1', [versionEntry(1)]);
+  await reviseSchedules(institution);
+}
+
+/**
+ * Lets schedules follow the revised rules from the open day on, so that all that is charged stays. This
+ * stops programs of release 0.3.0, which would charge otherwise. So an institution that has numbered
+ * loans from that release gets here only with new terms, or an order to which the rules matter.
+ */
+export async function reviseSchedules(institution: Institution): Promise<void> {
+  const { today } = await institution.present();
+  await institution.diary.enter(0, 'version 2', [versionEntry(2, today)]);
   await institution.present();
 }
 

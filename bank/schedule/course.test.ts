@@ -5,7 +5,7 @@ import { DAY_COUNTS } from '../interest/day-count.ts';
 import { dueDay } from '../interest/periods.ts';
 import { parseRate } from '../interest/rate.ts';
 import { EARLY, ROUNDINGS } from '../interest/terms.ts';
-import { type Agreement, METHODS } from './agreement.ts';
+import { type Agreement, METHODS, type Rate } from './agreement.ts';
 import { Course } from './course.ts';
 import { scheduleOf } from './plan.ts';
 import { figuresOf, NOT_HERE, publishedLoans, scheduleIn } from './testing/published.ts';
@@ -142,6 +142,144 @@ it('goes on from a checkpoint as it does from the payout', () => {
     }
     expect(resumed.payOff).toBe(0n);
   });
+  fc.assert(holds, { numRuns: 300 });
+});
+
+const sizesIn = (course: Course) => course.finish().map((row) => row.principal + row.interest);
+
+it('lets no borrower fall behind who pays the printed instalments early', () => {
+  const habits = fc.array(fc.tuple(fc.nat(100), fc.integer({ min: 1, max: 4 })), {
+    minLength: 14,
+    maxLength: 14,
+  });
+  const holds = fc.property(
+    agreements,
+    rates,
+    principals,
+    habits,
+    fc.boolean(),
+    (asked, allRates, principal, habits, readsAgain) => {
+      const agreement = { ...asked, early: 'next' } as const;
+      // An equal instalment for a later period's rate is a forecast, since it rests on earlier payments.
+      const isKnown = ({ from }: Rate) => from < dueDay(agreement, 1);
+      const rates = agreement.method === 'equal-principal' ? allRates : allRates.filter(isKnown);
+      const made: [number, bigint][] = [];
+      const courseOn = (today: number) => {
+        const course = new Course(agreement, rates, agreement.start, principal);
+        for (const [on, amount] of made.filter(([on]) => on <= today)) {
+          course.advanceTo(on);
+          course.pay(amount);
+        }
+        course.advanceTo(today);
+        return course;
+      };
+      let today = agreement.start;
+      for (let paid = 0; paid < agreement.count; ) {
+        const [daysEarly, many] = habits[paid]!;
+        today = Math.max(today, dueDay(agreement, paid + 1) - daysEarly);
+        const printed = readsAgain ? courseOn(today) : courseOn(agreement.start - 1);
+        const rows = printed.finish().slice(readsAgain ? 0 : paid, paid + many);
+        made.push([today, sum(rows.map((row) => row.principal + row.interest - row.paid))]);
+        const until = Math.min(paid + many, agreement.count);
+        for (; paid < until; paid += 1) expect(courseOn(dueDay(agreement, paid + 1)).due).toBe(0n);
+      }
+    },
+  );
+  fc.assert(holds, { numRuns: 300 });
+});
+
+describe('a long loan', () => {
+  const loans = fc.record({
+    asked: agreements,
+    count: fc.integer({ min: 120, max: 600 }),
+    rate: fc.oneof(fc.constant(0), fc.nat(400_000), fc.nat(10_000_000)),
+    principal: fc.oneof(fc.bigInt(1_000_00n, 9_000_00n), fc.bigInt(9_000_00n, 10n ** 12n)),
+  });
+  /** Gives what should be equal in the instalments from this one on, without the balloon. */
+  const partsOf = (course: Course, { method, balloon, count }: Agreement, first: number) =>
+    course
+      .finish()
+      .map((row) => row.principal + (method === 'equal-principal' ? 0n : row.interest))
+      .map((size, i) => (i === count - 1 ? size - balloon : size))
+      .slice(first);
+  const expectEven = (sizes: bigint[]) => {
+    const far = (size: bigint) => 20n * (size < sizes[0]! ? sizes[0]! - size : size - sizes[0]!);
+    expect(sizes.filter((size) => size === 0n || far(size) > sizes[0]!)).toEqual([]);
+  };
+
+  it('has no instalment of 0, and none that is 5% away from the first', () => {
+    const holds = fc.property(loans, ({ asked, count, rate, principal }) => {
+      const agreement = { ...asked, count };
+      const course = new Course(agreement, [{ from: 0, rate }], agreement.start, principal);
+      expectEven(partsOf(course, agreement, agreement.interestOnly));
+    });
+    fc.assert(holds, { numRuns: 80 });
+  });
+
+  it('has neither after a new rate', () => {
+    const holds = fc.property(loans, fc.nat(400_000), ({ asked, count, rate, principal }, next) => {
+      const agreement = { ...asked, count, balloon: 0n };
+      const rates = [
+        { from: 0, rate: rate % 400_000 },
+        { from: dueDay(agreement, 20) + 3, rate: next },
+      ];
+      expectEven(partsOf(new Course(agreement, rates, agreement.start, principal), agreement, 20));
+    });
+    fc.assert(holds, { numRuns: 40 });
+  });
+
+  const MORTGAGE: Agreement = {
+    ...scheduleOf({ count: 360, every: 1, step: 'months' }, day('2024-03-01')),
+    dayCount: 'ACT/360',
+    rounding: 'carry',
+    repayment: ['fees', 'interest', 'principal'],
+    early: 'next',
+  };
+  const DEAR = [{ from: 0, rate: 240_000 }];
+
+  it('leaves at least an instalment for the balloon of one that is sized over more periods', () => {
+    const agreement = { ...MORTGAGE, sizedOver: 362 };
+    const sizes = sizesIn(new Course(agreement, DEAR, agreement.start, 80_000_00n));
+    expect(sizes.at(-1)).toBeGreaterThan(2n * sizes[0]!);
+  });
+
+  it('is collected from checkpoints as it was printed, although its instalments rise', () => {
+    const printed = sizesIn(new Course(MORTGAGE, DEAR, MORTGAGE.start, 80_000_00n));
+    let course = new Course(MORTGAGE, DEAR, MORTGAGE.start, 80_000_00n);
+    const collected = printed.map((_, i) => {
+      const today = dueDay(MORTGAGE, i + 1);
+      course.advanceTo(today);
+      const amount = sum(Object.values(course.pay(course.due)));
+      const { checkpoint, owed } = course;
+      if (checkpoint) course = new Course(MORTGAGE, DEAR, today, owed.principal, checkpoint);
+      return amount;
+    });
+    expect(collected).toEqual(printed);
+    expect(printed.at(-2)).toBeGreaterThan(printed[0]!);
+  });
+});
+
+it('stands as it did on the day on which the rules were revised, whatever was paid', () => {
+  const holds = fc.property(
+    agreements,
+    rates,
+    principals,
+    payments,
+    (agreement, rates, principal, payments) => {
+      const revisedOn = payments.reduce((today, [gap]) => today + gap, agreement.start);
+      const [revised, former] = [revisedOn, Number.POSITIVE_INFINITY].map((from) => {
+        const course = new Course(agreement, rates, agreement.start, principal, null, from);
+        let today = agreement.start;
+        for (const [gap, amount] of payments) {
+          today += gap;
+          course.advanceTo(today);
+          course.pay(amount);
+        }
+        return [course.owed, course.paid, course.due, course.running];
+      });
+      expect(revised).toEqual(former);
+    },
+  );
   fc.assert(holds, { numRuns: 300 });
 });
 

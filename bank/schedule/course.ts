@@ -13,7 +13,7 @@ import { dueDay, indexOn, periodAt } from '../interest/periods.ts';
 import type { Debt } from '../interest/terms.ts';
 import type { Agreement, Rate } from './agreement.ts';
 import { ExactInterest } from './exact.ts';
-import { max, min, type Sizes, sizesOf } from './size.ts';
+import { max, min, sizesOf } from './size.ts';
 
 export type Debts = Record<Debt, bigint>;
 
@@ -37,7 +37,7 @@ interface Row {
  * instalments rest on.
  */
 export interface Checkpoint {
-  /** This is `Sizes.each`. */
+  /** The coming instalments have this size, apart from the last and those of interest alone. */
   readonly size: bigint;
   /** The rounding `carry` has left these parts. */
   readonly carried: bigint;
@@ -52,7 +52,9 @@ export class Course {
   /** These rates are yet to begin, in order. */
   readonly #rates: Rate[];
   #rate: number;
-  #sizes: Sizes = { each: 0n, last: 0n };
+  readonly #revisedOn: Day;
+  /** The instalments that are not due have these sizes, by their index. */
+  #sizes: bigint[] = [];
   /** A row is made when it falls due or is paid ahead. */
   readonly #rows: (Row | undefined)[] = [];
   /** Interest is counted for the days before this one. */
@@ -65,6 +67,8 @@ export class Course {
   /** The running period has cost this many parts so far: the loan, and one minor unit. */
   #parts = 0n;
   #cost = 0n;
+  /** The running period began with this many parts. */
+  #carried: bigint;
   /** Ended periods have left this interest to a later instalment. */
   #waiting = 0n;
   /** Instalments that are not due have this much principal left to share, with what is paid on them. */
@@ -74,6 +78,9 @@ export class Course {
   /**
    * `rates` ascend by day. The principal is paid out on the day, unless the course goes on from a
    * checkpoint. Such a one can tell and pay what is due, but must not be paid ahead or finished.
+   *
+   * Before `revisedOn` the rules are those of release 0.3.0, by which the loan may have been charged:
+   * instalments never rise, and money stays with the instalment that it has filled.
    */
   constructor(
     agreement: Agreement,
@@ -81,7 +88,9 @@ export class Course {
     day: Day,
     principal: bigint,
     checkpoint: Checkpoint | null = null,
+    revisedOn: Day = 0,
   ) {
+    this.#revisedOn = revisedOn;
     this.#agreement = agreement;
     this.#exact = new ExactInterest(agreement);
     // A rate of the checkpoint's own day was yet to change the instalment.
@@ -95,9 +104,10 @@ export class Course {
     this.#period = periodAt(agreement, this.#index);
     this.owed.principal = principal;
     this.#notDue = principal;
-    this.#parts = checkpoint?.carried ?? 0n;
+    this.#carried = checkpoint?.carried ?? 0n;
+    this.#parts = this.#carried;
     if (checkpoint === null) this.#resize();
-    else this.#sizes = { each: checkpoint.size, last: checkpoint.size };
+    else this.#sizes = Array<bigint>(agreement.count).fill(checkpoint.size);
   }
 
   /** This is the interest up to today that has neither fallen due nor been paid. */
@@ -129,7 +139,9 @@ export class Course {
   get checkpoint(): Checkpoint | null {
     const isClear = this.due + this.owed.fees + this.#waiting === 0n;
     const isOnPlan = this.#rows.length <= this.#index && this.#day === this.#period.start;
-    return isClear && isOnPlan ? { size: this.#sizes.each, carried: this.#parts } : null;
+    const coming = this.#sizes.slice(Math.max(this.#index, this.#agreement.interestOnly), -1);
+    const holds = isClear && isOnPlan && coming[0] === coming.at(-1);
+    return holds ? { size: coming[0] ?? 0n, carried: this.#parts } : null;
   }
 
   /** Counts the interest of the days before this one, and lets instalments fall due up to and on it. */
@@ -166,18 +178,18 @@ export class Course {
    * course is at its end afterwards. Interest after the last due day has further rows.
    */
   finish(): Instalment[] {
-    const paid = Array.from(this.#rows, (row) =>
-      row ? row.paid.principal + row.paid.interest : 0n,
-    );
+    const paidOn = (i: number) => this.#row(i).paid.principal + this.#row(i).paid.interest;
+    const paid = Array.from({ length: this.#index }, (_, i) => paidOn(i));
     const { count } = this.#agreement;
     this.#payDue(this.due);
     while (this.#index < count || this.running + this.#ahead.interest > 0n) {
       this.advanceTo(this.#period.end);
+      paid.push(paidOn(this.#index - 1));
       this.#payDue(this.due);
     }
     const all = Array.from({ length: this.#index }, (_, i) => {
       const { principal, interest } = this.#row(i);
-      return { due: dueDay(this.#agreement, i + 1), principal, interest, paid: paid[i] ?? 0n };
+      return { due: dueDay(this.#agreement, i + 1), principal, interest, paid: paid[i]! };
     });
     return all.filter(({ interest }, i) => i < count || interest > 0n);
   }
@@ -194,9 +206,7 @@ export class Course {
   }
 
   #sizeOf(index: number): bigint {
-    const { count, interestOnly } = this.#agreement;
-    if (index < interestOnly || index >= count) return 0n;
-    return index === count - 1 ? this.#sizes.last : this.#sizes.each;
+    return index < this.#agreement.interestOnly ? 0n : (this.#sizes[index] ?? 0n);
   }
 
   #takeRates(): void {
@@ -207,43 +217,75 @@ export class Course {
     if (this.#rate !== was && isLevel && this.#index < this.#agreement.count) this.#resize();
   }
 
-  /** What was paid ahead plays no part, and stays with the instalments that it has filled. */
+  /** What was paid ahead plays no part. */
   #resize(): void {
     const agreement = this.#agreement;
     const costs: bigint[] = [];
-    for (let i = Math.max(this.#index, agreement.interestOnly); i < agreement.count; i += 1) {
+    const balance = { principal: this.#notDue, waiting: this.#waiting, carried: this.#carried };
+    for (let i = this.#index; i < agreement.count; i += 1) {
       const period = periodAt(agreement, i);
       const [from, soFar] = i === this.#index ? [this.#day, this.#cost] : [period.start, 0n];
-      costs.push(soFar + this.#exact.cost(this.#rate, period, from, period.end));
+      const cost = soFar + this.#exact.cost(this.#rate, period, from, period.end);
+      if (i >= agreement.interestOnly) costs.push(cost);
+      else balance.carried = this.#exact.carried(balance.principal * cost + balance.carried);
     }
-    this.#sizes = sizesOf(agreement, this.#exact, this.#notDue, costs);
+    const sizes = sizesOf(agreement, this.#exact, balance, costs, this.#day >= this.#revisedOn);
+    this.#sizes = [...Array<bigint>(agreement.count - sizes.length).fill(0n), ...sizes];
   }
 
   #fallDue(): void {
     const index = this.#index;
     const row = this.#row(index);
     const { paid } = row;
-    this.#waiting += this.#exact.round(this.#parts);
+    const interest = this.#exact.round(this.#parts);
+    this.#waiting += interest;
+    const isLevel = this.#isLevel(index);
+    const movesMoney = this.#agreement.early === 'next' && this.#day > this.#revisedOn;
+    // With its interest the instalment is one amount, whichever debts an early payment has paid.
+    const hasInterest = isLevel || movesMoney;
+    const size = this.#sizeOf(index) + (movesMoney && !isLevel ? interest : 0n);
+    if (movesMoney && index < this.#end) this.#fill(index, size);
     this.#ahead.interest -= paid.interest;
     this.#ahead.principal -= paid.principal;
-    const size = this.#sizeOf(index);
     row.interest = this.#waiting - this.#ahead.interest;
     row.principal = this.#notDue - this.#ahead.principal;
     if (index < this.#end) {
-      const isLevel = this.#isLevel(index);
-      const hasNoRoom = paid.principal > 0n && size - row.interest < paid.principal;
-      if (isLevel) row.interest = max(paid.interest, hasNoRoom ? 0n : min(row.interest, size));
-      row.principal = max(paid.principal, min(row.principal, isLevel ? size - row.interest : size));
+      const room = size - paid.principal;
+      const waits = isLevel && paid.principal > 0n && row.interest > room;
+      if (hasInterest) row.interest = max(paid.interest, waits ? 0n : min(row.interest, room));
+      row.principal = max(
+        paid.principal,
+        min(row.principal, hasInterest ? size - row.interest : size),
+      );
     }
     this.#waiting -= row.interest;
     this.#notDue -= row.principal;
     this.owed.interest += row.interest - paid.interest;
-    this.#parts = this.#exact.carried(this.#parts);
+    this.#carried = this.#exact.carried(this.#parts);
+    this.#parts = this.#carried;
     this.#cost = 0n;
     this.#index += 1;
     this.#end = Math.max(this.#end, this.#index);
     this.#period = periodAt(this.#agreement, this.#index);
     this.#payDue(0n);
+  }
+
+  /**
+   * Early payments went to instalments whose final sizes were not known. One that falls due passes its
+   * surplus to the next, or takes what it lacks from later ones, the farthest first.
+   */
+  #fill(index: number, size: bigint): void {
+    const { paid } = this.#row(index);
+    const lack = () => size - paid.principal - paid.interest;
+    for (const debt of ['principal', 'interest'] as const) {
+      const take = (from: number, amount: bigint) => {
+        paid[debt] += amount;
+        this.#row(from).paid[debt] -= amount;
+      };
+      if (lack() < 0n) take(index + 1, max(lack(), -paid[debt]));
+      for (let i = this.#rows.length - 1; i > index && lack() > 0n; i -= 1)
+        take(i, min(lack(), this.#row(i).paid[debt]));
+    }
   }
 
   #payFees(amount: bigint): bigint {

@@ -20,12 +20,13 @@ import calendar
 from copy import copy
 from datetime import date, timedelta
 from fractions import Fraction
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import count
 from math import floor
 
 DAY = timedelta(days=1)
 YEAR_PARTS = 1_603_080
+DEBTS = "principal", "interest"
 
 
 def percent(text):
@@ -100,32 +101,53 @@ class Contract:
             return floor(exact)
         return round(exact) if self.rounding == "even" else floor(exact + Fraction(1, 2))
 
-    def size(self, first, principal, known):
-        """Gives the instalment from period `first` on, or with equal principal its principal."""
-        periods = range(max(first, self.interest_only), self.count)
+    def after(self, debt, factor, size):
+        """Takes principal, interest that waits and carried interest through a period and its instalment."""
+        left, waiting, carried = debt
+        exact = left * factor + carried
+        waiting += self.rounded(exact)
+        left, waiting = max(0, left - max(0, size - waiting)), max(0, waiting - size)
+        return left, waiting, exact % 1 if self.rounding == "carry" else 0
+
+    def gap(self, debt, factors, size):
+        """Gives by how much the last instalment, without the balloon, exceeds others of this size."""
+        for factor in factors[:-1]:
+            debt = self.after(debt, factor, size)
+        return sum(self.after(debt, factors[-1], 0)[:2]) - self.balloon - size
+
+    def equal_size(self, principal, factors):
         nearest = round if self.rounding == "even" else lambda x: floor(x + Fraction(1, 2))
-        if not self.is_annuity:
-            return nearest(Fraction(principal - self.balloon, self.sized_over or len(periods)))
-        factors = [self.factor(k, known) for k in periods]
         growth, annuity = 1, 0
-        for factor in factors + factors[-1:] * max(0, self.sized_over - self.count):
+        for factor in factors:
             growth, annuity = growth * (1 + factor), annuity * (1 + factor) + 1
         size = nearest(Fraction(principal * growth - self.balloon) / annuity)
-
-        def gap(size):
-            left, carried = principal, 0
-            for factor in factors:
-                exact = left * factor + carried
-                carried = exact % 1 if self.rounding == "carry" else 0
-                left += self.rounded(exact) - size
-            return left - self.balloon
-
-        for _ in range(0 if self.sized_over else 3):
+        gap = partial(self.gap, (principal, 0, 0), factors)
+        for _ in range(3 if self.is_annuity and not self.sized_over else 0):
             moved = size + nearest(Fraction(gap(size), len(factors)))
             if abs(gap(size)) <= len(factors) // 2 or abs(gap(moved)) >= abs(gap(size)):
                 break
             size = moved
         return size
+
+    def sizes(self, first, debt, known):
+        """Gives the instalments from period `first` on, or with equal principal their principal."""
+        for k in range(first, self.interest_only if self.is_annuity else 0):
+            debt = *debt[:2], self.after(debt, self.factor(k, known), 0)[2]
+        periods = range(max(first, self.interest_only), self.count)
+        own = [self.factor(k, known) if self.is_annuity else 0 for k in periods]
+        factors = own + own[-1:] * max(0, self.sized_over - self.count)
+        size = self.equal_size(debt[0], factors)
+        gap = self.gap(debt, own, size)
+        if gap >= 0 if self.sized_over else abs(gap) * 20 <= size:
+            return dict.fromkeys(periods, size)
+        sizes = {}
+        for i, k in enumerate(periods):
+            while self.gap(debt, factors[i:], size) < 0 < size:
+                size -= 1
+            while self.gap(debt, factors[i:], size + 1) >= 0:
+                size += 1
+            sizes[k], debt = size, self.after(debt, factors[i], size)
+        return sizes
 
 
 class Instalment:
@@ -145,8 +167,8 @@ class Course:
         # Interest after the last due day has rows of its own.
         self.rows = [Instalment() for _ in range(contract.count + 1)]
         self.principal, self.fees, self.rate = contract.principal, 0, contract.rate(self.day)
-        self.size = contract.size(0, self.principal, self.day)
-        self.accrued, self.earned = Fraction(0), 0
+        self.sizes = contract.sizes(0, (self.principal, 0, 0), self.day)
+        self.accrued, self.carried, self.earned = Fraction(0), 0, 0
 
     def due(self, debt):
         return sum(row.lacks(debt) for row in self.rows[: self.k])
@@ -172,7 +194,7 @@ class Course:
         c, paid = self.c, self.rows[k].paid
         if k < c.interest_only:
             return 0
-        size = self.size + (c.balloon if k == c.count - 1 else 0)
+        size = self.sizes[k] + (c.balloon if k == c.count - 1 else 0)
         return max(0, size - paid["principal"] - (paid["interest"] if c.is_annuity else 0))
 
     def open_ones(self):
@@ -183,30 +205,49 @@ class Course:
     def advance_to(self, day):
         c = self.c
         while self.day < day:
+            if c.rate(self.day) != self.rate:
+                self.rate = c.rate(self.day)
+                if c.is_annuity and self.k < c.count:
+                    fallen = {d: sum(row.owes[d] for row in self.rows[: self.k]) for d in DEBTS}
+                    left, waiting = c.principal - fallen["principal"], self.earned - fallen["interest"]
+                    self.sizes = c.sizes(self.k, (left, waiting, self.carried), self.day)
             self.accrued += self.principal * self.rate * c.share(self.k, self.day)
             self.day += DAY
             if self.day == c.due(self.k):
                 self.fall_due()
-            if c.rate(self.day) != self.rate:
-                self.rate = c.rate(self.day)
-                if c.is_annuity and self.k < c.count:
-                    fallen = sum(row.owes["principal"] for row in self.rows[: self.k])
-                    self.size = c.size(self.k, c.principal - fallen, self.day)
+
+    def move_early_money(self, size):
+        """Brings what is paid on the instalment that falls due as close to its size as can be."""
+        row, later = self.rows[self.k], self.rows[self.k + 1 :]
+        surplus = sum(row.paid.values()) > size
+        for debt in DEBTS:
+            for other in later[:1] if surplus else reversed(later):
+                lack = size - sum(row.paid.values())
+                amount = max(lack, -row.paid[debt]) if surplus else min(lack, other.paid[debt])
+                for one, change in (row, amount), (other, -amount):
+                    one.paid[debt] += change
+                    one.owes[debt] += change
 
     def fall_due(self):
         c, k = self.c, self.k
         interest, left = self.running(), self.principal - self.due("principal")
-        self.earned += c.rounded(self.accrued)
-        self.accrued = self.accrued % 1 if c.rounding == "carry" else Fraction(0)
+        cost, is_equal = c.rounded(self.accrued), c.is_annuity and k >= c.interest_only
+        size = self.sizes.get(k, 0) + (0 if is_equal else cost)
+        if c.early == "next" and k < c.count - 1:
+            self.move_early_money(size)
+        self.earned += cost
+        self.accrued = self.carried = self.accrued % 1 if c.rounding == "carry" else Fraction(0)
         if k >= c.count:
             self.rows.append(Instalment())
         if not any(later > k for later in self.open_ones()):
             principal = left
-        elif k < c.interest_only or not c.is_annuity:
+        elif c.early == "last" and not is_equal:
             principal = min(left, self.room(k))
         else:
-            interest = interest if interest <= self.room(k) else 0
-            principal = min(left, self.room(k) - interest)
+            room = max(0, size - sum(self.rows[k].paid.values()))
+            waits = is_equal and interest > room and self.rows[k].paid["principal"]
+            interest = 0 if waits else min(interest, room)
+            principal = min(left, room - interest)
         self.rows[k].owes["interest"] += interest
         self.rows[k].owes["principal"] += principal
         self.k += 1
@@ -365,5 +406,5 @@ def work_out(rows, events, terms_on, last_day, earned):
                 borrower.take(event, day)
             for course in (loan.course for loan in borrower.live()):
                 share = course.c.share_in_totals(course.k, day)
-                earned[course.c.product, day] += course.principal * course.rate * share
+                earned[course.c.product, day] += course.principal * course.c.rate(day) * share
         borrower.tell()
