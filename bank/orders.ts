@@ -16,6 +16,7 @@ import type { LoanSchedule } from './instalments/schedule.ts';
 import { readSchedule } from './instalments/schedule.ts';
 import { createLaterAccounts } from './institution/version.ts';
 import { termsOn } from './interest/terms.ts';
+import { amountWrittenOff } from './loans/claim.ts';
 import { type Correction, correctLine } from './loans/correct.ts';
 import { readCredit } from './loans/credit.ts';
 import { receiptOf, sendDraw, sendFee, transfersOfDraw } from './loans/draw.ts';
@@ -90,9 +91,15 @@ export async function repay(loan: Loan, repayment: Repayment): Promise<Repaid['p
   return (await bookRepayment(loan, repayment)).paid;
 }
 
-/** Books a draw or repayment of an earlier day by transfers of today. */
+/** Books a draw or repayment of an earlier day by transfers of today, so today's arrears refuse a draw. */
 export async function bookCorrection(loan: Loan, correction: Correction): Promise<Receipt> {
   assertOrder(correction);
+  if (correction.kind === 'draw') {
+    if (correction.paysIn)
+      throw new BankError('bad_input', 'pay-in: only a repayment has it; leave it out');
+    await loan.institution.present();
+    await assertMayDraw(loan, correction);
+  }
   if (isLine(loan)) return correctLine(loan, correction);
   return plain(
     (correction.kind === 'draw' ? drawOnce : repayStep)(loan, correction, correction.day),
@@ -144,8 +151,7 @@ export async function writeOff(
   const { institution } = loan;
   if (institution.version === 0) await createLaterAccounts(institution);
   const { isNew, day } = await (isLine(loan) ? writeOffLine : writeOffStep)(loan, order);
-  const [claim] = await institution.client.lookupAccounts([loan.account('writtenOff')]);
-  return { isNew, day, amount: claim!.debitsPosted };
+  return { isNew, day, amount: await amountWrittenOff(loan) };
 }
 
 export async function standingOf(loan: Loan): Promise<Standing> {

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
+  bookCorrection,
   bookDraw,
   bookFee,
   bookRepayment,
@@ -124,8 +125,10 @@ describe('a borrower in arrears', async () => {
     return (await openLoan(bank.institution, asked)).loan;
   };
   const [first, lenient] = [await line(0, 1), await line(7, 2)];
-  const earlier = { id: id(), amount: 1_00n };
+  const earlier = { id: id(), amount: 60n };
   await draw(first, earlier);
+  const backdated = { id: id(), amount: 40n, kind: 'draw', day: FIRST } as const;
+  await correct(first, backdated);
 
   it('has one current account for all loans, and pays in part from it', async () => {
     const loans = await loansOf(bank.institution, party);
@@ -143,6 +146,15 @@ describe('a borrower in arrears', async () => {
     await draw(lenient, { id: id(), amount: 2_00n });
     await bank.goTo(9);
     expect(await refusal(draw(lenient, { id: id(), amount: 1n }))).toBe('in_arrears');
+  });
+
+  it('cannot draw by a correction either', async () => {
+    const next = await bank.open({ party, number: 8 });
+    for (const one of [first, lenient, next]) {
+      const order = { id: id(), amount: 1n, kind: 'draw', day: FIRST + 9 } as const;
+      expect(await refusal(correct(one, order))).toBe('in_arrears');
+    }
+    expect((await bookCorrection(first, backdated)).isNew).toBe(false);
   });
 
   it('is in the loan book', async () => {
@@ -229,6 +241,7 @@ it.each(['an instalment loan', 'a credit line'])('writes off %s, and recovers', 
   for (const asked of [
     () => draw(loan, one()),
     () => chargeFee(loan, one()),
+    () => correct(loan, { ...one(), kind: 'draw', day: FIRST + 1 }),
     () => correct(loan, { ...one(), kind: 'repayment', day: FIRST + 1, paysIn: true }),
     () => reverseRepayment(loan, { id: id(), repaymentId }),
     () => writeOff(loan, one()),
@@ -242,6 +255,8 @@ it.each(['an instalment loan', 'a credit line'])('writes off %s, and recovers', 
   expect((await loanBook(institution)).writtenOff).toEqual({ loans: 1, claims: 811_30n });
   const next = await bank.open({ party: loan.party, number: 2 });
   expect(await refusal(draw(next, one()))).toBe('in_arrears');
+  const today = { kind: 'draw', day: FIRST + 7 } as const;
+  expect(await refusal(correct(next, { ...one(), ...today }))).toBe('in_arrears');
   await bank.goTo(12);
   const balanceOf = await bank.balances();
   const { losses, interestIncome, accrued } = OwnCode;
@@ -253,6 +268,72 @@ it.each(['an instalment loan', 'a credit line'])('writes off %s, and recovers', 
   ]);
   expect(await bank.wrong()).toEqual([]);
 });
+
+it.each(['an instalment loan', 'a credit line'])('reverses recoveries on %s', async (kind) => {
+  const bank = await bankWith();
+  const { institution } = bank;
+  const line = {
+    party: await client.partyIn(2),
+    product: 1,
+    margin: 0,
+    dueDate: 6,
+    limit: 900_00n,
+  };
+  const loan =
+    kind === 'a credit line' ? (await openLoan(institution, line)).loan : await bank.open();
+  await draw(loan, { id: id(), amount: 900_00n });
+  await bank.move(loan, -800_00n);
+  const loss = { id: id() };
+  await writeOff(loan, loss);
+  const fromAccount = { id: id(), amount: 100_00n };
+  const tooMuch = { id: id(), amount: 850_00n, paysIn: true };
+  const needless = { id: id(), amount: 7_00n, paysIn: true };
+  for (const recovery of [fromAccount, tooMuch, needless]) await repay(loan, recovery);
+  await bank.goTo(2);
+  const reverse = (repaymentId: bigint) =>
+    refusal(reverseRepayment(loan, { id: id(), repaymentId }));
+
+  await bank.move(loan, -8_00n);
+  expect(await reverse(tooMuch.id)).toBe('insufficient_funds');
+  await bank.move(loan, 8_00n);
+  const reversal = { id: id(), repaymentId: tooMuch.id, note: { text: 'returned unpaid' } };
+  for (const isNew of [true, false])
+    expect(await reverseRepayment(loan, reversal)).toEqual({ isNew, day: FIRST, amount: 850_00n });
+  expect(await reverse(tooMuch.id)).toBe('already_reversed');
+  expect(await standingOf(loan)).toMatchObject({ claim: 800_00n, current: 7_00n, owed: 0n });
+  expect([await reverse(needless.id), await reverse(fromAccount.id)]).toEqual(['done', 'done']);
+  expect(await standingOf(loan)).toMatchObject({ claim: 900_00n, current: 100_00n, undrawn: 0n });
+  expect((await writeOff(loan, loss)).amount).toBe(900_00n);
+  expect((await loanBook(institution)).writtenOff).toEqual({ loans: 1, claims: 900_00n });
+  await bank.goTo(7);
+  const { recoveries } = LaterOwnCode;
+  const codes = [recoveries, OwnCode.losses, OwnCode.cash, OwnCode.interestIncome];
+  expect(codes.map(await bank.balances())).toEqual([0n, 900_00n, -800_00n, 0n]);
+  expect(await bank.wrong()).toEqual([]);
+});
+
+it('pays nothing in with a backdated draw', async () => {
+  const loan = await (await newBank()).lend(1_00n);
+  const order = { id: id(), amount: 1_00n, kind: 'draw', day: FIRST, paysIn: true } as const;
+  expect(await refusal(correct(loan, order))).toBe('bad_input');
+});
+
+it.each([{ method: 'equal-principal' }, { interestOnly: 1 }] as const)(
+  'collects nothing after the printed instalment was paid early, with %o',
+  async (fields) => {
+    const bank = await bankWith();
+    const loan = await bank.lend(fields);
+    await bank.goTo(2);
+    const { principal, interest } = (await readSchedule(loan)).instalments[0]!;
+    await repay(loan, { id: id(), amount: principal + interest, paysIn: true });
+    await bank.move(loan, 1_000_00n);
+    await bank.goTo(7);
+    expect(await standingOf(loan)).toMatchObject({ due: 0n, daysPastDue: 0, current: 1_000_00n });
+    await bank.goTo(16);
+    expect((await standingOf(loan)).owed).toBe(0n);
+    expect(await bank.wrong()).toEqual([]);
+  },
+);
 
 it('gives a new instalment for a new rate of the product, unless its own is fixed', async () => {
   const bank = await bankWith();
@@ -405,8 +486,8 @@ it('tells what will pay a credit line off on a later day', async () => {
 
 it('is refused by a release that does not know the version of its books', async () => {
   const { institution } = await bankWith();
-  const entry = { code: TransferCode.version, page: 0, userData32: 2, userData128: 0n };
-  await institution.diary.enter(0, 'version 2', [entry]);
+  const entry = { code: TransferCode.version, page: 0, userData32: 3, userData128: 0n };
+  await institution.diary.enter(0, 'version 3', [entry]);
   expect(await refusal(institution.present())).toBe('release_too_old');
   expect(await refusal(Institution.load(client, institution.ledger))).toBe('release_too_old');
 });

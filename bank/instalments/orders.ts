@@ -1,15 +1,20 @@
+import { isDeepStrictEqual } from 'node:util';
 import { formatId, type NewTransfer } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { findRow } from '../basics/find-row.ts';
 import { tooOldFor } from '../basics/too-old.ts';
 import { businessDay, dayOfBooking, GRACE_MS, staleDay } from '../institution/calendar.ts';
+import { reviseSchedules } from '../institution/version.ts';
 import { dueDay } from '../interest/periods.ts';
 import {
   claimIn,
   createMemoAccounts,
   nothingOwed,
+  recoveredAt,
+  transfersOfBounce,
   transfersOfRecovery,
   writtenOff,
 } from '../loans/claim.ts';
@@ -34,7 +39,7 @@ import { assertAgreement } from '../schedule/agreement.ts';
 import type { Course } from '../schedule/course.ts';
 import { min } from '../schedule/size.ts';
 import { readHistory } from './history.ts';
-import { type Reading, settle } from './settle.ts';
+import { courseAfter, type Reading, settle } from './settle.ts';
 import { isPayment, type NewStep, STEP_AMOUNT_MAX } from './steps.ts';
 
 /** An order on an instalment loan. */
@@ -45,6 +50,8 @@ interface StepOrder {
   readonly note: OrderNote | undefined;
   /** The order may come this long after a midnight that is not closed. Without this, at any time. */
   readonly graceMs?: number;
+  /** A loan that is written off takes only such orders. */
+  readonly mayFollowWriteOff?: boolean;
   /** The course stands at today. */
   readonly decide: (reading: Reading, course: Course) => NewStep | BankError;
   /** Gives the order's own transfers, which come before those that settle the loan, and after them. */
@@ -133,7 +140,8 @@ export function repayStep(
     ...transfersOfRecovery(loan, claimIn(loan, accounts) ?? 0n, repayment),
   ];
   const graceMs = day === undefined ? GRACE_MS : 0;
-  return bookStep(loan, { what, head, note, graceMs, decide, before });
+  const mayFollowWriteOff = day === undefined;
+  return bookStep(loan, { what, head, note, graceMs, mayFollowWriteOff, decide, before });
 }
 
 /** A collection can be reversed too, by the id that the loan's standing lists. */
@@ -142,22 +150,39 @@ export async function reverseStep(
   { id, repaymentId, note }: Reversal,
 ): Promise<Receipt & { readonly amount: bigint }> {
   const { steps } = await readHistory(loan);
-  const payment = steps.find((one) => one.id === repaymentId && isPayment(one) && one.amount > 0n);
+  const payment = steps.find(
+    (one) =>
+      one.id === repaymentId && (isPayment(one) || one.kind === 'recovery') && one.amount > 0n,
+  );
   if (payment === undefined) throw repaymentUnknown(loan, repaymentId);
   const { day, amount, kind, turn } = payment;
+  const recovery = kind === 'recovery' ? await readRecovery(loan, repaymentId) : null;
   const step = { kind: 'reversal', day, amount: BigInt(turn) } as const;
   const decide = ({ history }: Reading) =>
     history.steps.some((one) => one.kind === step.kind && one.amount === step.amount)
       ? alreadyReversed(repaymentId)
       : step;
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
-  const after = () =>
-    kind === 'paid-in repayment'
-      ? [loan.transfer(TransferCode.returned, current, cash, amount)]
-      : [];
+  const wasPaidIn = recovery?.wasPaidIn ?? kind === 'paid-in repayment';
+  const after = () => [
+    ...transfersOfBounce(loan, id, recovery?.recovered ?? 0n),
+    ...(wasPaidIn ? [loan.transfer(TransferCode.returned, current, cash, amount)] : []),
+  ];
   const head = recordOf(loan, TransferCode.instalmentReversal, id, repaymentId);
-  const order = { what: 'the reversal', head, note, graceMs: 0, decide, after };
+  const mayFollowWriteOff = recovery !== null;
+  const order = { what: 'the reversal', head, note, graceMs: 0, mayFollowWriteOff, decide, after };
   return { isNew: (await bookStep(loan, order)).isNew, day, amount };
+}
+
+/** A recovery's step has only the amount that was offered. */
+async function readRecovery(
+  loan: Loan,
+  id: bigint,
+): Promise<{ wasPaidIn: boolean; recovered: bigint | null }> {
+  const query = { code: TransferCode.instalmentRepayment, reversed: true };
+  const { client } = loan.institution;
+  const head = (await findRow(client, loan.account('undrawn'), query, (row) => row.id === id))!;
+  return { wasPaidIn: head.userData64 !== 0n, recovered: await recoveredAt(loan, head.timestamp) };
 }
 
 export function writeOffStep(loan: Loan, { id, note }: WriteOff): Promise<Receipt> {
@@ -212,29 +237,39 @@ function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Receipt> 
       if (await isCurrent(reading)) throw chain;
       return null;
     }
+    if (needsRevision(reading, chain.step)) {
+      await reviseSchedules(institution);
+      return null;
+    }
     await createMemoAccounts(loan, chain.transfers, reading.accounts);
-    const transfers = withNote(loan, chain.transfers, note, chain.day);
+    const transfers = withNote(loan, chain.transfers, note, chain.step.day);
     const { turn } = reading.history;
     const results = await sendInTurn(loan, turn, transfers, chain.mark).catch(tooOldFor('note'));
     if (results === null) return null;
     const { status, timestamp } = results[0]!;
     if (isTaken(status)) return again();
     const isBooked = isWithinLimits(what, head.id, results);
-    return isBooked ? { isNew: true, timestamp, transfers, day: chain.day } : null;
+    return isBooked ? { isNew: true, timestamp, transfers, day: chain.step.day } : null;
   });
+}
+
+/** True if the books have the former rules, and the revised ones give another schedule after the step. */
+function needsRevision(reading: Reading, step: NewStep): boolean {
+  if (Number.isFinite(reading.revisedOn)) return false;
+  const revised = courseAfter({ ...reading, revisedOn: reading.today }, step);
+  return !isDeepStrictEqual(revised.finish(), courseAfter(reading, step).finish());
 }
 
 function chainOf(
   reading: Reading,
-  { what, head, graceMs, decide, before, after }: StepOrder,
-): { mark: NewTransfer; transfers: NewTransfer[]; day: Day } | BankError {
+  { what, head, graceMs, mayFollowWriteOff, decide, before, after }: StepOrder,
+): { mark: NewTransfer; transfers: NewTransfer[]; step: NewStep } | BankError {
   const {
     history: { loan },
     accounts,
     today,
   } = reading;
-  const mayRecover = head.code === TransferCode.instalmentRepayment && head.userData32 === 0;
-  if (!mayRecover && claimIn(loan, accounts) !== null) return writtenOff(loan, what);
+  if (!mayFollowWriteOff && claimIn(loan, accounts) !== null) return writtenOff(loan, what);
   const stale = graceMs === undefined ? null : staleDay(loan.institution, today, what, graceMs);
   const settled = stale ?? settle(reading, (course) => decide(reading, course))!;
   if (settled instanceof BankError) return settled;
@@ -256,5 +291,5 @@ function chainOf(
   const moving = transfers.filter(({ amount }) => amount > 0n);
   const refusal =
     blockOn(what, moving, accounts) ?? shortageOf(loan, -unreservedOf(current), transfers);
-  return refusal ?? { mark, transfers, day: step.day };
+  return refusal ?? { mark, transfers, step };
 }

@@ -1,6 +1,7 @@
 import {
   type Account,
   AccountFlag,
+  type AccountTransfer,
   formatId,
   type NewAccount,
   type NewTransfer,
@@ -23,7 +24,7 @@ export function claimIn(loan: Loan, accounts: readonly Account[]): bigint | null
 export function writtenOff(loan: Loan, what: string): BankError {
   return new BankError(
     'written_off',
-    `loan: loan ${loan.number} of borrower ${formatId(loan.party)} is written off, so ${what} is not possible; only a repayment is, and counts as a recovery`,
+    `loan: loan ${loan.number} of borrower ${formatId(loan.party)} is written off, so ${what} is not possible; only a repayment is, which counts as a recovery, and the reversal of a recovery`,
   );
 }
 
@@ -49,6 +50,37 @@ export function transfersOfRecovery(
   const income = loan.institution.own('recoveries');
   const recovery = loan.transfer(TransferCode.recovery, loan.account('current'), income, amount);
   return amount === 0n ? [] : [{ ...recovery, userData128: id }, claimTransfer(loan, -amount)];
+}
+
+/** Takes back what a recovery has paid, to the current account. `id` is that of the reversal. */
+export function transfersOfBounce(loan: Loan, id: bigint, recovered: bigint): NewTransfer[] {
+  if (recovered === 0n) return [];
+  const [income, current] = [loan.institution.own('recoveries'), loan.account('current')];
+  const returned = loan.transfer(TransferCode.returned, income, current, recovered);
+  return [returned, claimTransfer(loan, recovered)].map((one) => ({ ...one, userData128: id }));
+}
+
+/** Gives what the repayment of this time has taken from the claim, or null if there was none yet. */
+export async function recoveredAt(loan: Loan, timestamp: bigint): Promise<bigint | null> {
+  const rows = await changesOfClaim(loan);
+  if (!rows.some((row) => row.timestamp < timestamp)) return null;
+  // The next change is its own, unless it has found a claim of 0, which can only rise.
+  const next = rows.find((row) => row.timestamp > timestamp);
+  return next?.creditAccountId === loan.account('writtenOff') ? next.amount : 0n;
+}
+
+/** A reversal raises the claim too, and is told from a write-off by its user data. */
+export async function amountWrittenOff(loan: Loan): Promise<bigint> {
+  const claim = loan.account('writtenOff');
+  return (await changesOfClaim(loan))
+    .filter(({ debitAccountId, userData128 }) => debitAccountId === claim && userData128 === 0n)
+    .reduce((sum, { amount }) => sum + amount, 0n);
+}
+
+/** These rows are never archived, unlike those of the current account. */
+function changesOfClaim(loan: Loan): Promise<AccountTransfer[]> {
+  const query = { code: TransferCode.memo };
+  return Array.fromAsync(loan.institution.client.statement(loan.account('writtenOff'), query));
 }
 
 /** Gives the memo accounts that these transfers debit, unless they are among those that were read. */

@@ -46,6 +46,8 @@ export interface Offer {
   readonly note: OrderNote | undefined;
   /** The order counts from this day, and without it from the one on which it is booked. */
   readonly day?: Day;
+  /** A loan that is written off takes only such orders. */
+  readonly mayFollowWriteOff?: boolean;
   /** Gives the transfers that follow the head, or the reason why the offer can't be taken. */
   readonly sequel: (basis: Basis) => Promise<NewTransfer[] | BankError> | NewTransfer[] | BankError;
 }
@@ -107,7 +109,7 @@ async function tryOffer(
     throw error;
   };
   const isRepayment = head.code % NUMBERED_CODES === TransferCode.repayment;
-  if (recent.credit.claim !== null && !isRepayment && head.code !== TransferCode.writeOff)
+  if (recent.credit.claim !== null && !offer.mayFollowWriteOff)
     return refuse(writtenOff(loan, what), recent.balances);
   const graceMs = isRepayment ? GRACE_MS : 0;
   const stale = staleDay(loan.institution, today, what, graceMs);

@@ -21,6 +21,7 @@ export async function repayLine(loan: Loan, repayment: Repayment): Promise<Recei
     what: 'the repayment',
     head: headOf(loan, TransferCode.repayment, repayment),
     note: repayment.note,
+    mayFollowWriteOff: true,
     sequel: (basis) =>
       basis.credit.claim === null
         ? paymentsOf(loan, repayment, basis)

@@ -4,6 +4,8 @@ import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { courseOf } from '../interest/as-if.ts';
+import { recoveredAt, transfersOfBounce } from './claim.ts';
+import { readCredit } from './credit.ts';
 import { type Deed, deedOf, deedsOf, offsetOf } from './deeds.ts';
 import { differenceOf } from './difference.ts';
 import type { Loan } from './loan.ts';
@@ -21,7 +23,9 @@ export async function reverseOnLine(
   loan: Loan,
   { id, repaymentId, note }: Reversal,
 ): Promise<Receipt & { readonly amount: bigint }> {
-  const { day, amount, paidIn } = await findRepayment(loan, repaymentId);
+  const { day, amount, paidIn, timestamp } = await findRepayment(loan, repaymentId);
+  const { claim } = await readCredit(loan);
+  const recovered = claim === null ? null : await recoveredAt(loan, timestamp);
   const { contract } = loan;
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const record = loan.transfer(TransferCode.reversal, cash, current, 0n);
@@ -34,15 +38,22 @@ export async function reverseOnLine(
       courseOf(basis.terms, contract, all, contract.firstDay, basis.today);
     const returned = loan.transfer(TransferCode.returned, current, cash, paidIn);
     return [
-      ...differenceOf(loan, basis, { id, day }, course(deeds), course(others)),
+      ...(recovered === null
+        ? differenceOf(loan, basis, { id, day }, course(deeds), course(others))
+        : transfersOfBounce(loan, id, recovered)),
       ...(paidIn > 0n ? [{ ...returned, userData128: id }] : []),
     ];
   };
-  const { isNew } = await bookOffer(loan, { what: 'the reversal', head, note, day, sequel });
+  const mayFollowWriteOff = recovered !== null;
+  const offer = { what: 'the reversal', head, note, day, mayFollowWriteOff, sequel };
+  const { isNew } = await bookOffer(loan, offer);
   return { isNew, day, amount };
 }
 
-async function findRepayment(loan: Loan, id: bigint): Promise<Deed & { paidIn: bigint }> {
+async function findRepayment(
+  loan: Loan,
+  id: bigint,
+): Promise<Deed & { paidIn: bigint; timestamp: bigint }> {
   const { institution, unit } = loan;
   const isMeant = (row: { readonly id: bigint }) => row.id === id;
   // Rows with other codes may be archived.
@@ -51,7 +62,8 @@ async function findRepayment(loan: Loan, id: bigint): Promise<Deed & { paidIn: b
     const row = await findRow(institution.client, loan.account('current'), query, isMeant);
     if (row === undefined) continue;
     const deed = deedOf(loan, row, await dayOfBooking(institution, unit, row.timestamp));
-    if (deed?.kind === 'repayment') return { ...deed, paidIn: row.amount };
+    if (deed?.kind === 'repayment')
+      return { ...deed, paidIn: row.amount, timestamp: row.timestamp };
   }
   throw repaymentUnknown(loan, id);
 }

@@ -34,7 +34,7 @@ export async function writeOffLine(loan: Loan, { id, note }: WriteOff): Promise<
       ...creditTransfers(loan, credit, credit.overLimit - credit.undrawn),
     ];
   };
-  const offer = { what, head: headOfWriteOff(loan, id), note, sequel };
+  const offer = { what, head: headOfWriteOff(loan, id), note, mayFollowWriteOff: true, sequel };
   const { isNew, timestamp, today } = await bookOffer(loan, offer);
   return { isNew, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
 }

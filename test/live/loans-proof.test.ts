@@ -14,6 +14,7 @@ import {
   openInstitution,
   parseCharter,
   parseDay,
+  readSchedule,
   repay,
   reverseRepayment,
   standingOf,
@@ -31,7 +32,7 @@ import { id } from '../../client/index.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
-import { lackOfRelease, RELEASE_0_2, unpackRelease } from './support/releases.ts';
+import { lackOfRelease, RELEASE_0_2, RELEASE_0_3, unpackRelease } from './support/releases.ts';
 
 const defer = forFile();
 const cluster = await startCluster(defer, tempFolder(defer));
@@ -228,4 +229,83 @@ it('stops a runner of release 0.2.0 only for loans that it would overlook', asyn
   expect(await standingOf(loan)).toEqual({ ...before, current: 492_00n });
   await done(command('day close 2024-01-04 --institution old'));
   expect(await done(command('day check --institution old'))).toMatchObject({ ok: true, loans: 3 });
+});
+
+describe('loans of release 0.3.0', () => {
+  const lacking = lackOfRelease(RELEASE_0_3);
+  if (lacking !== null) return it.skip(lacking, () => {});
+  const folder = tempFolder(defer);
+  const released = unpackRelease(RELEASE_0_3, join(folder, 'release'));
+  const firstDay = '2024-01-01';
+  const terms = [{ product: 1, from: firstDay, rate: '36%', dayCount: 'ACT/360' }];
+
+  async function openedByRelease(ledger: number, loans: readonly string[]) {
+    const file = { name: `bank-${ledger}`, ledger, scale: 2, timeZone: 'UTC', firstDay, terms };
+    writeFileSync(join(folder, 'bank.json'), JSON.stringify(file));
+    await command(`bank open ${join(folder, 'bank.json')}`, released);
+    const old = (line: string) => command(`${line} --institution ${file.name}`, released);
+    const done = async (line: string, release: readonly string[] = released) => {
+      const { code, stderr, lines } = await command(`${line} --institution ${file.name}`, release);
+      expect(code, stderr).toBe(0);
+      return lines.at(-1) as { schedule: object };
+    };
+    for (const [i, flags] of loans.entries()) {
+      await done(`loan open ${i + 1} --product 1 --principal 1000 ${flags}`);
+      await done(`loan draw ${i + 1} 1000`);
+    }
+    const { institution } = await openInstitution(client, parseCharter(file));
+    const load = (party: bigint) => Loan.load(institution, party, 1);
+    return { file, institution, old, done, load };
+  }
+
+  it('keep what was charged and printed, and stop that release only once it would differ', async () => {
+    const long = '--count 600 --every 5d --equal-principal';
+    const short = '--count 4 --every 5d --equal-principal';
+    const { old, done, load } = await openedByRelease(7002, [long, short]);
+    const [running, early] = [await load(1n), await load(2n)];
+    await done('day close 2024-01-02 --with-missed');
+    await done('loan repay 2 255 --pay-in');
+    await done('day close 2024-01-06 --with-missed');
+    // That release has collected 2.24 of interest, although 255.00 was the printed instalment.
+    const { payments } = await readSchedule(early);
+    expect(payments).toMatchObject([{ amount: 255_00n }, { kind: 'collection', amount: 2_24n }]);
+
+    await repay(running, { id: id(), amount: 1n });
+    await done('day close 2024-01-07', EVENKEEL);
+    await done('day close 2024-01-08');
+    const printed = await done('loan show 1');
+    expect((await readSchedule(running)).instalments.at(-1)).toMatchObject({ principal: 0n });
+
+    const { principal, interest, paid } = (await readSchedule(early)).instalments[1]!;
+    await repay(early, { id: id(), amount: principal + interest - paid, paysIn: true });
+    for (const line of ['day close 2024-01-09', 'day run', 'loan repay 2 1'])
+      expect((await old(line)).stderr).toContain('release_too_old');
+    expect((await done('loan show 1', EVENKEEL)).schedule).toEqual(printed.schedule);
+    await done('day close 2024-01-12 --with-missed', EVENKEEL);
+    const after = await readSchedule(early);
+    expect(after.payments).toMatchObject([...payments, { kind: 'paid-in repayment' }]);
+    expect(after.due).toBe(0n);
+    await done('day close 2024-01-21 --with-missed', EVENKEEL);
+    expect(await standingOf(early)).toMatchObject({ principal: 0n, interest: 0n, owed: 0n });
+    expect(
+      (await readSchedule(running)).payments.filter(({ kind }) => kind === 'collection'),
+    ).toHaveLength(4);
+    expect(await done('day check', EVENKEEL)).toMatchObject({ ok: true, loans: 2 });
+  });
+
+  it('are sized by the revised rules for a new rate', async () => {
+    const { file, old, done, load } = await openedByRelease(7003, ['--count 600 --every 7d']);
+    await done('day close 2024-01-08 --with-missed');
+    const loan = await load(1n);
+    const { payments } = await readSchedule(loan);
+    const next = { ...terms[0]!, from: '2024-01-10', rate: '60%' };
+    await openInstitution(client, parseCharter({ ...file, terms: [...terms, next] }));
+    expect((await old('day close 2024-01-09')).stderr).toContain('release_too_old');
+    const schedule = await readSchedule(loan);
+    const sizes = schedule.instalments.map(({ principal, interest }) =>
+      Number(principal + interest),
+    );
+    expect(sizes.at(-1)! / sizes[1]!).toBeCloseTo(1, 1);
+    expect(schedule.payments).toEqual(payments);
+  });
 });
