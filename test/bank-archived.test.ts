@@ -72,6 +72,10 @@ async function oldBank() {
     return transfer;
   };
   const repayment = { id: oldId(), amount: 100_00n, paysIn: true };
+  const recovered = await bank.lend(70_00n);
+  const recovery = { id: oldId(), amount: 30_00n, paysIn: true };
+  await writeOff(recovered, { id: id() });
+  await repay(recovered, recovery);
   const payment = await pay(-1_500_00n);
   for (let day = 0; day < 8; day += 1) {
     if (day === 2) await repay(line, repayment);
@@ -85,6 +89,9 @@ async function oldBank() {
     const worked = (await bank.work(fresh)).map(({ totals, charges }) => ({ totals, charges }));
     const reports = [await balanceSheet(fresh, FIRST + 3), await profitAndLoss(fresh)];
     await pay(2_000_00n);
+    await repay(loan, { id: id(), amount: (await standingOf(loan)).due });
+    await reverseRepayment(recovered, { id: id(), repaymentId: recovery.id });
+    expect(await standingOf(recovered)).toMatchObject({ claim: 70_00n, current: 70_00n });
     await correct(line, { id: id(), kind: 'draw', day: FIRST + 1, amount: 50_00n });
     await reverseRepayment(line, { id: id(), repaymentId: repayment.id });
     const [collection] = (await readSchedule(loan)).payments;
@@ -209,7 +216,7 @@ it('works, corrects, reverses and reports behind a horizon as a bank does withou
 
 it('checks the loans of an archived day, and names the codes that it leaves out', async () => {
   expect(await checkDay(old.institution, FIRST + 3)).toMatchObject({
-    loans: 3,
+    loans: 4,
     wrong: [],
     archivedCodes: expect.arrayContaining([1010, 2010]),
   });
