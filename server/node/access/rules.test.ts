@@ -127,7 +127,8 @@ describe.each(['cert:cards', 'token:cards', 'local'])('%s', (name) => {
     await cluster.grant(name, role, SCOPES[scope]);
     const tried = await tryAll(await cluster.as(name));
     await cluster.revoke(name, role);
-    expect(tried).toEqual(column(role));
+    const denied = scope === 'some codes' && { 'Bank/PreviewSchedule': 'PERMISSION_DENIED' };
+    expect(tried).toEqual({ ...column(role), ...denied });
   });
 });
 

@@ -54,7 +54,8 @@ export function withDecisionsLogged(
     hasEnded = true;
     const outcomes = events.map(outcomeOf);
     // What was done can't be refused any more, and the log tells of its own failure.
-    beginning.finally(() => write(outcomes.slice(0, begun))).catch(() => {});
+    const writeOutcomes = () => write(outcomes.slice(0, begun));
+    beginning.then(writeOutcomes, writeOutcomes).catch(() => {});
   };
   const finish: GatewayDone = (error, results) => {
     if (hasEnded) return;

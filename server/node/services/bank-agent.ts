@@ -24,7 +24,9 @@ export class BankAgent extends Caller {
     this.ledgers =
       ledger === null ? [...granted].filter((one) => mayUse(own, one, principal.rule)) : [ledger];
     this.#principal = principal;
-    if (this.ledgers.length === 0) throw this.#denied('any ledger');
+    // Without a ledger, lists and searches are merely empty, but a preview would do all its work.
+    if (this.ledgers.length === 0 && this.rule.call === 'Bank/PreviewSchedule')
+      throw this.#denied('any ledger');
     const roles: Role[] = isWrite(this.rule) ? ['reader', 'writer'] : ['reader'];
     const grants = this.ledgers.flatMap((one) =>
       roles.map((role) => ({ ...unlimitedGrant(principal.name, role), ledger: one })),
