@@ -100,7 +100,7 @@ test('a cluster comes back from an encrypted base in a bucket, archives again, a
     evenkeel(`audit verify ${file(name)} --policy ${policy}${more}`);
   const since = `--since ${file('restored/former-checkpoint')}`;
   const provesContinuity = async (name: string, from: number): Promise<void> => {
-    await evenkeel(`audit export ${file(name)} --from ${from} ${since} ${at}`);
+    expect((await json(`audit export ${file(name)} ${since} ${at}`)).fromEpoch).toBe(from);
     expect(await verify(name, ` --former-policy ${former.policy} ${since}`)).toMatch(
       /are still the first of/,
     );
