@@ -45,6 +45,7 @@ import { AuditCalls } from '../server/node/audit/calls.ts';
 import type { ExportedLogs } from '../server/node/audit/export/bundle.ts';
 import { exportCut } from '../server/node/audit/export/cut.ts';
 import type { CutSettings } from '../server/node/audit/export/cut-settings.ts';
+import { answerOfOwn } from '../server/node/audit/export/own-replica.ts';
 import { inPieces } from '../server/node/audit/export/pieces.ts';
 import { madeUpLogs, withCrossings } from '../server/node/audit/testing/made-up-logs.ts';
 import { inMemory } from '../server/node/audit/testing/small-bank.ts';
@@ -56,15 +57,17 @@ import { checkConfig } from '../server/node/config/config.ts';
 import type { ConfigInput } from '../server/node/config/schema.ts';
 import { TOLERANT } from '../server/node/config/testing/stalls.ts';
 import { ServerProcess } from '../server/node/process/server-process.ts';
-import { addCut, defaultRate } from '../tools/backup/add-cut.ts';
+import { type AskForCut, addCut, defaultRate } from '../tools/backup/add-cut.ts';
 import { type Base, chunksIn, encodeChunks, hashOf } from '../tools/backup/base.ts';
+import { type CopyOptions, copyBase } from '../tools/backup/bases/copy.ts';
 import { type BaseOptions, makeBase } from '../tools/backup/bases/make.ts';
 import { baseToArchive } from '../tools/backup/bases/to-archive.ts';
 import { foldersBefore, verifyBases, verifyToArchive } from '../tools/backup/bases/verify.ts';
-import { copyBase } from '../tools/backup/bases/write.ts';
 import { Chain, type ChainStart } from '../tools/backup/chain.ts';
 import { fingerprintOf } from '../tools/backup/cut.ts';
-import { type CutPoint, listCuts } from '../tools/backup/cuts.ts';
+import type { CutPoint } from '../tools/backup/cuts.ts';
+import { findInBackup } from '../tools/backup/find-transfer.ts';
+import { Folders } from '../tools/backup/folders.ts';
 import { identitiesOf, type Recipients, recipientsOf } from '../tools/backup/keys.ts';
 import { Place } from '../tools/backup/place.ts';
 import { restore } from '../tools/backup/restore/restore.ts';
@@ -258,6 +261,16 @@ describe(`a restored cluster (seed ${seed})`, () => {
       await expect(bundleSince(other.epochs.checkpointOver(1)!.note)).rejects.toThrow(
         /log_unknown/,
       );
+
+      // A block takes many batches of records, and none is read for a caller that has left.
+      const place = { ...config, units: UNITS.length, secretFile: join(into, 'secret') };
+      const question = { kind: 'blocks', fromEpoch: 0, epoch, blockBytes: 8 << 20 } as const;
+      const assertWanted = vi
+        .fn()
+        .mockReturnValueOnce(undefined)
+        .mockImplementation(() => expect.fail('left'));
+      const own = { assertWanted, pause: () => {}, crossings: () => undefined };
+      expect(() => answerOfOwn(place, 1, question, own).next()).toThrow('left');
     } finally {
       calls.close();
       client.close();
@@ -406,7 +419,7 @@ describe('a backup', () => {
   });
 
   it('gives the last cut up to a time', async () => {
-    const cuts = await listCuts(new FolderStore(sound));
+    const cuts = await (await Folders.of(new FolderStore(sound))).list();
     const timeNs = BigInt(Date.parse(cuts[2]!.time)) * 1_000_000n;
     expect((await open(sound, { timeNs })).last.about.epoch).toBe(3);
     expect((await open(sound, { timeNs: timeNs - 1n })).last.about.epoch).toBe(2);
@@ -636,6 +649,87 @@ describe(`a base (seed ${seed})`, () => {
     }
   });
 
+  it('spares each command a look into the folders before it', async () => {
+    await adopt(bases[1]!);
+    const list = vi.spyOn(FolderStore.prototype, 'list');
+    onTestFinished(() => void vi.restoreAllMocks());
+    const present = { ...bases[1]!.horizon, timeMs: 0, minimumDays: -1e6 };
+    const cluster = { ...present, clusterId: logs.clusterId };
+    const search = { transfer: 0n, from: { epoch: 5 }, to: null, onProgress: () => {} };
+    const commands = {
+      restore: async () => (await open(copy)).erasures(QUIET.onWarning),
+      verify: async () => verifyBases(await chainOf({ epoch: 5 }), false, () => {}),
+      base: () => baseIn(copy, 6),
+      copyBase: async () => copyBase(await open(copy), new FolderStore(into), undefined, QUIET),
+      async archive() {
+        const place = await placeOf(copy);
+        const base = await baseToArchive(place, { epoch: 6 }, cluster, []);
+        await verifyToArchive(place, base, present, false, () => {});
+      },
+      prove: () => codeOf(findInBackup({ ...search, store: new FolderStore(copy) })),
+    };
+    for (const [name, command] of Object.entries(commands)) {
+      list.mockClear();
+      await command();
+      const folders = list.mock.calls.flatMap(([folder = 'all'], i) =>
+        (list.mock.contexts[i] as FolderStore).name === copy ? folder : [],
+      );
+      const ends = folders.map((folder) => Number(/epochs-\d+-(\d+)/.exec(folder)?.[1] ?? 0));
+      expect(Math.min(...ends), name).toBeGreaterThanOrEqual(5);
+    }
+  });
+
+  describe('at a cut whose cosigners have been replaced', () => {
+    /** A cut's own policy names no cosigners, and today's does not name these. */
+    const ofFormerServers = (from: BookedUnit[], epoch: number): ExportedLogs => ({
+      ...madeUpLogs(from, epoch, { cosigners: ['gone1', 'gone2'] }),
+      policy: `${logs.policy.match(/^log .*/gm)!.join('\n')}\nquorum none\n`,
+    });
+    const backUpAll = async () => {
+      rmSync(copy, { recursive: true });
+      for (const epoch of [1, 2, 3])
+        await backUp(copy, (request) => piecesOf(request, epoch, ofFormerServers(units, epoch)));
+      for (const epoch of [4, 5]) await backUp(copy, (request) => piecesOf(request, epoch));
+    };
+    const today = () => Place.open(new FolderStore(copy), Buffer.from(logs.policy));
+    const chainTo = (epoch: number) => open(copy, { epoch }, Buffer.from(logs.policy));
+    beforeEach(() => backUpAll());
+
+    it('is made, archived and restored, since a later cut vouches for that one', async () => {
+      const base = await baseIn(await today(), 2);
+      const records = await verifyToArchive(await today(), base, NONE, true, () => {});
+      expect(records).toBe(base.cut.records);
+      await restored(await chainTo(2));
+    });
+
+    it('is refused if no later cut is signed, or the records between are lost or changed', async () => {
+      const [, , third, ...signed] = cutFolders();
+      const file = join(copy, third!, 'unit-2/block-1.zst');
+      writeFileSync(file, readFileSync(file).subarray(0, -9));
+      expect([await codeOf(chainTo(2)), await codeOf(chainTo(3))]).toEqual([
+        'backup_unsigned',
+        'taken',
+      ]);
+      remove(signed);
+      expect(await codeOf(chainTo(3))).toBe('backup_unsigned');
+      await backUpAll();
+      remove([cutFolders()[2]!]);
+      expect(await codeOf(chainTo(2))).toBe('backup_unsigned');
+    });
+
+    it('is refused if somebody with the audit secret has put other books there', async () => {
+      const world = worldAfter(seed + 1, new Random(seed + 1), { endsWithSeal: true });
+      const others = UNITS.map((unit) => new BookedUnit(world, unit));
+      const forged = ofFormerServers(others, 1);
+      await backUp(into, (request) => piecesOf(request, 1, forged));
+      remove([cutFolders()[0]!]);
+      cpSync(into, copy, { recursive: true });
+      expect(await codeOf(open(copy, { epoch: 1 }))).toBe('taken');
+      expect(await codeOf(chainTo(1))).toBe('backup_unsigned');
+      expect(await codeOf(baseIn(await today(), 1))).toBe('backup_unsigned');
+    });
+  });
+
   it('is where a restore starts only if it is the horizon, is asked for, or nothing is before it', async () => {
     const startOf = async (start: ChainStart, point: CutPoint = null) =>
       (await chainOf(start, point)).base?.epoch ?? 0;
@@ -708,7 +802,7 @@ describe(`a base (seed ${seed})`, () => {
     const aside = readdirSync(sound).find((name) => name.includes('epochs-3-4'))!;
     cpSync(join(sound, aside), join(copy, aside), { recursive: true });
     const place = await placeOf(copy);
-    const timeNs = BigInt(Date.parse(place.choose({ epoch: 4 }).time)) * 1_000_000n;
+    const timeNs = BigInt(Date.parse((await place.folders.choose({ epoch: 4 })).time)) * 1_000_000n;
     const cluster = {
       ...NONE,
       clusterId: bases[0]!.cut.about.cluster,
@@ -774,7 +868,14 @@ describe(`a base (seed ${seed})`, () => {
 
   it('keeps closed accounts, holds and notes, and begins the backup of the restored cluster', async () => {
     const [old, next] = [join(root, 'old'), join(root, 'next')];
-    type Work = (client: EvenkeelClient, cut: (to: string) => Promise<unknown>) => Promise<void>;
+    const [asked, unasked, lagging] = ['asked', 'unasked', 'lagging'].map((name) =>
+      join(root, name),
+    ) as [string, string, string];
+    type Work = (
+      client: EvenkeelClient,
+      cut: (to: string) => Promise<unknown>,
+      ask: AskForCut,
+    ) => Promise<void>;
     const on = async (chain: Chain, work: Work) => {
       rmSync(into, { recursive: true, force: true });
       const faults: unknown[] = [];
@@ -787,8 +888,10 @@ describe(`a base (seed ${seed})`, () => {
         calls.backup(server.address, request, new AbortController().signal);
       try {
         await server.ready();
-        await work(client, (to) =>
-          addCut({ store: new FolderStore(to), ask, policy: null, ...QUIET }),
+        await work(
+          client,
+          (to) => addCut({ store: new FolderStore(to), ask, policy: null, ...QUIET }),
+          ask,
         );
       } finally {
         calls.close();
@@ -819,7 +922,11 @@ describe(`a base (seed ${seed})`, () => {
     const book = async (client: EvenkeelClient, ...transfers: ReturnType<typeof move>[]) =>
       (await client.createTransfers(transfers)).map(({ status }) => status);
     let base!: Base;
-    await on(await open(sound, { epoch: 1 }), async (client, cut) => {
+    const copyTo = async (to: string, more: Partial<CopyOptions>) => {
+      const chain = await chainOf({ epoch: base.epoch }, null, old);
+      await copyBase(chain, new FolderStore(to), undefined, { ...QUIET, ...more });
+    };
+    await on(await open(sound, { epoch: 1 }), async (client, cut, ask) => {
       await client.createAccounts([a, b, closed].map((one) => ({ id: one, ledger: 978, code: 1 })));
       const closing = move({ debitAccountId: closed, flags: pending | closingDebit });
       await book(client, hold, plain, noted, erased, closing);
@@ -831,22 +938,21 @@ describe(`a base (seed ${seed})`, () => {
       base = await baseIn(old, null, { rules: [keep(7)], keepsIds: false });
       expect(base.horizon.idsToMs).toBe(Date.parse(base.cut.about.time) - 86_400_000);
       await client.eraseNotes([erased.id]);
+      await copyTo(lagging, { ask });
       await cut(old);
     });
     const from = { epoch: base.epoch };
-    const textsIn = async (folder: string) => {
-      const { base: one } = await chainOf(from, null, folder);
+    const textsIn = async (folder: string, start = from) => {
+      const { base: one } = await chainOf(start, null, folder);
       const files = await Promise.all(UNITS.map((unit) => Array.fromAsync(one!.filesOf(unit))));
-      return Buffer.concat(files.flat().map(({ bytes }) => zstdDecompressSync(bytes)))
-        .toString('latin1')
-        .match(/stays|secret/g)!
-        .sort();
+      const all = Buffer.concat(files.flat().map(({ bytes }) => zstdDecompressSync(bytes)));
+      return (all.toString('latin1').match(/stays|secret/g) ?? []).sort();
     };
     const expectNotes = async (client: EvenkeelClient) => {
       const found = await client.lookupTransfers([noted.id, erased.id], { notes: true });
       expect(found.map((one) => one?.note)).toMatchObject([{ text: 'stays' }, { erased: true }]);
     };
-    await on(await chainOf(from, from, old), async (client, cut) => {
+    await on(await chainOf(from, from, old), async (client, cut, ask) => {
       await expectNotes(client);
       const retired = move({ id: BigInt(base.horizon.idsToMs - 1) << 80n });
       expect(await book(client, move({ debitAccountId: closed }), plain, retired)).toEqual([
@@ -858,9 +964,35 @@ describe(`a base (seed ${seed})`, () => {
         'created',
       ]);
       await expect(cut(next)).rejects.toThrow(`--copy-base OLD --from ${base.epoch}`);
-      await copyBase(await chainOf(from, null, old), new FolderStore(next), undefined, QUIET);
+      await copyTo(next, { ask });
       await cut(next);
+
+      // The old place knows nothing of what the successor erases.
+      await client.eraseNotes([noted.id]);
+      await copyTo(asked, { ask });
+      const onWarning = vi.fn();
+      await copyTo(unasked, { onWarning });
+      expect(onWarning.mock.calls).toEqual([[expect.stringMatching(/erased after .*--servers/)]]);
+      await cut(unasked);
     });
+    expect([await textsIn(lagging), await textsIn(asked)]).toEqual([['stays'], []]);
+    const ofOthers: AskForCut = async function* () {
+      yield* await Promise.resolve(
+        piecesOf({ clusterId: '', fromEpoch: 2, withSettings: false }, 3),
+      );
+    };
+    expect(await codeOf(copyTo(join(root, 'refused'), { ask: ofOthers }))).toBe('backup_foreign');
+    expect(existsSync(join(root, 'refused'))).toBe(false);
+    // What is made of a copy that has the text does not have it.
+    await on(await chainOf(from, from, unasked), async (client) => {
+      const [found] = await client.lookupTransfers([noted.id], { notes: true });
+      expect(found?.note).toMatchObject({ erased: true });
+    });
+    const { epoch: later } = await baseIn(unasked, null);
+    expect([await textsIn(unasked), await textsIn(unasked, { epoch: later })]).toEqual([
+      ['stays'],
+      [],
+    ]);
     expect([await textsIn(old), await textsIn(next)]).toEqual([['secret', 'stays'], ['stays']]);
     const chain = await open(next);
     expect([chain.base?.horizon, chain.hasUnsignedBase]).toEqual([base.horizon, false]);
@@ -868,7 +1000,7 @@ describe(`a base (seed ${seed})`, () => {
       await expectNotes(client);
       expect((await client.trialBalance()).wrong).toEqual([]);
     });
-  }, 60_000);
+  });
 });
 
 describe('an encrypted backup', async () => {

@@ -3,14 +3,14 @@ import { type Command, Option } from 'commander';
 import { addCut } from '../../tools/backup/add-cut.ts';
 import { verifyBases } from '../../tools/backup/bases/verify.ts';
 import { Chain } from '../../tools/backup/chain.ts';
-import { listFolders } from '../../tools/backup/cuts.ts';
+import { Folders } from '../../tools/backup/folders.ts';
 import { shortKey } from '../../tools/backup/keys.ts';
 import { assertParentExists } from '../../tools/backup/store/open-store.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { auditPieces, startingOver } from '../cluster/audit-pieces.ts';
-import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
+import { withConnection } from '../cluster/connect.ts';
 import {
   baseOf,
   onBackup,
@@ -26,7 +26,7 @@ import { identitiesIn, identityOption, recipientOptions, recipientsIn } from './
 /** All that was answered until now is sealed and signed first, which takes a while after a rush. */
 const WAIT_SECONDS = 60;
 
-interface Flags extends BaseFlags, ConnectionFlags {
+interface Flags extends BaseFlags {
   readonly maxRate?: string;
   readonly deep?: true;
   readonly list?: true;
@@ -125,7 +125,9 @@ async function add(place: string, flags: Flags): Promise<void> {
 }
 
 async function list(place: string, flags: Flags): Promise<void> {
-  const all = await onBackup(place, `listing ${place}`, ({ store }) => listFolders(store));
+  const all = await onBackup(place, `listing ${place}`, async ({ store }) =>
+    (await Folders.of(store)).list(),
+  );
   const { cuts = [], bases = [] } = Object.groupBy(all, ({ isBase }) =>
     isBase ? 'bases' : 'cuts',
   );

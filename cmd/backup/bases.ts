@@ -2,20 +2,24 @@ import { type Command, Option } from 'commander';
 import { KEPT_HISTORY } from '../../bank/basics/kept.ts';
 import { ACCOUNT_END_MAX } from '../../ledger/horizon.ts';
 import { timeText } from '../../server/core/registry/horizon.ts';
+import type { AskForCut } from '../../tools/backup/add-cut.ts';
 import type { Base } from '../../tools/backup/base.ts';
+import { copyBase } from '../../tools/backup/bases/copy.ts';
 import { makeBase } from '../../tools/backup/bases/make.ts';
 import { foldersBefore } from '../../tools/backup/bases/verify.ts';
-import { copyBase } from '../../tools/backup/bases/write.ts';
 import { Chain } from '../../tools/backup/chain.ts';
 import { Place } from '../../tools/backup/place.ts';
 import { assertParentExists, openStore } from '../../tools/backup/store/open-store.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { parseRange } from '../access/grant-flags.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
+import { auditPieces, startingOver } from '../cluster/audit-pieces.ts';
+import type { ConnectionFlags } from '../cluster/connect.ts';
+import { addressesOf } from '../cluster/servers.ts';
 import { type BackupFlags, baseOf, onBackup, policyOf } from './backup-flags.ts';
 import { identitiesIn, type RecipientFlags, recipientsIn } from './key-flags.ts';
 
-export interface BaseFlags extends BackupFlags, RecipientFlags {
+export interface BaseFlags extends BackupFlags, RecipientFlags, ConnectionFlags {
   readonly base?: true;
   readonly before?: string;
   readonly keepCodes?: string;
@@ -38,7 +42,13 @@ export function withBases(command: Command): Command {
       'with --base: also keep transfers with these codes, such as 6,9001-9007',
     )
     .option('--keep-ids', 'with --base: retire no ids; for ids that do not begin with their time')
-    .addOption(only('--copy-base <place>', "only begin this place with another's base", 'base'))
+    .addOption(
+      only(
+        '--copy-base <place>',
+        "only begin this place with another's base, less the notes that the cluster has erased",
+        'base',
+      ),
+    )
     .addOption(
       only(
         '--forget-before <base>',
@@ -73,12 +83,20 @@ export async function addCopy(place: string, flags: BaseFlags): Promise<void> {
   const [policy, from] = [policyOf(flags), baseOf('--from', flags.from)];
   const [identities, recipients] = [await identitiesIn(flags), await recipientsIn(flags)];
   assertParentExists(place);
+  const pieces = auditPieces(flags);
+  // A base may be copied while no cluster runs, so the default addresses are not tried.
+  const isClusterNamed = addressesOf(flags, process.env, []).length > 0;
   const base = await onBackup(place, `copying a base to ${place}`, async (work) => {
     const store = await openStore(flags.copyBase!, work.signal);
     try {
       const old = await Place.open(store, policy, identities);
-      const chain = await Chain.of(old, old.newest, from ?? 'horizon');
-      return await copyBase(chain, work.store, recipients, work);
+      const chain = await Chain.of(old, await old.folders.newest(), from ?? 'horizon');
+      const ask: AskForCut = (request) =>
+        pieces(work.signal, (calls, address, ending) => calls.backup(address, request, ending));
+      const options = { ...work, ask: isClusterNamed ? ask : undefined };
+      return await startingOver(work.progress, () =>
+        copyBase(chain, work.store, recipients, options),
+      );
     } finally {
       store.close();
     }
@@ -91,7 +109,7 @@ export async function forget(place: string, flags: BaseFlags): Promise<void> {
   const [policy, identities] = [policyOf(flags), await identitiesIn(flags)];
   const folders = await onBackup(place, `verifying the base in ${place}`, async (work) => {
     const opened = await Place.open(work.store, policy, identities);
-    const chain = await Chain.of(opened, opened.newest, from);
+    const chain = await Chain.of(opened, await opened.folders.newest(), from);
     if (chain.hasUnsignedBase)
       work.onWarning("no signature covers this base: check it with 'backup --verify --deep' first");
     if (chain.base !== null && chain.last.about.registry.horizon === undefined)

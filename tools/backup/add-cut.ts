@@ -15,10 +15,12 @@ import type { Recipients } from './keys.ts';
 import { lastCut } from './last-cut.ts';
 import { type BlockFiles, RecordsCheck } from './unit-records.ts';
 
+/** Asks a server for the files of the next cut. */
+export type AskForCut = (request: BackupRequest) => AsyncIterable<BundlePart>;
+
 export interface AddCutOptions {
   readonly store: Store;
-  /** Asks a server for the files of the next cut. */
-  readonly ask: (request: BackupRequest) => AsyncIterable<BundlePart>;
+  readonly ask: AskForCut;
   /** The keys that must have signed the cut, if the user has named any. */
   readonly policy: Uint8Array | null;
   /** The cut is encrypted to these keys. A backup has such cuts only, or none. */
@@ -41,7 +43,7 @@ export interface AddedCut {
 }
 
 /** A server must never reach a path outside of its cut. */
-const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block|notes|erasures)-\d+)\.zst$/;
+export const UNIT_FILE = /^unit-([1-9]\d*)\/(?:crossings|(block|notes|erasures)-\d+)\.zst$/;
 
 /**
  * Adds a cut with all that is new since the last whole one. The cut counts only once its last file
@@ -129,7 +131,9 @@ export function defaultRate(records: number, from: string | undefined, to: strin
 }
 
 /** Joins the pieces of each file, which come one after the other. */
-async function* wholeFiles(pieces: AsyncIterable<BundlePart>): AsyncGenerator<BundlePart, void> {
+export async function* wholeFiles(
+  pieces: AsyncIterable<BundlePart>,
+): AsyncGenerator<BundlePart, void> {
   const held: BundlePart[] = [];
   let length = 0;
   const take = (): BundlePart => {

@@ -16,12 +16,13 @@ import type { Base } from './base.ts';
 import { Cut, getFile } from './cut.ts';
 import { encodeIndex, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { parseSettings } from './cut-settings.ts';
-import { type CutPoint, chainTo, type NamedCut } from './cuts.ts';
+import type { CutPoint, NamedCut } from './cuts.ts';
 import { changed } from './errors.ts';
 import type { Identities } from './keys.ts';
 import { Place, signedHash } from './place.ts';
 import { ChainCheck, type CutPart, partsOfCuts } from './unit-records.ts';
 import { unpack } from './unpack.ts';
+import { verifyInPlace } from './vouch.ts';
 
 /**
  * A chain starts at the base of its last cut's horizon, at the first thing that the place still has,
@@ -49,7 +50,7 @@ export class Chain {
     start: ChainStart = 'horizon',
   ): Promise<Chain> {
     const place = await Place.open(store, policy, identities);
-    return Chain.of(place, place.choose(point), start);
+    return Chain.of(place, await place.folders.choose(point), start);
   }
 
   /**
@@ -57,8 +58,8 @@ export class Chain {
    * `base_differs`, `backup_cut_short`, `backup_changed`, `backup_unsigned`, `backup_foreign`,
    * `backup_encrypted` and `store_failed`.
    *
-   * Only the last checkpoint must satisfy the policy: its roots cover all records, and a policy of
-   * today does not name servers that have left. What no root covers rests on each cut's manifest.
+   * Only the last checkpoint, or a later one, must satisfy the policy: its roots cover all records.
+   * What no root covers rests on each cut's manifest.
    * The base at the epoch of an `adopted` horizon must be that horizon's.
    */
   static async of(
@@ -69,10 +70,10 @@ export class Chain {
   ): Promise<Chain> {
     const files = place.filesOf(chosen);
     const last = await Cut.read(files, chosen);
-    await last.verify(place.policy);
-    const from = place.epochOf(start, chosen, last.about.registry.horizon?.epoch);
+    await verifyInPlace(place, files, last);
+    const from = await place.epochOf(start, chosen, last.about.registry.horizon?.epoch);
     const cuts: Cut[] = [];
-    for (const named of chainTo(place.finished, chosen, from)) {
+    for (const named of await place.folders.chainTo(chosen, from)) {
       const cut = named === chosen ? last : await Cut.read(files, named);
       if (cut.about.cluster !== last.about.cluster)
         throw changed(`${cut.folder} is of another cluster`);
@@ -157,11 +158,15 @@ export class Chain {
     for (const cut of this.#cuts) await add(cut);
     // Such a cut, and all before it, were made before there was any note.
     if (this.last.about.format === BackupFormat.first) return all;
-    for (const named of this.place.finished) {
-      if (named.isBase || named.epoch <= this.last.about.epoch) continue;
+    const { cluster, epoch } = this.last.about;
+    for await (const named of this.place.folders.finished(
+      (one) => !one.isBase && one.epoch > epoch,
+    )) {
       try {
         const cut = await Cut.read(this.#files, named);
-        if (cut.about.cluster !== this.last.about.cluster) throw new Error('of another cluster');
+        // A restored or promoted cluster continues from the base of the former one.
+        if (cut.about.cluster !== cluster && this.#cuts.length > 0)
+          throw new Error('of another cluster');
         await cut.verifyManifest(cut.texts.policy, this.place.policy);
         await add(cut);
       } catch (error) {

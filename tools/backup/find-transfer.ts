@@ -11,9 +11,10 @@ import { isRecordOf } from '../../server/node/audit/export/transfer.ts';
 import { saltedEntries } from '../../server/node/audit/log/entries.ts';
 import type { Files, Store } from '../../server/node/store/store.ts';
 import { bytesOf64, Cut } from './cut.ts';
-import { listCuts, type NamedCut } from './cuts.ts';
+import type { NamedCut } from './cuts.ts';
 import { decrypting } from './decrypting.ts';
 import { changed } from './errors.ts';
+import { Folders } from './folders.ts';
 import type { Identities } from './keys.ts';
 import { unpack } from './unpack.ts';
 
@@ -44,10 +45,12 @@ const RESOLVES = (TransferFlag.postPendingTransfer | TransferFlag.voidPendingTra
  */
 export async function findInBackup(search: TransferSearch): Promise<ArchivedEntry[]> {
   const { store, transfer, identities } = search;
-  const all = (await listCuts(store)).filter(({ isFinished }) => isFinished);
+  const folders = await Folders.of(store);
+  const all = folders.all.filter(({ isBase }) => !isBase);
   const cuts = likelyCuts(all, search);
   for (const [i, named] of cuts.entries()) {
     const searchIn = async (one: NamedCut, only?: number): Promise<Found | null> => {
+      if (!(await folders.isFinished(one))) return null;
       const files = one.isEncrypted ? decrypting(store, one.folder, identities) : store;
       const cut = await Cut.read(files, one);
       for (const unit of only ? [only] : cut.about.units.map((_, i) => i + 1)) {

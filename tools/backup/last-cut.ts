@@ -1,8 +1,9 @@
 import type { Store } from '../../server/node/store/store.ts';
 import { Cut, getFile } from './cut.ts';
 import { type CutEnd, INDEX_FILE, parseIndex } from './cut-index.ts';
-import { basesTo, chainTo, cutsNamed, lastFileOf, listCuts, type NamedCut } from './cuts.ts';
+import { lastFileOf, type NamedCut } from './cuts.ts';
 import { cutShort, encrypted, otherRecipients, PUT_BACK } from './errors.ts';
+import { Folders } from './folders.ts';
 import { shortKey } from './keys.ts';
 
 export interface LastCut {
@@ -23,14 +24,15 @@ export interface LastCut {
  * and the names of the others show whether one is missing. `Chain.verify` checks their files.
  */
 export async function lastCut(store: Store, recipients: readonly string[]): Promise<LastCut> {
-  const cuts = cutsNamed(await store.names(''));
-  // This refuses a place that holds other files.
-  if (cuts.length === 0) await listCuts(store);
-  assertSameKind(store, cuts, recipients.length > 0);
-  for (let last = cuts.pop(); last !== undefined; last = cuts.pop()) {
+  // Whatever removes files by their age takes the first cut first, and may leave its folder.
+  const folders = await Folders.of(store, ({ isBase, fromEpoch }) => !isBase && fromEpoch > 0);
+  assertSameKind(store, folders.all, recipients.length > 0);
+  for (const last of folders.all.toReversed()) {
     const paths = await pathsIfFinished(store, last);
     if (paths === null) continue;
-    await assertNoGap(store, cuts, last);
+    // Cuts before a base may be gone.
+    if ((await folders.findOnLine(last, (one) => one.isBase)) === undefined)
+      await folders.chainTo(last);
     const { folder, time, isBase } = last;
     const endOf = ({ cluster, epoch, units }: CutEnd) => {
       return { cluster: isBase ? '' : cluster, epoch, units, time };
@@ -75,18 +77,6 @@ function commonReaders(
     `none of the recipients can decrypt the earlier cuts in ${store.name}, so none could restore it`,
     `keep ${former.map(shortKey).join(' or ')} among them, or begin a new backup in another place`,
   );
-}
-
-/** Whatever removes files by their age takes the first cut first, and may leave its folder. Cuts before a base may be gone. */
-async function assertNoGap(store: Store, cuts: readonly NamedCut[], last: NamedCut): Promise<void> {
-  for (const base of basesTo([...cuts, last], last).reverse()) {
-    if ((await pathsIfFinished(store, base)) !== null) return;
-  }
-  const present: NamedCut[] = [];
-  for (const cut of cuts.filter(({ isBase }) => !isBase)) {
-    if (cut.fromEpoch > 0 || (await pathsIfFinished(store, cut)) !== null) present.push(cut);
-  }
-  chainTo(present, last);
 }
 
 async function pathsIfFinished(store: Store, cut: NamedCut): Promise<Set<string> | null> {

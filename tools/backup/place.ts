@@ -2,55 +2,33 @@ import type { Files, Store } from '../../server/node/store/store.ts';
 import { Base } from './base.ts';
 import { type Cut, getFile } from './cut.ts';
 import { INDEX_FILE, parseIndex } from './cut-index.ts';
-import {
-  basesTo,
-  type CutPoint,
-  chooseCut,
-  isUpTo,
-  type ListedCut,
-  lineTo,
-  listFolders,
-  type NamedCut,
-} from './cuts.ts';
+import { type CutPoint, isUpTo, type NamedCut } from './cuts.ts';
 import { decrypting } from './decrypting.ts';
 import { baseDiffers, noBase } from './errors.ts';
+import { Folders } from './folders.ts';
 import type { Identities } from './keys.ts';
 
 /** What a backup's location holds, and the keys by which it is read and checked. */
 export class Place {
   readonly store: Store;
   readonly policy: Uint8Array | null;
-  /** These are all cuts and bases, oldest first. */
-  readonly listed: readonly ListedCut[];
-  readonly finished: readonly ListedCut[];
+  readonly folders: Folders;
   readonly #identities: Identities | undefined;
 
   static async open(store: Store, policy: Uint8Array | null, keys?: Identities): Promise<Place> {
-    return new Place(store, policy, await listFolders(store), keys);
+    return new Place(store, policy, await Folders.of(store), keys);
   }
 
   private constructor(
     store: Store,
     policy: Uint8Array | null,
-    listed: readonly ListedCut[],
+    folders: Folders,
     identities?: Identities,
   ) {
     this.store = store;
     this.policy = policy;
-    this.listed = listed;
-    this.finished = listed.filter(({ isFinished }) => isFinished);
+    this.folders = folders;
     this.#identities = identities;
-  }
-
-  /** A run may be under way after this cut. Throws `no_cut`. */
-  get newest(): NamedCut {
-    return chooseCut(this.store, this.finished, null);
-  }
-
-  /** A base stands in for its cut once that is gone. Fails as `chooseCut` does. */
-  choose(point: CutPoint): NamedCut {
-    const cuts = this.listed.filter(({ isBase, isFinished }) => isFinished || !isBase);
-    return chooseCut(this.store, cuts, point);
   }
 
   filesOf({ isEncrypted, folder }: NamedCut): Files {
@@ -64,23 +42,35 @@ export class Place {
   }
 
   /** Gives the epoch from which a chain to this cut starts (`ChainStart`). Throws `no_base`. */
-  epochOf(start: 'horizon' | 'first' | CutPoint, last: NamedCut, horizon?: number): number {
-    const bases = basesTo(this.finished, last);
+  async epochOf(
+    start: 'horizon' | 'first' | CutPoint,
+    last: NamedCut,
+    horizon?: number,
+  ): Promise<number> {
+    const { folders } = this;
     if (typeof start === 'object') {
       if (start !== null && 'epoch' in start && start.epoch === 0) return 0;
-      const base = bases.findLast((one) => isUpTo(one, start));
+      const base = await folders.findOnLine(last, (one) => one.isBase && isUpTo(one, start));
       if (base !== undefined) return base.epoch;
       const what = `${this.store.name} has no such base that leads to the cut of ${last.time}`;
       throw noBase(what, "'evenkeel backup --list' shows all, and --base makes one");
     }
-    const isThere = this.finished.some(({ isBase, epoch }) => isBase && epoch === horizon);
-    if (start === 'horizon' && isThere) return horizon!;
+    if (start === 'horizon' && horizon !== undefined && (await this.hasBaseAt(horizon)))
+      return horizon;
     // Cuts are deleted from the oldest on, so one behind a gap shows that something is lost.
-    const reached = lineTo(this.finished, last)[0]?.fromEpoch ?? last.epoch;
-    const hasOlder = this.finished.some(({ isBase, epoch }) => !isBase && epoch < reached);
-    if (!hasOlder) return reached === 0 ? 0 : (bases[0]?.epoch ?? 0);
-    const oldest = this.finished.find(({ isBase, fromEpoch }) => isBase || fromEpoch === 0);
+    const line = await Array.fromAsync(folders.lineTo(last));
+    const reached = line.findLast(({ isBase }) => !isBase)?.fromEpoch ?? last.epoch;
+    if (reached === 0) return 0;
+    const older = await folders.findLast(({ isBase, epoch }) => !isBase && epoch < reached);
+    if (older === undefined) return line.findLast(({ isBase }) => isBase)?.epoch ?? 0;
+    const { value: oldest } = await folders
+      .finished((one) => one.isBase || one.fromEpoch === 0)
+      .next();
     return oldest?.isBase ? oldest.epoch : 0;
+  }
+
+  async hasBaseAt(epoch: number): Promise<boolean> {
+    return (await this.folders.findLast((one) => one.isBase && one.epoch === epoch)) !== undefined;
   }
 
   /**
@@ -88,7 +78,9 @@ export class Place {
    * newest. Throws `base_differs`, and as `Base.read` does.
    */
   async baseAt(epoch: number, cuts: readonly Cut[], hash = signedHash(epoch, cuts)): Promise<Base> {
-    const all = this.finished.filter((named) => named.isBase && named.epoch === epoch);
+    const all = await Array.fromAsync(
+      this.folders.finished((named) => named.isBase && named.epoch === epoch),
+    );
     const endOf = ({ about }: Cut): string => about.units.map(({ root }) => root).join();
     for (const named of all.toReversed()) {
       const base = await Base.read(this.filesOf(named), named);

@@ -22,7 +22,7 @@ import {
 } from '../base.ts';
 import { Chain } from '../chain.ts';
 import { bytesOf64, Cut, fingerprintOf } from '../cut.ts';
-import { basesTo, type CutPoint, isUpTo, lineTo, type NamedCut } from '../cuts.ts';
+import { type CutPoint, isUpTo, type NamedCut } from '../cuts.ts';
 import { otherRecipients } from '../errors.ts';
 import { type Recipients, shortKey } from '../keys.ts';
 import { lastCut } from '../last-cut.ts';
@@ -58,7 +58,9 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
   const { recipients, onProgress } = options;
   const { readers } = await lastCut(place.store, recipients?.keys ?? []);
   const { chain, cut, former, rules } = await startOf(place, options);
-  const left = (await place.readersOf(place.newest)).find((key) => !readers.includes(key));
+  const left = (await place.readersOf(await place.folders.newest())).find(
+    (key) => !readers.includes(key),
+  );
   if (left !== undefined)
     throw otherRecipients(`${shortKey(left)} could not restore from this base`, 'give it too');
   const plan = await planOf(chain, former, rules, options.keepsIds);
@@ -113,13 +115,18 @@ async function startOf(
   place: Place,
   { before, from, rules: asked, keepsIds }: BaseOptions,
 ): Promise<{ chain: Chain; cut: NamedCut; former?: ClusterHorizon | undefined; rules: Kept[] }> {
-  const { newest, finished } = place;
+  const { folders } = place;
+  const newest = await folders.newest();
   const given = [...asked, REMOTE_NOTES];
   const adopted = (await Cut.read(place.filesOf(newest), newest)).about.registry.horizon;
   const after = adopted?.epoch ?? 0;
-  const cut = lineTo(finished, newest).findLast((one) => one.epoch > after && isUpTo(one, before));
-  const previous = cut && basesTo(finished, cut).findLast(({ epoch }) => epoch < cut.epoch);
-  const start = cut && (from === null ? (previous?.epoch ?? 0) : place.epochOf(from, cut));
+  const cut = await folders.findOnLine(
+    newest,
+    (one) => !one.isBase && one.epoch > after && isUpTo(one, before),
+  );
+  const previous =
+    cut && (await folders.findOnLine(cut, ({ isBase, epoch }) => isBase && epoch < cut.epoch));
+  const start = cut && (from === null ? (previous?.epoch ?? 0) : await place.epochOf(from, cut));
   if (cut === undefined || start === undefined || start >= cut.epoch) {
     const text = `no_cut: ${place.store.name} has no such cut after epoch ${start ?? after}; 'evenkeel backup --list' shows all`;
     throw new EvenkeelError('no_cut', text);
@@ -133,7 +140,7 @@ async function startOf(
       (!keepsIds || last.idsToMs === (adopted?.idsToMs ?? last.idsFromMs)) &&
       horizonRefusal(last, adopted ?? null, last.units.length) === null);
   if (!fits && from === null) {
-    const epoch = Math.min(start, place.epochOf('horizon', cut, after));
+    const epoch = Math.min(start, await place.epochOf('horizon', cut, after));
     chain = await Chain.of(place, cut, { epoch }, adopted);
   }
   return { chain, cut, former: chain.base?.horizon ?? adopted, rules };

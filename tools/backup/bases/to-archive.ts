@@ -2,8 +2,9 @@ import { EvenkeelError } from '../../../server/core/error.ts';
 import { tooNearRefusal } from '../../../server/core/registry/horizon.ts';
 import type { Base } from '../base.ts';
 import { Cut } from '../cut.ts';
-import { basesTo, type CutPoint, chooseCut, lineTo } from '../cuts.ts';
+import { type CutPoint, isUpTo } from '../cuts.ts';
 import { foreign, noBase } from '../errors.ts';
+import { noCut } from '../folders.ts';
 import type { Place } from '../place.ts';
 
 /** What a cluster says of itself and of its present horizon, whose epoch is 0 if it has none. */
@@ -26,11 +27,11 @@ export async function baseToArchive(
   cluster: ArchivingCluster,
   flags: readonly string[],
 ): Promise<Base> {
-  const { store, finished } = place;
+  const { store, folders } = place;
   const isEpoch = 'epoch' in point;
   const ms = isEpoch ? 0 : Number(point.timeNs / 1_000_000n);
   assertFarEnough(ms, cluster);
-  const { newest } = place;
+  const newest = await folders.newest();
   const { about } = await Cut.read(place.filesOf(newest), newest);
   if (about.cluster !== cluster.clusterId) {
     const what = `${store.name} is a backup of cluster ${about.cluster}, and this is ${cluster.clusterId}`;
@@ -46,14 +47,11 @@ export async function baseToArchive(
     throw refused('horizon_goes_back', text);
   }
   // Runs that overlapped leave cuts from which none continues, and these get no base.
-  const line = new Set([...lineTo(finished, newest), ...basesTo(finished, newest)]);
-  const { epoch, time } = chooseCut(
-    store,
-    finished.filter((one) => line.has(one)),
-    point,
-  );
+  const cut = await folders.findOnLine(newest, (one) => isUpTo(one, point));
+  if (cut === undefined) throw noCut(store, folders.all[0]);
+  const { epoch, time } = cut;
   assertFarEnough(Date.parse(time), cluster);
-  if (finished.some((one) => one.isBase && one.epoch === epoch))
+  if (await place.hasBaseAt(epoch))
     return place.baseAt(epoch, [], epoch === cluster.epoch ? cluster.baseHash : undefined);
   const recipients = (await place.readersOf(newest)).flatMap((key) => ['--recipient', key]);
   const words = [store.name, '--base', '--before', `${epoch}`, ...flags, ...recipients].map(

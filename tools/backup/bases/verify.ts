@@ -5,7 +5,6 @@ import type { ClusterHorizon } from '../../../server/core/registry/horizon.ts';
 import { CopyReader } from '../../../server/node/books/copy/reader.ts';
 import { type Base, chunksIn, erasing } from '../base.ts';
 import { Chain } from '../chain.ts';
-import { basesTo } from '../cuts.ts';
 import { baseDiffers, noBase } from '../errors.ts';
 import type { Place } from '../place.ts';
 import { buildUnits, inWorkFolder } from '../replay/threads.ts';
@@ -23,8 +22,9 @@ export async function verifyBases(
 ): Promise<{ bases: number; remade: number }> {
   const { place, last } = chain;
   const start = chain.base?.epoch ?? 0;
-  const named = basesTo(place.finished, place.choose({ epoch: last.about.epoch }));
-  const epochs = new Set(named.map(({ epoch }) => epoch).filter((epoch) => epoch >= start));
+  const end = await place.folders.choose({ epoch: last.about.epoch });
+  const line = (await Array.fromAsync(place.folders.lineTo(end, start))).reverse();
+  const epochs = new Set(line.filter(({ isBase }) => isBase).map(({ epoch }) => epoch));
   let remade = 0;
   for (const epoch of epochs) {
     const base = await chain.baseAt(epoch);
@@ -52,11 +52,17 @@ export async function verifyToArchive(
   onProgress: OnProgress,
 ): Promise<number> {
   if (base.epoch <= present.epoch) return 0;
-  const hasPresent = place.finished.some(({ isBase, epoch }) => isBase && epoch === present.epoch);
-  const start = { epoch: hasPresent ? present.epoch : 0 };
-  const chain = await Chain.of(place, place.choose({ epoch: base.epoch }), start, present);
+  const start = { epoch: (await place.hasBaseAt(present.epoch)) ? present.epoch : 0 };
+  const chain = await Chain.of(
+    place,
+    await place.folders.choose({ epoch: base.epoch }),
+    start,
+    present,
+  );
   await place.baseAt(base.epoch, [chain.last], base.horizon.baseHash);
-  await base.cut.verify(place.policy);
+  // The base's cut has the roots of the chain's last one, which the policy covers.
+  await base.cut.verify(null);
+  await base.cut.verifyManifest(base.cut.texts.policy, place.policy);
   await chain.verify(onProgress);
   await checkBase(chain, base, onProgress);
   if (isDeep) await remake(chain, base, onProgress);
@@ -73,7 +79,9 @@ export async function foldersBefore(chain: Chain, onProgress: OnProgress): Promi
     throw noBase(what, `give ${horizon}, or archive up to this base and back up first`);
   }
   await checkBase(chain, base, onProgress);
-  const older = place.listed.filter(({ epoch, isBase }) => epoch + Number(isBase) <= base.epoch);
+  const older = place.folders.all.filter(
+    ({ epoch, isBase }) => epoch + Number(isBase) <= base.epoch,
+  );
   return older.map(({ folder }) => folder);
 }
 

@@ -1,16 +1,12 @@
 import { zstdCompressSync } from 'node:zlib';
 import { CutFile } from '../../../ledger/backup/cut.ts';
-import { Erasures } from '../../../ledger/backup/notes.ts';
 import type { BooksChunk } from '../../../server/core/books/copy.ts';
 import type { Files, Store } from '../../../server/node/store/store.ts';
-import { type Base, chunksFile, chunksIn, encodeChunks, erasing } from '../base.ts';
-import type { Chain } from '../chain.ts';
+import { chunksFile, encodeChunks } from '../base.ts';
 import type { Cut } from '../cut.ts';
 import { ENCRYPTED_ENDING, encodeIndex, INDEX_FILE } from '../cut-index.ts';
 import { BASE_FILE, newFolderOf } from '../cuts.ts';
-import { foreign, noBase } from '../errors.ts';
 import type { Recipients } from '../keys.ts';
-import { lastCut } from '../last-cut.ts';
 
 /** Writes the folder of a base, which counts only once `finish` has written its last file. */
 export class BaseWriter {
@@ -49,42 +45,6 @@ export class BaseWriter {
     const content = (await this.#recipients?.encrypt(bytes)) ?? bytes;
     await this.#store.put(`${this.folder}/${path}${ending}`, content);
   }
-}
-
-/**
- * Begins a new place with the base of a chain, and leaves out the texts that its cuts have erased.
- * Throws `no_base`, `backup_foreign` for a place with cuts, and as the chain does.
- */
-export async function copyBase(
-  chain: Chain,
-  store: Store,
-  recipients: Recipients | undefined,
-  { onProgress, onWarning }: Listeners,
-): Promise<Base> {
-  const { base } = chain;
-  if (base === null) {
-    const what = `the newest cut in ${chain.place.store.name} has no horizon whose base is there`;
-    throw noBase(what, 'name a base with --from. A cluster that has archived nothing needs none');
-  }
-  const { before, readers } = await lastCut(store, recipients?.keys ?? []);
-  if (before !== null && before.cluster !== '')
-    throw foreign(`${store.name} has cuts already`, 'copy the base to a new place');
-  const lists = await chain.erasures(onWarning);
-  const writer = new BaseWriter(store, base.cut, recipients);
-  let done = 0;
-  for (const [i, { size }] of base.cut.about.units.entries()) {
-    const erasures = new Erasures(size, lists[i]);
-    const isGone = (note: Uint32Array): boolean => erasures.cover(note, size - 1);
-    let number = 0;
-    for await (const file of base.filesOf(i + 1)) {
-      const chunks = chunksIn(file).map((chunk) => erasing(chunk, isGone));
-      await writer.putChunks(i + 1, ++number, chunks);
-      onProgress(done, base.cut.records);
-    }
-    done += size;
-  }
-  await writer.finish(base.files, base.text, readers);
-  return base;
 }
 
 export interface Listeners {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { syncPath } from '../../../server/node/files/sync-path.ts';
+import { syncPath, syncPathInBackground } from '../../../server/node/files/sync-path.ts';
 import { type SharedStore, storeFailed, tooLarge } from '../../../server/node/store/store.ts';
 
 const ADVICE = 'check that the folder exists, has free space, and that this user may use it';
@@ -21,10 +21,13 @@ export class FolderStore implements SharedStore {
   readonly #root: string;
   readonly #drafts: string | null;
   readonly #folderMode: number;
+  readonly #signal: AbortSignal | undefined;
   /** The first file was written to this file system. */
   #device: number | null = null;
 
-  constructor(folder: string, readers?: Readers) {
+  /** `signal` ends reading, as it does in a bucket. */
+  constructor(folder: string, readers?: Readers, signal?: AbortSignal) {
+    this.#signal = signal;
     this.name = folder;
     this.#root = resolve(folder);
     this.#drafts = readers === undefined ? null : join(this.#root, readers.drafts);
@@ -32,6 +35,7 @@ export class FolderStore implements SharedStore {
   }
 
   async list(folder = ''): Promise<string[]> {
+    this.#signal?.throwIfAborted();
     try {
       return await this.#filesIn(join(this.#root, folder));
     } catch (error) {
@@ -41,6 +45,7 @@ export class FolderStore implements SharedStore {
   }
 
   async get(path: string, bytesMax = Number.POSITIVE_INFINITY): Promise<Buffer | null> {
+    this.#signal?.throwIfAborted();
     const file = join(this.#root, path);
     try {
       if ((await stat(file)).size <= bytesMax) return await readFile(file);
@@ -56,7 +61,7 @@ export class FolderStore implements SharedStore {
     try {
       const names = await readdir(path);
       // A writer may have been killed before its sync. What is acted on must outlast a power cut.
-      syncPath(path);
+      await syncPathInBackground(path).catch(unlessReadOnly);
       return names;
     } catch (error) {
       if (isMissing(error)) return [];
@@ -140,6 +145,11 @@ async function makeFolder(folder: string, mode: number): Promise<void> {
     await mkdir(folder, { mode, recursive: true });
   }
   syncPath(dirname(folder));
+}
+
+/** A backup may be restored from a medium that can't be written, and so can't be synced. */
+function unlessReadOnly(error: NodeJS.ErrnoException): void {
+  if (error.code !== 'EROFS' && error.code !== 'EINVAL') throw error;
 }
 
 function isMissing(error: unknown): boolean {

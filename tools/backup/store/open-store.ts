@@ -22,7 +22,7 @@ export async function openStore(
   }
   const why = place === '' ? 'the place is empty; name a folder' : whyNotLocal(place);
   if (why !== null) throw badStore(`${why}. ${BUCKET_FORM}`);
-  return new FolderStore(place, readers);
+  return new FolderStore(place, readers, signal);
 }
 
 /**

@@ -1,0 +1,119 @@
+import { toBase64 } from '../../../ledger/audit/base64.ts';
+import { Frontier } from '../../../ledger/audit/frontier.ts';
+import { Hasher } from '../../../ledger/audit/hasher.ts';
+import { CutFile } from '../../../ledger/backup/cut.ts';
+import { Erasures } from '../../../ledger/backup/notes.ts';
+import type { CutAbout } from '../../../server/node/audit/export/cut-about.ts';
+import type { Store } from '../../../server/node/store/store.ts';
+import { type AskForCut, UNIT_FILE, wholeFiles } from '../add-cut.ts';
+import { type Base, chunksIn, erasing } from '../base.ts';
+import type { Chain } from '../chain.ts';
+import { bytesOf64, type Cut, parseAbout } from '../cut.ts';
+import { cutShort, foreign, noBase } from '../errors.ts';
+import type { Recipients } from '../keys.ts';
+import { lastCut } from '../last-cut.ts';
+import { unpack } from '../unpack.ts';
+import { BaseWriter, type Listeners } from './write.ts';
+
+export interface CopyOptions extends Listeners {
+  /** This reaches the cluster that will back up to the new place, if the user has named it. */
+  readonly ask?: AskForCut | undefined;
+}
+
+/**
+ * Begins a new place with the base of a chain, and leaves out the texts that its cuts or the cluster
+ * have erased. Throws `no_base`, `backup_foreign` for a place with cuts or a cluster with other books,
+ * and as the chain and `ask` do.
+ */
+export async function copyBase(
+  chain: Chain,
+  store: Store,
+  recipients: Recipients | undefined,
+  options: CopyOptions,
+): Promise<Base> {
+  const { base } = chain;
+  const { onProgress, onWarning } = options;
+  if (base === null) {
+    const what = `the newest cut in ${chain.place.store.name} has no horizon whose base is there`;
+    throw noBase(what, 'name a base with --from. A cluster that has archived nothing needs none');
+  }
+  const { before, readers } = await lastCut(store, recipients?.keys ?? []);
+  if (before !== null && before.cluster !== '')
+    throw foreign(`${store.name} has cuts already`, 'copy the base to a new place');
+  const lists = await chain.erasures(onWarning);
+  const later = (await hasTexts(base)) ? await laterErasures(base, chain.last, options) : [];
+  const writer = new BaseWriter(store, base.cut, recipients);
+  let done = 0;
+  for (const [i, { size }] of base.cut.about.units.entries()) {
+    const erasures = new Erasures(size, [...lists[i]!, ...(later[i] ?? [])]);
+    const isGone = (note: Uint32Array): boolean => erasures.cover(note, size - 1);
+    let number = 0;
+    for await (const file of base.filesOf(i + 1)) {
+      const chunks = chunksIn(file).map((chunk) => erasing(chunk, isGone));
+      await writer.putChunks(i + 1, ++number, chunks);
+      onProgress(done, base.cut.records);
+    }
+    done += size;
+  }
+  await writer.finish(base.files, base.text, readers);
+  return base;
+}
+
+async function hasTexts(base: Base): Promise<boolean> {
+  for (let unit = 1; unit <= base.about.units.length; unit += 1) {
+    for await (const file of base.filesOf(unit)) {
+      for (const chunk of chunksIn(file))
+        if (erasing(chunk, () => true).rows.length < chunk.rows.length) return true;
+    }
+  }
+  return false;
+}
+
+/** Gives each unit's erasures that the old place, which ends with the cut `last`, can't know. */
+async function laterErasures(
+  base: Base,
+  last: Cut,
+  { ask, onWarning }: CopyOptions,
+): Promise<Uint32Array[][]> {
+  if (ask === undefined) {
+    onWarning(
+      `no cluster is named, so the copy keeps the texts of notes that were erased after ${last.about.time}; to leave them out, give --servers and copy to an empty place`,
+    );
+    return [];
+  }
+  try {
+    return await erasuresAfter(last, last.about.cluster, ask);
+  } catch (error) {
+    if (!/\b(backup_foreign|bad_range): /.test((error as Error).message)) throw error;
+    // A restored or promoted cluster shares the base, but perhaps not the cuts after it.
+    return erasuresAfter(base.cut, '', ask);
+  }
+}
+
+/** Asks for the cut that would follow this one, and keeps only its lists of erasures. */
+async function erasuresAfter(
+  { about }: Cut,
+  clusterId: string,
+  ask: AskForCut,
+): Promise<Uint32Array[][]> {
+  const lists = about.units.map((): Uint32Array[] => []);
+  const pieces = ask({ clusterId, fromEpoch: about.epoch, withSettings: false });
+  for await (const { path, bytes } of wholeFiles(pieces)) {
+    if (path === CutFile.manifest) return lists;
+    if (path === CutFile.about && !continues(parseAbout('the new cut', bytes), about)) {
+      const what = `the cluster's books don't continue from the cut of ${about.time}`;
+      throw foreign(what, 'name the cluster that will back up to the new place');
+    }
+    const [, unit, kind] = UNIT_FILE.exec(path) ?? [];
+    if (kind === 'erasures') lists[Number(unit) - 1]?.push(unpack(path, bytes));
+  }
+  throw cutShort('the server ended its list of erasures early', 'copy the base again');
+}
+
+function continues(next: CutAbout, before: CutAbout): boolean {
+  const hasher = new Hasher();
+  return next.units.every(({ saltKey, fromSize, frontier }, i) => {
+    const start = new Frontier(hasher, bytesOf64(saltKey), fromSize, frontier.map(bytesOf64));
+    return toBase64(start.root()) === before.units[i]?.root;
+  });
+}

@@ -1,0 +1,152 @@
+import { EvenkeelError } from '../../server/core/error.ts';
+import type { Store } from '../../server/node/store/store.ts';
+import { type CutPoint, cutsNamed, isUpTo, lastFileOf, type NamedCut } from './cuts.ts';
+import { cutShort, foreign, PUT_BACK } from './errors.ts';
+
+export interface ListedCut extends NamedCut {
+  readonly isFinished: boolean;
+}
+
+type Test = (cut: NamedCut) => boolean;
+
+/** `list` looks into this many folders at once. */
+const LOOKS_AT_ONCE = 32;
+
+/**
+ * The cuts and bases in a place. A backup may have a million of them, so only their names are listed,
+ * and a folder is looked into when it is needed.
+ */
+export class Folders {
+  /** These are in the order of `cutsNamed`, whether they are finished or not. */
+  readonly all: readonly NamedCut[];
+  readonly #store: Store;
+  readonly #isTrusted: Test;
+  readonly #finished = new Map<NamedCut, boolean>();
+
+  /**
+   * Cuts that pass `isTrusted` count as finished without a look. Throws `backup_foreign` if the place
+   * holds other things instead of a backup.
+   */
+  static async of(store: Store, isTrusted: Test = () => false): Promise<Folders> {
+    const all = cutsNamed(await store.names(''));
+    const other = all.length > 0 ? undefined : (await store.list()).find((path) => path[0] !== '.');
+    if (other === undefined) return new Folders(store, all, isTrusted);
+    const what = `${store.name} holds '${other.split('/', 1)[0]}', and no backup`;
+    throw foreign(what, 'name the place of a backup, or a new one');
+  }
+
+  private constructor(store: Store, all: readonly NamedCut[], isTrusted: Test) {
+    this.all = all;
+    this.#store = store;
+    this.#isTrusted = isTrusted;
+  }
+
+  /** A run that broke off has not written the cut's last file. */
+  async isFinished(cut: NamedCut): Promise<boolean> {
+    if (this.#isTrusted(cut)) return true;
+    if (!this.#finished.has(cut)) {
+      const paths = await this.#store.list(cut.folder);
+      this.#finished.set(cut, paths.includes(`${cut.folder}/${lastFileOf(cut)}`));
+    }
+    return this.#finished.get(cut)!;
+  }
+
+  /** Looks into every folder. */
+  async list(): Promise<ListedCut[]> {
+    const listed: ListedCut[] = [];
+    const look = async (cut: NamedCut) => ({ ...cut, isFinished: await this.isFinished(cut) });
+    for (let at = 0; at < this.all.length; at += LOOKS_AT_ONCE)
+      listed.push(...(await Promise.all(this.all.slice(at, at + LOOKS_AT_ONCE).map(look))));
+    return listed.sort((a, b) => a.epoch - b.epoch || Number(a.isFinished) - Number(b.isFinished));
+  }
+
+  /** Yields the finished folders that pass the test, oldest first. */
+  async *finished(test: Test): AsyncGenerator<NamedCut, undefined> {
+    for (const cut of this.all.filter(test)) if (await this.isFinished(cut)) yield cut;
+  }
+
+  /** Gives the newest finished folder that passes the test. */
+  async findLast(test: Test): Promise<NamedCut | undefined> {
+    for (const cut of this.all.filter(test).reverse()) if (await this.isFinished(cut)) return cut;
+    return undefined;
+  }
+
+  /** A run may be under way after this cut. Throws `no_cut`. */
+  async newest(): Promise<NamedCut> {
+    const cut = await this.findLast(() => true);
+    if (cut === undefined) throw noCut(this.#store, undefined);
+    return cut;
+  }
+
+  /**
+   * A base stands in for its cut once that is gone. Throws `no_cut`, or `backup_cut_short` if the wanted
+   * cut is not whole. Nobody must get older books than were asked for without knowing it.
+   */
+  async choose(point: CutPoint): Promise<NamedCut> {
+    const wanted = this.all.findLast((one) => !one.isBase && isUpTo(one, point));
+    const cut = await this.findLast(
+      (one) => one.epoch >= (wanted?.epoch ?? 0) && isUpTo(one, point),
+    );
+    if (cut !== undefined) return cut;
+    if (wanted === undefined) throw noCut(this.#store, this.all[0]);
+    const before = await this.findLast(({ epoch }) => epoch < wanted.epoch);
+    throw cutShort(
+      `the cut of ${wanted.time} has no ${lastFileOf(wanted)}: the backup run was interrupted or is under way, or files were lost since`,
+      before === undefined
+        ? 'there is no complete one before it'
+        : `--to ${before.epoch} selects the complete one before it, of ${before.time}`,
+    );
+  }
+
+  /**
+   * Yields the finished cuts and bases that lead to this one, newest first, back to the epoch `from` or
+   * to a gap. Runs that overlapped have left branches, of which one is enough.
+   */
+  async *lineTo(last: NamedCut, from = 0): AsyncGenerator<NamedCut> {
+    // The cut that was yielded last ends at `end`, and continues from `start`.
+    let [start, end] = [last.epoch, Number.POSITIVE_INFINITY];
+    for (let i = this.all.length - 1; i >= 0; i -= 1) {
+      const one = this.all[i]!;
+      if (one.epoch < Math.max(start, from, 1)) return;
+      if (one.isBase) {
+        if ((one.epoch === start || one.epoch === end) && (await this.isFinished(one))) yield one;
+      } else if (one.epoch === start && start < end && !last.isBase) {
+        const fits = start === last.epoch ? one === last : one.isEncrypted === last.isEncrypted;
+        if (!fits || !(await this.isFinished(one))) continue;
+        [start, end] = [one.fromEpoch, one.epoch];
+        yield one;
+      }
+    }
+  }
+
+  /** Gives the newest of `lineTo` that passes the test. */
+  async findOnLine(last: NamedCut, test: Test): Promise<NamedCut | undefined> {
+    const oldest = this.all.find(test);
+    if (oldest === undefined) return undefined;
+    for await (const one of this.lineTo(last, oldest.epoch)) if (test(one)) return one;
+    return undefined;
+  }
+
+  /** Gives the cuts that lead from an epoch to this cut, oldest first. Throws `backup_cut_short` for a gap. */
+  async chainTo(last: NamedCut, from = 0): Promise<NamedCut[]> {
+    const line = (await Array.fromAsync(this.lineTo(last, from + 1))).reverse();
+    const chain = line.filter(({ isBase }) => !isBase);
+    const reached = chain[0]?.fromEpoch ?? last.epoch;
+    if (reached === from) return chain;
+    const what = `${(chain[0] ?? last).folder} continues from epoch ${reached}, and that cut is missing or incomplete`;
+    const base = line.find(({ isBase }) => isBase);
+    throw cutShort(
+      what,
+      base ? `put it back, or do without the records up to it: --from ${base.epoch}` : PUT_BACK,
+    );
+  }
+}
+
+/** `first` is the oldest cut in the place. */
+export function noCut(store: Store, first: NamedCut | undefined): EvenkeelError {
+  const text =
+    first === undefined
+      ? `${store.name} holds no backup; 'evenkeel backup' makes one`
+      : `${store.name} has no such cut; its first is of ${first.time}, and 'evenkeel backup --list' shows all`;
+  return new EvenkeelError('no_cut', `no_cut: ${text}`);
+}
