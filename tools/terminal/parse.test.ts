@@ -79,6 +79,7 @@ describe('a duration', () => {
     ['60s', 60_000],
     ['1.5s', 1_500],
     ['5m', 300_000],
+    ['5min', 300_000],
     ['24h', 86_400_000],
   ])('%s', (text, ms) => expect(parseDuration('--duration', text)).toBe(ms));
 

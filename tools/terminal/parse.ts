@@ -37,11 +37,17 @@ export function parseWhole(what: string, text: string, max: number, min = 0): nu
   return value;
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+const UNIT_MS: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1_000,
+  m: 60_000,
+  min: 60_000,
+  h: 3_600_000,
+};
 
 /** Gives a duration above 0 in ms. */
 export function parseDuration(what: string, text: string): number {
-  const parts = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text);
+  const parts = /^(\d+(?:\.\d+)?)(ms|s|m|min|h)$/.exec(text);
   const ms = parts === null ? 0 : Number(parts[1]) * UNIT_MS[parts[2]!]!;
   if (!Number.isInteger(ms) || ms < 1) {
     throw new MisuseError(`${what} takes a time such as 500ms, 60s, 5m or 24h, got '${text}'`);
