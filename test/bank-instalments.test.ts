@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   bookCorrection,
   bookDraw,
@@ -310,6 +310,21 @@ it.each(['an instalment loan', 'a credit line'])('reverses recoveries on %s', as
   const codes = [recoveries, OwnCode.losses, OwnCode.cash, OwnCode.interestIncome];
   expect(codes.map(await bank.balances())).toEqual([0n, 900_00n, -800_00n, 0n]);
   expect(await bank.wrong()).toEqual([]);
+});
+
+it('keeps books that release 0.3.0 can serve until the last server is upgraded', async () => {
+  const bank = await bankWith();
+  const topology = await client.topology();
+  const units = topology.units.map((unit) => ({ ...unit, ruleVersion: 24 }));
+  const mixed = vi.spyOn(client, 'topology').mockResolvedValue({ ...topology, units });
+  const payEarly = async () => {
+    const loan = await bank.lend({ method: 'equal-principal' });
+    const { principal, interest } = (await readSchedule(loan)).instalments[0]!;
+    await repay(loan, { id: id(), amount: principal + interest, paysIn: true });
+    return bank.institution.version;
+  };
+  expect(await payEarly().finally(() => mixed.mockRestore())).toBe(1);
+  expect(await payEarly()).toBe(2);
 });
 
 it('pays nothing in with a backdated draw', async () => {

@@ -237,10 +237,7 @@ function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Receipt> 
       if (await isCurrent(reading)) throw chain;
       return null;
     }
-    if (needsRevision(reading, chain.step)) {
-      await reviseSchedules(institution);
-      return null;
-    }
+    if (needsRevision(reading, chain.step) && (await reviseSchedules(institution))) return null;
     await createMemoAccounts(loan, chain.transfers, reading.accounts);
     const transfers = withNote(loan, chain.transfers, note, chain.step.day);
     const { turn } = reading.history;

@@ -5,6 +5,9 @@ import { createSpare } from '../basics/create-accounts.ts';
 import { GUARD_PRODUCT, guardEntry, noticeEntries, versionEntry } from '../diary/entries.ts';
 import type { Institution } from './institution.ts';
 
+/** No unit has this cluster version while a server of release 0.3.0 is left. */
+const REVISED_CLUSTER_VERSION = 25;
+
 /**
  * Must precede an institution's first loan with a number. A runner of release 0.2.0 would skip such
  * loans, and book totals that are too low for good. It reads no version, so its close is stopped by a
@@ -39,11 +42,18 @@ export async function allowNumberedLoans(institution: Institution): Promise<void
  * Lets schedules follow the revised rules from the open day on, so that all that is charged stays. This
  * stops programs of release 0.3.0, which would charge otherwise. So an institution that has numbered
  * loans from that release gets here only with new terms, or an order to which the rules matter.
+ *
+ * During a rolling upgrade it does nothing and gives false, because older servers must go on serving.
  */
-export async function reviseSchedules(institution: Institution): Promise<void> {
+export async function reviseSchedules(institution: Institution): Promise<boolean> {
+  const { units } = await institution.client.topology();
+  // A server gives 0 for a unit that it does not hold.
+  const versions = units.map(({ ruleVersion }) => ruleVersion).filter((version) => version > 0);
+  if (versions.length > 0 && Math.max(...versions) < REVISED_CLUSTER_VERSION) return false;
   const { today } = await institution.present();
   await institution.diary.enter(0, 'version 2', [versionEntry(2, today)]);
   await institution.present();
+  return true;
 }
 
 export async function createLaterAccounts(institution: Institution): Promise<void> {
