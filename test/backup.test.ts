@@ -31,6 +31,7 @@ import type { BundlePart } from '../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
 import { formatNote, signText } from '../ledger/audit/note.ts';
 import type { BackupRequest } from '../ledger/backup/cut.ts';
+import { isRemoteNotesRule } from '../ledger/horizon.ts';
 import { ACCOUNT_ROW_WORDS, AccountWord, TransferRowWord, TransferWord } from '../ledger/layout.ts';
 import { joinRows } from '../ledger/state/seals.ts';
 import { Random } from '../ledger/testing/random.ts';
@@ -754,14 +755,25 @@ describe(`a base (seed ${seed})`, () => {
   it('inherits rules, and adds one from the beginning unless the cluster has archived', async () => {
     const rulesOf = ({ about, horizon }: Base) => [
       about.from?.epoch,
-      ...horizon.rules.map(({ codeFrom, since }) => `${codeFrom} ${since}`),
+      ...horizon.rules.map(
+        (rule) => `${isRemoteNotesRule(rule) ? 'notes' : rule.codeFrom} ${rule.since}`,
+      ),
     ];
-    expect(rulesOf(bases[1]!)).toEqual([3, '7 0']);
-    expect(rulesOf(await baseIn(copy, 6, { rules: [keep(8)] }))).toEqual([undefined, '7 0', '8 0']);
+    const first = ['7 0', 'notes 0'];
+    expect(rulesOf(bases[1]!)).toEqual([3, ...first]);
+    expect(rulesOf(await baseIn(copy, 6, { rules: [keep(8)] }))).toEqual([
+      undefined,
+      ...first,
+      '8 0',
+    ]);
     await adopt(bases[1]!);
     expect(await codeOf(baseIn(copy, 5))).toBe('no_cut');
     const { time } = bases[1]!.horizon;
-    expect(rulesOf(await baseIn(copy, 6, { rules: [keep(8)] }))).toEqual([5, '7 0', `8 ${time}`]);
+    expect(rulesOf(await baseIn(copy, 6, { rules: [keep(8)] }))).toEqual([
+      5,
+      ...first,
+      `8 ${time}`,
+    ]);
   });
 
   const NONE = { epoch: 0, baseHash: '' };
