@@ -36,7 +36,7 @@ export function register(program: Command): void {
     .option('--confirm <code>', 'delete what was printed with this code')
     .option<readonly string[]>(
       '--ignore-feed <name>',
-      'go on although this feed is behind, and forget it; CALLER/* for all of one caller; repeatable',
+      'go on although this feed is behind, and forget it; with an asterisk after CALLER/, all feeds of that caller; repeatable',
       (name, names) => addValue(name, names ?? []),
     )
     .addHelpText('after', PLACE_HELP);

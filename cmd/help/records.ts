@@ -72,7 +72,7 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
   ],
   'access log': [
     'read or verify the access log',
-    'List the refused calls, and the calls of operators, auditors and administrators, from the access logs of all servers.',
+    'List the refused calls, blocks, decisions on loans, and the calls of operators, auditors and administrators, from the access logs of all servers.',
     'access log --from 2026-01-31 --who cert:cards',
     'access log --verify',
   ],

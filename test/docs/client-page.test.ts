@@ -7,7 +7,9 @@ import { checkoutFiles, readSources } from '../sources.ts';
 import { clientPage, examplesOf } from './client-page.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const PATHS = checkoutFiles(ROOT, 'all').filter((path) => /^client\/[^/]+\.ts$/.test(path));
+const PATHS = checkoutFiles(ROOT, 'all').filter((path) =>
+  /^(client\/[^/]+|proto\/statement)\.ts$/.test(path),
+);
 const PAGE = clientPage(readSources(ROOT, PATHS));
 
 it('docs/reference/client.md says what the source of the client says', async () => {

@@ -58,7 +58,7 @@ interface Entry {
   readonly isType: boolean;
 }
 
-/** Gives the page. `sources` has the files of the folder `client/`. */
+/** Gives the page. `sources` has the files from which `client/index.ts` exports. */
 export function clientPage(sources: Sources): string {
   const files = parse(sources);
   const exported = [...exportedEntries(files)];
