@@ -154,6 +154,7 @@ test('says ok for each member of a chain that is booked as it was sent, and for 
     { ...first[0], status: 'exists' },
     ...first.slice(1).map(({ timestamp }: { timestamp: string }) => ({ ...later, timestamp })),
   ]);
+  expect(await oks(pay(10, 1), pay(11, 2))).toEqual([true, true]);
   expect(await oks(pay(10, 1), pay(14))).toEqual([true, false]);
   expect(await oks(pay(10, 1), pay(11, 1 + 2, '6'), post, noted)).toEqual([
     true,

@@ -118,8 +118,13 @@ function byId(rows: Uint32Array, words: number): Map<bigint, Uint32Array> {
 }
 
 /** A stored post or void has the values of its pending transfer, so it can stand in for that. */
-function isSameTransfer(sent: Uint32Array, stored: Uint32Array): boolean {
+function isSameTransfer(asked: Uint32Array, stored: Uint32Array): boolean {
   const { exists } = TransferStatus;
+  // `salvage` may have booked this chain as one with the next.
+  const sent = asked.with(
+    CODE_AND_FLAGS,
+    asked[CODE_AND_FLAGS]! | (stored[CODE_AND_FLAGS]! & LINKED),
+  );
   if ((sent[CODE_AND_FLAGS]! & RESOLVING) === 0)
     return existingTransferStatus(sent, 0, stored, 0) === exists;
   return (
@@ -132,6 +137,6 @@ function isSameAccount(sent: Uint32Array, stored: Uint32Array): boolean {
   const fields = sent.subarray(AccountWord.userData128, CODE_AND_FLAGS);
   return (
     fields.every((word, i) => word === stored[AccountWord.userData128 + i]) &&
-    ((sent[CODE_AND_FLAGS]! ^ stored[CODE_AND_FLAGS]!) & ~CHANGING) === 0
+    ((sent[CODE_AND_FLAGS]! ^ stored[CODE_AND_FLAGS]!) & ~(CHANGING | LINKED)) === 0
   );
 }
