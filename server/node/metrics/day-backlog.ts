@@ -1,15 +1,10 @@
-import { EventEmitter } from 'node:events';
-import { promisify } from 'node:util';
-import { fromBinary } from '@bufbuild/protobuf';
-import type { ServerUnaryCall, ServiceError } from '@grpc/grpc-js';
 import { Bank, type InstitutionInfo } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { ALL_RIGHTS, type Rights } from '../../core/access/rights.ts';
-import { encodeMessage } from '../../core/codec/messages.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { Caller, type CallerDeps } from '../access/caller.ts';
 import { ruleOf } from '../access/rules.ts';
 import { pathOf } from '../net/server-calls.ts';
-import { headersFor } from '../services/gate.ts';
+import { readAs, readInstitutions } from '../services/read-all.ts';
 import type { ServicesHandle } from '../services/register.ts';
 import { BACKLOG_READ_MS } from './limits.ts';
 
@@ -47,29 +42,14 @@ export class DayBacklog {
   look(): readonly Backlog[] {
     if (performance.now() >= this.#dueMs) {
       this.#dueMs = performance.now() + BACKLOG_READ_MS;
-      this.#read(AbortSignal.timeout(BACKLOG_READ_MS)).catch((error: Partial<ServiceError>) =>
-        this.#log('warn', `the metrics of days are out of date: ${error.details ?? error.message}`),
+      this.#read(AbortSignal.timeout(BACKLOG_READ_MS)).catch((error: Error) =>
+        this.#log('warn', `the metrics of days are out of date: ${error.message}`),
       );
     }
     return this.#known;
   }
 
   async #read(late: AbortSignal): Promise<void> {
-    const list = promisify(this.#services.handlerOf(LIST));
-    const found: Backlog[] = [];
-    let pageToken = '';
-    do {
-      late.throwIfAborted();
-      const call = Object.assign(new EventEmitter(), {
-        request: encodeMessage(LIST.input, { pageToken }),
-        metadata: headersFor(this.#caller),
-        getDeadline: () => Number.POSITIVE_INFINITY,
-      }) as unknown as ServerUnaryCall<Buffer, Buffer>;
-      late.onabort = () => call.emit('cancelled');
-      const page = fromBinary(LIST.output, (await list(call))!);
-      found.push(...page.institutions);
-      pageToken = page.nextPageToken;
-    } while (pageToken !== '');
-    this.#known = found;
+    this.#known = await readInstitutions(readAs(this.#caller, this.#services.handlerOf, late));
   }
 }

@@ -4,11 +4,10 @@ import { DAY_MS, parseDay } from '../../../bank/basics/dates.ts';
 import { KEPT_HISTORY } from '../../../bank/basics/kept.ts';
 import { endOfDate } from '../../../bank/institution/calendar.ts';
 import { REMOTE_NOTES } from '../../../ledger/horizon.ts';
-import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { type ClusterHorizon, covers } from '../../core/registry/horizon.ts';
-import type { ReadAll } from '../services/read-all.ts';
+import { type ReadAll, readInstitutions } from '../services/read-all.ts';
 
 /** A refusal names at most so many ledgers. */
 const NAMED_LEDGERS_MAX = 32;
@@ -66,16 +65,11 @@ async function idsProblem(
 }
 
 async function ledgersWithOpenDay(timeMs: number, read: ReadAll): Promise<number[]> {
-  const open: number[] = [];
-  let pageToken = '';
-  do {
-    const page = await read(Bank.method.listInstitutions, { pageToken });
-    if (page.status !== BankStatus.OK) throw new EvenkeelError('unavailable', page.message);
-    // A rehearsed day is never overdue: it ends when it is closed.
-    for (const { ledger, timeZone, openDay, overdueDays } of page.institutions)
-      if (overdueDays > 0 && endOfDate(timeZone, parseDay('day', openDay)) <= timeMs)
-        open.push(ledger);
-    pageToken = page.nextPageToken;
-  } while (pageToken !== '');
-  return open;
+  // A rehearsed day is never overdue: it ends when it is closed.
+  return (await readInstitutions(read))
+    .filter(
+      ({ timeZone, openDay, overdueDays }) =>
+        overdueDays > 0 && endOfDate(timeZone, parseDay('day', openDay)) <= timeMs,
+    )
+    .map(({ ledger }) => ledger);
 }

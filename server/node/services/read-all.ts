@@ -6,6 +6,7 @@ import {
   type MessageInitShape,
   type MessageShape,
 } from '@bufbuild/protobuf';
+import { Bank, BankStatus, type InstitutionInfo } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { ALL_LEDGERS } from '../../core/access/grant.ts';
 import { encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
@@ -28,7 +29,15 @@ export function readAllFor(
   caller: Caller,
   left: AbortSignal,
 ): ReadAll {
-  const metadata = headersFor(new RelayedAgent(access, caller, [ALL_LEDGERS]));
+  return readAs(new RelayedAgent(access, caller, [ALL_LEDGERS]), handlerOf, left);
+}
+
+export function readAs(
+  reader: Caller,
+  handlerOf: ReadAllDeps['handlerOf'],
+  left: AbortSignal,
+): ReadAll {
+  const metadata = headersFor(reader);
   const getDeadline = () => Number.POSITIVE_INFINITY;
   return (method, asked) =>
     new Promise((resolve, reject) => {
@@ -44,4 +53,16 @@ export function readAllFor(
         else reject(new EvenkeelError('unavailable', `the books can't be read: ${error.details}`));
       });
     });
+}
+
+export async function readInstitutions(read: ReadAll): Promise<InstitutionInfo[]> {
+  const all: InstitutionInfo[] = [];
+  let pageToken = '';
+  do {
+    const page = await read(Bank.method.listInstitutions, { pageToken });
+    if (page.status !== BankStatus.OK) throw new EvenkeelError('unavailable', page.message);
+    all.push(...page.institutions);
+    pageToken = page.nextPageToken;
+  } while (pageToken !== '');
+  return all;
 }
