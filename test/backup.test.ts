@@ -48,6 +48,7 @@ import { exportCut } from '../server/node/audit/export/cut.ts';
 import type { CutSettings } from '../server/node/audit/export/cut-settings.ts';
 import { answerOfOwn } from '../server/node/audit/export/own-replica.ts';
 import { inPieces } from '../server/node/audit/export/pieces.ts';
+import { AuditStore } from '../server/node/audit/log/store.ts';
 import { madeUpLogs, withCrossings } from '../server/node/audit/testing/made-up-logs.ts';
 import { inMemory } from '../server/node/audit/testing/small-bank.ts';
 import { readState } from '../server/node/books/copy/reader.ts';
@@ -728,6 +729,29 @@ describe(`a base (seed ${seed})`, () => {
       expect(await codeOf(open(copy, { epoch: 1 }))).toBe('taken');
       expect(await codeOf(chainTo(1))).toBe('backup_unsigned');
       expect(await codeOf(baseIn(await today(), 1))).toBe('backup_unsigned');
+    });
+
+    it('is refused if they have put true books of another epoch there', async () => {
+      remove(cutFolders().slice(0, 3));
+      // The cut of epoch 2 has the books of epoch 1, and the next cut has all records after these.
+      const { sealOf } = AuditStore.prototype;
+      onTestFinished(() => void vi.restoreAllMocks());
+      vi.spyOn(AuditStore.prototype, 'sealOf').mockImplementation(function (this: AuditStore, at) {
+        return sealOf.call(this, at === 2 ? 1 : at);
+      });
+      await backUp(into, (request) => piecesOf(request, 2, ofFormerServers(units, 2)));
+      vi.restoreAllMocks();
+      const crossings = units.map(({ machine }) => machine.sealedCrossings);
+      const third = withCrossings(ofFormerServers(units, 3), crossings);
+      const ask: typeof third.ask = (unit, asked) =>
+        third.ask(unit, Object.assign(asked, { fromEpoch: 1 }));
+      const task = { fromEpoch: 2, epoch: 3, registry: (await open(sound)).last.about.registry };
+      await backUp(into, () => inPieces(exportCut({ ...third, ask }, task)));
+      cpSync(into, copy, { recursive: true });
+      expect([await codeOf(chainTo(2)), await codeOf(chainTo(3))]).toEqual([
+        'backup_unsigned',
+        'taken',
+      ]);
     });
   });
 

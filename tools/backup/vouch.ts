@@ -1,4 +1,12 @@
 import { Hasher } from '../../ledger/audit/hasher.ts';
+import { kindAt } from '../../ledger/audit/log.ts';
+import {
+  AUDIT_RECORD_WORDS,
+  AuditRecordWord,
+  RECORD_KIND,
+  SealBodyWord,
+} from '../../ledger/audit-layout.ts';
+import { readSafeU64 } from '../../ledger/words.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { Files } from '../../server/node/store/store.ts';
 import { Cut, verifyRoots } from './cut.ts';
@@ -31,10 +39,17 @@ async function isVouchedFor(place: Place, files: Files, cut: Cut): Promise<boole
       later.push(next);
       if (!(await isSigned(next, place.policy))) continue;
       const hasher = new Hasher();
-      for (let unit = 1; unit <= units.length; unit += 1) {
-        const check = new ChainCheck(hasher, unit);
-        for await (const part of partsOfCuts(files, cut, later, unit)) check.add(part);
+      for (const [i, { size }] of units.entries()) {
+        const check = new ChainCheck(hasher, i + 1);
+        let seal: Uint32Array | undefined;
+        for await (const part of partsOfCuts(files, cut, later, i + 1)) {
+          const block = check.add(part);
+          if (block !== null) seal ??= firstSealIn(block.records);
+        }
         check.finish();
+        // Any beginning of the true records leads there. The next seal says which one is this epoch's.
+        if (seal?.[SealBodyWord.after] !== epoch) return false;
+        if (readSafeU64(seal, SealBodyWord.sealBefore) !== size) return false;
       }
       return true;
     }
@@ -43,6 +58,15 @@ async function isVouchedFor(place: Place, files: Files, cut: Cut): Promise<boole
     if (code !== 'backup_changed' && code !== 'backup_cut_short') throw error;
   }
   return false;
+}
+
+/** Gives the body of the record. */
+function firstSealIn(records: Uint32Array): Uint32Array | undefined {
+  for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+    if (kindAt(records, at) === RECORD_KIND.seal)
+      return records.slice(at + AuditRecordWord.body, at + AUDIT_RECORD_WORDS);
+  }
+  return undefined;
 }
 
 function isSigned({ folder, about, texts }: Cut, policy: Uint8Array | null): Promise<boolean> {
