@@ -1,7 +1,8 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { borrowerAccountId, TransferCode } from '../../bank/basics/chart.ts';
 import { correct, draw, openInstalmentLoan, setLimit, writeOff } from '../../bank/index.ts';
-import { id } from '../../client/index.ts';
+import { EvenkeelClient, id } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
 import { AccessLog } from '../../proto/evenkeel/v1/access_log_pb.ts';
 import { Bank, CorrectionKind } from '../../proto/evenkeel/v1/bank_pb.ts';
@@ -71,6 +72,18 @@ test('a log that fails stops administration and no payment', BUDGET, async () =>
   );
   const transfer = { id: id(), debitAccountId, creditAccountId, amount: 1n, ...kind };
   expect(await client.transfer(transfer)).toMatchObject({ ok: true });
+  // A decision on a loan is refused alone, although payments share its stream and its batch.
+  const hasty = new EvenkeelClient({ addresses: [cluster.addresses[0]!], retryWindowMs: 5_000 });
+  onTestFinished(() => hasty.close());
+  const [party, code] = [debitAccountId >> 64n, TransferCode.writeOff];
+  const [one, other] = [borrowerAccountId(978, party, 1), borrowerAccountId(978, party, 2)];
+  const decision = { ...transfer, id: id(), debitAccountId: one, creditAccountId: other, code };
+  const pay = () => hasty.transfer({ ...transfer, id: id() });
+  expect(await Promise.allSettled([pay(), hasty.transfer(decision), pay()])).toMatchObject([
+    { value: { status: 'created' } },
+    { reason: { code: 'unavailable', message: expect.stringContaining('access_log_failed') } },
+    { value: { status: 'created' } },
+  ]);
   rmSync(folder);
   renameSync(`${folder}.away`, folder);
   await cluster.grant('cert:bob', 'reader');

@@ -20,7 +20,8 @@ export class UnknownKeyError extends EvenkeelError {
   }
 }
 
-/** Tells whether the error is about who has asked. */
+/** Tells whether the error is about who has asked, or about recording that. Clients treat both alike. */
 export function isRefusal(error: unknown): error is EvenkeelError {
-  return error instanceof EvenkeelError && CODES.some((code) => code === error.code);
+  if (!(error instanceof EvenkeelError)) return false;
+  return error.code === 'access_log_failed' || CODES.some((code) => code === error.code);
 }

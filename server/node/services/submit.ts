@@ -541,6 +541,7 @@ function isUnderWay({ request, begunBy, response, error }: Pending): boolean {
 
 /** True if the message has not reached the books. */
 function isUnbegun(pending: Pending): boolean {
-  const { response, error } = pending;
+  const { response, error, begunBy } = pending;
+  if (begunBy !== null) return false;
   return isRefusal(error) || (response === null && error === null && !isUnderWay(pending));
 }
