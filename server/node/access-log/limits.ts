@@ -13,7 +13,7 @@ export interface Retention {
 }
 
 export const CALLS_BYTES_MAX = 1_024 * MIB;
-/** Lenders and writers leave this much of it to administration. */
+/** Lenders and writers leave this much of it to administration, or half while below SHARE_BYTES_MIN. */
 export const STAFF_RESERVE_BYTES = 128 * MIB;
 /** A name that has written less than this is not over its share, however little is free. */
 export const SHARE_BYTES_MIN = MIB;

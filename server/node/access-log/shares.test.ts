@@ -10,11 +10,13 @@ function flood(shares: LogShares, name: string, isStaff = false): number {
   return written;
 }
 
-it('gives each name half of what is left, and the end only to staff', () => {
+it('gives each name half of what is left, a little to one that comes late, and the end only to staff', () => {
   const shares = new LogShares();
-  expect(['a', 'b', 'c', 'd'].map((name) => flood(shares, name))).toEqual([512, 256, 128, 0]);
+  expect(['a', 'b', 'c', 'd'].map((name) => flood(shares, name))).toEqual([512, 256, 128, 1]);
   expect(shares.refusalOf('d', false)).toContain('reserved for administration');
+  expect(shares.refusalOf('day-close', false)).toBeNull();
   expect(flood(shares, 'officer', true)).toBe(64);
+  expect(shares.refusalOf('day-close', false)).toContain('reserved for administration');
   expect(shares.refusalOf('administrator', true)).toBeNull();
 });
 

@@ -16,9 +16,11 @@ export class LogShares {
 
   /** Says why the name may begin no further call, or gives null. */
   refusalOf(name: string, isStaff: boolean): string | null {
-    if ((this.#byName.get(name) ?? 0) >= this.#shareBytes)
-      return `${name} has used its share of it`;
-    const isReserved = !isStaff && CALLS_BYTES_MAX - this.#usedBytes <= STAFF_RESERVE_BYTES;
+    const own = this.#byName.get(name) ?? 0;
+    if (own >= this.#shareBytes) return `${name} has used its share of it`;
+    // A runner writes a few lines a day, and must close its days whatever others have written.
+    const reserve = own < SHARE_BYTES_MIN ? STAFF_RESERVE_BYTES / 2 : STAFF_RESERVE_BYTES;
+    const isReserved = !isStaff && CALLS_BYTES_MAX - this.#usedBytes <= reserve;
     return isReserved ? 'the rest of it is reserved for administration' : null;
   }
 
