@@ -23,6 +23,7 @@ const NAMES = new Map([
 const loan = (name: keyof typeof BorrowerCode) => borrowerAccountId(1, 7n, BorrowerCode[name]);
 const CURRENT = loan('current');
 const CASH = ownAccountId(1, OwnCode.cash);
+const CORRECTIONS = ownAccountId(1, OwnCode.corrections);
 
 function booking(
   debitAccountId: bigint,
@@ -113,6 +114,8 @@ it.each([
     'LDAS CSLN OTHR reversal',
     booking(ownAccountId(1, LaterOwnCode.recoveries), CURRENT, TransferCode.returned),
   ],
+  ['LDAS CSLN CAJT', booking(CORRECTIONS, CURRENT, TransferCode.correction)],
+  ['LDAS CSLN DAJT', booking(CURRENT, CORRECTIONS, TransferCode.correction)],
   ['PMNT RCDT OTHR', booking(CASH, CURRENT, TransferCode.paidIn)],
   ['PMNT RCDT RRTN reversal', booking(CURRENT, CASH, TransferCode.returned)],
   ['PMNT ICDT OTHR', booking(CURRENT, NOSTRO, TransferCode.returned)],

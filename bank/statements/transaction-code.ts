@@ -8,7 +8,6 @@ const OF_LOANS: Readonly<Record<number, string>> = {
   [OwnCode.accrued]: 'INTR',
   [OwnCode.interestIncome]: 'INTR',
   [BorrowerCode.feesDue]: 'FEES',
-  [OwnCode.corrections]: 'ADJT',
 };
 
 /** The id of a reversal by docs/recipes/reversal.ts differs from the original's in this bit. */
@@ -36,6 +35,7 @@ export function transactionCodeOf(
   isInternal: boolean,
 ): [domain: string, family: string, subfamily: string] {
   const account = bankAccountOf(booking);
+  if (account === OwnCode.corrections) return ['LDAS', 'CSLN', isCredit ? 'CAJT' : 'DAJT'];
   if (account !== null && account !== OwnCode.cash) {
     const isDraw = account === BorrowerCode.principal && booking.code === TransferCode.draw;
     return ['LDAS', 'CSLN', isDraw ? 'DDWN' : (OF_LOANS[account] ?? 'OTHR')];
