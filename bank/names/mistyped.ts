@@ -8,27 +8,32 @@ const PRINTED = /^\s*\w{3,5}(?:\s\w{4}){2,}(?:\s\w{1,3})?\s*$/;
 
 /**
  * Throws `bad_input` if a name that is about to be claimed was probably meant as an IBAN. One in 97
- * numbers passes an IBAN's check by chance, so a wrong, extra or missing character counts as a slip
- * only if the text has a letter, and is written in groups of four.
+ * numbers passes an IBAN's check by chance, so the first four characters must have a letter, and a wrong,
+ * extra or missing character counts as a slip only in a text that is written in groups of four.
  */
 export function assertNoMistypedIban(field: string, text: string, name: string): void {
   if (isIban(name)) return;
   const typed = text.normalize('NFKC');
-  const isPrinted = PRINTED.test(typed) && /[A-Z]/.test(name.slice(0, 4));
-  const meant = [withoutLookalikes(name), ...swapsOf(name), ...(isPrinted ? editsOf(name) : [])];
-  if (!/^\s*IBAN[\s:]/i.test(typed) && !meant.some(isValidIban)) return;
+  const meant = [
+    ...lookalikesOf(name),
+    ...swapsOf(name),
+    ...(PRINTED.test(typed) ? editsOf(name) : []),
+  ];
+  const isSlip = /[A-Z]/.test(name.slice(0, 4)) && meant.some(isValidIban);
+  if (!isSlip && !/^\s*IBAN[\s:]/i.test(typed)) return;
   throw new BankError(
     'bad_input',
     `${field}: this looks like an IBAN, but does not begin with a country and two digits; look for a mistyped character, such as O for 0, or write an account number without spaces`,
   );
 }
 
-/** An IBAN begins with two letters and two digits. */
-function withoutLookalikes(name: string): string {
-  return name.replace(/./g, (character, at: number) => {
+/** An IBAN begins with two letters and two digits. An O for 0 among them may recur in the rest. */
+function lookalikesOf(name: string): string[] {
+  const mended = name.replace(/./g, (character, at: number) => {
     const pair = LOOKALIKES.find((one) => one.includes(character));
     return at >= 4 || pair === undefined ? character : pair[at < 2 ? 0 : 1]!;
   });
+  return [mended, mended.slice(0, 4) + mended.slice(4).replaceAll('O', '0')];
 }
 
 function swapsOf(name: string): string[] {
