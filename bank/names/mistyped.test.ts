@@ -17,6 +17,7 @@ it.each([
   'E02 1203 0000 0000 2020 51',
   'DDE02 1203 0000 0000 2020 51',
   'IBAN 1203 0000 0000 2020 51',
+  'IBANDE02120300000000202051',
 ])('refuses %s', (text) => {
   expect(claim(text)).toThrow('name: this looks like an IBAN');
 });

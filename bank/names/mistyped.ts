@@ -15,6 +15,7 @@ export function assertNoMistypedIban(field: string, text: string, name: string):
   if (isIban(name)) return;
   const typed = text.normalize('NFKC');
   const meant = [
+    name.replace(/^IBAN/, ''),
     ...lookalikesOf(name),
     ...swapsOf(name),
     ...(PRINTED.test(typed) ? editsOf(name) : []),
