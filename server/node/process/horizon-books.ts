@@ -22,7 +22,7 @@ export async function assertBooksAllow(
   const problem =
     rulesProblem(horizon, former) ?? (await idsProblem(horizon, former, timeMs, read));
   if (problem !== null) {
-    const text = `base_differs: the base ${problem}; make it again with 'evenkeel backup --base'`;
+    const text = `base_differs: the base ${problem}; make it again with 'evenkeel backup --base' of the server's release`;
     throw new EvenkeelError('base_differs', text);
   }
   const open = await ledgersWithOpenDay(timeMs, read);
