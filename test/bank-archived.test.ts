@@ -26,11 +26,12 @@ import {
   standingOf,
   writeOff,
 } from '../bank/index.ts';
-import { ArchivedError, formatId, id } from '../client/index.ts';
+import { ArchivedError, formatId, id, pending, voidOf } from '../client/index.ts';
 import { isRemoteNotesRule } from '../ledger/horizon.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
+import { salvageErasures } from '../tools/salvage/erasures.ts';
 import { lookUpUnarchived } from '../tools/salvage/look-up.ts';
 import { FIRST, startBanks, TERMS } from './bank-setup.ts';
 
@@ -178,6 +179,8 @@ function oldId(): bigint {
 const [twin, old] = [await oldBank(), await oldBank()];
 const unused = oldId();
 const expected = await twin.later();
+const hold = pending({ ...twin.payment, id: id(), amount: 0n, note: { text: 'For Erika' } });
+await client.transfer(hold);
 const base = await newBase();
 const answers = await answersToChanged(base);
 const horizon = await archive(base);
@@ -236,6 +239,19 @@ it('tells an order that was booked before the horizon from one that was not', as
   const never = bookRepayment(old.line, { ...old.repayment, id: unused });
   await expect(never).rejects.toMatchObject({ code: 'id_too_old' });
   expect((await client.transfer(old.payment)).status).toBe('exists_archived');
+});
+
+it('salvages the erasure of a note that is kept although its transfer counts as archived', async () => {
+  expect((await client.transfer(voidOf(hold, { id: id() }))).status).toBe('created');
+  const salvaged = () =>
+    Array.fromAsync(
+      salvageErasures([hold.id, old.payment.id], client, { books: true, complies: true }),
+    );
+  expect(await salvaged()).toMatchObject([
+    { state: 'missing', outcome: 'booked' },
+    { state: 'present' },
+  ]);
+  expect(await salvaged()).toMatchObject([{ state: 'present' }, { state: 'present' }]);
 });
 
 it('gives the horizon to the client and over HTTP', async () => {

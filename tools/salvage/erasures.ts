@@ -1,4 +1,9 @@
-import { ClientError, type EvenkeelClient, TransferFlag } from '../../client/index.ts';
+import {
+  ArchivedError,
+  ClientError,
+  type EvenkeelClient,
+  TransferFlag,
+} from '../../client/index.ts';
 import { loanOf } from './bank-chains.ts';
 import type { AskedTransfer, Chain } from './chain.ts';
 import { lookUpUnarchived } from './look-up.ts';
@@ -39,6 +44,8 @@ export async function withOrderErased(
 /**
  * Yields a line for each transfer whose note the former cluster has erased. It is missing if the
  * successor has a text, even under another timestamp, since programs send lost transfers again.
+ * No read shows whether it keeps the text of an archived transfer, so that counts as missing until the
+ * erasure has answered.
  */
 export async function* salvageErasures(
   transferIds: readonly bigint[],
@@ -47,14 +54,10 @@ export async function* salvageErasures(
 ): AsyncGenerator<Line> {
   for (let at = 0; at < transferIds.length; at += IDS_AT_ONCE) {
     const ids = transferIds.slice(at, at + IDS_AT_ONCE);
-    const missing = (await lookUpUnarchived(successor, ids, true))
-      .filter(
-        ({ flags, note }) => (flags & TransferFlag.noted) !== 0 && !note?.erased && !note?.archived,
-      )
-      .map(({ id }) => id);
+    let missing = await withText(successor, ids);
     let done: Pick<Line, 'notSent' | 'outcome' | 'status'> = {};
     if (!complies) done = { notSent: 'needs_compliance' };
-    else if (books && missing.length > 0) done = await erase(successor, missing);
+    else if (books && missing.length > 0) [missing, done] = await erase(successor, missing);
     for (const id of ids) {
       const line = { kind: 'erasure', asked: { id }, committed: true } as const;
       yield missing.includes(id)
@@ -64,16 +67,34 @@ export async function* salvageErasures(
   }
 }
 
+async function withText(
+  successor: Pick<EvenkeelClient, 'lookupTransfers'>,
+  ids: readonly bigint[],
+): Promise<readonly bigint[]> {
+  try {
+    return (await successor.lookupTransfers(ids, { notes: true }))
+      .filter(
+        ({ flags, note }) => (flags & TransferFlag.noted) !== 0 && !note?.erased && !note?.archived,
+      )
+      .map(({ id }) => id);
+  } catch (error) {
+    if (!(error instanceof ArchivedError)) throw error;
+    if (ids.length === 1) return ids;
+    return (await Array.fromAsync(ids, (id) => withText(successor, [id]))).flat();
+  }
+}
+
+/** Gives the ids that had a text, and what has become of it. */
 async function erase(
   successor: Pick<EvenkeelClient, 'eraseNotes'>,
   ids: readonly bigint[],
-): Promise<Pick<Line, 'outcome' | 'status'>> {
+): Promise<[readonly bigint[], Pick<Line, 'outcome' | 'status'>]> {
   try {
-    await successor.eraseNotes(ids);
-    return { outcome: 'booked' };
+    const erased = (await successor.eraseNotes(ids)).filter(({ status }) => status === 'erased');
+    return [erased.map(({ id }) => id), { outcome: 'booked' }];
   } catch (error) {
     // With four eyes the message names the request that a second person must approve.
     if (!(error instanceof ClientError) || error.code !== 'failed_precondition') throw error;
-    return { outcome: 'refused', status: error.message };
+    return [ids, { outcome: 'refused', status: error.message }];
   }
 }
