@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { Places } from '../access/places.ts';
+import { Places } from '../net/places.ts';
 import { shortText } from '../text/plain-text.ts';
 import { Chain } from './chain.ts';
 import { DiskQueue } from './disk-queue.ts';

@@ -9,9 +9,9 @@ import {
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { Caller } from '../access/caller.ts';
-import { Places } from '../access/places.ts';
 import type { Exports, Pieces } from '../audit/export/exports.ts';
 import { requestOf } from '../audit/export/request.ts';
+import { Places } from '../net/places.ts';
 import { EXPORT_UNREAD_MS_MAX, EXPORTS_MAX, EXPORTS_RESERVE, NOTE_BYTES_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 

@@ -13,9 +13,9 @@ import type {
   ServerOptions,
 } from '@grpc/grpc-js';
 import { EvenkeelError } from '../../core/error.ts';
-import { Places } from '../access/places.ts';
 import { Acceptor } from '../net/acceptor.ts';
 import { type Line, type LineRules, lineOf } from '../net/line.ts';
+import { Places } from '../net/places.ts';
 import {
   CALLS_MAX,
   CLOSING_LOOKS_MAX,

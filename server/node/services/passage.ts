@@ -3,7 +3,7 @@ import type { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { CallRecord } from '../access/call-record.ts';
 import type { Caller } from '../access/caller.ts';
-import type { ConnectionLimits, Places } from '../access/places.ts';
+import type { ConnectionLimits, Places } from '../net/places.ts';
 import { CALLS_MAX } from './limits.ts';
 
 /** All calls of a server share this, whichever port they came by. */

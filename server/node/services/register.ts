@@ -19,6 +19,7 @@ import type { Gateway } from '../../core/gateway/api.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
+import type { ArchiveOperation } from '../../core/registry/access-change.ts';
 import { slotOwners } from '../../core/topology.ts';
 import type { AccessParts } from '../access/access.ts';
 import { Allowances } from '../access/allowance.ts';
@@ -26,7 +27,6 @@ import type { Probed } from '../arbiter/fitness.ts';
 import type { Audit } from '../audit/audit.ts';
 import { JobThread } from '../jobs/thread.ts';
 import { plainStatuses } from '../net/plain-statuses.ts';
-import type { Archiving } from '../process/archiving.ts';
 import { accessHandlers } from './access.ts';
 import { accessLogHandlers } from './access-log.ts';
 import { archiveHandlers } from './archive.ts';
@@ -47,6 +47,7 @@ import {
   REQUEST_BYTES_MAX,
   WINDOW_BYTES,
 } from './limits.ts';
+import type { ReadAll } from './read-all.ts';
 import { fileDescriptors } from './reflection.ts';
 import type { AskTopology } from './room.ts';
 import { takeSubmitBodies } from './stream-input.ts';
@@ -90,7 +91,11 @@ export interface ServiceDeps {
   readonly feeds: Feeds;
   /** A server without an audit log has null here. */
   readonly audit: Audit | null;
-  readonly archiving: Pick<Archiving, 'check' | 'store' | 'reportFeed'>;
+  readonly archiving: {
+    check(operation: ArchiveOperation, read: ReadAll): Promise<boolean>;
+    store(operation: ArchiveOperation, left: AbortSignal): Promise<void>;
+    reportFeed(caller: string, feed: string, beforeMs: number, left: AbortSignal): Promise<void>;
+  };
   /** Takes errors that clients see only as INTERNAL. */
   readonly onDefect: Report;
   /** Is told how long each answered write has taken. */

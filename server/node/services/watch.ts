@@ -7,7 +7,7 @@ import type { FeedEvent } from '../../core/feed/event.ts';
 import { addNotes, dropHiddenErasures } from '../../core/feed/noted-events.ts';
 import { scopedEvents } from '../../core/feed/scoped-events.ts';
 import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
-import { Places } from '../access/places.ts';
+import { Places } from '../net/places.ts';
 import { callerOf } from './gate.ts';
 import { WATCH_CAUGHT_UP_MS, WATCH_CURSOR_MS, WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';

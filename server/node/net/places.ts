@@ -1,6 +1,6 @@
 import type { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
-import type { Line } from '../net/line.ts';
+import type { Line } from './line.ts';
 
 /** Shares a number of places among names, such as those for open calls. */
 export class Places<Holder> {
