@@ -734,7 +734,7 @@ describe(`a base (seed ${seed})`, () => {
     it('is refused if they have put true books of another epoch there', async () => {
       remove(cutFolders().slice(0, 3));
       // The cut of epoch 2 has the books of epoch 1, and the next cut has all records after these.
-      const { sealOf } = AuditStore.prototype;
+      const sealOf = Reflect.get(AuditStore.prototype, 'sealOf');
       onTestFinished(() => void vi.restoreAllMocks());
       vi.spyOn(AuditStore.prototype, 'sealOf').mockImplementation(function (this: AuditStore, at) {
         return sealOf.call(this, at === 2 ? 1 : at);
@@ -744,7 +744,10 @@ describe(`a base (seed ${seed})`, () => {
       const crossings = units.map(({ machine }) => machine.sealedCrossings);
       const third = withCrossings(ofFormerServers(units, 3), crossings);
       const ask: typeof third.ask = (unit, asked) =>
-        third.ask(unit, Object.assign(asked, { fromEpoch: 1 }));
+        third.ask(
+          unit,
+          Object.assign<typeof asked, object>(asked, { fromEpoch: 1 }) as typeof asked,
+        );
       const task = { fromEpoch: 2, epoch: 3, registry: (await open(sound)).last.about.registry };
       await backUp(into, () => inPieces(exportCut({ ...third, ask }, task)));
       cpSync(into, copy, { recursive: true });
