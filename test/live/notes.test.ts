@@ -141,10 +141,10 @@ test('notes wait for the last server of 0.2.0, and then outlive a failover until
   ]);
   expect([erasure.code, erasure.stdout.match(/(?<=: ).*/g)]).toEqual([
     1,
-    ['note erased', 'has no note of its own', 'not found'],
+    ['note erased', 'note erased', 'not found'],
   ]);
   const erased = { valueDay: RENT.valueDay, erased: true };
-  expect([await notesOf(), await found('INV-7')]).toEqual([[erased, { text: 'hotel' }], []]);
+  expect([await notesOf(), await found('INV-7')]).toEqual([[erased, { erased: true }], []]);
 
   await until('the expiry', WAIT_MS, async () => {
     const { transfers } = await client.accountTransfers(b, { limit: 9 });
@@ -153,11 +153,11 @@ test('notes wait for the last server of 0.2.0, and then outlive a failover until
   for (const unit of [1, 2]) {
     const events = await eventsOf(client, unit);
     const ofKind = (kind: string) => events.filter((event) => event.kind === kind);
-    const hotel = { note: { text: 'hotel' } };
+    const hotel = { note: { erased: true } };
     expect(ofKind('posted')).toMatchObject([{ transfer: hotel, pendingTransfer: hotel }]);
     expect(ofKind('expired')).toMatchObject([{ pendingTransfer: { note: { text: 'lapses' } } }]);
     expect(ofKind('transfer')[6]).toMatchObject({ transfer: { id: rent.id, note: erased } });
     const told = { transferId: rent.id, transferTimestamp: repeated[0]!.timestamp, ledger: 978 };
-    expect(ofKind('note_erased')).toMatchObject(unit === 1 ? [told] : []);
+    expect(ofKind('note_erased')).toMatchObject(unit === 1 ? [told, { transferId: hold.id }] : []);
   }
 });
