@@ -584,6 +584,7 @@ export class EvenkeelClient {
     horizon: object,
     options: CallOptions & {
       readonly ignoredFeeds?: readonly string[];
+      readonly ignoredLedgers?: readonly number[];
       readonly dryRun?: boolean;
     } = {},
   ): Promise<void> {

@@ -169,6 +169,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "Ledger {{ $labels.ledger }} has not closed a day that has ended: repayments are refused an hour after its midnight"
+      - alert: EvenkeelInstitutionUnreadable
+        expr: max by (job, cluster, ledger) (last_over_time(evenkeel_institution_unreadable[2m])) > 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "The control records of ledger {{ $labels.ledger }} can't be read, so it can't close its days"
       - alert: EvenkeelInterestOverdue
         expr: max by (job, cluster, ledger) (last_over_time(evenkeel_days_unworked[2m])) > 0
         for: 6h

@@ -390,6 +390,16 @@ describe('a runner of several institutions', () => {
     const user = await cluster.as('cert:lister');
     const page = await user.call(Bank.method.listInstitutions, { pageToken: `${ledgers - 1}` });
     expect(page.institutions.map(({ ledger }) => ledger)).toEqual([ledgers]);
+    expect(page.unreadableLedgers).toEqual([ledgers - 1]);
+
+    const named: number[] = [];
+    let pageToken = '';
+    do {
+      const one = await user.call(Bank.method.listInstitutions, { limit: 1, pageToken });
+      named.push(...one.unreadableLedgers);
+      pageToken = one.nextPageToken;
+    } while (pageToken !== '');
+    expect(named.filter((ledger) => ledger === ledgers - 1)).toHaveLength(1);
   });
 
   it('serves them if a writer of a currency has begun a diary there', async () => {

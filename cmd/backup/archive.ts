@@ -6,7 +6,8 @@ import { baseToArchive } from '../../tools/backup/bases/to-archive.ts';
 import { verifyToArchive } from '../../tools/backup/bases/verify.ts';
 import { Place } from '../../tools/backup/place.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { addValue } from '../../tools/terminal/parse.ts';
+import { addValue, parseWhole } from '../../tools/terminal/parse.ts';
+import { U32_MAX } from '../access/grant-flags.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
 import { type ChangeFlags, changingLayout, report, withChange } from '../cluster/change.ts';
 import { unitsLeft, watchCluster } from '../cluster/watch-cluster.ts';
@@ -20,6 +21,7 @@ interface Flags extends BackupFlags, ChangeFlags {
   readonly dryRun?: true;
   readonly confirm?: string;
   readonly ignoreFeed?: readonly string[];
+  readonly ignoreLedger?: readonly string[];
 }
 
 /** The server reads the open day of every institution before it answers. */
@@ -39,12 +41,20 @@ export function register(program: Command): void {
       'go on although this feed is behind, and forget it; with an asterisk after CALLER/, all feeds of that caller; repeatable',
       (name, names) => addValue(name, names ?? []),
     )
+    .option<readonly string[]>(
+      '--ignore-ledger <number>',
+      "go on although this ledger's institution has an open day, or can't be read; repeatable",
+      (number, numbers) => addValue(number, numbers ?? []),
+    )
     .addHelpText('after', PLACE_HELP);
   withChange(command, 'all units have the horizon', '60', CHECK_SECONDS).action(archive);
 }
 
 async function archive(flags: Flags): Promise<void> {
-  const { backup, confirm, dryRun, ignoreFeed: ignoredFeeds = [] } = flags;
+  const { backup, confirm, dryRun, ignoreFeed: ignoredFeeds = [], ignoreLedger = [] } = flags;
+  const ignoredLedgers = ignoreLedger.map((text) =>
+    parseWhole('--ignore-ledger', text, U32_MAX, 1),
+  );
   const point = parsePoint('--before', flags.before, 'start');
   const [policy, identities] = [policyOf(flags), await identitiesIn(flags)];
   const keyFlags = [
@@ -67,7 +77,7 @@ async function archive(flags: Flags): Promise<void> {
             hint: '--dry-run prints what would go, with its code',
           },
         );
-      await client.archive(horizon, { ignoredFeeds, dryRun: true });
+      await client.archive(horizon, { ignoredFeeds, ignoredLedgers, dryRun: true });
       const isDeep = confirm !== undefined;
       return {
         base,
@@ -89,7 +99,7 @@ async function archive(flags: Flags): Promise<void> {
     if (!flags.json) console.log(text);
     if (isNew && confirm === undefined)
       throw new FailedError('nothing was deleted', { code: 'confirmation_needed', hint: next });
-    await client.archive(horizon, { ignoredFeeds });
+    await client.archive(horizon, { ignoredFeeds, ignoredLedgers });
     const done = await adopted(client, flags, epoch);
     const end = done ? 'All units have the horizon' : 'The horizon is set';
     report(

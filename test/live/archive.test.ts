@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { closeArchivedDays } from '../../bank/days/restored.ts';
+import { timeZoneEntries } from '../../bank/diary/entries.ts';
 import { closeEndedDays, formatDay } from '../../bank/index.ts';
 import { EvenkeelClient, id, TransferFlag } from '../../client/index.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
@@ -271,6 +272,8 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
   daysAgo = 1;
   await live(4_000_00n);
   await closeEndedDays([twin.institution], Date.now());
+  const broken = await newBank(client, 7_003, fields);
+  await broken.institution.diary.enter(first, 'x', timeZoneEntries('Nowhere'));
   const root = tempFolder(onTestFinished);
   const place = join(root, 'backup');
   await evenkeel(`backup ${place} ${servers}`);
@@ -278,20 +281,29 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
 
   // These administrators may read no ledger.
   const [ann, bob] = [await cluster.as(ROOT), await cluster.as('cert:bob')];
-  const archive = () => ann.call(Cluster.method.archive, { horizon: JSON.stringify(horizon) });
-  const dayOpen = /^FAILED_PRECONDITION day_open: \D* for ledger 7001$/;
+  const archive = (...ignoredLedgers: number[]) =>
+    ann.call(Cluster.method.archive, { horizon: JSON.stringify(horizon), ignoredLedgers });
+  const dayOpen = /^FAILED_PRECONDITION day_open: \D* for ledger 7001, or give \D*$/;
   await expect(archive()).rejects.toThrow(dayOpen);
+  await expect(archive(7_003)).rejects.toThrow(dayOpen);
+  await expect(archive(7_001)).rejects.toThrow(/day_open: .* of ledger 7003 can't be read/);
+  await cluster.grant('local', 'administrator');
+  const plan = `archive --before ${horizon.epoch} --backup ${place} --dry-run ${servers}`;
+  expect(await evenkeel(`${plan} --ignore-ledger 7001`, 1)).toContain('ledger 7003');
+  expect(await evenkeel(`${plan} --ignore-ledger 7001 --ignore-ledger 7003`)).toContain(
+    '--confirm',
+  );
   await ann.call(Access.method.enableRights, { keepLocal: true, fourEyes: true });
-  /** A server of release 0.3.0 does not look at the days. */
-  const asOlderServer = () => vi.spyOn(Archiving.prototype, 'check').mockResolvedValueOnce(true);
-  asOlderServer();
+  // A server of release 0.3.0 does not look at the days.
+  vi.spyOn(Archiving.prototype, 'check').mockResolvedValueOnce(true);
   await expect(archive()).rejects.toThrow('approval_needed');
-  const approve = () => bob.call(Access.method.approve, { number: 1 });
-  await expect(approve()).rejects.toThrow(dayOpen);
+  const approve = (number: number) => bob.call(Access.method.approve, { number });
+  await expect(approve(1)).rejects.toThrow(dayOpen);
   await live(500_00n);
   await evenkeel(`backup ${place} ${servers}`);
-  asOlderServer();
-  await approve();
+  await expect(archive(7_001, 7_003)).rejects.toThrow('approval_needed');
+  expect(await evenkeel(`access list ${servers}`)).toContain('open days of the ledgers 7001, 7003');
+  await approve(2);
   await until('the horizon', WAIT_MS, async () => {
     return (await client.topology()).archive!.adoptedUnitIds.length === 2;
   });
@@ -317,7 +329,9 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
   const restored = await startCluster(onTestFinished, join(root, 'restored'), SETTINGS, {
     units: 2,
   });
-  await evenkeel(`day close --all --restored ${restored.addresses.join()} ${servers}`);
+  await evenkeel(
+    `day close --institution bank-7001 --restored ${restored.addresses.join()} ${servers}`,
+  );
   const booksOf = async ({ institution }: typeof twin) => {
     const days = await Promise.all([0, 1, 2].map((i) => institution.diary.closed(first + i)));
     const { creditsPosted } = await client.accountBalance(institution.own('interestIncome'));

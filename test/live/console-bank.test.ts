@@ -1,6 +1,7 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { timeZoneEntries } from '../../bank/diary/entries.ts';
 import {
   bookDraw,
   bookFee,
@@ -17,6 +18,7 @@ import { changeLimit, openCurrentAccount } from '../../docs/recipes/overdraft.ts
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
 import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
+import { newBank } from '../bank-setup.ts';
 import {
   barriersOf,
   goTo,
@@ -520,5 +522,12 @@ describe('the console of a bank', BUDGET, () => {
     ]);
     const tiles = region(page, 'Balances now').locator('.value');
     await sees(tiles).toEqual(['-200.00 CNY', '500.00 CNY', '511.00 CNY', '211.00 CNY']);
+  });
+
+  test("lists an institution whose control records can't be read", async () => {
+    const { institution } = await newBank(client, 9);
+    await institution.diary.enter(institution.firstDay, 'x', timeZoneEntries('Nowhere'));
+    const page = await open('#/institutions');
+    await seesRows(page, 'Institutions').toContainEqual(['Ledger 9', '9', '', '', "can't be read"]);
   });
 });

@@ -1,8 +1,10 @@
+import { create } from '@bufbuild/protobuf';
 import {
   Bank,
   type BusinessDay,
   type ChartCode,
   type InstitutionInfo,
+  InstitutionInfoSchema,
   type ProductTerms,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { askBank } from '../cluster/bank.ts';
@@ -35,13 +37,18 @@ export function InstitutionsView({ session }: { session: Session }): Markup {
     { name: 'Institutions', order: 'by ledger', none, columns, format },
     async (page, signal) => {
       const answer = await askBank(consoles, Bank.method.listInstitutions, page, signal);
-      return { ...answer, rows: answer.institutions };
+      const unreadable = answer.unreadableLedgers.map((ledger) =>
+        create(InstitutionInfoSchema, { ledger, name: `Ledger ${ledger}` }),
+      );
+      const rows = [...answer.institutions, ...unreadable].sort((a, b) => a.ledger - b.ledger);
+      return { ...answer, rows };
     },
   );
   return [heading('Institutions'), bankHidden(session) ?? html`<div class="card">${list}</div>`];
 }
 
-function stateOf({ overdueDays, unworkedDays }: InstitutionInfo): Markup {
+function stateOf({ openDay, overdueDays, unworkedDays }: InstitutionInfo): Markup {
+  if (openDay === '') return badge('bad', "can't be read");
   if (overdueDays > 0) return badge('warn', 'days to close');
   return unworkedDays > 0 ? badge('warn', 'interest to book') : badge('good', 'up to date');
 }

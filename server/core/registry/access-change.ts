@@ -38,6 +38,8 @@ export interface ArchiveOperation {
   readonly change: 'archive';
   readonly horizon: ClusterHorizon;
   readonly ignoredFeeds: readonly string[];
+  /** The days of the institutions in these ledgers are not checked. */
+  readonly ignoredLedgers?: readonly number[];
 }
 
 /** The server that takes the approval of such an operation carries it out. */
@@ -153,11 +155,15 @@ export function describe(asked: RightsChange | Operation): string {
   }
 }
 
-function archiveText({ horizon, ignoredFeeds }: ArchiveOperation): string {
+function archiveText({ horizon, ignoredFeeds, ignoredLedgers = [] }: ArchiveOperation): string {
   const { time, epoch, baseHash, rules, idsFromMs, idsToMs } = horizon;
   const ids = idsToMs > idsFromMs ? `ids up to ${isoTime(idsToMs)}` : 'no ids';
   const feeds = ignoredFeeds.length > 0 ? `, ignoring the feeds ${ignoredFeeds.join(', ')}` : '';
-  return `delete the rows up to ${timeText(time)} (epoch ${epoch}, base ${baseHash}, ${rules.length} keep rules) from all servers and retire ${ids}${feeds}`;
+  const days =
+    ignoredLedgers.length > 0
+      ? `, ignoring the open days of the ledgers ${ignoredLedgers.join(', ')}`
+      : '';
+  return `delete the rows up to ${timeText(time)} (epoch ${epoch}, base ${baseHash}, ${rules.length} keep rules) from all servers and retire ${ids}${feeds}${days}`;
 }
 
 function ledgersText({ role, ledgers }: Pick<Grants, 'role' | 'ledgers'>): string {

@@ -36,8 +36,13 @@ export const DAY_CALLS = {
       .filter(({ number }) => number >= first)
       .filter(({ number }) => allowed.includes(number) || allowed.includes(ALL_LEDGERS))
       .sort((a, b) => a.number - b.number);
-    const rows = await institutions.describe(ledgers, count + 1, institutionMessage);
-    return { institutions: rows.slice(0, count), nextPageToken: `${rows[count]?.ledger ?? ''}` };
+    const found = await institutions.describe(ledgers, count + 1, institutionMessage);
+    const next = found.rows[count]?.ledger;
+    return {
+      institutions: found.rows.slice(0, count),
+      unreadableLedgers: found.unreadable.filter((ledger) => next === undefined || ledger < next),
+      nextPageToken: `${next ?? ''}`,
+    };
   },
 
   async getInstitution(_, context) {

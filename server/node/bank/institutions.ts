@@ -35,16 +35,17 @@ export class Institutions {
   }
 
   /**
-   * Describes the first `count` institutions among these ledgers. One whose control records are
-   * damaged is left out, so that it can't hide the others.
+   * Describes the first `count` institutions among these ledgers. One whose control records can't
+   * be read is only named, so that it can't hide the others.
    */
   async describe<Row>(
     ledgers: readonly Ledger[],
     count: number,
     rowOf: (institution: Institution, ledger: Ledger) => Promise<Row>,
-  ): Promise<Row[]> {
+  ): Promise<{ readonly rows: Row[]; readonly unreadable: number[] }> {
     const { units } = await this.client.topology();
     const rows: (Row | undefined)[] = [];
+    const unreadable: number[] = [];
     let found = 0;
     await inParallel([...ledgers.entries()], LEDGERS_AT_ONCE, async ([i, ledger]) => {
       if (found >= count) return;
@@ -58,9 +59,11 @@ export class Institutions {
       } catch (error) {
         const isOfCall = error instanceof ClientError && error.code !== 'archived';
         if (isOfCall || error instanceof EvenkeelError) throw error;
+        unreadable.push(ledger.number);
       }
     });
-    return rows.filter((row) => row !== undefined).slice(0, count);
+    unreadable.sort((a, b) => a - b);
+    return { rows: rows.filter((row) => row !== undefined).slice(0, count), unreadable };
   }
 
   /** The days that a call reads are counted when its institution is next used. */

@@ -10,7 +10,13 @@ import { BACKLOG_READ_MS } from './limits.ts';
 
 const LIST = Bank.method.listInstitutions;
 
-export type Backlog = Pick<InstitutionInfo, 'ledger' | 'overdueDays' | 'unworkedDays'>;
+type DaysBehind = Pick<InstitutionInfo, 'ledger' | 'overdueDays' | 'unworkedDays'>;
+
+export interface Backlog {
+  readonly institutions: readonly DaysBehind[];
+  /** Nobody knows how far these are behind. */
+  readonly unreadableLedgers: readonly number[];
+}
 
 /** The server as the caller of its own service Bank. */
 class OwnCaller extends Caller {
@@ -29,7 +35,7 @@ export class DayBacklog {
   readonly #caller: Caller;
   readonly #services: Pick<ServicesHandle, 'handlerOf'>;
   readonly #log: LogLine;
-  #known: readonly Backlog[] = [];
+  #known: Backlog | null = null;
   #dueMs = 0;
 
   constructor(access: CallerDeps, self: number, services: ServicesHandle, log: LogLine) {
@@ -39,7 +45,7 @@ export class DayBacklog {
   }
 
   /** Gives the result of the last read, and starts the next if it is due. A scrape never waits. */
-  look(): readonly Backlog[] {
+  look(): Backlog | null {
     if (performance.now() >= this.#dueMs) {
       this.#dueMs = performance.now() + BACKLOG_READ_MS;
       this.#read(AbortSignal.timeout(BACKLOG_READ_MS)).catch((error: Error) =>

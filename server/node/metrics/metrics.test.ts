@@ -42,7 +42,10 @@ const FIGURES: Figures = {
   requestEnds: { answered: 9, refused: 2, diskFull: 0, sentAway: 1, cancelled: 0 },
   logFlushes: 77,
   erasuresPending: 2,
-  backlog: [{ ledger: 978, overdueDays: 3, unworkedDays: 1 }],
+  backlog: {
+    institutions: [{ ledger: 978, overdueDays: 3, unworkedDays: 1 }],
+    unreadableLedgers: [840],
+  },
   audit: [
     {
       log: 2,
@@ -90,6 +93,7 @@ it('and of the server itself', async () => {
     'evenkeel_log_flushes_total 77',
     'evenkeel_erasures_pending 2',
     'evenkeel_days_overdue{ledger="978"} 3',
+    'evenkeel_institution_unreadable{ledger="840"} 1',
     'evenkeel_days_unworked{ledger="978"} 1',
     'evenkeel_horizon_timestamp_seconds 0',
     'evenkeel_archive_deleting_units 0',

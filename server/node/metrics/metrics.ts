@@ -21,7 +21,7 @@ export interface Figures {
   readonly logFlushes: number;
   readonly erasuresPending: number;
   /** Only the registry's leader reads this. */
-  readonly backlog?: readonly Backlog[];
+  readonly backlog?: Backlog | null;
   /** There are none without an audit log. */
   readonly audit: readonly AuditView[];
   readonly accessLog: { readonly problem: string; readonly usedRatio: number };
@@ -153,13 +153,21 @@ export const METRICS = {
     type: 'gauge',
     help: "Business days of the institution that have ended and are not closed. Read once a minute, and reported by the registry's leader only.",
     label: 'ledger',
-    samples: ({ backlog = [] }) => backlog.map((one) => [one.overdueDays, one.ledger]),
+    samples: ({ backlog }) =>
+      backlog?.institutions.map((one) => [one.overdueDays, one.ledger]) ?? [],
   },
   evenkeel_days_unworked: {
     type: 'gauge',
     help: "Closed days of the institution whose interest is not booked yet. Read once a minute, and reported by the registry's leader only.",
     label: 'ledger',
-    samples: ({ backlog = [] }) => backlog.map((one) => [one.unworkedDays, one.ledger]),
+    samples: ({ backlog }) =>
+      backlog?.institutions.map((one) => [one.unworkedDays, one.ledger]) ?? [],
+  },
+  evenkeel_institution_unreadable: {
+    type: 'gauge',
+    help: "1 for a ledger whose control records can't be read, so that its days are not counted. Read once a minute, and reported by the registry's leader only.",
+    label: 'ledger',
+    samples: ({ backlog }) => backlog?.unreadableLedgers.map((ledger) => [1, ledger]) ?? [],
   },
   evenkeel_horizon_timestamp_seconds: {
     type: 'gauge',

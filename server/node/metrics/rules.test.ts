@@ -471,6 +471,25 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelInstitutionUnreadable: [
+    {
+      what: 'control records that stay unreadable',
+      series: { [`evenkeel_institution_unreadable{${a},ledger="978"}`]: '1x120 1' },
+      at: '16m',
+      sounds: [
+        [
+          { ...JOB, ledger: '978', ...PAGE },
+          "The control records of ledger 978 can't be read, so it can't close its days",
+        ],
+      ],
+    },
+    {
+      what: 'control records that one read fails on',
+      series: { [`evenkeel_institution_unreadable{${a},ledger="978"}`]: '1x6 stale _' },
+      at: '16m',
+      sounds: [],
+    },
+  ],
   EvenkeelInterestOverdue: [
     {
       what: 'interest that is not booked for six hours',

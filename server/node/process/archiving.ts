@@ -62,7 +62,8 @@ export class Archiving {
   }
 
   /** Rejects with the reason to refuse it. Gives false if the cluster has this horizon already. */
-  async check({ horizon, ignoredFeeds }: ArchiveOperation, read: ReadAll): Promise<boolean> {
+  async check(operation: ArchiveOperation, read: ReadAll): Promise<boolean> {
+    const { horizon, ignoredFeeds } = operation;
     const { registry, changes, units } = this.#core;
     if (this.#audit === null)
       throw refused(
@@ -85,7 +86,7 @@ export class Archiving {
     if (refusal !== undefined) throw refused(refusal.code, refusal.message);
     await assertSealed(this.#audit, horizon);
     assertFeedsPassed(registry.feeds, horizon, ignoredFeeds);
-    await assertBooksAllow(horizon, registry.horizon, read);
+    await assertBooksAllow(operation, registry.horizon, read);
     return true;
   }
 

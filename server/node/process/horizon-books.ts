@@ -6,6 +6,7 @@ import { endOfDate } from '../../../bank/institution/calendar.ts';
 import { REMOTE_NOTES } from '../../../ledger/horizon.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { ArchiveOperation } from '../../core/registry/access-change.ts';
 import { type ClusterHorizon, covers } from '../../core/registry/horizon.ts';
 import { type ReadAll, readInstitutions } from '../services/read-all.ts';
 
@@ -14,7 +15,7 @@ const NAMED_LEDGERS_MAX = 32;
 
 /** Throws `base_differs`, `day_open`, and `unavailable` if the books can't be read. */
 export async function assertBooksAllow(
-  horizon: ClusterHorizon,
+  { horizon, ignoredLedgers = [] }: ArchiveOperation,
   former: ClusterHorizon | null,
   read: ReadAll,
 ): Promise<void> {
@@ -25,13 +26,7 @@ export async function assertBooksAllow(
     const text = `base_differs: the base ${problem}; make it again with 'evenkeel backup --base' of the server's release`;
     throw new EvenkeelError('base_differs', text);
   }
-  const open = await ledgersWithOpenDay(timeMs, read);
-  if (open.length === 0) return;
-  // The caller need not be a reader of these ledgers, and so learns no more than their numbers.
-  const named = open.slice(0, NAMED_LEDGERS_MAX).map((ledger) => `ledger ${ledger}`);
-  if (open.length > named.length) named.push(`and ${open.length - named.length} more`);
-  const text = `day_open: a business day that ended before the horizon is not closed, and closing it needs the transfers since; have 'evenkeel day close' run for ${named.join(', ')}`;
-  throw new EvenkeelError('day_open', text);
+  await assertDaysClosed(timeMs, ignoredLedgers, read);
 }
 
 /** That no earlier rule is dropped is part of `Horizon.follows`. */
@@ -64,12 +59,35 @@ async function idsProblem(
   return isEarly ? "retires ids from long before the cluster's first account" : null;
 }
 
-async function ledgersWithOpenDay(timeMs: number, read: ReadAll): Promise<number[]> {
+async function assertDaysClosed(
+  timeMs: number,
+  ignored: readonly number[],
+  read: ReadAll,
+): Promise<void> {
+  const { institutions, unreadableLedgers } = await readInstitutions(read);
+  const isChecked = (ledger: number): boolean => !ignored.includes(ledger);
   // A rehearsed day is never overdue: it ends when it is closed.
-  return (await readInstitutions(read))
+  const open = institutions
     .filter(
       ({ timeZone, openDay, overdueDays }) =>
         overdueDays > 0 && endOfDate(timeZone, parseDay('day', openDay)) <= timeMs,
     )
-    .map(({ ledger }) => ledger);
+    .map(({ ledger }) => ledger)
+    .filter(isChecked);
+  if (open.length > 0) {
+    const text = `day_open: a business day that ended before the horizon is not closed, and closing it needs the transfers since; have 'evenkeel day close' run for ${ledgersText(open)}, or give --ignore-ledger for one that is no longer used`;
+    throw new EvenkeelError('day_open', text);
+  }
+  const unreadable = unreadableLedgers.filter(isChecked);
+  if (unreadable.length > 0) {
+    const text = `day_open: the control records of ${ledgersText(unreadable)} can't be read, so a day before the horizon may be open; 'evenkeel day status --all' gives the reason, and --ignore-ledger passes one that is no longer used`;
+    throw new EvenkeelError('day_open', text);
+  }
+}
+
+/** The caller need not be a reader of these ledgers, and so learns no more than their numbers. */
+function ledgersText(ledgers: readonly number[]): string {
+  const named = ledgers.slice(0, NAMED_LEDGERS_MAX).map((ledger) => `ledger ${ledger}`);
+  if (ledgers.length > named.length) named.push(`and ${ledgers.length - named.length} more`);
+  return named.join(', ');
 }

@@ -433,7 +433,7 @@ export class ServerProcess {
     const backlog = new DayBacklog(this.#access, this.#config.server, this.#services, log);
     const figures = (): Figures => ({
       ...this.#figures(),
-      backlog: this.#core.registry.group.serving ? backlog.look() : [],
+      backlog: this.#core.registry.group.serving ? backlog.look() : null,
     });
     this.#metrics = await serveEndpoint(metricsListen, tls, {
       whyNotReady: () =>

@@ -1,6 +1,6 @@
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { FEED_NAME_CHARS_MAX, FEEDS_MAX } from '../../core/limits.ts';
+import { FEED_NAME_CHARS_MAX, FEEDS_MAX, LEDGERS_MAX } from '../../core/limits.ts';
 import { describe } from '../../core/registry/access-change.ts';
 import type { ClusterHorizon } from '../../core/registry/horizon.ts';
 import { horizonSchema } from '../audit/export/cut-about.ts';
@@ -17,13 +17,15 @@ export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
   const answer = asyncHandlers(deps.onDefect, TEXT_BYTES_MAX);
   return {
     Archive: answer(Cluster.method.archive, async (request, caller, left) => {
-      const { ignoredFeeds, dryRun } = request;
+      const { ignoredFeeds, ignoredLedgers, dryRun } = request;
       if (ignoredFeeds.length > FEEDS_MAX || ignoredFeeds.join().length > TEXT_BYTES_MAX)
         throw invalid('ignored_feeds: too many');
+      if (ignoredLedgers.length > LEDGERS_MAX) throw invalid('ignored_ledgers: too many');
       const operation = {
         change: 'archive',
         horizon: parse(request.horizon),
         ignoredFeeds,
+        ...(ignoredLedgers.length > 0 && { ignoredLedgers }),
       } as const;
       const read = readAllFor(deps, caller, left);
       if (!(await archiving.check(operation, read)) || dryRun) return {};

@@ -55,14 +55,18 @@ export function readAs(
     });
 }
 
-export async function readInstitutions(read: ReadAll): Promise<InstitutionInfo[]> {
-  const all: InstitutionInfo[] = [];
+export async function readInstitutions(
+  read: ReadAll,
+): Promise<{ institutions: InstitutionInfo[]; unreadableLedgers: number[] }> {
+  const institutions: InstitutionInfo[] = [];
+  const unreadableLedgers: number[] = [];
   let pageToken = '';
   do {
     const page = await read(Bank.method.listInstitutions, { pageToken });
     if (page.status !== BankStatus.OK) throw new EvenkeelError('unavailable', page.message);
-    all.push(...page.institutions);
+    institutions.push(...page.institutions);
+    unreadableLedgers.push(...page.unreadableLedgers);
     pageToken = page.nextPageToken;
   } while (pageToken !== '');
-  return all;
+  return { institutions, unreadableLedgers };
 }
