@@ -525,7 +525,7 @@ describe('the console of a bank', BUDGET, () => {
   });
 
   test("lists an institution whose control records can't be read", async () => {
-    const { institution } = await newBank(client, 9);
+    const { institution } = await newBank(connect(defer, cluster.addresses), 9);
     await institution.diary.enter(institution.firstDay, 'x', timeZoneEntries('Nowhere'));
     const page = await open('#/institutions');
     await seesRows(page, 'Institutions').toContainEqual(['Ledger 9', '9', '', '', "can't be read"]);
