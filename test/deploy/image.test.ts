@@ -119,6 +119,8 @@ describe.skipIf(whyNot !== null)(titled('the image, on a stand-in base', whyNot)
     expect(service.publishNotReadyAddresses).toBe(true);
     expect(service.ports.map(({ port }) => `${hosts[0]}:${port}`)).toEqual([
       address,
+      // The Service has the port of the JSON API even while that is off.
+      `${hosts[0]}:7421`,
       config.metricsListen,
       peerAddress,
     ]);
