@@ -391,6 +391,8 @@ describe('a runner of several institutions', () => {
     const page = await user.call(Bank.method.listInstitutions, { pageToken: `${ledgers - 1}` });
     expect(page.institutions.map(({ ledger }) => ledger)).toEqual([ledgers]);
     expect(page.unreadableLedgers).toEqual([ledgers - 1]);
+    const { message } = await user.call(Bank.method.getInstitution, { ledger: ledgers - 1 });
+    expect(message).toContain('unknown time zone "Nowhere"');
 
     const named: number[] = [];
     let pageToken = '';

@@ -65,6 +65,16 @@ export function dateIn(timeZone: string, nowMs: number): Day {
   return Date.UTC(part('year'), part('month') - 1, part('day')) / DAY_MS;
 }
 
+export function isTimeZone(timeZone: string): boolean {
+  if (FORMATS.has(timeZone)) return true;
+  try {
+    dateIn(timeZone, 0);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** The range includes both ends, and is empty if it ends before it begins. */
 export function daysFrom(first: Day, last: Day): Day[] {
   return Array.from({ length: Math.max(0, last - first + 1) }, (_, i) => first + i);

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { type Ledger, noteProblem } from '../../client/index.ts';
-import { type Day, dateIn, parseDay } from '../basics/dates.ts';
+import { type Day, isTimeZone, parseDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { DAY_COUNTS, dayCountName } from '../interest/day-count.ts';
 import { parseRate } from '../interest/rate.ts';
@@ -120,13 +120,4 @@ function checkCode(
     throw refuse(
       `class: ${code} is one of the bank's own codes, whose class is ${fixed}; write that, or take another code`,
     );
-}
-
-function isTimeZone(timeZone: string): boolean {
-  try {
-    dateIn(timeZone, 0);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -9,7 +9,7 @@ import {
   unitOfAccount,
 } from '../../client/index.ts';
 import { LaterOwnCode, OwnCode, siblingId, spareAccountId, TransferCode } from '../basics/chart.ts';
-import { type Day, dateIn, formatDay } from '../basics/dates.ts';
+import { type Day, dateIn, formatDay, isTimeZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { isOfOlderServer } from '../basics/own-fault.ts';
 import { unitsOf } from '../basics/units.ts';
@@ -227,6 +227,11 @@ export class Institution {
   }
 
   #assertKnown(): void {
+    if (!isTimeZone(this.timeZone))
+      throw new BankError(
+        'refused',
+        `${this.ledger.currency} has the unknown time zone ${JSON.stringify(this.timeZone)}; use a newer Node, or find the program that booked on its account ${this.diary.accountId}`,
+      );
     if (this.version <= BOOKS_VERSION) return;
     throw new BankError(
       'release_too_old',
