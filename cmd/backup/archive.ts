@@ -90,8 +90,11 @@ async function archive(flags: Flags): Promise<void> {
     const after = cluster.epoch === 0 ? null : new Date(cluster.timeMs).toISOString();
     const isNew = epoch !== cluster.epoch;
     const plan = { epoch, time, after, records, kept: about.kept, confirmation, horizon };
+    const ignored = ignoredLedgers.map(
+      (ledger) => `\nLedger ${ledger} can then close earlier days only from the backup.`,
+    );
     const text = isNew
-      ? `${backup} holds all ${records} records from ${after ?? 'the beginning'} to ${time} (epoch ${epoch}). All servers delete their transfers.\n${keptText(base)}`
+      ? `${backup} holds all ${records} records from ${after ?? 'the beginning'} to ${time} (epoch ${epoch}). All servers delete their transfers.\n${keptText(base)}${ignored.join('')}`
       : `The horizon is at ${time} (epoch ${epoch}) already.`;
     const next = `To delete them for good, run this command with --confirm ${confirmation}`;
     if (dryRun)

@@ -290,8 +290,8 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
   await cluster.grant('local', 'administrator');
   const plan = `archive --before ${horizon.epoch} --backup ${place} --dry-run ${servers}`;
   expect(await evenkeel(`${plan} --ignore-ledger 7001`, 1)).toContain('ledger 7003');
-  expect(await evenkeel(`${plan} --ignore-ledger 7001 --ignore-ledger 7003`)).toContain(
-    '--confirm',
+  expect(await evenkeel(`${plan} --ignore-ledger 7001 --ignore-ledger 7003`)).toMatch(
+    /Ledger 7003 can then close.*--confirm/s,
   );
   await ann.call(Access.method.enableRights, { keepLocal: true, fourEyes: true });
   // A server of release 0.3.0 does not look at the days.
@@ -303,6 +303,7 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
   await evenkeel(`backup ${place} ${servers}`);
   await expect(archive(7_001, 7_003)).rejects.toThrow('approval_needed');
   expect(await evenkeel(`access list ${servers}`)).toContain('open days of the ledgers 7001, 7003');
+  expect(await evenkeel(`access log ${servers}`)).toMatch(/Archive.*of the ledgers 7001, 7003/);
   await approve(2);
   await until('the horizon', WAIT_MS, async () => {
     return (await client.topology()).archive!.adoptedUnitIds.length === 2;

@@ -163,7 +163,7 @@ function archiveText({ horizon, ignoredFeeds, ignoredLedgers = [] }: ArchiveOper
     ignoredLedgers.length > 0
       ? `, ignoring the open days of the ledgers ${ignoredLedgers.join(', ')}`
       : '';
-  return `delete the rows up to ${timeText(time)} (epoch ${epoch}, base ${baseHash}, ${rules.length} keep rules) from all servers and retire ${ids}${feeds}${days}`;
+  return `delete the rows up to ${timeText(time)} (epoch ${epoch}, base ${baseHash}, ${rules.length} keep rules) from all servers and retire ${ids}${days}${feeds}`;
 }
 
 function ledgersText({ role, ledgers }: Pick<Grants, 'role' | 'ledgers'>): string {

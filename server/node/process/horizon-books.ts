@@ -75,12 +75,12 @@ async function assertDaysClosed(
     .map(({ ledger }) => ledger)
     .filter(isChecked);
   if (open.length > 0) {
-    const text = `day_open: a business day that ended before the horizon is not closed, and closing it needs the transfers since; have 'evenkeel day close' run for ${ledgersText(open)}, or give --ignore-ledger for one that is no longer used`;
+    const text = `day_open: a business day that ended before the horizon is not closed, and closing it needs the transfers since; have 'evenkeel day close' run for ${ledgersText(open)}, or pass one with --ignore-ledger`;
     throw new EvenkeelError('day_open', text);
   }
   const unreadable = unreadableLedgers.filter(isChecked);
   if (unreadable.length > 0) {
-    const text = `day_open: the control records of ${ledgersText(unreadable)} can't be read, so a day before the horizon may be open; 'evenkeel day status --all' gives the reason, and --ignore-ledger passes one that is no longer used`;
+    const text = `day_open: the control records of ${ledgersText(unreadable)} can't be read, so a day before the horizon may be open; 'evenkeel day status --all' gives the reason, and --ignore-ledger passes such a ledger`;
     throw new EvenkeelError('day_open', text);
   }
 }

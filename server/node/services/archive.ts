@@ -29,8 +29,9 @@ export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
       } as const;
       const read = readAllFor(deps, caller, left);
       if (!(await archiving.check(operation, read)) || dryRun) return {};
-      await deps.access.administration.assertMayDoAlone(caller, operation);
+      // The request's own line is cut within the horizon, so a request for approval needs this too.
       await caller.writeLine(describe(operation), 'begun');
+      await deps.access.administration.assertMayDoAlone(caller, operation);
       await archiving.store(operation, left);
       return {};
     }),
