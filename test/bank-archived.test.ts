@@ -31,6 +31,7 @@ import { isRemoteNotesRule } from '../ledger/horizon.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
+import { misfitsOf } from '../server/node/http/testing/document.ts';
 import { salvageErasures } from '../tools/salvage/erasures.ts';
 import { lookUpUnarchived } from '../tools/salvage/look-up.ts';
 import { FIRST, startBanks, TERMS } from './bank-setup.ts';
@@ -264,7 +265,10 @@ it('gives the horizon to the client and over HTTP', async () => {
   const post = async (path: string, body: object) => {
     const headers = { 'content-type': 'application/json' };
     const request = { method: 'POST', headers, body: JSON.stringify(body) };
-    return (await fetch(`http://${httpListen}/v1/${path}`, request)).json();
+    const response = await fetch(`http://${httpListen}/v1/${path}`, request);
+    const answer = await response.json();
+    expect(misfitsOf(`/v1/${path}`, response.status, answer)).toEqual([]);
+    return answer;
   };
   expect(await post('Ledger/QueryTransfers', {})).toMatchObject({
     code: 'archived',

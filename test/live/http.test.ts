@@ -10,6 +10,7 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from
 import { chain, toJson } from '../../client/index.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { AccessLog } from '../../proto/evenkeel/v1/access_log_pb.ts';
+import { Bank, BankStatus } from '../../proto/evenkeel/v1/bank_pb.ts';
 import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
 import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
 import { CALLS } from '../../server/node/http/calls.ts';
@@ -213,6 +214,23 @@ test('lends to a borrower, with a note that stays text', async () => {
   );
   const { transfers } = (await call('QueryTransfers', { reference: '=1+1', notes: true })).body;
   expect(transfers[0].transfer.note).toEqual({ ...note, valueDay: '2026-01-01' });
+});
+
+test("books a transfer before most of a reader's 200 previews that came earlier", async () => {
+  await cluster.grant('cert:viewer', 'reader');
+  const viewer = await cluster.as('cert:viewer');
+  const schedule = { principal: '50000000', startDay: '2026-01-31', count: 600, every: '1m' };
+  const request = { schedule, rate: '4.1234%', dayCount: 'ACT/ACT' };
+  let waiting = 200;
+  const previews = Array.from({ length: waiting }, () =>
+    viewer.call(Bank.method.previewSchedule, request).finally(() => (waiting -= 1)),
+  );
+  await Promise.race(previews);
+  const { body } = await book({ ...PAYMENT, id: '3000', amount: '0' });
+  expect([body.results[0].ok, waiting > 100]).toEqual([true, true]);
+  expect(new Set((await Promise.all(previews)).map(({ status }) => status))).toEqual(
+    new Set([BankStatus.OK]),
+  );
 });
 
 test("answers the rest of the bank's calls about an instalment loan", async () => {

@@ -140,6 +140,15 @@ it('lists all transfers from a day on, and says when a list is cut', async () =>
   expect(await listed('query accounts --ledger 978 --limit 1')).toEqual([1, more]);
 });
 
+it('warns that a block for 6m ends in minutes, and says when', async () => {
+  await client.createAccounts([{ id: 16n, ledger: 978, code: 1 }]);
+  const warningOf = async (time: string) =>
+    (await offline(...`block add 16 --debits --reason order --for ${time}`.split(' '), ...servers))
+      .stderr;
+  expect(await warningOf('6m')).toMatch(/^warning: .*minutes.*\d{4}-\d\d-\d\d/);
+  expect(await warningOf('6mo')).toBe('');
+});
+
 it("shows an overdraft limit beside the balance, and not as the customer's money", async () => {
   const current = await openCurrentAccount(client, 8n, 978);
   await client.createAccounts([{ id: 13n, ledger: 978, code: 1 }]);
@@ -206,6 +215,11 @@ describe.skipIf(noTools !== null)(`camt.053 ${noTools ?? ''}`, () => {
       expect(importStatement(join(folder, 'statement.xml'))).toEqual([
         'EUR 1250 -1250',
         '978 1250 -1250',
+      ]);
+      const codes = /<Domn><Cd>(\w+)<\/Cd><Fmly><Cd>(\w+)<\/Cd><SubFmlyCd>(\w+)</g;
+      expect([...xml.matchAll(codes)].map((found) => found.slice(1).join(' '))).toEqual([
+        'PMNT RCDT BOOK',
+        'PMNT RCDT RRTN',
       ]);
       expect(entriesOf(xml)!.map((entry) => entry.includes('<RvslInd>true'))).toEqual([
         false,

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'v
 import { accountId, type EvenkeelClient, id } from '../../client/index.ts';
 import { isFree } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
+import { misfitsOf } from '../../server/node/http/testing/document.ts';
 import { connect } from './support/cluster.ts';
 import { Command } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
@@ -107,7 +108,9 @@ describe('evenkeel up', () => {
       headers,
       body,
     });
-    expect(await answer.json()).toMatchObject({ accounts: [{ creditsPosted: `${paid}` }] });
+    const json = await answer.json();
+    expect(json).toMatchObject({ accounts: [{ creditsPosted: `${paid}` }] });
+    expect(misfitsOf('/v1/Ledger/LookupAccounts', answer.status, json)).toEqual([]);
     command.signalGroup('SIGINT');
     expect((await command.ended).code).toBe(0);
   });
