@@ -35,7 +35,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/salvage': ['tools/promote', 'tools/terminal', ...SERVER, 'client', 'bank'],
   'tools/doctor': SERVER,
   'tools/audit-reports': ['tools/terminal', ...SERVER, 'client', 'bank', 'proto'],
-  'tools/init': ['tools/terminal', 'live', 'server/node', 'server/core', 'client', 'package'],
+  'tools/init': ['tools/terminal', 'server/node', 'server/core', 'client', 'package'],
   'tools/swarm': ['tools/terminal', 'sim', 'package'],
   live: ['tools/terminal', 'tools/migrate', 'sim', ...SERVER, 'client'],
   bench: ['live', 'tools/feed', 'sim', ...SERVER, 'client', 'bank', 'package'],

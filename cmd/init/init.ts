@@ -11,13 +11,14 @@ import {
   writeClusterFiles,
 } from '../../tools/init/cluster-files.ts';
 import { configsOf, isIssued, type LayoutFlags, SECRET_FILE } from '../../tools/init/configs.ts';
+import type { JoinFlags } from '../../tools/init/join.ts';
 import { survivalText } from '../../tools/init/survival.ts';
 import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from '../../tools/init/systemd-unit.ts';
 import { tokenFilesOf } from '../../tools/init/tokens.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
-import { initJoiner, type JoinFlags } from './join.ts';
+import { initJoiner } from './join.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
 import { addFounder, withServices } from './service-flags.ts';
 

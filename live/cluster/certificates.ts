@@ -1,4 +1,4 @@
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { endOf, type Pair, timeProblem } from '../../server/node/tls/certificate.ts';
 import {
   issueCa,
@@ -7,26 +7,14 @@ import {
   LEAF_DAYS,
   validFor,
 } from '../../server/node/tls/issue.ts';
-import { type PairFiles, readPair, writePair } from '../../server/node/tls/pem.ts';
+import { tlsFilesIn } from '../../server/node/tls/names.ts';
+import { readPair, writePair } from '../../server/node/tls/pem.ts';
 
 /** Whoever runs the cluster has its audit log sealed in this name. */
 export const SUPERVISOR = 'supervisor';
 
-export function certNameOf(server: number): string {
-  return `server-${server}`;
-}
-
 export function certsFolderOf(root: string): string {
   return resolve(root, 'local-certs');
-}
-
-/** Names the files of one holder as `evenkeel cert` does. */
-export function tlsFilesIn(folder: string, name: string): PairFiles & { readonly caFile: string } {
-  return {
-    certFile: join(folder, `${name}.crt`),
-    keyFile: join(folder, `${name}.key`),
-    caFile: join(folder, 'ca.crt'),
-  };
 }
 
 /**

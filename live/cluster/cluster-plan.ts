@@ -6,13 +6,8 @@ import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { clusterIdOf, openDataFolder } from '../../server/node/files/data-folder.ts';
 import { assertNotPromoted } from '../../server/node/files/promoted-folder.ts';
 import { cityLinks, type LinkRule, REMOTE_DELAY_MS } from '../../server/node/peers/emulation.ts';
-import {
-  certNameOf,
-  certsFolderOf,
-  SUPERVISOR,
-  tlsFilesIn,
-  writeCertificates,
-} from './certificates.ts';
+import { certNameOf, tlsFilesIn } from '../../server/node/tls/names.ts';
+import { certsFolderOf, SUPERVISOR, writeCertificates } from './certificates.ts';
 import {
   clusterIn,
   configFileOf,

@@ -9,8 +9,9 @@ import { assertNotRestoring } from '../../server/node/files/restoring.ts';
 import { isSilent, type LinkRule, linkOf } from '../../server/node/peers/emulation.ts';
 import type { LaneStats } from '../../server/node/peers/outgoing-lane.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
+import { tlsFilesIn } from '../../server/node/tls/names.ts';
 import { ClusterAudit } from '../audit/cluster-audit.ts';
-import { certsFolderOf, SUPERVISOR, tlsFilesIn } from './certificates.ts';
+import { certsFolderOf, SUPERVISOR } from './certificates.ts';
 import {
   checkPorts,
   type LocalClusterPlanOptions,

@@ -2,10 +2,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { EvenkeelClient } from '../../client/index.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
-import { certsFolderOf, tlsFilesIn } from '../../live/cluster/certificates.ts';
+import { certsFolderOf } from '../../live/cluster/certificates.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { tlsFilesIn } from '../../server/node/tls/names.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 

@@ -1,7 +1,5 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { certsFolderOf } from '../../live/cluster/certificates.ts';
-import { CLUSTER_FILE } from '../../live/cluster/cluster-folder.ts';
 import { checkConfig } from '../../server/node/config/config.ts';
 import type { ConfigInput } from '../../server/node/config/schema.ts';
 import { readJsonFile } from '../../server/node/text/text-file.ts';
@@ -21,10 +19,13 @@ export interface Model {
   readonly certsFolder: string;
 }
 
-/** Finds the server with the highest id, which knows of all that were written before it. */
-export function modelIn(root: string): Model {
-  const isLocal = existsSync(join(root, CLUSTER_FILE));
-  const certsFolder = isLocal ? certsFolderOf(root) : join(root, CERTS_FOLDER);
+/**
+ * Finds the server with the highest id, which knows of all that were written before it. `localCerts`
+ * is the folder of certificates if `up` has written `root`.
+ */
+export function modelIn(root: string, localCerts: string | null): Model {
+  const isLocal = localCerts !== null;
+  const certsFolder = localCerts ?? join(root, CERTS_FOLDER);
   const found = (isLocal || existsSync(certsFolder) ? readdirSync(root) : [])
     .map((name) => join(root, name))
     .filter((folder) => existsSync(join(folder, CONFIG_FILE)))

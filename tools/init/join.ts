@@ -1,0 +1,155 @@
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { hostAndPort } from '../../client/connection/address.ts';
+import { SERVER_ID_MAX } from '../../consensus/types.ts';
+import { checkConfig } from '../../server/node/config/config.ts';
+import type { ConfigInput } from '../../server/node/config/schema.ts';
+import { movedConsole } from '../../server/node/console/addresses.ts';
+import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
+import { readJsonFile } from '../../server/node/text/text-file.ts';
+import { issueServer } from '../../server/node/tls/issue.ts';
+import { certNameOf, tlsFilesIn } from '../../server/node/tls/names.ts';
+import { readPair, writePair } from '../../server/node/tls/pem.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { parseWhole } from '../terminal/parse.ts';
+import { CLIENT_FILE, CONFIG_FILE } from './cluster-files.ts';
+import { parsePlace, SECRET_FILE, SERVER_PAIR, type ServiceFlags } from './configs.ts';
+import type { Model } from './model.ts';
+import { CONFIG_DIR, UNIT_FILE } from './systemd-unit.ts';
+import { TOKEN_FILES, tokenFilesOf, tokenSettingsOf } from './tokens.ts';
+
+export interface JoinFlags extends ServiceFlags {
+  readonly join: string;
+  readonly id?: string;
+}
+
+export interface Joiner {
+  readonly row: ConfigInput['servers'][number];
+  readonly folder: string;
+  /** The cluster must add these before the server. */
+  readonly newZones: NonNullable<ConfigInput['zones']>;
+}
+
+/** Adds the files of one more server to a folder that `init` wrote: all of them, or none. */
+export async function writeJoiner(root: string, model: Model, flags: JoinFlags): Promise<Joiner> {
+  const modelled = joinerConfig(model, flags);
+  const row = modelled.servers.at(-1)!;
+  const folder = join(root, `${row.zone}-${row.id}`);
+  const secret = secretOf(model);
+  const config = model.isLocal ? runningIn(resolve(folder), modelled, secret) : modelled;
+  const caFiles = tlsFilesIn(model.certsFolder, 'ca');
+  const ca = config.tls && (await readPair(caFiles.certFile, caFiles.keyFile));
+  const tokenFiles = tokenFilesOf(flags);
+  mkdirSync(folder);
+  try {
+    for (const file of [secret, UNIT_FILE, ...Object.values(TOKEN_FILES)].filter((one) =>
+      existsSync(join(model.folder, one)),
+    ))
+      copyFileSync(join(model.folder, file), join(folder, file));
+    for (const [name, text] of tokenFiles) writeWholeText(folder, name, text);
+    if (ca !== undefined) {
+      const files = tlsFilesIn(folder, SERVER_PAIR);
+      writePair(issueServer(ca, [certNameOf(row.id), hostAndPort(row.address).host]), files);
+      copyFileSync(trustOf(model, caFiles.certFile), files.caFile);
+    }
+    writeWhole(folder, CONFIG_FILE, config);
+    if (model.isSuccessor) nameServers(root, config);
+  } catch (error) {
+    rmSync(folder, { recursive: true, force: true });
+    throw error;
+  }
+  return { row, folder, newZones: config.zones!.slice(model.config.zones!.length) };
+}
+
+/** Names the file of the audit secret. A promotion writes one of its own, which must be there. */
+function secretOf({ folder, config }: Model): string {
+  const name = basename(config.audit?.secretFile ?? SECRET_FILE);
+  if (!name.startsWith('audit-secret-')) return SECRET_FILE;
+  if (existsSync(join(folder, name))) return name;
+  throw new MisuseError(`--join: ${folder} lacks ${name}: copy it from the promoted server`);
+}
+
+/** While the CA is being changed, the servers trust the former one too. */
+function trustOf({ folder }: Model, caFile: string): string {
+  const trusted = tlsFilesIn(folder, SERVER_PAIR).caFile;
+  const hasCa =
+    existsSync(trusted) && readFileSync(trusted, 'utf8').includes(readFileSync(caFile, 'utf8'));
+  return hasCa ? trusted : caFile;
+}
+
+/** Servers in a folder of `up` share a machine, so each needs paths and ports of its own. */
+function runningIn(folder: string, config: ConfigInput, secret: string): ConfigInput {
+  const { drill: _, controlPort: __, tls, audit, ...shared } = config;
+  return {
+    ...shared,
+    dataDir: join(folder, 'data'),
+    ...(tls && { tls: { ...tls, ...tlsFilesIn(folder, SERVER_PAIR) } }),
+    ...(audit && {
+      audit: { ...audit, ...(audit.secretFile && { secretFile: join(folder, secret) }) },
+    }),
+  };
+}
+
+/** After a promotion client.json still names the lost servers. */
+function nameServers(root: string, { servers }: ConfigInput): void {
+  if (!existsSync(join(root, CLIENT_FILE))) return;
+  const client = readJsonFile(join(root, CLIENT_FILE)) as object;
+  writeWhole(root, CLIENT_FILE, { ...client, servers: servers.map(({ address }) => address) });
+}
+
+function joinerConfig({ config: model, lastId }: Model, flags: JoinFlags): ConfigInput {
+  const place = parsePlace(flags.join, '--join');
+  const { city, zone, address, peerAddress, metricsListen } = place;
+  const id = flags.id === undefined ? lastId + 1 : parseWhole('--id', flags.id, SERVER_ID_MAX, 1);
+  if (id <= lastId)
+    throw new MisuseError(`--id: ids are never used again, so take one above ${lastId}`);
+  const zones = model.zones!;
+  const known = zones.find(({ name }) => name === zone);
+  if (known === undefined && city === undefined)
+    throw new MisuseError(`--join: zone ${zone} is new, so name its city, as in CITY/${zone}=HOST`);
+  if (known !== undefined && city !== undefined && city !== known.city)
+    throw new MisuseError(`--join: zone ${zone} is in ${known.city}, not in ${city}`);
+  const leaderWeight = zones.find((one) => one.city === city)?.leaderWeight ?? 0;
+  const certName = model.tls && { certName: certNameOf(id) };
+  const config = {
+    ...model,
+    server: id,
+    join: true,
+    metricsListen,
+    ...listenOf('consoleListen', model, flags.console && place.consoleListen, address),
+    ...listenOf('httpListen', model, flags.http && place.httpListen, address),
+    access: accessOf(model, flags),
+    zones: known === undefined ? [...zones, { name: zone, city: city!, leaderWeight }] : zones,
+    servers: [...model.servers, { id, zone, address, peerAddress, ...certName }],
+  };
+  try {
+    checkConfig(config, '--join makes no server of this cluster');
+  } catch (cause) {
+    throw new MisuseError((cause as Error).message, { cause });
+  }
+  return config;
+}
+
+/** Without its flag, the new server has this port if the model has it. */
+function listenOf(
+  field: 'consoleListen' | 'httpListen',
+  { [field]: former, server, servers }: ConfigInput,
+  asked: string | undefined,
+  address: string,
+): Pick<ConfigInput, typeof field> {
+  if (asked !== undefined) return { [field]: asked };
+  if (former === undefined) return {};
+  const formerAddress = servers.find(({ id }) => id === server)!.address;
+  return { [field]: movedConsole(former, formerAddress, address) };
+}
+
+/** Any flag of tokens replaces all settings of the first identity provider. */
+function accessOf(
+  { access = {}, tls }: ConfigInput,
+  flags: JoinFlags,
+): NonNullable<ConfigInput['access']> {
+  const given = tokenSettingsOf(flags, tls === undefined ? CONFIG_DIR : dirname(tls.certFile));
+  if (Object.keys(given).length === 0) return access;
+  const { administrators = [], otherIssuers } = access;
+  return { administrators, ...given, ...(otherIssuers && { otherIssuers }) };
+}
