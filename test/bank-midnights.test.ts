@@ -22,9 +22,9 @@ import {
 } from '../bank/index.ts';
 import { endOfDate } from '../bank/institution/calendar.ts';
 import { chain, id, pending, post } from '../client/index.ts';
-import { businessDays } from '../cmd/ledger/by-day.ts';
 import { SubBatchKind } from '../ledger/layout.ts';
 import { Machine } from '../ledger/machine/machine.ts';
+import { businessDays } from '../tools/statements/periods.ts';
 import { refusal, startBanks, TERMS } from './bank-setup.ts';
 
 // The server runs in this process, so it books by the clock that these tests put forward.

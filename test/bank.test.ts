@@ -18,7 +18,7 @@ import {
   workDays,
 } from '../bank/index.ts';
 import { id } from '../client/index.ts';
-import { businessDays } from '../cmd/ledger/by-day.ts';
+import { businessDays } from '../tools/statements/periods.ts';
 import { chargesOf, FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();

@@ -17,9 +17,9 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseLedger } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
+import type { TimeFlags } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { type AccountArg, parseAccount } from '../ledger/account-arg.ts';
-import type { TimeFlags } from '../ledger/filter.ts';
 
 interface Flags {
   readonly output?: string;

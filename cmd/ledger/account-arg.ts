@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { type NamedAccount, resolveNames } from '../../bank/names/claims.ts';
 import { parseName, plainName } from '../../bank/names/name.ts';
-import { type CallOptions, ClientError, type EvenkeelClient } from '../../client/index.ts';
+import type { CallOptions, EvenkeelClient } from '../../client/index.ts';
+import { ifReadable } from '../../tools/statements/readable.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId, parseLedger } from '../../tools/terminal/parse.ts';
-import { readableIn } from './readable.ts';
 
 // Whatever reads as an id is one, so a claim never changes where a script's money goes. Digits that are
 // also another account's name are refused, and `id:` or `name:` in front says which is meant.
@@ -18,11 +18,6 @@ export type AccountArg = { readonly field: string } & (
 export interface NameFlags {
   readonly ledger?: string;
 }
-
-/** A command that was given ids goes on without the names after this time. */
-const NAMES_WAIT_MS = 2_000;
-/** These clients have waited in vain, and their commands do not wait again. */
-const WITHOUT_NAMES = new WeakSet<EvenkeelClient>();
 
 export function withNameLedger(command: Command): Command {
   return command.option(
@@ -77,28 +72,6 @@ export async function accountIdOf(
   // A claim in another ledger must not stop the commands of this one.
   console.error(`warning: ${text(found[0]!)}; ${hint}`);
   return id;
-}
-
-/**
- * Reads names for a command that must work without them. Gives null if the caller may not read, or, with
- * a warning, if the servers don't answer soon.
- */
-export async function ifReadable<T>(
-  client: EvenkeelClient,
-  ledger: number | undefined,
-  what: string,
-  read: (timeoutMs: number) => Promise<T>,
-): Promise<T | null> {
-  if (WITHOUT_NAMES.has(client) || (await readableIn(client, ledger)) === 'none') return null;
-  try {
-    return await read(NAMES_WAIT_MS);
-  } catch (error) {
-    if (!(error instanceof ClientError)) throw error;
-    if (!WITHOUT_NAMES.has(client))
-      console.error(`warning: not all units answer, so it is not known ${what}`);
-    WITHOUT_NAMES.add(client);
-    return null;
-  }
 }
 
 function theOnly(

@@ -4,6 +4,7 @@ import { claimName } from '../../bank/names/claim.ts';
 import { allNames, type ClaimedName, namesOf } from '../../bank/names/claims.ts';
 import { parseName } from '../../bank/names/name.ts';
 import type { Account, EvenkeelClient } from '../../client/index.ts';
+import { ifReadable } from '../../tools/statements/readable.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
 import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
@@ -12,7 +13,6 @@ import { asList } from '../options/list.ts';
 import {
   type AccountArg,
   accountIdOf,
-  ifReadable,
   type NameFlags,
   parseAccount,
   withNameLedger,

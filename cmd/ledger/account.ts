@@ -7,6 +7,7 @@ import {
   type Ledger,
   spreadAccountId,
 } from '../../client/index.ts';
+import { lookUpTogether } from '../../tools/statements/consistent-accounts.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
@@ -15,7 +16,6 @@ import { type ConnectionFlags, withClient, withConnection } from '../cluster/con
 import { asList } from '../options/list.ts';
 import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
 import { ERASED_NAME, namesByAccount, register as registerNames } from './account-names.ts';
-import { lookUpTogether } from './accounts-together.ts';
 import { blockedText, isBlocked } from './block-text.ts';
 import { noAccount } from './refusal.ts';
 import { type UserDataFlags, userDataLines, userDataOf, withUserData } from './user-data.ts';

@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
 import { ClientError, type EvenkeelClient } from '../../client/index.ts';
+import { balancesOn } from '../../tools/statements/periods.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
-import { balancesOn } from './by-day.ts';
 import { noAccount } from './refusal.ts';
 
 interface Flags extends ConnectionFlags, NameFlags {

@@ -1,13 +1,8 @@
 import type { Command } from 'commander';
 import type { AccountQuery, Ledger } from '../../client/index.ts';
 import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
-import { parseTimestamp } from '../../tools/terminal/time.ts';
+import { type TimeFlags, timesOf } from '../../tools/terminal/time.ts';
 import { type UserDataFlags, userDataOf, withUserData } from './user-data.ts';
-
-export interface TimeFlags {
-  readonly from?: string;
-  readonly to?: string;
-}
 
 export interface FilterFlags extends TimeFlags, UserDataFlags {
   readonly ledger?: string;
@@ -33,13 +28,6 @@ export function withFilter(command: Command): Command {
     .option('--code <code>', 'only with this code')
     .option('--reversed', 'newest first')
     .option('--limit <n>', 'how many at most', '100');
-}
-
-export function timesOf({ from, to }: TimeFlags): Pick<AccountQuery, 'from' | 'to'> {
-  return {
-    ...(from === undefined ? {} : { from: parseTimestamp('--from', from) }),
-    ...(to === undefined ? {} : { to: parseTimestamp('--to', to, 'end') }),
-  };
 }
 
 export function filterOf(

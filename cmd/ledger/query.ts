@@ -8,6 +8,8 @@ import type {
   TransferQuery,
 } from '../../client/index.ts';
 import { ArchivedError } from '../../client/index.ts';
+import { together } from '../../tools/statements/consistent-accounts.ts';
+import { withNotes } from '../../tools/statements/noted-rows.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
@@ -17,9 +19,7 @@ import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 import { noteOf } from '../options/note.ts';
-import { together } from './accounts-together.ts';
 import { beyond, type FilterFlags, filterOf, upTo, withFilter } from './filter.ts';
-import { withNotes } from './noted-rows.ts';
 import { archivedNote } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 

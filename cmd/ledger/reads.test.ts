@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { AccountTransfer, LedgerEvent, Transfer } from '../../client/index.ts';
+import { seenBy } from '../../tools/statements/statement.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { type FilterFlags, filterOf } from './filter.ts';
 import { transferFilterOf } from './query.ts';
 import { lines } from './statement.ts';
-import { kindText, seenBy } from './transfer-text.ts';
+import { kindText } from './transfer-text.ts';
 import { afterOf, textOf } from './watch.ts';
 
 const LEDGERS = [{ number: 978, currency: 'EUR', scale: 2 }];

@@ -10,29 +10,36 @@ import {
   type Ledger,
   limitAccountId,
 } from '../../client/index.ts';
-import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import { noteLine } from '../../tools/terminal/note.ts';
-import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
-import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
-import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
-import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { asList } from '../options/list.ts';
-import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
-import { periodOfTimes } from './by-day.ts';
-import { datesOf, otherOf, printStatement, type Statement } from './customer-statement.ts';
-import { beyond, parseLimit, timesOf, withTimes } from './filter.ts';
-import { withNotes } from './noted-rows.ts';
-import { archivedNote, noAccount } from './refusal.ts';
-import { printCamt053 } from './statement-camt.ts';
-import { withoutLimit } from './statement-limit.ts';
 import {
   calendarOf,
   type NamedPeriod,
   type PeriodFlags,
   parseMonth,
   periodOf,
-} from './statement-period.ts';
-import { kindText, seenBy } from './transfer-text.ts';
+} from '../../tools/statements/calendar.ts';
+import { printCamt053 } from '../../tools/statements/camt053.ts';
+import { withNotes } from '../../tools/statements/noted-rows.ts';
+import { withoutLimit } from '../../tools/statements/overdraft-limit.ts';
+import { periodOfTimes } from '../../tools/statements/periods.ts';
+import {
+  datesOf,
+  otherOf,
+  printStatement,
+  type Statement,
+  seenBy,
+} from '../../tools/statements/statement.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { noteLine } from '../../tools/terminal/note.ts';
+import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
+import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
+import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
+import { timesOf } from '../../tools/terminal/time.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
+import { asList } from '../options/list.ts';
+import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
+import { beyond, parseLimit, withTimes } from './filter.ts';
+import { archivedNote, noAccount } from './refusal.ts';
+import { kindText } from './transfer-text.ts';
 
 interface Flags extends ConnectionFlags, NameFlags, PeriodFlags {
   readonly limit?: string;

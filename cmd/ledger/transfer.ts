@@ -12,6 +12,7 @@ import {
   type TransferResult,
   voidOf,
 } from '../../client/index.ts';
+import { readableIn } from '../../tools/statements/readable.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import {
   formatId,
@@ -25,7 +26,6 @@ import { type ConnectionFlags, withClient, withConnection } from '../cluster/con
 import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
 import { type AccountArg, accountIdOf, parseAccount } from './account-arg.ts';
 import { type FoundPending, pendingFinder } from './pending.ts';
-import { readableIn } from './readable.ts';
 import { refusalOf } from './refusal.ts';
 import { type KindFlags, kindOf, type TransferKind } from './transfer-kind.ts';
 import { showTransfer } from './transfer-show.ts';

@@ -9,11 +9,11 @@ import {
   type Ledger,
   type TrialBalance,
 } from '../../client/index.ts';
+import { chartsOf } from '../../tools/statements/charts.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, table, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { chartsOf } from './charts.ts';
 
 const EPOCH_MAX = 2 ** 32 - 1;
 

@@ -86,3 +86,15 @@ const UNIT_BY_DIGITS: Readonly<Record<number, string>> = {
   13: 'milliseconds',
   16: 'microseconds',
 };
+
+export interface TimeFlags {
+  readonly from?: string;
+  readonly to?: string;
+}
+
+export function timesOf({ from, to }: TimeFlags): { from?: bigint; to?: bigint } {
+  return {
+    ...(from === undefined ? {} : { from: parseTimestamp('--from', from) }),
+    ...(to === undefined ? {} : { to: parseTimestamp('--to', to, 'end') }),
+  };
+}

@@ -1,17 +1,8 @@
-import { type Day, Institution, parseDay } from '../../../bank/index.ts';
-import { lastMomentOf } from '../../../bank/institution/calendar.ts';
-import type { EvenkeelClient } from '../../../client/index.ts';
-import type {
-  BundlePoint,
-  BundleRequest,
-  BundleScope,
-} from '../../../ledger/audit/bundle/request.ts';
+import type { BundleScope } from '../../../ledger/audit/bundle/request.ts';
+import { type Ends, endsOf, institutionOf } from '../../../tools/statements/bundle-period.ts';
+import { isDate } from '../../../tools/statements/calendar.ts';
+import type { TimeFlags } from '../../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';
-import type { TimeFlags } from '../../ledger/filter.ts';
-import { readableIn } from '../../ledger/readable.ts';
-import { isDate } from '../../ledger/statement-period.ts';
-
-type Ends = Partial<Pick<BundleRequest, 'from' | 'to'>>;
 
 /** Gives those ends of a period that are dates, if the scope has an institution's business days. */
 export async function businessPeriod(
@@ -26,38 +17,4 @@ export async function businessPeriod(
       if (institution !== null) ends = await endsOf(institution, from, to);
     });
   return ends;
-}
-
-async function endsOf(institution: Institution, from: string, to: string): Promise<Ends> {
-  const today = await institution.today();
-  const endOf = async (day: Day): Promise<BundlePoint> => {
-    const midnight = lastMomentOf(institution, day);
-    if (day >= today && midnight !== null) return { timeNs: midnight };
-    // A day that was closed before its midnight ends with the seal of that close.
-    const { cuts, epoch } = await institution.diary.closed(day);
-    const isAtMidnight = cuts.some(({ timestamp }) => timestamp === midnight);
-    return isAtMidnight ? { timeNs: midnight! } : { epoch };
-  };
-  const startOf = (day: Day) => (day > institution.firstDay ? endOf(day - 1) : { epoch: 0 });
-  return {
-    ...(isDate(from) && { from: await startOf(parseDay('--from', from)) }),
-    ...(isDate(to) && { to: await endOf(parseDay('--to', to)) }),
-  };
-}
-
-async function institutionOf(
-  client: EvenkeelClient,
-  scope: BundleScope,
-): Promise<Institution | null> {
-  let number = 'ledger' in scope ? scope.ledger : undefined;
-  if ('account' in scope && (await readableIn(client, undefined)) !== 'none')
-    number = (await client.lookupAccounts([scope.account]))[0]?.ledger;
-  if (number === undefined || (await readableIn(client, number)) !== 'all') {
-    console.error(
-      'warning: dates are in UTC; business days need the role reader for the whole ledger',
-    );
-    return null;
-  }
-  const ledger = (await client.ledgers()).find((one) => one.number === number)!;
-  return Institution.find(client, ledger, (await client.topology()).units);
 }

@@ -7,11 +7,11 @@ import { BankError, type Day, formatDay, Institution, parseDay } from '../../ban
 import { businessDay, MS_NS } from '../../bank/institution/calendar.ts';
 import { utcDayOf } from '../../bank/statements/line.ts';
 import type { Account, EvenkeelClient, Ledger } from '../../client/index.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
-import { timeText } from '../../tools/terminal/show.ts';
-import { ifReadable } from './account-arg.ts';
-import { businessDays, type Period, periodOfTimes } from './by-day.ts';
-import { type TimeFlags, timesOf } from './filter.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { timeText } from '../terminal/show.ts';
+import { type TimeFlags, timesOf } from '../terminal/time.ts';
+import { businessDays, type Period, periodOfTimes } from './periods.ts';
+import { ifReadable } from './readable.ts';
 
 export interface PeriodFlags extends TimeFlags {
   readonly day?: string;

@@ -11,15 +11,15 @@ import {
   currencyOf,
   type EvenkeelClient,
   type Ledger,
+  TransferFlag,
 } from '../../client/index.ts';
-import { printLine, printTable } from '../../tools/terminal/output.ts';
-import { formatId } from '../../tools/terminal/parse.ts';
-import { amountText, pendingTexts } from '../../tools/terminal/show.ts';
-import { cellText } from '../../tools/terminal/text.ts';
-import { ifReadable } from './account-arg.ts';
+import { printLine, printTable } from '../terminal/output.ts';
+import { formatId } from '../terminal/parse.ts';
+import { amountText, pendingTexts } from '../terminal/show.ts';
+import { cellText } from '../terminal/text.ts';
+import type { Calendar, NamedPeriod } from './calendar.ts';
 import { inChunks } from './noted-rows.ts';
-import type { Calendar, NamedPeriod } from './statement-period.ts';
-import { seenBy } from './transfer-text.ts';
+import { ifReadable } from './readable.ts';
 
 export interface Statement {
   readonly account: Account;
@@ -169,4 +169,21 @@ function textsOf(row: AccountTransfer, isCredit: boolean, names: Directory): str
       .filter(Boolean)
       .join(': '),
   ];
+}
+
+/** Gives the transfer from the account's side, where credits are positive and debits negative. */
+export function seenBy(accountId: bigint, transfer: AccountTransfer) {
+  const isDebit = transfer.debitAccountId === accountId;
+  const signed = isDebit ? -transfer.amount : transfer.amount;
+  const unposted = TransferFlag.pending | TransferFlag.voidPendingTransfer;
+  const { balances } = transfer;
+  return {
+    isDebit,
+    /** The amount that the transfer added to credits - debits posted. */
+    change: (transfer.flags & unposted) === 0 ? signed : 0n,
+    /** The credits - debits posted after the transfer. */
+    balance: balances === undefined ? 0n : balances.creditsPosted - balances.debitsPosted,
+    /** The credits - debits pending after the transfer. */
+    pending: balances === undefined ? 0n : balances.creditsPending - balances.debitsPending,
+  };
 }

@@ -1,7 +1,7 @@
 import type { Account, AccountTransfer, Balances, EvenkeelClient } from '../../client/index.ts';
-import type { Period } from './by-day.ts';
-import { balanceOf, type Statement } from './customer-statement.ts';
 import { inChunks } from './noted-rows.ts';
+import type { Period } from './periods.ts';
+import { balanceOf, type Statement } from './statement.ts';
 
 /**
  * Takes an overdraft limit out of a statement's balances, where it stands as a credit from `lender`.

@@ -2,6 +2,10 @@ import { ClientError, type EvenkeelClient, type Identity } from '../../client/in
 
 /** A command asks once who it is, however many accounts and ledgers it reads. */
 const IDENTITIES = new WeakMap<EvenkeelClient, Promise<Identity>>();
+/** A command that was given ids goes on without the names after this time. */
+const NAMES_WAIT_MS = 2_000;
+/** These clients have waited in vain, and their commands do not wait again. */
+const WITHOUT_NAMES = new WeakSet<EvenkeelClient>();
 
 /**
  * Tells which accounts of a ledger, or of any, the caller may read. Finding out by trying would put a refusal
@@ -23,5 +27,27 @@ export async function readableIn(
     // Servers of 0.1.0 know no rights.
     if (error instanceof ClientError && error.code === 'unimplemented') return 'all';
     throw error;
+  }
+}
+
+/**
+ * Reads names for a command that must work without them. Gives null if the caller may not read, or, with
+ * a warning, if the servers don't answer soon.
+ */
+export async function ifReadable<T>(
+  client: EvenkeelClient,
+  ledger: number | undefined,
+  what: string,
+  read: (timeoutMs: number) => Promise<T>,
+): Promise<T | null> {
+  if (WITHOUT_NAMES.has(client) || (await readableIn(client, ledger)) === 'none') return null;
+  try {
+    return await read(NAMES_WAIT_MS);
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error;
+    if (!WITHOUT_NAMES.has(client))
+      console.error(`warning: not all units answer, so it is not known ${what}`);
+    WITHOUT_NAMES.add(client);
+    return null;
   }
 }

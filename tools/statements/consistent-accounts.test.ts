@@ -6,7 +6,7 @@ import {
   type ReadOptions,
   spreadAccountId,
 } from '../../client/index.ts';
-import { lookUpTogether, together } from './accounts-together.ts';
+import { lookUpTogether, together } from './consistent-accounts.ts';
 
 /** The code of each account tells how it was read. */
 const [QUERIED, PLAIN, CONSISTENT] = [1, 2, 3];

@@ -11,12 +11,11 @@ import {
   SCALE_MAX,
   STATEMENT_END,
   StatementWriter,
-} from '../../tools/audit-reports/formats/camt053-xml.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
-import { printText } from '../../tools/terminal/output.ts';
-import { AccountNames, balanceOf, datesOf, otherOf, type Statement } from './customer-statement.ts';
-import { isDate } from './statement-period.ts';
-import { seenBy } from './transfer-text.ts';
+} from '../audit-reports/formats/camt053-xml.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { printText } from '../terminal/output.ts';
+import { isDate } from './calendar.ts';
+import { AccountNames, balanceOf, datesOf, otherOf, type Statement, seenBy } from './statement.ts';
 
 /** The format has its sums before its entries, so these are kept in memory. */
 const ENTRIES_MAX = 100_000;

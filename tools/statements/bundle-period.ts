@@ -1,0 +1,44 @@
+import { type Day, Institution, parseDay } from '../../bank/index.ts';
+import { lastMomentOf } from '../../bank/institution/calendar.ts';
+import type { EvenkeelClient } from '../../client/index.ts';
+import type { BundlePoint, BundleRequest, BundleScope } from '../../ledger/audit/bundle/request.ts';
+import { isDate } from './calendar.ts';
+import { readableIn } from './readable.ts';
+
+export type Ends = Partial<Pick<BundleRequest, 'from' | 'to'>>;
+
+/** Gives those ends of a period that are dates as the ends of the institution's business days. */
+export async function endsOf(institution: Institution, from: string, to: string): Promise<Ends> {
+  const today = await institution.today();
+  const endOf = async (day: Day): Promise<BundlePoint> => {
+    const midnight = lastMomentOf(institution, day);
+    if (day >= today && midnight !== null) return { timeNs: midnight };
+    // A day that was closed before its midnight ends with the seal of that close.
+    const { cuts, epoch } = await institution.diary.closed(day);
+    const isAtMidnight = cuts.some(({ timestamp }) => timestamp === midnight);
+    return isAtMidnight ? { timeNs: midnight! } : { epoch };
+  };
+  const startOf = (day: Day) => (day > institution.firstDay ? endOf(day - 1) : { epoch: 0 });
+  return {
+    ...(isDate(from) && { from: await startOf(parseDay('--from', from)) }),
+    ...(isDate(to) && { to: await endOf(parseDay('--to', to)) }),
+  };
+}
+
+/** Gives null if the scope is not that of one institution, or if the caller may not read all of it. */
+export async function institutionOf(
+  client: EvenkeelClient,
+  scope: BundleScope,
+): Promise<Institution | null> {
+  let number = 'ledger' in scope ? scope.ledger : undefined;
+  if ('account' in scope && (await readableIn(client, undefined)) !== 'none')
+    number = (await client.lookupAccounts([scope.account]))[0]?.ledger;
+  if (number === undefined || (await readableIn(client, number)) !== 'all') {
+    console.error(
+      'warning: dates are in UTC; business days need the role reader for the whole ledger',
+    );
+    return null;
+  }
+  const ledger = (await client.ledgers()).find((one) => one.number === number)!;
+  return Institution.find(client, ledger, (await client.topology()).units);
+}
