@@ -18,6 +18,7 @@ interface Flags {
 
 const STEPS = {
   structure: 'structure of the file',
+  conversion: 'temporary conversion of older books',
   accounts: 'accounts',
   rows: 'transfer rows',
   balances: 'balances',

@@ -10,7 +10,7 @@ import {
   WORD_BYTES,
 } from '../../ledger/layout.ts';
 import { CheckedFile } from '../../server/node/books/file/checked-file.ts';
-import { readAccounts, readSealed } from '../../server/node/books/read/image-reader.ts';
+import { readAccounts, readSmallTable } from '../../server/node/books/read/image-reader.ts';
 import { rowChunks } from '../../server/node/books/verify/chunk.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
@@ -73,12 +73,12 @@ function readCopy(files: readonly string[]): CopyOfBooks {
   let balanced = true;
   let ownDebits = 0n;
   for (const file of files) {
-    // The readers hide where a replica has begun a block, or has let a change wait.
+    // The readers hide where a replica has begun a block.
     const opened = new CheckedFile(file, { numbers: false });
     const books = opened.database;
     for (const row of accountsOf(opened)) digest.update(row);
-    digest.update(readSealed(opened, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS));
-    digest.update(readSealed(opened, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS));
+    digest.update(readSmallTable(opened, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS));
+    digest.update(readSmallTable(opened, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS));
     for (const sql of TABLES) {
       for (const row of books.prepare(sql).raw().safeIntegers().iterate() as Iterable<unknown[]>) {
         for (const value of row)

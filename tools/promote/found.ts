@@ -30,9 +30,10 @@ import { beginLog } from '../../server/core/registry/begin-log.ts';
 import { decodeRegistryEntry } from '../../server/core/registry/entry.ts';
 import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
 import { openToWrite } from '../../server/node/books/file/connection.ts';
-import { nextGeneration } from '../../server/node/books/file/generation.ts';
+import { nextGeneration, removeGeneration } from '../../server/node/books/file/generation.ts';
 import { takeInWal } from '../../server/node/books/file/leftover-wal.ts';
 import { readMeta, writeMeta } from '../../server/node/books/file/schema.ts';
+import { convertInPlace } from '../../server/node/books/upgrade/in-place.ts';
 import { BooksWriter } from '../../server/node/books/write/writer.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
 import { changeCluster, type DataFolder, LOCK_FILE } from '../../server/node/files/data-folder.ts';
@@ -211,6 +212,7 @@ function keepRecords({ configFile, config, plan }: Founding, former: string, log
 function handOverBooks({ folder, plan, onStep }: Founding, unit: number, fold?: Fold): void {
   const file = booksFileOf(folder.path, unit);
   takeInWal(file);
+  for (const _ of convertInPlace(file));
   if (fold !== undefined) {
     const writer = new BooksWriter(file, unit);
     try {
@@ -230,7 +232,7 @@ function handOverBooks({ folder, plan, onStep }: Founding, unit: number, fold?: 
     database.close();
   }
   // A snapshot that was being fetched is of the former cluster.
-  for (const end of ['', '-journal']) rmSync(`${nextGeneration(file)}${end}`, { force: true });
+  removeGeneration(nextGeneration(file));
   syncPath(join(folder.path, 'books'));
 }
 

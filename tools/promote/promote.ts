@@ -9,6 +9,8 @@ import { EvenkeelError } from '../../server/core/error.ts';
 import { LOG_FORMAT_VERSION, type LogIdentity } from '../../server/core/log/log.ts';
 import { successorFold } from '../../server/core/promotion/successor.ts';
 import { REGISTRY_UNIT } from '../../server/core/topology.ts';
+import { openUntouched } from '../../server/node/books/file/untouched.ts';
+import { assertRoom, planConversion } from '../../server/node/books/upgrade/plan.ts';
 import { loadConfig, type ServerConfig } from '../../server/node/config/config.ts';
 import {
   checkIdentity,
@@ -28,7 +30,7 @@ import { asRefusal, examine } from './examine.ts';
 import { begin, FormerFile, finish } from './found.ts';
 import { makePlan, type Plan, readPlan } from './plan.ts';
 import { confirmationOf, type Findings, type Report, readReport } from './report.ts';
-import { identityIn, StoppedFolder, serverRunning } from './stopped-folder.ts';
+import { booksFileOf, identityIn, StoppedFolder, serverRunning } from './stopped-folder.ts';
 
 export interface PromoteOptions {
   readonly configFile: string;
@@ -112,6 +114,7 @@ async function promoteAnew(
     const says = examined.findings.arbiter?.says ?? 'ignored';
     if (confirm.code === undefined ? says !== 'both' : confirm.code !== confirmation)
       throw confirmationDiffers(configFile);
+    assertRoomToConvert(path, examined.findings);
     const plan = makePlan(examined, confirm.reason);
     const folds = examined.survivor.units.map((unit) => successorFold(config.server, unit));
     stopped.unlock();
@@ -167,6 +170,12 @@ function assertPromotable(path: string, config: ServerConfig, identity: LogIdent
     const text = `data_folder_foreign: ${join(path, 'log')} is a mount point, and can't be set aside; copy its files into a plain directory of that name`;
     throw new EvenkeelError('data_folder_foreign', text);
   }
+}
+
+/** The books of an earlier release are converted on the way. */
+function assertRoomToConvert(path: string, { units }: Findings): void {
+  const files = units.map(({ unit }) => booksFileOf(path, unit));
+  assertRoom(planConversion(files, openUntouched), 'free some space, and run this again');
 }
 
 function identityFor({ clusterId, server, zone }: ServerConfig): LogIdentity {

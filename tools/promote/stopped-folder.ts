@@ -6,15 +6,12 @@ import { type Disk, DiskError } from '../../server/core/disk.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { Log, type LogIdentity } from '../../server/core/log/log.ts';
 import { booksFile, isLocked } from '../../server/node/books/file/connection.ts';
-import {
-  assertIdentity,
-  hasSchema,
-  type Meta,
-  readMeta,
-} from '../../server/node/books/file/schema.ts';
+import { assertIdentity, hasSchema, type Meta } from '../../server/node/books/file/schema.ts';
 import { openUntouched } from '../../server/node/books/file/untouched.ts';
 import { BooksReader } from '../../server/node/books/read/reader.ts';
 import { SqliteBooks } from '../../server/node/books/storage/sqlite-books.ts';
+import { converting } from '../../server/node/books/upgrade/convert.ts';
+import { readAnyMeta } from '../../server/node/books/upgrade/old-schema.ts';
 import { identityOf, LOCK_FILE } from '../../server/node/files/data-folder.ts';
 import { isDraft, OpenFile } from '../../server/node/files/open-file.ts';
 
@@ -63,17 +60,22 @@ export class StoppedFolder {
     if (meta === null) return null;
     const [file, { clusterId }] = [booksFileOf(this.path, unit), this.identity];
     assertIdentity(meta, file, unit, clusterId);
-    const books = new SqliteBooks(unit, clusterId, new BooksReader(file, openUntouched), {
-      roomForRows: (words) => new Uint32Array(words),
-      commit: refuseWrite,
-      sync: refuseWrite,
-      install: refuseWrite,
-      scrub: refuseWrite,
-      archive: refuseWrite,
-      isLocked: () => false,
-      close: () => {},
-      closed: Promise.resolve(),
-    });
+    const books = new SqliteBooks(
+      unit,
+      clusterId,
+      new BooksReader(file, converting(openUntouched)),
+      {
+        roomForRows: (words) => new Uint32Array(words),
+        commit: refuseWrite,
+        sync: refuseWrite,
+        install: refuseWrite,
+        scrub: refuseWrite,
+        archive: refuseWrite,
+        isLocked: () => false,
+        close: () => {},
+        closed: Promise.resolve(),
+      },
+    );
     this.#books.set(unit, books);
     return books;
   }
@@ -109,7 +111,7 @@ export function metaOf(folder: string, unit: number): Meta | null {
   if (!existsSync(file)) return null;
   const database = openUntouched(file);
   try {
-    return hasSchema(database) ? readMeta(database) : null;
+    return hasSchema(database) ? readAnyMeta(database) : null;
   } finally {
     database.close();
   }

@@ -29,6 +29,7 @@ import { waitForLocks } from '../books/file/wait-for-locks.ts';
 import { Archiver } from '../books/storage/archiver.ts';
 import { openFeed } from '../books/storage/commit-feed.ts';
 import { StorageThread } from '../books/storage/storage-thread.ts';
+import { convertAtStart } from '../books/upgrade/at-start.ts';
 import { linkProblems } from '../config/checks.ts';
 import { type ServerConfig, warningsOf } from '../config/config.ts';
 import { coreOptions, memoryOf } from '../config/core-options.ts';
@@ -159,6 +160,7 @@ export class ServerProcess {
     let starting: ServerProcess;
     try {
       const takenIn = await waitForLocks(booksFiles(folder.path, config.units), log);
+      await convertAtStart([...takenIn], config, log);
       starting = new ServerProcess(
         config,
         { tls, issuers },

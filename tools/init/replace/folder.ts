@@ -5,7 +5,8 @@ import { EvenkeelError } from '../../../server/core/error.ts';
 import type { LogIdentity } from '../../../server/core/log/log.ts';
 import { recover } from '../../../server/core/log/recovery.ts';
 import { openToRead } from '../../../server/node/books/file/connection.ts';
-import { hasSchema, readMeta } from '../../../server/node/books/file/schema.ts';
+import { hasSchema } from '../../../server/node/books/file/schema.ts';
+import { readAnyMeta } from '../../../server/node/books/upgrade/old-schema.ts';
 import {
   FORMER_PREFIX,
   IDENTITY_FILE,
@@ -97,7 +98,7 @@ function booksHaveEntries(folder: string): boolean {
     .some((name) => {
       const database = openToRead(join(folder, name));
       try {
-        return hasSchema(database) && readMeta(database).index > 0;
+        return hasSchema(database) && readAnyMeta(database).index > 0;
       } finally {
         database.close();
       }

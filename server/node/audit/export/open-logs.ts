@@ -7,9 +7,10 @@ import { slotOf } from '../../../../ledger/slot.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { slotOwners } from '../../../core/topology.ts';
 import { u64At } from '../../../core/words.ts';
-import { booksFile } from '../../books/file/connection.ts';
+import { booksFile, openToRead } from '../../books/file/connection.ts';
 import { AuditReader } from '../../books/read/audit-reader.ts';
 import { BooksReader } from '../../books/read/reader.ts';
+import { converting } from '../../books/upgrade/convert.ts';
 import { attachBooks, type LoggedUnit } from '../log/entries.ts';
 import { AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
 import { AuditKeys, bundleName, originOf } from '../signing/keys.ts';
@@ -51,7 +52,7 @@ export function openLogs(places: readonly LogsPlace[], connect?: Connect): OpenL
       units.push(
         furthest(
           places,
-          (place) => openUnit(place, unit, connect),
+          (place) => openUnit(place, unit, connect, converting(connect ?? openToRead)),
           ({ store }) => store,
         ),
       );
@@ -106,14 +107,19 @@ export function openEpochs(place: LogsPlace, connect?: Connect): Closing<Omit<Cl
 }
 
 /** Opens a server's replica of a unit to be read, whether the server runs or not. */
-export function openUnit(place: LogsPlace, unit: number, connect?: Connect): Closing<LoggedUnit> {
+export function openUnit(
+  place: LogsPlace,
+  unit: number,
+  connect?: Connect,
+  connectBooks: Connect | undefined = connect,
+): Closing<LoggedUnit> {
   const keys = AuditKeys.read(place.secretFile);
   const saltKey = keys.saltKey(originOf(place.clusterId, unit));
   const store = openStore(place, keys, unit, connect);
   const file = booksFile(join(place.dataDir, 'books'), unit);
   let source: AuditReader;
   try {
-    source = new AuditReader(file, connect);
+    source = new AuditReader(file, connectBooks);
   } catch (error) {
     store.close();
     throw error;
@@ -121,7 +127,7 @@ export function openUnit(place: LogsPlace, unit: number, connect?: Connect): Clo
   attachBooks({ store, source, saltKey });
   // Only some exports look anything up.
   let reader: BooksReader | undefined;
-  const books = () => (reader ??= new BooksReader(file, connect));
+  const books = () => (reader ??= new BooksReader(file, connectBooks));
   return {
     unit,
     store,

@@ -8,7 +8,7 @@ import { TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { MadeUpUnit, slotsOf } from '../testing/made-up-logs.ts';
 import { Follower } from './follower.ts';
 import { PACED_ACCOUNTS_MIN, PACED_MS_MAX } from './seal-pace.ts';
-import { AuditStore, removeStore } from './store.ts';
+import { AuditStore, removeStore, StoreVersion } from './store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-follower-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -21,7 +21,6 @@ class Bank {
   storeFile = join(folder, `${++files}.sqlite`);
   readonly told: string[] = [];
   released = 0;
-  format = 11;
   nowMs = 1_000_000;
   isCrowded = false;
   /** Reading the books fails with this error. */
@@ -59,7 +58,6 @@ class Bank {
         },
         transfers: () => this.#transfers,
         transfersAfter: (row) => (row === 0n ? this.#transfers : 0),
-        format: () => this.format,
         base: () => this.base(),
         close: () => {},
       }),
@@ -102,21 +100,10 @@ describe('a follower', () => {
     expect(bank.follower.progress).toMatchObject({ behind: 0, wasLevel: true, error: '' });
   });
 
-  it('keeps a store that every release opens which opens the books', () => {
+  it('keeps its store in the newest version', () => {
     const bank = new Bank();
-    const versionAfterFollowing = () => {
-      bank.follower.news();
-      bank.follow();
-      const file = new Sqlite(bank.storeFile, { readonly: true });
-      onTestFinished(() => void file.close());
-      return file.pragma('user_version', { simple: true });
-    };
-    expect(versionAfterFollowing()).toBe(1);
-    const versions = [12, 13, 14, 15, 16].map((format) => {
-      bank.format = format;
-      return versionAfterFollowing();
-    });
-    expect(versions).toEqual([2, 2, 3, 3, 4]);
+    bank.follow();
+    expect(bank.follower.open!.store.version).toBe(StoreVersion.thinned);
   });
 
   it('says once that it stands still, and tries again, also when the clock was set back', () => {
@@ -183,7 +170,7 @@ describe('a store without most of its leaves', () => {
   const STEPS: readonly ((bank: Bank) => unknown)[] = [
     (bank) => bank.book(300),
     checkpoint,
-    (bank) => (bank.format = bank.format === 13 ? 14 : bank.format),
+    () => {},
     (bank) => bank.book(600),
     checkpoint,
     (bank) => bank.book(400),
@@ -194,10 +181,15 @@ describe('a store without most of its leaves', () => {
     checkpoint,
   ];
   /** The server is killed after step `killedAt`: it goes on from the files as they are. */
-  function afterSteps(format: number, killedAt = -1): Bank {
+  function afterSteps(upgradedAt: number, killedAt = -1): Bank {
     const bank = new Bank();
-    bank.format = format;
+    const upgrade = Reflect.get(AuditStore.prototype, 'upgrade');
+    const upgrading = vi.spyOn(AuditStore.prototype, 'upgrade');
     for (const [i, step] of STEPS.entries()) {
+      // An earlier release has written the store so far.
+      upgrading.mockImplementation(function (this: AuditStore, version) {
+        upgrade.call(this, i < upgradedAt ? StoreVersion.regions : version);
+      });
       step(bank);
       bank.follower.news();
       bank.follow();
@@ -209,23 +201,24 @@ describe('a store without most of its leaves', () => {
       bank.follower = bank.start();
       bank.follow();
     }
+    upgrading.mockRestore();
     return bank;
   }
-  const whole = afterSteps(12);
+  const whole = afterSteps(STEPS.length);
 
   it('adds leaves only where a seal or its first checkpoint ends', () => {
     expect(tilesOfLeaves(whole)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
-    expect(tilesOfLeaves(afterSteps(13))).toEqual([0, 1, 5, 7]);
+    expect(tilesOfLeaves(afterSteps(2))).toEqual([0, 1, 5, 7]);
   });
 
   it.each([...STEPS.keys()])('has all roots after an upgrade and a crash at step %i', (step) => {
-    const bank = afterSteps(13, step);
+    const bank = afterSteps(2, step);
     expect(rootsOf(bank)).toEqual(rootsOf(whole));
     expect(bank.told).toEqual([]);
   });
 
   it('needs no books for the roots of seals and of what is yet to be signed, but for others', () => {
-    const bank = afterSteps(14);
+    const bank = afterSteps(0);
     const { store, log } = bank.follower.open!;
     bank.book(1_000);
     bank.follower.news();
@@ -241,7 +234,6 @@ describe('a store without most of its leaves', () => {
 
 it('thinning goes on after a kill at any step, and leaves two rows of states for an old day', () => {
   const bank = new Bank();
-  bank.format = 16;
   for (let epoch = 2; epoch <= 9; epoch += 1) {
     bank.book(1);
     bank.unit.seal(epoch);
@@ -277,7 +269,6 @@ describe('books with a base', () => {
   };
   /** Each window has a new account, some tiles of transfers, and two seals. */
   function addWindow(bank: Bank, window: number): void {
-    bank.format = 16;
     bank.unit.account(BigInt(10 + window));
     for (const epoch of [2 * window, 2 * window + 1]) {
       bank.book(300);
@@ -361,7 +352,6 @@ describe('a large seal on a crowded machine', () => {
     // The made-up records have their times in the first millisecond.
     bank.nowMs = 0;
     bank.isCrowded = isCrowded;
-    bank.format = 14;
     for (let i = 0; i < PACED_ACCOUNTS_MIN; i += 1) bank.unit.account(BigInt(3 + i), 1, i % 7);
     bank.unit.seal(2);
     bank.book(200);

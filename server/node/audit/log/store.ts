@@ -11,7 +11,7 @@ import { invariant } from '../../../../ledger/invariant.ts';
 import { EvenkeelError } from '../../../core/error.ts';
 import { takeInWal } from '../../books/file/leftover-wal.ts';
 import { type Pages, pagesOf } from '../../books/file/pages.ts';
-import { wordsOf } from '../../books/file/sealed.ts';
+import { wordsOf } from '../../books/file/with-crc.ts';
 import { archived, type Base } from './base.ts';
 import { EpochEntries } from './epochs-entries.ts';
 import { REGION_ACCOUNTS, STATES_TABLE, StateStore } from './state-store.ts';

@@ -1,5 +1,5 @@
-import { rmSync } from 'node:fs';
 import type { BooksBuild, BooksChunk, BooksState } from '../../../core/books/copy.ts';
+import { removeGeneration } from '../file/generation.ts';
 import type { CopyTask, FromCopy } from './messages.ts';
 import { CopyThread, errorOf } from './thread.ts';
 
@@ -66,7 +66,7 @@ export class SqliteBuild implements BooksBuild {
     if (this.#isOver) return;
     this.pause();
     const { file } = this.#plan.task;
-    this.closed = this.closed.then(() => dropFile(file));
+    this.closed = this.closed.then(() => removeGeneration(file));
   }
 
   get #open(): CopyThread {
@@ -81,8 +81,4 @@ function tellHas(
 ): void {
   if (answer.error === null) done(null, answer.has ?? null);
   else done(errorOf(answer.error), null);
-}
-
-function dropFile(file: string): void {
-  for (const suffix of ['', '-journal', '-wal', '-shm']) rmSync(file + suffix, { force: true });
 }

@@ -7,9 +7,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
 import type { BooksState } from '../../../core/books/copy.ts';
 import { booksFile } from '../file/connection.ts';
-import { copyBooks } from '../storage/copy-books.ts';
 import type { SqliteBooks } from '../storage/sqlite-books.ts';
 import { StorageThread } from '../storage/storage-thread.ts';
+import { copyBooks } from '../testing/copy-books.ts';
 import { CLUSTER, PART_ROWS, UNIT } from '../testing/copying-child.ts';
 import { verifyBooks } from '../verify/verify.ts';
 

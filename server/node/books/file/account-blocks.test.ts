@@ -4,7 +4,7 @@ import {
   BALANCE_ROW_WORDS,
   BalanceRowWord,
 } from '../../../../ledger/balance-row.ts';
-import { ACCOUNT_ROW_WORDS, RuleVersion } from '../../../../ledger/layout.ts';
+import { ACCOUNT_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { emptyFold } from '../../../core/books/books.fixture.ts';
 import { Noise } from '../../../core/books/random.fixture.ts';
 import { accountsIn, MadeBooks, rowsIn, UNIT } from '../testing/made-books.ts';
@@ -13,7 +13,6 @@ import { BalanceBlocks } from '../write/balance-blocks.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { openToWrite } from './connection.ts';
 
-const RULES = RuleVersion.appendOnlyBooks;
 const VIEW = 'SELECT * FROM account ORDER BY handle';
 
 function spanOf({ file }: MadeBooks): { first: number; entries: number; blocks: number } {
@@ -47,25 +46,25 @@ function applyAll(balances: Uint32Array, accounts: Uint32Array): void {
 const same = (a: Uint32Array, b: Uint32Array): boolean =>
   Buffer.from(a.buffer).equals(Buffer.from(b.buffer));
 
-test('balances of every width and the flag closed read as in older books, in the view too', () => {
-  const [books, older] = [RULES, RULES - 1].map((rules) => new MadeBooks(300, rules));
-  const expected = books!.maker.accountRows();
+test('balances of every width and the flag closed read as they were written, in the view too', () => {
+  const [books, plain] = [new MadeBooks(300), new MadeBooks(0)];
+  const expected = books.maker.accountRows();
   const noise = new Noise(8);
   for (const [i, wordsMax] of [4, 0, 1, 2, 3].entries()) {
     const handles = [...Array(300).keys()].filter(() => noise.below(5) >= i);
     const balances = anyBalances(noise, handles, wordsMax);
     applyAll(balances, expected);
-    for (const { writer, ruleVersion } of [books!, older!]) {
-      writer.commit({ ...emptyFold(UNIT, i + 1, i + 2), ruleVersion, balances });
-    }
-    expect(same(accountsIn(books!.file), expected)).toBe(true);
+    books.writer.commit({ ...emptyFold(UNIT, i + 1, i + 2), balances });
+    expect(same(accountsIn(books.file), expected)).toBe(true);
   }
-  expect(rowsIn(books!.file, VIEW).join('\n')).toBe(rowsIn(older!.file, VIEW).join('\n'));
+  // These books have the same balances in account_row.
+  plain.writer.commit({ ...emptyFold(UNIT, 1, 2), accounts: expected });
+  expect(rowsIn(books.file, VIEW).join('\n')).toBe(rowsIn(plain.file, VIEW).join('\n'));
 });
 
 test('old blocks go, and accounts that have not changed since keep their balances', () => {
   const accounts = 1_500;
-  const books = new MadeBooks(accounts, RULES);
+  const books = new MadeBooks(accounts);
   const expected = books.maker.accountRows();
   const noise = new Noise(3);
   for (let i = 0; i < 90; i += 1) {
@@ -85,7 +84,7 @@ test('old blocks go, and accounts that have not changed since keep their balance
 });
 
 test('after a start no block goes until all are counted, which takes several commits', () => {
-  const books = new MadeBooks(1_000, RULES);
+  const books = new MadeBooks(1_000);
   const expected = books.maker.accountRows();
   const noise = new Noise(4);
   const database = openToWrite(books.file);
@@ -106,7 +105,7 @@ test('after a start no block goes until all are counted, which takes several com
 });
 
 test('a table of several stretches is read whole, and a gap at their border shows', () => {
-  const books = new MadeBooks(1_000, RULES);
+  const books = new MadeBooks(1_000);
   const expected = books.maker.accountRows();
   const database = openToWrite(books.file);
   // The table is as long as one of many more accounts, and only its oldest entries name most.
@@ -124,14 +123,14 @@ test('a table of several stretches is read whole, and a gap at their border show
 });
 
 test('small commits fill up the newest block', () => {
-  const books = new MadeBooks(200, RULES);
+  const books = new MadeBooks(200);
   for (let i = 0; i < 60; i += 1) books.book(1);
   expect(spanOf(books)).toEqual({ first: 0, entries: 120, blocks: 2 });
   books.expectSound();
 });
 
-test('a commit that fails changes nothing, also the one that brings the tables', () => {
-  const books = new MadeBooks(300, RULES - 1);
+test('a commit that fails changes nothing', () => {
+  const books = new MadeBooks(300);
   for (let i = 0; i < 8; i += 1) {
     const fold = books.maker.next({ transfers: 100 });
     const failing = { ...structuredClone(fold), closed: Uint32Array.of(99, 0, 1, 0) };
@@ -143,7 +142,7 @@ test('a commit that fails changes nothing, also the one that brings the tables',
 });
 
 test('a copy that begins from own books is not hidden by their blocks, and takes commits', async () => {
-  const [source, own] = [new MadeBooks(100, RULES), new MadeBooks(100, RULES)];
+  const [source, own] = [new MadeBooks(100), new MadeBooks(100)];
   for (const books of [source, own]) books.book(60);
   source.book(60);
   const file = await source.copyOver(own.file);
@@ -178,7 +177,7 @@ describe('damage is named, and the books are not loaded', () => {
     ['a block beyond the span', `UPDATE account_span SET next = ${LAST}`, 'not in account_span'],
     ['a lost span', 'DELETE FROM account_span', 'exactly one row'],
   ])('%s', (_, sql, text) => {
-    const books = new MadeBooks(300, RULES);
+    const books = new MadeBooks(300);
     for (let i = 0; i < 2; i += 1) books.book(200);
     const damaged = books.damagedBy(sql);
     expect(() => accountsIn(damaged)).toThrow(text);
@@ -189,7 +188,7 @@ describe('damage is named, and the books are not loaded', () => {
   });
 
   test('a lost account that has an entry', () => {
-    const books = new MadeBooks(5, RULES);
+    const books = new MadeBooks(5);
     books.book(50);
     const damaged = books.damagedBy('DELETE FROM account_row WHERE rowid = 5');
     expect(() => accountsIn(damaged)).toThrow('names row 5, which account_row lacks');

@@ -2,7 +2,7 @@ import type { Database } from 'better-sqlite3';
 import { type AccountBlock, checkBlock } from './account-block.ts';
 import { BooksDamage } from './checked-file.ts';
 
-// From format 14 on a commit appends the balances that it changes to the table account_block, where
+// A commit appends the balances that it changes to the table account_block, where
 // they lie together. An account stands as its newest entry says, and as account_row says only if it
 // has none. The one row of account_span tells which entries the table must have.
 

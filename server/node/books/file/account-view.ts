@@ -6,8 +6,8 @@ import { numbersBelow, ONCE } from './whole-rows.ts';
 // These queries give the view `account` each account's newest row. Like the views, the text must
 // never change. Beside max(), SQLite takes other columns from the row that has the maximum.
 
-/** This query gives `rowid` and `row` in books of the formats 12 and 13. */
-export const WITH_CHANGES = `(
+/** account_change is empty (unused-tables.ts), but the text of the view is part of the format. */
+const WITH_CHANGES = `(
       SELECT account_row.rowid AS rowid, coalesce(newest.row, account_row.row) AS row
       FROM account_row LEFT JOIN
         (SELECT account, row, max(place) FROM account_change GROUP BY account) AS newest
@@ -53,7 +53,7 @@ const BALANCES = EACH_COLUMN.map(
 const FLAGS = `substr(b, 1 + ((instr(b, substr(row, ${FLAGS_BYTE + 1}, 1)) - 1) & ~${AccountFlag.closed})
         + ${AccountFlag.closed} * (substr(entry, ${CLOSED_BYTE + 1}, 1) >= x'80'), 1)`;
 
-/** This query gives `rowid` and `row` from format 14 on. The row is current up to its timestamp. */
+/** This query gives `rowid` and `row`. The row is current up to its timestamp. */
 export const WITH_BLOCKS = `(
     SELECT older.rowid AS rowid, CASE WHEN entry IS NULL THEN row
       ELSE CAST(substr(row, 1, ${AccountWord.debitsPending * WORD_BYTES}) || ${BALANCES}

@@ -1,8 +1,10 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
+import { EvenkeelError } from '../../../core/error.ts';
 import { syncPath } from '../../files/sync-path.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
+import { hasUnusedRows } from './unused-tables.ts';
 
 /** File systems and disks write a page of this size whole, and one random id dirties one page. */
 export const PAGE_BYTES = 8_192;
@@ -17,6 +19,8 @@ const READER_CACHE_KIB = 8 * 1_024;
 /** A WAL that grew under a long read is cut back to this size. */
 const WAL_BYTES_KEPT = 16 * 1_024 * 1_024;
 
+const REASON_CHARS_MAX = 200;
+
 export function booksFile(folder: string, unit: number): string {
   return join(folder, `unit-${unit}.sqlite`);
 }
@@ -30,10 +34,24 @@ export function prepareFile(file: string, unit: number, clusterId: string): void
   try {
     if (!hasSchema(database)) createSchema(database, unit, clusterId);
     assertIdentity(readMeta(database), file, unit, clusterId);
+    if (hasUnusedRows(database)) {
+      const text = `${file} has yet to be converted; start the server again`;
+      throw new EvenkeelError('books_foreign', text);
+    }
   } finally {
     database.close();
   }
   syncPath(dirname(file));
+}
+
+/** Gives an error of SQLite or of the system a code, and the name of the file. */
+export function openingError(file: string, error: unknown): unknown {
+  const { code, message } = error as { code?: unknown; message: string };
+  if (message.startsWith(file)) return error;
+  const isRot = code === 'SQLITE_NOTADB' || String(code).startsWith('SQLITE_CORRUPT');
+  // SQLite may quote a whole damaged statement in its message.
+  const text = `${file} can't be opened: ${message.slice(0, REASON_CHARS_MAX)}`;
+  return new EvenkeelError(isRot ? 'books_rotten' : 'disk_failed', text, { cause: error });
 }
 
 /**

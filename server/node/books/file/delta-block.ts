@@ -1,12 +1,12 @@
 /**
  * A delta block holds rows of one width that differ little from each other. The first row is whole.
  * Each further row has, for every 32 words, a mask of those that differ from the row before, and then
- * these words. The block ends with the CRC-32 of all before it, so a block of one row is a sealed row.
+ * these words. The block ends with the CRC-32 of all before it, as a row of `appendCrc` does.
  */
 import { crc32 } from 'node:zlib';
 import { WORD_BYTES } from '../../../../ledger/layout.ts';
 import { copyWords, WordBuffer } from '../../../../ledger/words.ts';
-import { wordsOf } from './sealed.ts';
+import { wordsOf } from './with-crc.ts';
 
 const MASK_BITS = 32;
 let room = new Uint32Array(0);

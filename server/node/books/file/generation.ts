@@ -41,6 +41,11 @@ export function switchGeneration(file: string, generation: string): void {
   syncPath(dirname(file));
 }
 
+/** Removes a generation that is not in force, with whatever SQLite keeps beside it. */
+export function removeGeneration(generation: string): void {
+  for (const end of ['', '-journal', '-wal', '-shm']) rmSync(generation + end, { force: true });
+}
+
 /** Removes all generations but the one in force and the next one, whose copy may continue. */
 export function dropOtherGenerations(file: string): void {
   const current = isLink(file) ? readlinkSync(file) : basename(file);

@@ -27,31 +27,29 @@ export const IS_ASKED_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.er
  * - note_part and note_reference: the index of references (notes/references.ts).
  * - note_erasure: at most one row, with `Books.erasedIndex`.
  * - event_erasure: the events of the erasures that users have asked for.
- *
- * A copy of books may get notes before it knows its format, so the tables may exist.
  */
 export const NOTE_TABLES = `
-  CREATE TABLE IF NOT EXISTS note_row (
+  CREATE TABLE note_row (
     sequence INTEGER PRIMARY KEY,
     timestamp INTEGER NOT NULL,
     row BLOB NOT NULL
   ) STRICT;
-  CREATE INDEX IF NOT EXISTS note_time ON note_row (timestamp);
-  CREATE TABLE IF NOT EXISTS note_part (
+  CREATE INDEX note_time ON note_row (timestamp);
+  CREATE TABLE note_part (
     number INTEGER PRIMARY KEY,
     first_timestamp INTEGER NOT NULL,
     last_timestamp INTEGER NOT NULL,
     fences BLOB NOT NULL
   ) STRICT;
-  CREATE TABLE IF NOT EXISTS note_reference (
+  CREATE TABLE note_reference (
     place INTEGER PRIMARY KEY,
     entries BLOB NOT NULL
   ) STRICT;
-  CREATE TABLE IF NOT EXISTS note_erasure (
+  CREATE TABLE note_erasure (
     id INTEGER PRIMARY KEY CHECK (id = 1),
     log_index INTEGER NOT NULL
   ) STRICT;
-  CREATE INDEX IF NOT EXISTS event_erasure ON event (sequence) WHERE ${IS_ASKED_ERASURE};
+  CREATE INDEX event_erasure ON event (sequence) WHERE ${IS_ASKED_ERASURE};
 `;
 
 /** SQL counts bytes from 1. */

@@ -1,6 +1,6 @@
 import { NoteForm, NoteWord } from '../../../../ledger/note.ts';
 import { CONTENT_BYTE } from './note-tables.ts';
-import { bigEndianHex, integer, ofWholeRow } from './views.ts';
+import { bigEndianHex, integer } from './views.ts';
 import { ONCE, WITH_BYTES } from './whole-rows.ts';
 
 // The content of a note is a protobuf message, whose fields are in order and shorter than 2^14
@@ -30,7 +30,7 @@ const METADATA = `(WITH RECURSIVE pairs(more) AS (SELECT rest WHERE ${hasField('
 
 /** A text that a note lacks is NULL, and `metadata` is a JSON object. */
 export function noteView(): string {
-  const word = (at: number): string => integer(ofWholeRow, at, 4);
+  const word = (at: number): string => integer(at, 4);
   let rows = `SELECT sequence, timestamp, row, b,
       substr(row, ${CONTENT_BYTE}, ${word(NoteWord.contentBytes)}) AS rest
     FROM note_row CROSS JOIN bytes ${ONCE}`;
@@ -43,7 +43,7 @@ export function noteView(): string {
   }
   return `CREATE VIEW note AS
     ${WITH_BYTES}
-    SELECT ${bigEndianHex(ofWholeRow, NoteWord.id)} AS id, timestamp, ${TEXTS.join(', ')},
+    SELECT ${bigEndianHex(NoteWord.id)} AS id, timestamp, ${TEXTS.join(', ')},
       ${METADATA} AS metadata,
       iif(day = 0, NULL, printf('%04d-%02d-%02d', day / 10000, day / 100 % 100, day % 100)) AS value_day,
       ${word(NoteWord.form)} = ${NoteForm.erased} AS erased, sequence

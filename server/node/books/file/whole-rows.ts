@@ -1,6 +1,6 @@
 import { TRANSFER_ROW_WORDS, TransferRowWord, WORD_BYTES } from '../../../../ledger/layout.ts';
 import { BLOCK_ROWS_MAX, HEADER_WORDS, WIDTH_BYTE } from './row-block.ts';
-import { GAP_WORD, ROW_COUNT, SHORT_ROW_BYTES, WHOLE_ROW_BYTES } from './stored-row.ts';
+import { ROW_COUNT, WHOLE_ROW_BYTES } from './stored-row.ts';
 
 // These queries give the views each transfer's row whole, in whichever form it is stored. They work
 // in two steps. The first gives for each row its `words`, and the `places` that they have there. The
@@ -17,7 +17,8 @@ const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte)).to
 export const WITH_BYTES = `WITH bytes(b) AS (SELECT x'${ALL_BYTES}')`;
 
 const HEADER_BYTES = HEADER_WORDS * WORD_BYTES;
-const GAP_BYTE = GAP_WORD * WORD_BYTES;
+/** No books have rows without these bytes, but the views provide for them. */
+const [GAP_BYTE, SHORT_ROW_BYTES] = [56, 96];
 const IS_BLOCK = `length(row) > ${WHOLE_ROW_BYTES}`;
 /** A block of one row has the width 0, for which `unicode` gives NULL. */
 const WIDTH_BYTES = `(ifnull(unicode(substr(row, ${WIDTH_BYTE + 1}, 1)), 0) * ${WORD_BYTES})`;

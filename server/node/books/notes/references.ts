@@ -16,7 +16,7 @@ import { BooksDamage } from '../file/checked-file.ts';
 import { u64Of } from '../file/columns.ts';
 import { crc32OfBytes } from '../file/crc32.ts';
 import { prepared } from '../file/prepared.ts';
-import { sealRows, unsealRow } from '../file/sealed.ts';
+import { appendCrc, stripCrc } from '../file/with-crc.ts';
 import { readNotes } from './rows.ts';
 
 export const PART_SEQUENCES = 1 << 13;
@@ -81,12 +81,12 @@ export function removeEntries(database: Database, number: number, sequences: num
 export function candidatesIn(
   database: Database,
   number: number,
-  sealedFences: Uint8Array,
+  storedFences: Uint8Array,
   reference: Uint8Array,
 ): number[] {
   const lowest = hashOf(reference);
   const highest = lowest + PLACE_BITS;
-  const fences = unseal(database, 'note_part', sealedFences);
+  const fences = checkedWords(database, 'note_part', storedFences);
   const from = fences.findLastIndex((fence) => fence < lowest);
   const to = fences.findLastIndex((fence) => fence <= highest);
   if (to < 0) return [];
@@ -112,25 +112,25 @@ export function readEntries(
   if (to !== null && pieces.length !== to - from + 1) {
     throw new BooksDamage(database.name, 'note_reference', `a piece of part ${number} is lost`);
   }
-  return concat(pieces.map((piece) => unseal(database, 'note_reference', piece)));
+  return concat(pieces.map((piece) => checkedWords(database, 'note_reference', piece)));
 }
 
 /** Gives the value of note_part.fences: the first entry of each piece, and their CRC-32. */
 export function fencesOf(entries: Uint32Array): Uint32Array {
   const length = Math.ceil(entries.length / PIECE_ENTRIES);
   const fences = Uint32Array.from({ length }, (_, piece) => entries[piece * PIECE_ENTRIES]!);
-  return sealRows(fences, length);
+  return appendCrc(fences, length);
 }
 
 function putPieces(database: Database, number: number, entries: Uint32Array, sql: string): void {
   for (let piece = 0; piece * PIECE_ENTRIES < entries.length; piece += 1) {
     const words = entries.subarray(piece * PIECE_ENTRIES, (piece + 1) * PIECE_ENTRIES);
-    prepared(database, sql).run(sealRows(words, words.length), number * PART_PIECES + piece);
+    prepared(database, sql).run(appendCrc(words, words.length), number * PART_PIECES + piece);
   }
 }
 
-function unseal(database: Database, table: string, blob: Uint8Array): Uint32Array {
-  const words = unsealRow(blob, Math.floor(blob.byteLength / WORD_BYTES) - 1);
+function checkedWords(database: Database, table: string, blob: Uint8Array): Uint32Array {
+  const words = stripCrc(blob, Math.floor(blob.byteLength / WORD_BYTES) - 1);
   if (words === null) throw new BooksDamage(database.name, table, 'a row fails its CRC-32');
   return words;
 }

@@ -5,7 +5,7 @@ import { BooksDamage } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { storedWords } from '../file/note-tables.ts';
 import { prepared } from '../file/prepared.ts';
-import { wordsOf } from '../file/sealed.ts';
+import { wordsOf } from '../file/with-crc.ts';
 
 /** SQL joins many rows to one value, which takes a quarter of the time of a value a row. */
 const joined = (rows: string): string =>

@@ -13,10 +13,11 @@ import {
   sealRows,
 } from '../../../core/books/books.fixture.ts';
 import { u64At } from '../../../core/words.ts';
-import { addNumbers, booksFile, openToWrite, prepareFile } from '../file/connection.ts';
-import { FIRST_FORMAT_VERSION } from '../file/schema.ts';
-import { shortenRows } from '../testing/short-rows.ts';
-import { BulkTransfers } from '../write/bulk-transfers.ts';
+import { booksFile, openToWrite, prepareFile } from '../file/connection.ts';
+import { IDS } from '../runs/entries.ts';
+import { keyOf } from '../runs/reader.ts';
+import { RunWriter } from '../runs/writer.ts';
+import { insertSingleRow } from '../testing/old-books.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { BooksReader } from './reader.ts';
 import { walkTransfers } from './walk.ts';
@@ -91,20 +92,15 @@ describe('a flipped bit is found when it is read, and named', () => {
     expect(() => reading((reader) => reader.transferAt(timestamp))).toThrow(message);
   });
 
-  test.each([
-    [152, [0, 17, 55, 56, 111, 112, 147, 151]],
-    [96, [0, 55, 56, 91, 92, 95]],
-  ])('in a transfer that is stored by itself, in %i bytes', (length, bytes) => {
+  test('in a transfer that is stored by itself', () => {
     const row = maker.next({ transfers: 1 }).transfers;
     const timestamp = u64At(row, TransferRowWord.rowTimestamp);
     const database = openToWrite(file);
-    addNumbers(database);
-    new BulkTransfers(database).insert(row, FIRST_FORMAT_VERSION);
-    if (length === 96) shortenRows(database);
+    insertSingleRow(database, row);
     database.close();
-    const stored = `SELECT row FROM transfer_row WHERE length(row) = ${length}`;
+    const stored = 'SELECT row FROM transfer_row WHERE length(row) = 152';
     const read = () => reading((reader) => reader.transferAt(timestamp));
-    for (const byte of bytes) {
+    for (const byte of [0, 17, 55, 56, 111, 112, 147, 151]) {
       expect(read()).toEqual(row);
       rot(stored, byte);
       expect(read).toThrow(`${file}: table transfer_row: row ${timestamp} fails its CRC-32`);
@@ -157,21 +153,24 @@ describe('damage that SQL could do is found too', () => {
   test.each([
     ['DELETE FROM transfer_row', 'is missing'],
     ['DELETE FROM run_block', 'is missing'],
-    ['UPDATE transfer_id SET timestamp = timestamp + 10000', 'is missing'],
-    [
-      'UPDATE transfer_id SET timestamp = (SELECT max(timestamp) FROM transfer_row)',
-      'has another id',
-    ],
   ])('%s, by a look-up', (sql, message) => {
     const ids = Uint32Array.of(...rows.subarray(0, 4), ...rows.subarray(40, 44));
-    // Earlier formats have ids in this table.
-    const id = Buffer.from(ids.buffer.slice(0, 16)).reverse().toString('hex');
-    change(
-      `INSERT INTO transfer_id VALUES (x'${id}', ${u64At(rows, TransferRowWord.rowTimestamp)}, 0)`,
-    );
     expect(reading((reader) => reader.lookUp(ids))).not.toContain(null);
     change(sql);
     expect(() => reading((reader) => reader.lookUp(ids))).toThrow(message);
+  });
+
+  test.each([
+    [0n, 'has another id'],
+    [10_000n, 'is missing'],
+  ])('an id that leads to %i after the row of another one', (later, message) => {
+    const timestamp = u64At(rows, TransferRowWord.rowTimestamp) + later;
+    const database = openToWrite(file);
+    const runs = new RunWriter(database);
+    runs.add(IDS, keyOf([9, 9, 9, 9], timestamp));
+    runs.save(300);
+    database.close();
+    expect(() => reading((reader) => reader.lookUp(Uint32Array.of(9, 9, 9, 9)))).toThrow(message);
   });
 
   test('a page that SQLite itself calls malformed is named with its file', () => {

@@ -19,7 +19,7 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
 import { readMeta } from '../file/schema.ts';
-import { wordsOf } from '../file/sealed.ts';
+import { wordsOf } from '../file/with-crc.ts';
 import { IdReader } from './id-reader.ts';
 import { NewestBalances, PIECE_ROWS } from './newest-balances.ts';
 import type { RowReader } from './row-reader.ts';
@@ -55,9 +55,9 @@ export function readImage(file: CheckedFile, rows: RowReader, indexNow: () => nu
       horizon: rows.archive.horizon,
       membership: membership && new Uint8Array(membership),
       slots: slots ? new Uint16Array(new Uint8Array(slots).buffer) : null,
-      opened: readSealed(file, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS),
-      decisions: readSealed(file, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS),
-      channels: readSealed(file, 'channel', 'other_unit', CHANNEL_ROW_WORDS),
+      opened: readSmallTable(file, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS),
+      decisions: readSmallTable(file, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS),
+      channels: readSmallTable(file, 'channel', 'other_unit', CHANNEL_ROW_WORDS),
       seals: readSeals(file),
       maxTransferId: new IdReader(file).greatest(),
       lastRowTimestamp: readLastRowTimestamp(file),
@@ -122,7 +122,7 @@ function checkAccounts(file: CheckedFile, rows: Uint32Array, firstHandle: number
 }
 
 /** Gives all rows of a small table in the order of its key. */
-export function readSealed(
+export function readSmallTable(
   file: CheckedFile,
   table: string,
   key: string,
@@ -143,7 +143,7 @@ export function readSealed(
  * of seals.
  */
 export function readSeals(file: CheckedFile): Uint32Array {
-  const rows = readSealed(file, 'seal', 'epoch, part', SEAL_ROW_WORDS);
+  const rows = readSmallTable(file, 'seal', 'epoch, part', SEAL_ROW_WORDS);
   const newest = rows.at(SealRowWord.epoch - SEAL_ROW_WORDS) ?? 0;
   const { epoch } = readMeta(file.database);
   if (newest === epoch) return rows;

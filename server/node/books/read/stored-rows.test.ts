@@ -9,8 +9,7 @@ import { addSums, transfersSum } from '../../../core/books/sum.ts';
 import { u64At } from '../../../core/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, openToWrite, prepareFile } from '../file/connection.ts';
-import { FIRST_FORMAT_VERSION, FORMAT_VERSION } from '../file/schema.ts';
-import { shortenRows } from '../testing/short-rows.ts';
+import { insertSingleRow } from '../testing/old-books.ts';
 import { BulkTransfers } from '../write/bulk-transfers.ts';
 import { StoredRows, TIMESTAMP_MAX } from './stored-rows.ts';
 
@@ -33,7 +32,7 @@ const timeOf = (row: Uint32Array) => u64At(row, TransferRowWord.rowTimestamp);
 
 /** In a commit these words vary, from the row with the number `from` on. */
 const commit = fc.record({
-  form: fc.constantFrom('whole', 'short', 'block', 'block'),
+  form: fc.constantFrom('whole', 'block', 'block'),
   count: fc.constantFrom<number>(1, 2, 25, 119, 120, 121, 300),
   step: fc.constantFrom(1n, 3n, 2n ** 32n),
   words: fc.subarray(Array.from({ length: TransferRowWord.crc }, (_, word) => word)),
@@ -53,9 +52,8 @@ function book(commits: readonly Commit[]): Uint32Array[] {
       return row;
     });
     const all = joinRows(rows);
-    const sum = writer.insert(all, form === 'block' ? FORMAT_VERSION : FIRST_FORMAT_VERSION);
-    expect(sum).toBe(addSums(0, transfersSum(all)));
-    if (form === 'short') shortenRows(database);
+    if (form === 'whole') for (const row of rows) insertSingleRow(database, row);
+    else expect(writer.insert(all)).toBe(addSums(0, transfersSum(all)));
     return rows;
   });
 }
@@ -110,7 +108,5 @@ test('rows that would lie within a block of the books are refused', () => {
     TransferRowWord.rowTimestamp,
     first![TransferRowWord.rowTimestamp]! + 1,
   );
-  expect(() => writer.insert(between, FORMAT_VERSION)).toThrow(
-    'does not follow those in the books',
-  );
+  expect(() => writer.insert(between)).toThrow('does not follow those in the books');
 });

@@ -14,8 +14,8 @@ export interface Run {
   first: number[];
   last: number[];
   /** These are the high words of the least and the greatest timestamp. */
-  readonly since: number;
-  readonly until: number;
+  since: number;
+  until: number;
   /** While these are being merged into the run, they have its entries after `last`. */
   inputs: Run[];
   /** The run leaves out what is archived behind the base with this epoch. */

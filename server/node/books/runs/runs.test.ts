@@ -1,8 +1,7 @@
 import Sqlite from 'better-sqlite3';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { RuleVersion } from '../../../../ledger/layout.ts';
-import { createSchema, readMeta, upgradeFormat, writeMeta } from '../file/schema.ts';
+import { createSchema, readMeta, writeMeta } from '../file/schema.ts';
 import { BLOCK_ENTRIES } from './block.ts';
 import { compare, IDS, type Index, keyAfter, USER_DATA } from './entries.ts';
 import { type Run, readList } from './list.ts';
@@ -26,7 +25,6 @@ function indexOf(index: Index, valueAt: (n: number) => number[]) {
   onTestFinished(() => void database.close());
   createSchema(database, 1, 'c');
   const meta = readMeta(database);
-  const formatVersion = upgradeFormat(database, meta.formatVersion, RuleVersion.last);
   const reader = new RunReader(database);
   const all: number[][] = [];
   const add = database.transaction((count: number) => {
@@ -38,7 +36,7 @@ function indexOf(index: Index, valueAt: (n: number) => number[]) {
     writer.add(index, Uint32Array.from(entries.flat()));
     all.push(...entries);
     writer.save(all.length);
-    writeMeta(database, { ...meta, formatVersion, index: all.length, transferCount: all.length });
+    writeMeta(database, { ...meta, index: all.length, transferCount: all.length });
   });
   const runs = () => readList(database).runs[index.name]!;
   const isMerging = () => runs().some((run) => run.inputs.length > 0);

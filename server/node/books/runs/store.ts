@@ -1,7 +1,7 @@
 import type { Database, Statement } from 'better-sqlite3';
 import { BooksDamage } from '../file/checked-file.ts';
 import { prepared } from '../file/prepared.ts';
-import { wordsOf } from '../file/sealed.ts';
+import { wordsOf } from '../file/with-crc.ts';
 import { Block, fitsCrc } from './block.ts';
 import { compare, type Index, type Key, keyAfter } from './entries.ts';
 import type { Run, Span } from './list.ts';

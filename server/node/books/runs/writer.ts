@@ -1,5 +1,6 @@
 import type { Database, Statement } from 'better-sqlite3';
 import type { Horizon } from '../../../../ledger/horizon.ts';
+import { invariant } from '../../../../ledger/invariant.ts';
 import { pick } from '../../../core/books/row.ts';
 import { chunks, slice } from '../file/columns.ts';
 import { prepared } from '../file/prepared.ts';
@@ -29,6 +30,7 @@ export const MERGE_PACE = 2;
 export const SLICE_BLOCKS_MIN = 2 * SEGMENT_BLOCKS;
 /** New entries are compared with so many blocks of each run. Merges compare all others. */
 const CHECKED_BLOCKS = 8;
+const WORD_MAX = 0xffff_ffff;
 
 /**
  * Adds entries to the indexes as sorted runs, and merges runs in slices. Its whole state is in the
@@ -60,22 +62,33 @@ export class RunWriter {
   /** The entries must be newer than all with the same value in the index. They are used up. */
   add(index: Index, entries: Uint32Array): void {
     if (entries.length === 0) return;
-    let [since, until] = [entries[index.valueWords]!, 0];
-    for (let at = index.valueWords; at < entries.length; at += index.entryWords) {
-      if (entries[at]! < since) since = entries[at]!;
-      if (entries[at]! > until) until = entries[at]!;
-    }
-    const runs = this.#list.runs[index.name] ?? [];
-    this.#list.runs[index.name] = runs;
-    const added = this.#newRun(since, until, []);
+    invariant(entries.length % index.entryWords === 0, 'the last entry is not whole');
+    const runs = this.#runsOf(index);
+    const added = this.#newRun(WORD_MAX, 0, []);
+    widenTimes(index, added, entries);
     const sorted = sortEntries(index, entries);
     // An entry of user data can come twice only with its row, whose timestamp is checked.
     if (index === IDS || index === HISTORY) this.assertNew(index, sorted);
     this.#extend(index, added, this.#writeBlocks(index, sorted));
+    invariant(added.count * index.entryWords === entries.length, 'a new run lacks entries');
     runs.push(added);
     this.#beginMerges(runs);
     const blocks = Math.max(SLICE_BLOCKS_MIN, (MERGE_PACE * added.count) / BLOCK_ENTRIES);
     for (const run of runs) if (run.inputs.length > 1) this.#merge(index, run, blocks);
+  }
+
+  /**
+   * Gives a function that appends sorted entries to one new run. They must be older than all that
+   * the index has with the same value.
+   */
+  beginOldest(index: Index): (sorted: Uint32Array) => void {
+    const run = this.#newRun(WORD_MAX, 0, []);
+    return (sorted) => {
+      if (sorted.length === 0) return;
+      if (run.count === 0) this.#runsOf(index).unshift(run);
+      widenTimes(index, run, sorted);
+      this.#extend(index, run, this.#writeBlocks(index, sorted));
+    };
   }
 
   /**
@@ -109,11 +122,12 @@ export class RunWriter {
     const entries = pick(all, index.entryWords, (at) => stays(all, at));
     let fences = ending.map(({ fence }) => fence);
     if (entries.length < all.length) {
-      for (const { place } of fences) this.#dropBlock.run(place);
+      for (const { place } of fences) this.#drop(place);
       fences = this.#writeBlocks(index, entries);
     }
     this.#dropSegments.run(run.inputs[0]!.number, keyBytes(last));
     if (fences.length > 0) this.#extend(index, run, fences);
+    invariant(run.count <= run.inputs[0]!.count, 'pruning has added entries');
     run.through = isLast ? undefined : [...last];
     if (isLast) run.inputs = [];
   }
@@ -152,6 +166,11 @@ export class RunWriter {
     writeList(this.#database, this.#list, transferCount);
   }
 
+  #runsOf({ name }: Index): Run[] {
+    this.#list.runs[name] ??= [];
+    return this.#list.runs[name];
+  }
+
   #newRun(since: number, until: number, inputs: Run[]): Run {
     return { number: this.#list.nextNumber++, count: 0, first: [], last: [], since, until, inputs };
   }
@@ -181,7 +200,7 @@ export class RunWriter {
     // What is deleted first gives its pages to what is written, so that each is written once.
     const keeps = new Set(kept);
     const places = next.ending.filter((part) => !keeps.has(part)).map(({ fence }) => fence.place);
-    for (const place of places.sort((a, b) => a - b)) this.#dropBlock.run(place);
+    for (const place of places.sort((a, b) => a - b)) this.#drop(place);
     for (const { number } of run.inputs) this.#dropSegments.run(number, keyBytes(next.last));
     const fences: Fence[] = [];
     let from = 0;
@@ -192,7 +211,13 @@ export class RunWriter {
       from = end;
     }
     this.#extend(index, run, fences.concat(this.#writeBlocks(index, entries.subarray(from))));
+    const left = run.inputs.reduce((sum, { count }) => sum + count, 0) - run.count;
+    invariant(next.isLast ? left === 0 : left > 0, 'a merge has lost or repeated entries');
     if (next.isLast) run.inputs = [];
+  }
+
+  #drop(place: number): void {
+    invariant(this.#dropBlock.run(place).changes === 1, 'a block of a run is dropped twice');
   }
 
   /**
@@ -241,12 +266,15 @@ export class RunWriter {
 
   /** Appends these blocks to the run. */
   #extend(index: Index, run: Run, fences: readonly Fence[]): void {
+    const { keyWords } = index;
     let last: Uint32Array = Uint32Array.from(run.last);
     for (const [from, count] of chunks(fences.length, SEGMENT_BLOCKS)) {
       const some = fences.slice(from, from + count);
       const segment = packSegment(index, run.number, last, some);
       for (const fence of some) {
         if (run.count > 0 && isSame(index, last, 0, fence.words, fence.firstAt)) taken(index);
+        const order = run.count > 0 ? compare(last, 0, fence.words, fence.firstAt, keyWords) : -1;
+        invariant(order < 0, 'the blocks of a run overlap');
         last = fence.last;
         run.count += fence.count;
       }
@@ -259,6 +287,15 @@ export class RunWriter {
 
 export function taken({ name }: Index): never {
   throw new Error(`an entry of ${name} is in the books already`);
+}
+
+function widenTimes({ valueWords, entryWords }: Index, run: Run, entries: Uint32Array): void {
+  let { since, until } = run;
+  for (let at = valueWords; at < entries.length; at += entryWords) {
+    if (entries[at]! < since) since = entries[at]!;
+    if (entries[at]! > until) until = entries[at]!;
+  }
+  [run.since, run.until] = [since, until];
 }
 
 /** Neighbours differ in their last words soonest. */

@@ -1,7 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { RuleVersion } from '../../../../ledger/layout.ts';
 import { NoteWord } from '../../../../ledger/note.ts';
 import { packNote } from '../../../../ledger/testing/notes.ts';
 import { CopyTable } from '../../../core/books/copy.ts';
@@ -26,7 +25,7 @@ function marksBeside(file: string): Set<string> {
 
 test('no byte tells of an erased note, in the books or in a copy that had it', async () => {
   const noise = new Noise(7);
-  const [books, behind] = [0, 1].map(() => new MadeBooks(5, RuleVersion.notes));
+  const [books, behind] = [0, 1].map(() => new MadeBooks(5));
   const notes = Array.from({ length: PART_SEQUENCES + 500 }, (_, i) =>
     madeNote(
       i,
@@ -68,7 +67,7 @@ test('no byte tells of an erased note, in the books or in a copy that had it', a
 });
 
 test('a copy is refused if a note is missing, or is not that of its event', () => {
-  const books = new MadeBooks(0, RuleVersion.notes);
+  const books = new MadeBooks(0);
   const file = new CheckedFile(books.file);
   const has = readState(file);
   file.database.close();
@@ -90,7 +89,7 @@ test('a copy is refused if a note is missing, or is not that of its event', () =
 });
 
 test('the view shows the fields of notes as plain columns', () => {
-  const books = new MadeBooks(0, RuleVersion.notes);
+  const books = new MadeBooks(0);
   const text = `=1+1 <script> ${'租'.repeat(100)}`;
   const pair = (key: string, value: string) =>
     field(5, Buffer.concat([field(1, key), field(2, value)]));

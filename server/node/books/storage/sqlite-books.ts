@@ -55,7 +55,7 @@ export class SqliteBooks implements Books {
   readonly #clusterId: string;
   #reader: BooksReader;
   readonly #storage: UnitStorage;
-  /** The books end the newest copy with themselves. */
+  /** The snapshot being read. `close` closes it too. */
   #reading: SqliteReading | null = null;
   #build: SqliteBuild | null = null;
   /** The index is kept in memory, because servers ask hundreds of units for it at once. */

@@ -1,6 +1,6 @@
 import { writeSync } from 'node:fs';
-import { copyBooks } from '../storage/copy-books.ts';
 import { StorageThread } from '../storage/storage-thread.ts';
+import { copyBooks } from './copy-books.ts';
 
 // Started by crash.test.ts: copies books from one folder to another in small parts and reports
 // each part that is durable, until somebody kills the process.

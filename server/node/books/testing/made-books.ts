@@ -22,16 +22,14 @@ export function newFile(): string {
   return join(folder, 'unit.sqlite');
 }
 
-/** Books on disk for one test. The same calls give the same books, whatever the rules. */
+/** Books on disk for one test. The same calls give the same books. */
 export class MadeBooks {
   readonly file = newFile();
   readonly maker: FoldMaker;
-  ruleVersion: number;
   writer: BooksWriter;
 
-  constructor(accounts: number, ruleVersion: number, mix: 'plain' | 'all' = 'plain') {
+  constructor(accounts: number, mix: 'plain' | 'all' = 'plain') {
     this.maker = new FoldMaker(UNIT, { seed: 5, mix });
-    this.ruleVersion = ruleVersion;
     prepareFile(this.file, UNIT, 'c');
     this.writer = new BooksWriter(this.file, UNIT);
     onTestFinished(() => this.writer.close());
@@ -39,8 +37,7 @@ export class MadeBooks {
   }
 
   book(transfers: number, accounts: number = 0): void {
-    const { ruleVersion } = this;
-    this.writer.commit({ ...this.maker.next({ accounts, transfers }), ruleVersion });
+    this.writer.commit(this.maker.next({ accounts, transfers }));
   }
 
   reopen(): void {

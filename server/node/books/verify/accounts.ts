@@ -14,16 +14,15 @@ import { differ } from './difference.ts';
 import { firstUnequal, idText, u128At } from './words.ts';
 
 /** The state that is computed for each account from its transfer rows takes this many words. */
-const STATE_WORDS = 26;
+const STATE_WORDS = 25;
 const Word = {
   id: 0,
   /** The balances have BALANCES_WORDS words, in the order of the account's record. */
   balances: 4,
   latest: 20,
   count: 22,
-  historyCount: 23,
-  flags: 24,
-  closing: 25,
+  flags: 23,
+  closing: 24,
 } as const;
 
 const TABLE = 'account_row';
@@ -141,13 +140,7 @@ export class VerifiedAccounts {
     this.#states[state + Word.latest + 1] = timestampHi;
     this.#states[state + Word.count]! += 1;
     const everyRow = (this.#states[state + Word.flags]! & AccountFlag.history) !== 0;
-    const due = everyRow || this.#states[state + Word.count]! % HISTORY_EVERY === 0;
-    if (due) this.#states[state + Word.historyCount]! += 1;
-    return due;
-  }
-
-  historyCount(handle: AccountHandle): number {
-    return this.#states[handle * STATE_WORDS + Word.historyCount]!;
+    return everyRow || this.#states[state + Word.count]! % HISTORY_EVERY === 0;
   }
 
   /** Gives a view of the four balances as they are now. */

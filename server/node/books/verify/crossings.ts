@@ -94,7 +94,7 @@ export class CrossingCheck {
   /** Checks the channels and gives them by the number of the other unit. */
   #channels(): Map<number, Uint32Array> {
     const channels = new Map<number, Uint32Array>();
-    for (const { key, row } of this.#sealed('channel', ['other_unit'], CHANNEL_ROW_WORDS)) {
+    for (const { key, row } of this.#rowsOf('channel', ['other_unit'], CHANNEL_ROW_WORDS)) {
       const otherUnit = row[ChannelRowWord.otherUnit]!;
       mustEqual('channel', `other_unit ${key} row`, key, String(otherUnit));
       const last = u64At(row, ChannelRowWord.lastSequence);
@@ -111,7 +111,7 @@ export class CrossingCheck {
   }
 
   #checkOpened(channels: Map<number, Uint32Array>): void {
-    for (const { key, row } of this.#sealed('opened', ['far_unit', 'sequence'], OPEN_ROW_WORDS)) {
+    for (const { key, row } of this.#rowsOf('opened', ['far_unit', 'sequence'], OPEN_ROW_WORDS)) {
       const farUnit = row[OpenRowWord.farUnit]!;
       const sequence = u64At(row, OpenRowWord.sequence);
       mustEqual('opened', `(far_unit, sequence) ${key} row`, key, `${farUnit}, ${sequence}`);
@@ -160,7 +160,7 @@ export class CrossingCheck {
   #checkDecisions(channels: Map<number, Uint32Array>, decisionCount: number): void {
     let count = 0;
     const keys = ['home_unit', 'sequence'];
-    for (const { key, row } of this.#sealed('decision', keys, DECISION_ROW_WORDS)) {
+    for (const { key, row } of this.#rowsOf('decision', keys, DECISION_ROW_WORDS)) {
       const homeUnit = row[DecisionRowWord.homeUnit]!;
       const sequence = u64At(row, DecisionRowWord.sequence);
       const name = `(home_unit, sequence) ${key}`;
@@ -178,7 +178,7 @@ export class CrossingCheck {
   }
 
   /** Gives all rows of a small table in the order of its key, after checking each by itself. */
-  #sealed(
+  #rowsOf(
     table: string,
     keys: readonly string[],
     rowWords: number,

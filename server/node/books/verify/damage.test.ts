@@ -13,13 +13,11 @@ import {
   OpenRowWord,
   PendingRowWord,
   RequestedRowWord,
-  RuleVersion,
   TransferRowWord,
   TransferWord,
 } from '../../../../ledger/layout.ts';
 import { FoldMaker, sealRows } from '../../../core/books/books.fixture.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
-import { groupIds } from '../testing/id-runs.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyBooks } from './verify.ts';
 
@@ -40,16 +38,11 @@ function write(spoil: (fold: Fold) => void): void {
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
   const maker = new FoldMaker(UNIT, { seed: 3 });
-  // The first fold fills the tables of earlier formats.
-  const first = maker.next({ accounts: 9, transfers: 500, burnt: 2 });
-  writer.commit({ ...first, ruleVersion: RuleVersion.rowBlocks });
+  writer.commit(maker.next({ accounts: 9, transfers: 500, burnt: 2 }));
   const second = maker.next({ transfers: 500, burnt: 2 });
   spoil(second);
   writer.commit(second);
   writer.close();
-  const database = new Sqlite(file);
-  groupIds(database, 100);
-  database.close();
 }
 
 beforeAll(() => {
@@ -197,11 +190,6 @@ describe('rows that are lost, or were never written', () => {
     ['account_row', newest('account_row', 'rowid'), 'transfer_row'],
     ['transfer_row', newest('transfer_row', 'timestamp'), 'account_row'],
     [
-      'transfer_id',
-      'DELETE FROM transfer_id WHERE rowid IN (SELECT 1) OR burnt = 0',
-      'transfer_id',
-    ],
-    [
       'burnt ids',
       'DELETE FROM transfer_id WHERE burnt = (SELECT max(burnt) FROM transfer_id)',
       'meta',
@@ -212,8 +200,6 @@ describe('rows that are lost, or were never written', () => {
     ['a block of no run', "INSERT INTO run_block VALUES (9999, x'00')", 'run_block'],
     ['pending_row', newest('pending_row', 'timestamp'), 'pending_row'],
     ['requested_row', newest('requested_row', 'timestamp'), 'meta'],
-    ['user_data', newest('user_data', 'bits, value, timestamp'), 'user_data'],
-    ['history', newest('history', 'account, timestamp'), 'history'],
     ['opened', newest('opened', 'far_unit, sequence'), 'opened'],
     ['decision', newest('decision', 'home_unit, sequence'), 'meta'],
     ['channel', 'DELETE FROM channel', 'channel'],
@@ -234,11 +220,6 @@ describe('rows that are lost, or were never written', () => {
       'user_data',
     ],
     [
-      'history of none',
-      `INSERT INTO history SELECT account, timestamp + 1, balances FROM history LIMIT 1`,
-      'history',
-    ],
-    [
       'a state of none',
       'INSERT INTO pending_row SELECT 7, state, deadline, resolved, crc FROM pending_row LIMIT 1',
       'pending_row',
@@ -253,12 +234,7 @@ describe('rows that are lost, or were never written', () => {
     ['a table of others', 'CREATE TABLE other (x)', 'sqlite_schema'],
   ])('%s are named', (_, sql, table) => {
     const database = new Sqlite(file);
-    database.exec(
-      sql.replace(
-        'WHERE rowid IN (SELECT 1) OR burnt = 0',
-        'WHERE id = (SELECT min(id) FROM transfer_id WHERE burnt = 0)',
-      ),
-    );
+    database.exec(sql);
     database.close();
     expect(verify()).toMatchObject({ table });
   });
@@ -338,10 +314,8 @@ describe('damage below SQL', () => {
     expect(verify()).toMatchObject({ table: expect.any(String) });
   });
 
-  test.each([
-    'SELECT id FROM account_row WHERE rowid = 5',
-    'SELECT last_id FROM transfer_id_run WHERE rowid = 1',
-  ])('in an index of SQLite, or in the column that it repeats, is named: %s', (sql) => {
+  test('in an index of SQLite, or in the column that it repeats, is named', () => {
+    const sql = 'SELECT id FROM account_row WHERE rowid = 5';
     // An index stores each id a second time, outside the table.
     const content = readFileSync(sound);
     const database = new Sqlite(sound, { readonly: true });

@@ -1,6 +1,5 @@
 import Sqlite from 'better-sqlite3';
 import { expect, test } from 'vitest';
-import { RuleVersion } from '../../../../ledger/layout.ts';
 import { NoteWord } from '../../../../ledger/note.ts';
 import { erasureOf, headOf, madeNote } from '../../../core/books/notes.fixture.ts';
 import { PART_SEQUENCES } from '../notes/references.ts';
@@ -8,7 +7,7 @@ import { MadeBooks } from '../testing/made-books.ts';
 import { verifyBooks } from './verify.ts';
 
 function booksWith(notes: Uint32Array[]): MadeBooks {
-  const books = new MadeBooks(0, RuleVersion.notes);
+  const books = new MadeBooks(0);
   books.writer.commit(books.maker.next({ notes }));
   return books;
 }

@@ -8,7 +8,7 @@ import {
 import { readSeal } from '../../../../ledger/state/seals.ts';
 import { u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { unsealRow } from '../file/sealed.ts';
+import { stripCrc } from '../file/with-crc.ts';
 import { differ, mustEqual } from './difference.ts';
 
 const SQL = 'SELECT epoch, part, row FROM seal ORDER BY epoch, part';
@@ -43,7 +43,7 @@ export function checkSeals(file: CheckedFile, newest: number): void {
 /** Checks that the row fits its CRC-32 and its key. */
 function soundRow([epoch, part, blob]: [bigint, bigint, Uint8Array]): Uint32Array {
   const name = `(epoch, part) ${epoch}, ${part}`;
-  const row = unsealRow(blob, SEAL_ROW_WORDS);
+  const row = stripCrc(blob, SEAL_ROW_WORDS);
   if (row === null) return differ('seal', name, 'a row that fits its CRC-32', 'one that fails it');
   const key = `${row[SealRowWord.epoch]}, ${u64At(row, SealRowWord.part)}`;
   mustEqual('seal', `${name} row`, `${epoch}, ${part}`, key);

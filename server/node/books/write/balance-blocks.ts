@@ -1,5 +1,6 @@
 import type { Database, Statement } from 'better-sqlite3';
 import { BALANCE_ROW_WORDS } from '../../../../ledger/balance-row.ts';
+import { invariant } from '../../../../ledger/invariant.ts';
 import { WordBuffer } from '../../../../ledger/words.ts';
 import {
   type AccountBlock,
@@ -78,6 +79,7 @@ export class BalanceBlocks {
     }
     const next = this.#appendAll(this.#takeBackShort({ first, next: span.next }), balances);
     if (isCounted) this.#counted = next;
+    invariant(next - first >= added, 'new balances are dropped at once');
     this.#setSpan.run(first, next);
   }
 

@@ -18,10 +18,10 @@ import {
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { sealRows } from '../file/sealed.ts';
+import { appendCrc } from '../file/with-crc.ts';
 
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
-const SEALED_REQUESTED_BYTES = (REQUESTED_ROW_WORDS + 1) * WORD_BYTES;
+const STORED_REQUESTED_BYTES = (REQUESTED_ROW_WORDS + 1) * WORD_BYTES;
 const AMOUNT_AT = RequestedRowWord.amount * WORD_BYTES;
 
 const VALUES = `${numberAt('timestamps')}, ${numberAt('states')}, ${numberAt('deadlines')},
@@ -44,7 +44,7 @@ const RESOLVE = `INSERT INTO pending_row (timestamp, state, deadline, resolved, 
 
 const INSERT_REQUESTED = `INSERT INTO requested_row (timestamp, amount)
   SELECT ${numberAt('timestamps')},
-    substr(:rows, i * ${SEALED_REQUESTED_BYTES} + 1 + ${AMOUNT_AT}, ${SEALED_REQUESTED_BYTES - AMOUNT_AT})
+    substr(:rows, i * ${STORED_REQUESTED_BYTES} + 1 + ${AMOUNT_AT}, ${STORED_REQUESTED_BYTES - AMOUNT_AT})
   FROM temp.numbers WHERE i < :count`;
 
 /**
@@ -91,11 +91,11 @@ export class BulkPending {
 
   insertRequested(rows: Uint32Array): void {
     const timestamps = u64Column(rows, REQUESTED_ROW_WORDS, RequestedRowWord.timestamp);
-    const sealed = sealRows(rows, REQUESTED_ROW_WORDS);
+    const withCrc = appendCrc(rows, REQUESTED_ROW_WORDS);
     for (const [from, count] of chunks(rows.length / REQUESTED_ROW_WORDS, NUMBERS)) {
       this.#requested.run({
         timestamps: slice(timestamps, NUMBER_WORDS, from, count),
-        rows: slice(sealed, REQUESTED_ROW_WORDS + 1, from, count),
+        rows: slice(withCrc, REQUESTED_ROW_WORDS + 1, from, count),
         count,
       });
     }

@@ -20,10 +20,10 @@ import {
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { sealRows } from '../file/sealed.ts';
+import { appendCrc } from '../file/with-crc.ts';
 
 const ACCOUNT_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
-const SEALED_EVENT_BYTES = (EVENT_ROW_WORDS + 1) * WORD_BYTES;
+const STORED_EVENT_BYTES = (EVENT_ROW_WORDS + 1) * WORD_BYTES;
 const ID_WORDS = ID_BYTES / WORD_BYTES;
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 
@@ -38,7 +38,7 @@ const PUT_ACCOUNTS = `INSERT OR FAIL INTO account_row (rowid, id, row)
 
 /** Events are numbered without a gap, so the number of the first gives those of the others. */
 const INSERT_EVENTS = `INSERT OR FAIL INTO event (sequence, row)
-  SELECT :first + i, substr(:rows, i * ${SEALED_EVENT_BYTES} + 1, ${SEALED_EVENT_BYTES})
+  SELECT :first + i, substr(:rows, i * ${STORED_EVENT_BYTES} + 1, ${STORED_EVENT_BYTES})
   FROM temp.numbers WHERE i < :count`;
 
 /**
@@ -80,14 +80,14 @@ export class BulkTables {
 
   /** Gives the sum of their CRC-32s, as `eventsSum` does. */
   insertEvents(rows: Uint32Array): number {
-    const sealed = sealRows(rows, EVENT_ROW_WORDS);
+    const withCrc = appendCrc(rows, EVENT_ROW_WORDS);
     for (const [from, count] of chunks(rows.length / EVENT_ROW_WORDS, NUMBERS)) {
       const first = u64At(rows, from * EVENT_ROW_WORDS + EventRowWord.sequence);
-      this.#events.run({ first, rows: slice(sealed, EVENT_ROW_WORDS + 1, from, count), count });
+      this.#events.run({ first, rows: slice(withCrc, EVENT_ROW_WORDS + 1, from, count), count });
     }
     let sum = 0;
-    for (let at = EVENT_ROW_WORDS; at < sealed.length; at += EVENT_ROW_WORDS + 1) {
-      sum = addSums(sum, sealed[at]!);
+    for (let at = EVENT_ROW_WORDS; at < withCrc.length; at += EVENT_ROW_WORDS + 1) {
+      sum = addSums(sum, withCrc[at]!);
     }
     return sum;
   }

@@ -3,20 +3,20 @@ import { copyWords } from '../../../../ledger/words.ts';
 import { crc32OfWords } from './crc32.ts';
 
 /** Puts each row's CRC-32 behind it, as the small tables store rows. */
-export function sealRows(rows: Uint32Array, rowWords: number): Uint32Array {
+export function appendCrc(rows: Uint32Array, rowWords: number): Uint32Array {
   const count = rows.length / rowWords;
-  const sealed = new Uint32Array(count * (rowWords + 1));
+  const withCrc = new Uint32Array(count * (rowWords + 1));
   for (let row = 0; row < count; row++) {
     const from = row * rowWords;
     const to = row * (rowWords + 1);
-    copyWords(rows, from, sealed, to, rowWords);
-    sealed[to + rowWords] = crc32OfWords(rows, from, rowWords);
+    copyWords(rows, from, withCrc, to, rowWords);
+    withCrc[to + rowWords] = crc32OfWords(rows, from, rowWords);
   }
-  return sealed;
+  return withCrc;
 }
 
-/** Gives the words of a sealed row, or null if its CRC-32 doesn't match. */
-export function unsealRow(blob: Uint8Array, rowWords: number): Uint32Array | null {
+/** Gives the words of such a row, or null if its CRC-32 doesn't match. */
+export function stripCrc(blob: Uint8Array, rowWords: number): Uint32Array | null {
   if (blob.byteLength !== (rowWords + 1) * WORD_BYTES) return null;
   const words = wordsOf(blob);
   if (crc32OfWords(words, 0, rowWords) !== words[rowWords]) return null;
@@ -24,11 +24,11 @@ export function unsealRow(blob: Uint8Array, rowWords: number): Uint32Array | nul
 }
 
 /** The checksum covers the id and the timestamp of a burnt row. */
-const BURNT_SEALED_WORDS = BurntRowWord.timestamp + 2;
+const BURNT_CRC_WORDS = BurntRowWord.timestamp + 2;
 
 /** Gives the value of transfer_id.burnt for the burnt row at `at`. */
-export function burntSeal(rows: Uint32Array, at: number): number {
-  return 2 ** 32 + crc32OfWords(rows, at, BURNT_SEALED_WORDS);
+export function burntCrc(rows: Uint32Array, at: number): number {
+  return 2 ** 32 + crc32OfWords(rows, at, BURNT_CRC_WORDS);
 }
 
 /** Gives the words of a blob. The blob is copied only if it doesn't start on a word. */

@@ -5,7 +5,7 @@ import type {
   BooksReading,
   BooksState,
 } from '../../../core/books/copy.ts';
-import type { SqliteBooks } from './sqlite-books.ts';
+import type { SqliteBooks } from '../storage/sqlite-books.ts';
 
 /**
  * Copies books as two servers do, but without a network, or continues an earlier copy. Gives the

@@ -1,0 +1,30 @@
+import Sqlite, { type Database } from 'better-sqlite3';
+import { createSchema } from './schema.ts';
+
+let model: ReadonlyMap<string, string> | undefined;
+
+/** Gives the `objectsOf` new books. */
+export function modelObjects(): ReadonlyMap<string, string> {
+  model ??= withEmptyBooks(objectsOf);
+  return model;
+}
+
+export function withEmptyBooks<T>(use: (database: Database) => T): T {
+  const database = new Sqlite(':memory:');
+  try {
+    createSchema(database, 1, 'model');
+    return use(database);
+  } finally {
+    database.close();
+  }
+}
+
+/** Maps the kind and name of each table, index and view to the SQL that makes it. */
+export function objectsOf(database: Database): Map<string, string> {
+  // One flipped bit turns a text into a blob of the same bytes, which joining would hide.
+  const text = (column: string) => `iif(typeof(${column}) = 'text', ${column}, quote(${column}))`;
+  const sql = `SELECT ${text('type')} || ' ' || ${text('name')} || ' of ' || ${text('tbl_name')},
+      iif(sql IS NULL, 'automatic', ${text('sql')})
+    FROM sqlite_schema WHERE name NOT LIKE 'sqlite_stat%' ORDER BY 1`;
+  return new Map(database.prepare(sql).raw().all() as [string, string][]);
+}

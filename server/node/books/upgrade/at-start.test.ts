@@ -1,0 +1,76 @@
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import Sqlite from 'better-sqlite3';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { openToRead, prepareFile } from '../file/connection.ts';
+import { nextGeneration } from '../file/generation.ts';
+import { oldBooks, stored } from '../testing/old-books.ts';
+import { convertAtStart } from './at-start.ts';
+import { assertRoom, planConversion } from './plan.ts';
+
+async function start(file: string, clusterId = 'c'): Promise<string[]> {
+  const told: string[] = [];
+  await convertAtStart([file], { clusterId, server: 7 }, (_, text) => told.push(text));
+  return told;
+}
+
+test('a start converts old books once, and says so', async () => {
+  const file = oldBooks('13');
+  expect(await start(file)).toEqual([
+    'converting the books of an earlier release',
+    'the books are converted',
+  ]);
+  prepareFile(file, 1, 'c');
+  expect(await start(file)).toEqual([]);
+});
+
+test('a long conversion shows its progress, and lets other events in', async () => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  let ticking = setImmediate(function tick() {
+    nowMs += 5_000;
+    ticking = setImmediate(tick);
+  });
+  onTestFinished(() => {
+    clearImmediate(ticking);
+    clock.mockRestore();
+  });
+  expect(await start(oldBooks('13'))).toContain(
+    'converts the books of unit 1 (1 of 1): reading table history, 100 %',
+  );
+});
+
+test('the books of another cluster are left as they are', async () => {
+  const file = oldBooks('13');
+  await expect(start(file, 'other')).rejects.toMatchObject({ code: 'books_foreign' });
+  expect(readFileSync(file).equals(stored('13.sqlite.br'))).toBe(true);
+});
+
+test('damage stops the start, which names the way out', async () => {
+  const file = oldBooks('13');
+  new Sqlite(file).exec('UPDATE history SET balances = zeroblob(68)').close();
+  await expect(start(file)).rejects.toMatchObject({
+    code: 'books_rotten',
+    message: expect.stringMatching(/table history: .* CRC-32; .*'evenkeel member replace 7'/),
+  });
+});
+
+test('too little free space is refused with the figures', () => {
+  const plan = planConversion([oldBooks('13'), oldBooks('16')], openToRead);
+  expect(plan.books).toHaveLength(2);
+  assertRoom({ ...plan, freeBytes: plan.neededBytes }, 'free some');
+  expect(() => assertRoom({ ...plan, freeBytes: plan.neededBytes - 1 }, 'free some')).toThrow(
+    'disk_full: converting the books of an earlier release needs 1 MiB, and 0 MiB are free; free some',
+  );
+});
+
+test('a snapshot that was being fetched goes on only if it has no old rows', async () => {
+  const file = oldBooks('13');
+  const next = nextGeneration(file);
+  await start(file);
+  copyFileSync(file, next);
+  await start(file);
+  expect(existsSync(next)).toBe(true);
+  writeFileSync(next, stored('16.sqlite.br'));
+  await start(file);
+  expect(existsSync(next)).toBe(false);
+});

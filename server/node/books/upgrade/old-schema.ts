@@ -1,0 +1,68 @@
+import { crc32 } from 'node:zlib';
+import type { Database } from 'better-sqlite3';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { type Meta, readMeta } from '../file/schema.ts';
+import { modelObjects, objectsOf, withEmptyBooks } from '../file/schema-objects.ts';
+import type { Target } from './steps.ts';
+
+/** Has the CRC-32 of the `objectsOf` each format. Each has only added tables and changed views. */
+const SCHEMA_CRCS: ReadonlyMap<number, number> = new Map([
+  [10, 1_357_071_779],
+  [11, 1_949_675_012],
+  [12, 2_637_493_818],
+  [13, 254_529_477],
+  [14, 927_555_224],
+  [15, 2_315_359_777],
+  [16, 131_332_909],
+]);
+
+/** Does `readMeta` for books of any release so far. */
+export function readAnyMeta(database: Database): Meta {
+  return readMeta(database, [...SCHEMA_CRCS.keys()]);
+}
+
+/** Throws unless tables, indexes and views are exactly those of this format. */
+export function checkOldSchema(file: CheckedFile, format: number): void {
+  const found = objectsOf(file.database);
+  if (crc32([...found].join('\n')) === SCHEMA_CRCS.get(format)) return;
+  const other = [...found.keys()].find((name) => !modelObjects().has(name));
+  const text = other ? `${other} is not part of the books` : `it is not that of format ${format}`;
+  throw file.damage('sqlite_schema', text);
+}
+
+/**
+ * Adds the tables and indexes that the file lacks, and gives it today's views. A temporary
+ * conversion needs no views, but copies of the tables that it will change.
+ */
+export function completeSchema(
+  database: Database,
+  target: Target,
+  changed: readonly string[],
+): void {
+  const names = new Set(database.prepare('SELECT name FROM main.sqlite_schema').pluck().all());
+  withEmptyBooks((model) => {
+    const sql = 'SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE sql NOT NULL';
+    const objects = model.prepare(sql).raw().all() as [string, string, string, string][];
+    // An index can't be temporary unless its table is.
+    const lacking = objects.filter(([, name]) => !names.has(name)).map(([, , table]) => table);
+    const copied = new Set(target === 'temp' ? [...changed, ...lacking] : []);
+    for (const [type, name, table, create] of objects) {
+      if (type === 'view') {
+        if (target === 'main') database.exec(`DROP VIEW IF EXISTS ${name}; ${create}`);
+      } else if (copied.has(table) || !names.has(name)) {
+        database.exec(create.replace('CREATE TABLE ', `CREATE TABLE ${target}.`));
+        if (type === 'index') continue;
+        if (names.has(name)) database.exec(`INSERT INTO temp.${name} SELECT * FROM main.${name}`);
+        else copyFirstRow(model, database, name);
+      }
+    }
+  });
+  if (names.has('run_list')) return;
+  database.exec('UPDATE run_list SET transfer_count = (SELECT transfer_count FROM meta)');
+}
+
+/** Some tables have one row from the beginning. */
+function copyFirstRow(model: Database, database: Database, table: string): void {
+  const row = model.prepare(`SELECT * FROM ${table}`).raw().get() as unknown[] | undefined;
+  if (row) database.prepare(`INSERT INTO ${table} VALUES (${row.map(() => '?').join()})`).run(row);
+}

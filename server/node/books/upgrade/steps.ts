@@ -1,0 +1,58 @@
+import type { Database } from 'better-sqlite3';
+import { BooksDamage } from '../file/checked-file.ts';
+
+/**
+ * A conversion writes into the file itself, or into temporary tables. SQLite looks among those
+ * first, so they hide the tables of the file from all readers of that connection.
+ */
+export type Target = 'main' | 'temp';
+
+/** A step of a conversion reports how many of its rows are done. `total` is 0 if it can't tell. */
+export interface Progress {
+  readonly step: string;
+  readonly done: number;
+  readonly total: number;
+}
+
+export type Steps = Generator<Progress, void>;
+
+/** This many rows fill whole segments of a sorted run. */
+const PAGE_ROWS = 20_480;
+
+/** Gives 0 if the file has no such table. */
+export function countRows(database: Database, table: string): number {
+  const has = database.prepare('SELECT 1 FROM main.sqlite_schema WHERE name = ?').get(table);
+  return has ? (database.prepare(`SELECT count(*) FROM main.${table}`).pluck().get() as number) : 0;
+}
+
+export interface Walk<Row> {
+  readonly table: string;
+  /** The columns of the table's key, which come first in each row. */
+  readonly key: string;
+  readonly columns: string;
+  readonly pageRows?: number;
+  readonly take: (rows: Row[]) => void;
+}
+
+/** Hands all rows of a table to `take`, page by page in the order of their key. */
+export function* walk<Row extends unknown[]>(
+  database: Database,
+  { table, key, columns, pageRows = PAGE_ROWS, take }: Walk<Row>,
+): Steps {
+  const total = countRows(database, table);
+  if (total === 0) return;
+  const page = (where: string) => {
+    const sql = `SELECT ${key}, ${columns} FROM main.${table} AS old ${where}
+      ORDER BY ${key} LIMIT ${pageRows}`;
+    return database.prepare(sql).raw().safeIntegers();
+  };
+  const next = page(`WHERE (${key}) > (${key.replace(/\w+/g, '?')})`);
+  let done = 0;
+  for (let rows = page('').all() as Row[]; rows.length > 0; ) {
+    take(rows);
+    done += rows.length;
+    yield { step: `reading table ${table}`, done, total };
+    rows = next.all(rows.at(-1)!.slice(0, key.split(',').length)) as Row[];
+  }
+  if (done !== total) throw new BooksDamage(database.name, table, 'its rows are out of order');
+}
