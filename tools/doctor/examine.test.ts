@@ -4,6 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../live/cluster/free-ports.ts';
+import { stored } from '../../server/node/books/testing/old-books.ts';
 import { loadConfig } from '../../server/node/config/config.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { VERSION } from '../../server/node/process/version.ts';
@@ -71,6 +72,16 @@ it('finds no fault before the first start, and makes no file', async () => {
   expect(report).toContain('ok ports: this server does not run, and its ports are free');
   expect(report).toContain(`warn servers: server 2: nobody listens at ${address(1)}`);
   expect(readdirSync(pki.folder, { recursive: true })).toEqual(before);
+});
+
+it('tells that the next start converts older books, and how long that takes', async () => {
+  expect(await doctor()).toContain('ok conversion: no books need to be converted');
+  mkdirSync(path('data-1/books'), { recursive: true });
+  writeFileSync(path('data-1/books/unit-1.sqlite'), stored('13.sqlite.br'));
+  expect(await doctor()).toMatch(
+    /^ok conversion: the next start converts the books of 1 of 1 units, which takes about 1 s and up to \d+ kB/m,
+  );
+  expect(readdirSync(path('data-1/books'))).toEqual(['unit-1.sqlite']);
 });
 
 async function listenAt(port: number): Promise<void> {

@@ -3,6 +3,7 @@ import { membersOf } from '../../server/node/process/members.ts';
 import { visit } from '../../server/node/process/visit.ts';
 import { answersOf } from './answers.ts';
 import { clockFindings } from './clocks.ts';
+import { conversionFinding } from './conversion.ts';
 import { checkCredentials } from './credentials.ts';
 import { diskFindings, restoredFindings } from './disk.ts';
 import { encryptionFinding } from './encryption.ts';
@@ -31,6 +32,7 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
     ...fileFindings(config, source[0]),
     ...diskFindings(config),
     ...restoredFindings(config, keys),
+    conversionFinding(config),
     encryptionFinding(config.dataDir),
     openFilesFinding(config, openFilesMax()),
   ];

@@ -6,6 +6,7 @@ export type Check =
   | 'files'
   | 'tokens'
   | 'disk'
+  | 'conversion'
   | 'disk_growth'
   | 'memory'
   | 'new_replica'
@@ -27,7 +28,7 @@ export interface Finding {
   readonly hint?: string;
   /** `disk_growth` and `memory` have the days left, which are null if no growth is known. */
   readonly days?: number | null;
-  /** `new_replica` has the time that one would take. */
+  /** `new_replica` and `conversion` have the time that one would take. */
   readonly seconds?: number;
 }
 
