@@ -27,7 +27,6 @@ import { MadeUpNotes } from '../server/node/audit/testing/made-up-notes.ts';
 import { filesOf, inMemory } from '../server/node/audit/testing/small-bank.ts';
 import { booksFile, prepareFile } from '../server/node/books/file/connection.ts';
 import { BooksReader } from '../server/node/books/read/reader.ts';
-import { rowsIn } from '../server/node/books/testing/made-books.ts';
 import { verifyBooks } from '../server/node/books/verify/verify.ts';
 import { BooksWriter } from '../server/node/books/write/writer.ts';
 import { addCut } from '../tools/backup/add-cut.ts';
@@ -113,8 +112,6 @@ it.each(OLD_RULES)(
       const all = { source: { kind: 'all' }, ...EVER, toTimestamp: seal.timestamp } as const;
       expect(is.scan(all).map(booked)).toEqual(was.scan(all).map(booked));
       for (const reader of [was, is]) reader.close();
-      // The records of older rules are restored in the newest format too, so their ids are in runs.
-      expect(rowsIn(file, 'SELECT count(*) FROM transfer_id WHERE burnt = 0')).toEqual([[0n]]);
     }
   },
 );

@@ -10,7 +10,9 @@ import {
   WORD_BYTES,
 } from '../../ledger/layout.ts';
 import { CheckedFile } from '../../server/node/books/file/checked-file.ts';
+import { openToRead } from '../../server/node/books/file/connection.ts';
 import { readAccounts, readSmallTable } from '../../server/node/books/read/image-reader.ts';
+import { converting } from '../../server/node/books/upgrade/convert.ts';
 import { rowChunks } from '../../server/node/books/verify/chunk.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
@@ -74,7 +76,7 @@ function readCopy(files: readonly string[]): CopyOfBooks {
   let ownDebits = 0n;
   for (const file of files) {
     // The readers hide where a replica has begun a block.
-    const opened = new CheckedFile(file, { numbers: false });
+    const opened = new CheckedFile(file, { numbers: false, open: converting(openToRead) });
     const books = opened.database;
     for (const row of accountsOf(opened)) digest.update(row);
     digest.update(readSmallTable(opened, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS));

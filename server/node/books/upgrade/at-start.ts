@@ -36,12 +36,14 @@ export async function convertAtStart(
   log('info', 'converting the books of an earlier release', { units: books.length, seconds });
   const startMs = performance.now();
   let toldMs = startMs;
+  const areLong = (seconds * 1_000) / books.length > PROGRESS_MS;
   for (const [i, { file, meta }] of books.entries()) {
     try {
       for (const { step, done, total } of convertInPlace(file)) {
         // This lets a signal stop the server.
         await nextTurn();
-        if (performance.now() - toldMs < PROGRESS_MS) continue;
+        // A step without a total reports only its beginning.
+        if (performance.now() - toldMs < PROGRESS_MS && !(areLong && total === 0)) continue;
         toldMs = performance.now();
         const share = total > 0 ? `, ${Math.floor((100 * done) / total)} %` : '';
         const text = `converts the books of unit ${meta.unit} (${i + 1} of ${books.length}): ${step}${share}`;
