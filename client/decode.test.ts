@@ -162,6 +162,7 @@ describe('responses that protobufjs encodes', () => {
         { unitId: 0, lastIndex: 0, heldIndex: 0, goalIndex: 0, leaderServerId: 0 },
       ],
       ruleVersion: 3,
+      clusterVersion: 2,
       copies: 3,
       keepers: [1, 3],
       roomBytes: 2 ** 39,

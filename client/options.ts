@@ -112,8 +112,7 @@ export interface CallOptions {
 
 export interface ReadOptions extends CallOptions {
   /**
-   * The answer has only whole transfers and chains, also if they lie in several units. The call
-   * rejects while a server of an older release is in the cluster.
+   * The answer has only whole transfers and chains, also if they lie in several units.
    * @default false
    */
   readonly consistent?: boolean | undefined;

@@ -288,10 +288,12 @@ export interface Topology {
    */
   readonly recoveries: readonly TopologyRecovery[];
   /**
-   * The highest cluster version that the server supports. A unit switches to a version once all its
-   * replicas support it.
+   * The highest cluster version that the server supports. A unit switches to a version once all
+   * servers support it.
    */
   readonly ruleVersion: number;
+  /** The highest cluster version that all servers are known to support. Servers up to 0.3.0 give 0. */
+  readonly clusterVersion?: number;
   /** The answering server's audit logs that are lagging or have failed. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
   /** The horizon, and this server's progress. Absent from older releases. */

@@ -107,7 +107,7 @@ export const EntryWord = {
 
 /**
  * Rules say what entries may hold, and what comes of it. A unit's rule version is that of its last
- * entry: it never falls, and rises once all replicas can apply the next rules. So servers of two
+ * entry: it never falls, and rises once all servers can apply the next rules. So servers of two
  * releases agree, and an older one can be told that it is too old.
  */
 export const RuleVersion = {
@@ -117,7 +117,7 @@ export const RuleVersion = {
    * is sealed.
    */
   first: 8,
-  /** Every release can apply these rules, so this one writes no older ones. */
+  /** The rules of release 0.1.0, which every release can apply. */
   common: 15,
   /**
    * An account that is asked for again must have been `closed` from the start, or not, as it is

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ServerId } from '../consensus/types.ts';
 import { BEAT_NUMBERS, type PeerMessage } from '../server/core/peers/messages.ts';
-import { RELEASE } from '../server/core/release.ts';
 import { encodeFrame } from '../server/node/peers/encode-frame.ts';
 import { World } from '../sim/world/world.ts';
 
@@ -75,8 +74,7 @@ it('all 257 groups beat in those envelopes, each 20 times a second, in less than
   );
   const beats = envelopes.reduce((sum, { beats }) => sum + beats.length / BEAT_NUMBERS, 0);
   expect(beats).toBe(2 * 20 * (UNITS + 1));
-  for (const envelope of envelopes)
-    expect(encodeFrame([envelope], RELEASE.protocol.max).length).toBeLessThan(6_000);
+  for (const envelope of envelopes) expect(encodeFrame([envelope]).length).toBeLessThan(6_000);
 });
 
 it('a far server adds only its questions for the commits, four a second for each group at most', () => {

@@ -231,7 +231,6 @@ class LiveRun {
   #timing(): CheckedHistory['timing'] {
     const startNs = BigInt(this.#startEpochMs) * 1_000_000n;
     return {
-      serializableFromMs: 0,
       doClocksAgree: true,
       bookedMs(_unit, rowTimestamp) {
         const ms = Number(rowTimestamp - startNs) / 1_000_000;

@@ -35,7 +35,7 @@ export interface Topology {
   readonly removed?: readonly ServerId[];
   /** Each placed unit has this many copies that vote: 3 or 5. Without it COPIES_BY_DEFAULT. */
   readonly copies?: number;
-  /** This is absent until the first entry about the layout, which the first release can't read. */
+  /** This is absent until the first entry about the layout. */
   readonly layout?: Layout;
 }
 
@@ -50,13 +50,13 @@ export interface Layout {
   /** These servers, at most two, hold every unit, where need be without a vote. */
   readonly keepers: readonly ServerId[];
   /**
-   * Every server keeps the log of epochs. This is set once all know RuleVersion.horizon. Until then
-   * placed units need two keepers, which alone have that log.
+   * Tells servers of release 0.3.0 that every server keeps the log of epochs. Without it they leave
+   * that log to two keepers, as 0.2.0 did. This release always keeps it.
    */
   readonly sharesEpochs?: true;
   /** A unit without a placement is on all servers. */
   readonly placements: readonly Placement[];
-  /** Only servers that know RuleVersion.arbiter read this. `survives` is `city` while it is set. */
+  /** `survives` is `city` while it is set. */
   readonly arbiter?: ArbiterSetting;
 }
 
@@ -188,8 +188,8 @@ export function preferredLeader(topology: Places, unit: number): ServerId {
 function leaderByTurns(topology: Places, unit: number): ServerId {
   const turns = turnsOf(topology);
   if (turns.length === 0) return 0;
-  // With more turns than units the first zone would lead all. The first release leaves it so, and
-  // beside it leadership would wander if this one chose otherwise.
+  // With more turns than units the first zone would lead all. Without a layout the previous
+  // release leaves it so, and beside it leadership would wander if this one chose otherwise.
   const isStretched = topology.layout !== undefined && turns.length > topology.units;
   const turn = isStretched
     ? Math.floor(((Math.max(unit, 1) - 0.5) * turns.length) / topology.units)

@@ -33,8 +33,6 @@ export interface CheckedHistory extends CheckedBooks {
 
 /** Times are milliseconds from the start of the load. */
 export interface Timing {
-  /** All units and servers went by serializable rules from then on. Infinity means never. */
-  readonly serializableFromMs: number;
   /** No clock of a server was wrong. */
   readonly doClocksAgree: boolean;
   /** Guesses when a row was booked. Null means that it is older than the load. */

@@ -60,19 +60,16 @@ export const found: Checker<CheckedHistory> = {
   },
 };
 
-/** Tells for each id when the first read ended that showed it so. Older rules promised less. */
+/** Tells for each id when the first read ended that showed it so. */
 function firstShown(
-  { load: { requests, readings }, timing }: CheckedHistory,
+  { load: { requests, readings } }: CheckedHistory,
   isSo: (transfer: SeenTransfer) => boolean,
 ): ReadonlyMap<bigint, number> {
   const times = new Map<bigint, number>();
   const listed = ({ accounts }: Reading) => accounts.flatMap(({ transfers }) => transfers ?? []);
   for (const reading of readings) {
     const atMs = requests.answeredMs[reading.row]!;
-    const shown = [
-      ...reading.transfers,
-      ...(atMs < timing.serializableFromMs ? [] : listed(reading)),
-    ];
+    const shown = [...reading.transfers, ...listed(reading)];
     for (const { id } of shown.filter(isSo))
       times.set(id, Math.min(atMs, times.get(id) ?? Infinity));
   }

@@ -74,15 +74,14 @@ export class RunHistory implements History {
   }
 
   /**
-   * Nothing is promised of the results of imports, of ids that are shared by unrelated accounts, or
-   * of what began under older rules (docs/concepts/guarantees.md); nor then of what takes an id of theirs.
+   * Nothing is promised of the results of imports, or of ids that are shared by unrelated accounts
+   * (docs/concepts/guarantees.md); nor then of what takes an id of theirs.
    */
   #outsidePromise(all: readonly Sent[]): ReadonlySet<Sent> {
     const ids = new Set<bigint>();
     const outside = new Set<Sent>();
     for (const sent of all) {
       const isOutside =
-        sent.fromMs < this.#timing.serializableFromMs ||
         namesAny(sent, this.sharedIds) ||
         sent.events.some((event) => has(event, Flag.imported) || ids.has(event.id));
       if (!isOutside) continue;
@@ -131,14 +130,13 @@ export class RunHistory implements History {
 
   /**
    * A transaction takes effect with its first row. An end of a hold that the debit account's unit
-   * books first takes effect when the other unit follows, though not under older rules.
+   * books first takes effect when the other unit follows.
    */
   #hintOf(members: readonly Sides[], isEnd: boolean): Hint {
     const { credit } = members[0]!;
-    const row =
-      isEnd && credit.hintMs >= this.#timing.serializableFromMs
-        ? credit
-        : members.flatMap(Object.values).reduce((a: Row, b: Row) => (b.rank < a.rank ? b : a));
+    const row = isEnd
+      ? credit
+      : members.flatMap(Object.values).reduce((a: Row, b: Row) => (b.rank < a.rank ? b : a));
     return { rank: row.rank, group: row.unit };
   }
 

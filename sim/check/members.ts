@@ -1,6 +1,5 @@
 import { decodeMembership, isJoint, membersOf } from '../../consensus/membership.ts';
 import { EntryKind, type Membership, type ServerId } from '../../consensus/types.ts';
-import { RuleVersion } from '../../ledger/layout.ts';
 import { isSameSet } from '../../server/core/placement/lists.ts';
 import { isAtRest } from '../../server/core/placement/revision.ts';
 import { zoneSafeVoters } from '../../server/core/replication/voters.ts';
@@ -31,8 +30,8 @@ export const members: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
         made += 1;
         if (follows < before) wrong.push(`${text}: it follows entry ${follows} after ${before}`);
         before = follows;
-        // Older releases name no entry, and let all servers vote. What they chose may stand for a
-        // while, since new learners come in before any vote changes hands.
+        // The founders follow no entry, and all vote. That may stand for a while, since new
+        // learners come in before any vote changes hands.
         const isChosen = follows > 0 && voters.join() !== votersBefore.join();
         const isWorse =
           placementOf(world.topology, unit) !== undefined &&
@@ -94,16 +93,9 @@ function isStepBack(
   return wasSafe && hasHalfInOneZone(world, voters) && !before.some((id) => removed.includes(id));
 }
 
-/** Beside an older release all servers vote, however many of them stand in one zone. */
-export function letsAllVote({ members }: World): boolean {
-  return members.some(({ release }) => release.ruleVersion < RuleVersion.members);
-}
-
 function isSettled(world: World, membership: Membership): boolean {
   if (isJoint(membership)) return false;
-  return (
-    world.successor !== null || letsAllVote(world) || !hasHalfInOneZone(world, membership.voters)
-  );
+  return world.successor !== null || !hasHalfInOneZone(world, membership.voters);
 }
 
 function canDoWithLess(world: World, voters: readonly ServerId[]): boolean {

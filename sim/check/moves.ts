@@ -1,7 +1,5 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { RuleVersion } from '../../ledger/layout.ts';
 import type { Layout, Topology } from '../../server/core/topology.ts';
-import type { World } from '../world/world.ts';
 import { note } from './checker.ts';
 
 /** Judges each layout that the registry decides on. */
@@ -12,15 +10,10 @@ export class Moves {
   made = 0;
   #last: Layout | undefined;
 
-  decided(world: World, { layout, servers: members }: Topology): void {
+  decided({ layout, servers: members }: Topology): void {
     if (layout === undefined || layout === this.#last) return;
     this.#last = layout;
     this.made += 1;
-    for (const { id } of members) {
-      const { newestRulesRun } = world.host(id);
-      if (newestRulesRun > 0 && newestRulesRun < RuleVersion.layout)
-        note(this.wrong, `the registry has a layout, which the release of server ${id} can't read`);
-    }
     const coming: ServerId[] = [];
     const going: ServerId[] = [];
     for (const { servers, before = servers } of layout.placements) {

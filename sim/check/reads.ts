@@ -58,7 +58,6 @@ export const reads: Checker<CheckedHistory> = {
     const versions = versionsOf(
       history,
       accounts.map(({ id }) => id),
-      run.timing.serializableFromMs,
     );
     for (const account of accounts) {
       const own = versions.get(account.id)!;

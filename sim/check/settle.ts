@@ -3,7 +3,7 @@ import type { Host } from '../world/host.ts';
 import { cityOf } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 import type { CheckedRun, Finding } from './checker.ts';
-import { letsAllVote, membersAreThere, misplaced } from './members.ts';
+import { membersAreThere, misplaced } from './members.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
 export const LIVENESS = 'alive after heal';
@@ -102,15 +102,12 @@ function erasuresDone(world: World): Step {
 
 /**
  * The zone of a server that leads is lost while nothing else is under way, so that no other sync
- * helps those who take over. A zone is spared if it is a unit's second city and commits need that,
- * or if an older release, beside which all servers vote, leaves it half of the votes.
+ * helps those who take over. A zone is spared if it is a unit's second city and commits need that.
  */
 export function loseIdleLeader(world: World): readonly Finding[] {
   const zone = world.hosts.find(
     (host) =>
-      host.server?.units.some((unit) => unit.group.serving) &&
-      !isSecondCity(world, host.zone) &&
-      !isHalfBesideOlder(world, host.zone),
+      host.server?.units.some((unit) => unit.group.serving) && !isSecondCity(world, host.zone),
   )?.zone;
   if (zone === undefined || world.successor !== null) return [];
   for (const host of world.hosts) if (host.zone === zone && host.isRunning) world.kill(host.id);
@@ -124,11 +121,6 @@ function isSecondCity(world: World, zone: string): boolean {
     const left = voters.map((id) => world.host(id).zone).filter((other) => other !== zone);
     return inTwoCities === true && new Set(left.map(cityOf)).size < 2;
   });
-}
-
-function isHalfBesideOlder(world: World, zone: string): boolean {
-  const there = world.members.filter((member) => member.zone === zone);
-  return letsAllVote(world) && 2 * there.length >= world.members.length;
 }
 
 function take(world: World, { what, seconds, done, amiss }: Step): Finding[] {

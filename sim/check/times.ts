@@ -1,5 +1,4 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { RuleVersion } from '../../ledger/layout.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { World } from '../world/world.ts';
 import type { Timing } from './checker.ts';
@@ -10,19 +9,14 @@ interface Marks {
   readonly timesUs: number[];
 }
 
-/** Notes by the world's own clock when rows were booked, and when the rules became serializable. */
+/** Notes by the world's own clock when rows were booked. */
 export class Times {
   readonly #marks = new Map<number, Marks>();
-  readonly #serializable = new Set<number>();
-  #serializableUs = Infinity;
 
   applied(world: World, server: ServerId, unit: number): void {
     const machine = world.host(server).server?.unit(unit)?.machine;
     if (machine === undefined) return;
     const { nowUs } = world.scheduler;
-    if (machine.ruleVersion >= RuleVersion.serializable) this.#serializable.add(unit);
-    if (this.#serializable.size === world.topology.units)
-      this.#serializableUs = Math.min(this.#serializableUs, nowUs);
     if (!this.#marks.has(unit)) this.#marks.set(unit, { timestamps: [], timesUs: [] });
     const { timestamps, timesUs } = this.#marks.get(unit)!;
     const { lastRowTimestamp } = machine;
@@ -43,11 +37,7 @@ export class Times {
 
   timing({ faults }: Pick<Plan, 'faults'>, startUs: number): Timing {
     const sinceStart = (us: number) => (us - startUs) / 1_000;
-    const serializableUs = () => this.#serializableUs;
     return {
-      get serializableFromMs() {
-        return sinceStart(serializableUs());
-      },
       doClocksAgree: faults.every(
         ({ what }) => what.kind !== 'clock jump' && what.kind !== 'clock drift',
       ),

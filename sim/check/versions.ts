@@ -1,5 +1,5 @@
-import { Leg, TransferWord } from '../../ledger/layout.ts';
-import { clearsCredit, clearsDebit, hadHold, isExpiry, isTransfer } from '../../ledger/leg.ts';
+import { TransferWord } from '../../ledger/layout.ts';
+import { clearsCredit, clearsDebit, isExpiry, isTransfer } from '../../ledger/leg.ts';
 import { BLOCKS, Flag, has, type TransferFields } from '../../ledger/model/fields.ts';
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
 import type { Balances } from '../load/readings.ts';
@@ -15,14 +15,10 @@ export interface Version extends Balances {
 
 const EMPTY = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
 
-/**
- * Works out the versions of these accounts from their rows. Only a crossing that began before
- * `reservesUntilMs`, under older rules, may show as pending before it is decided.
- */
+/** Works out the versions of these accounts from their rows. */
 export function versionsOf(
   history: RunHistory,
   ids: Iterable<bigint>,
-  reservesUntilMs: number,
 ): ReadonlyMap<bigint, readonly Version[]> {
   const all = new Map<bigint, Version[]>(
     [...ids].map((id) => [id, [{ ...EMPTY, row: null, blocks: [] }]]),
@@ -36,7 +32,7 @@ export function versionsOf(
       ? undefined
       : all.get(getWords(words, TransferWord.creditAccountId, 4));
     if (debit === undefined && credit === undefined) continue;
-    const { pending, posted } = movedBy(history, row, reservesUntilMs);
+    const { pending, posted } = movedBy(history, row);
     if (debit !== undefined) {
       const last = debit.at(-1)!;
       debit.push({
@@ -69,22 +65,13 @@ function blocksAfter(blocks: Version['blocks'], { words }: Row): Version['blocks
   return blocks.filter(({ id }) => id !== record.pendingId);
 }
 
-function movedBy(
-  history: RunHistory,
-  row: Row,
-  reservesUntilMs: number,
-): { pending: bigint; posted: bigint } {
+function movedBy(history: RunHistory, row: Row): { pending: bigint; posted: bigint } {
   const record = unpackTransfer(row.words, 0);
   const { amount } = record;
   if (isExpiry(row.words)) return { pending: -amount, posted: 0n };
-  const isReserve = ({ leg, unit, hintMs }: Row) =>
-    leg === Leg.hold && unit === row.unit && hintMs < reservesUntilMs;
-  const reserved = history.rowsById.get(row.id)!.some(isReserve) ? amount : 0n;
-  if (!isTransfer(row.words))
-    return { pending: row.leg === Leg.hold ? reserved : -reserved, posted: 0n };
-  const freed = hadHold(row.words) ? reserved : 0n;
-  if (has(record, Flag.pending)) return { pending: amount - freed, posted: 0n };
-  if (record.pendingId === 0n) return { pending: -freed, posted: amount };
+  if (!isTransfer(row.words)) return { pending: 0n, posted: 0n };
+  if (has(record, Flag.pending)) return { pending: amount, posted: 0n };
+  if (record.pendingId === 0n) return { pending: 0n, posted: amount };
   const hold = history.holdRowOf(record.pendingId, row);
   const held = hold === undefined ? 0n : getWords(hold.words, TransferWord.amount, 4);
   return { pending: -held, posted: has(record, Flag.post) ? amount : 0n };

@@ -67,9 +67,7 @@ function withNotes(plan: Plan): Plan {
   const random = new Random(plan.seed, 'notes');
   const isLarge = plan.load.surge !== undefined || plan.load.perSecond >= 1_000;
   if (isLarge || !random.chance(NOTES_SHARE)) return plan;
-  // Older servers refuse all that has a note, and something must be booked for the checks.
-  const isUpgraded = plan.faults.some(({ what }) => what.kind === 'upgrade');
-  const notes = oneOf(random, [0.1, 0.5, isUpgraded ? 0.3 : 1]);
+  const notes = oneOf(random, [0.1, 0.5, 1]);
   const [erasures, blocks] = [oneOf(random, [0, 0.02, 0.1]), oneOf(random, [0, 0.05, 0.15])];
   return { ...plan, load: { ...plan.load, notes, erasures, blocks } };
 }
@@ -263,8 +261,7 @@ function drawRooms(random: Random, base: Plan): Plan {
   const addIfSurvivable = (more: Partial<Plan>) => {
     if (unsurvivable({ ...plan, ...more }) === null) plan = { ...plan, ...more };
   };
-  const isUpgraded = faults.some(({ what }) => what.kind === 'upgrade');
-  if (random.chance(0.15) && !isUpgraded) addIfSurvivable({ survives: 'city' });
+  if (random.chance(0.15)) addIfSurvivable({ survives: 'city' });
   for (const orders of drawOrders(random, plan))
     addIfSurvivable({ faults: [...plan.faults, ...orders] });
   return { ...plan, faults: plan.faults.toSorted((a, b) => a.atMs - b.atMs) };

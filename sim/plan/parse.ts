@@ -132,8 +132,6 @@ export function planProblems(checked: Plan): string[] {
     );
   if (checked.copies !== undefined && !isSpread(checked.topology))
     problems.push(`copies: in ${checked.topology} all units are on all servers`);
-  if (checked.survives !== undefined && checked.faults.some(({ what }) => what.kind === 'upgrade'))
-    problems.push('survives: servers that are to be upgraded begin as a release without that rule');
   if (checked.arbiter && checked.survives === undefined)
     problems.push('arbiter: it needs commits in two cities, "survives": "city"');
   if (checked.arbiter && checked.topology === FIVE_ROOMS)

@@ -1,4 +1,3 @@
-import { RuleVersion } from '../../ledger/layout.ts';
 import { MEMBERS_STEP_MS } from '../../server/core/limits.ts';
 import { membersAreThere } from '../check/members.ts';
 import { leadersAreHome } from '../check/settle.ts';
@@ -12,8 +11,7 @@ const LOOK_MS = 10;
 /** Runs a world that was started until each unit is where it belongs, and is led from there. */
 export function goHome(world: World, survives?: 'city', arbiter?: true): void {
   const { copies = Number.POSITIVE_INFINITY, servers } = world.topology;
-  const canSpread = world.hosts.every(({ release }) => release.ruleVersion >= RuleVersion.layout);
-  if (canSpread && copies < servers.length)
+  if (copies < servers.length)
     until(world, 'all units spread', () => world.topology.layout !== undefined);
   if (survives !== undefined) {
     new Orders(world, 'founding').give(

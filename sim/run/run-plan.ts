@@ -264,7 +264,7 @@ class Run {
   /** Servers are asked as often as server/node asks itself, and the registry is looked at then too. */
   #pollCutOff(): void {
     this.#world.followRegistry();
-    this.#watch.moves.decided(this.#world, this.#world.topology);
+    this.#watch.moves.decided(this.#world.topology);
     for (const host of this.#world.machines) host.sendClientsAwayIfCutOff();
     this.#cities?.look();
     this.#world.scheduler.after(CUT_OFF_POLL_MS * 1_000, 'cut off?', () => this.#pollCutOff());

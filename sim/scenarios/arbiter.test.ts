@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ServerId } from '../../consensus/types.ts';
-import { RuleVersion } from '../../ledger/layout.ts';
 import { findCut } from '../../server/core/promotion/cut.ts';
 import { loadSurvivor } from '../../server/core/promotion/survivor.ts';
-import { RELEASE } from '../../server/core/release.ts';
 import { RoomsWorld } from '../testing/rooms-world.ts';
 import { BUCKET_URL } from '../world/bucket.ts';
 import type { WorldOptions } from '../world/world.ts';
@@ -48,11 +46,6 @@ describe('an arbiter', () => {
     ['two far servers', { servers: placed('hz1', 'hz2', 'sh1', 'sh1') }, 'arbiter_topology'],
     ['one zone in the first city', { servers: placed('hz1', 'hz1', 'sh1') }, 'arbiter_topology'],
     ['a far server that leads', { leaderWeights: [1, 1, 1] as const }, 'arbiter_topology'],
-    [
-      'an older release',
-      { server: { release: { ...RELEASE, ruleVersion: RuleVersion.arbiter - 1 } } },
-      'release_too_old',
-    ],
   ])('is refused with %s', (_, options, code) => {
     expect(bank(options).rooms.change(SET)).toBe(code);
   });

@@ -34,9 +34,7 @@ import { ALL, fourOf } from '../../server/core/reads/testing/query.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import { concat } from '../../server/core/words.ts';
 import { accountsIn, BusyAccounts, statementIn, transfersIn } from '../testing/busy-accounts.ts';
-import { LEDGER, SEED, statusesOf, ThreeUnits, UNITS } from '../testing/three-units.ts';
-import { OLDER_RELEASE } from '../world/releases.ts';
-import { World } from '../world/world.ts';
+import { LEDGER, statusesOf, ThreeUnits, UNITS } from '../testing/three-units.ts';
 
 const F = TransferFlag;
 const SPREAD = (2n ** 64n - 2n) << 64n;
@@ -526,17 +524,6 @@ describe('a consistent read', () => {
     expect(accountsIn(answer.subarray(HEAD_WORDS))).toMatchObject([
       { debitsPending: 0n, debitsPosted: 0n },
     ]);
-  });
-
-  it('is refused while a server of an older release remains', () => {
-    const world = new World({ seed: SEED, units: 1 });
-    world.host(3).release = OLDER_RELEASE;
-    world.start();
-    world.scheduler.run(3_000_000);
-    const { gateway } = world.host(1).server!;
-    const asked = start((done) => gateway.lookupAccounts(idWords(1n), 1, done, true));
-    world.scheduler.run(3_100_000);
-    expect(asked.error?.code).toBe('release_too_old');
   });
 });
 

@@ -1,17 +1,14 @@
 import { expect, it } from 'vitest';
-import { RELEASE } from '../../server/core/release.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
-import { OLDER_RELEASE } from '../world/releases.ts';
 import { World } from '../world/world.ts';
 
-it('compresses no segment while the way back to the first release is open', () => {
+it('compresses the full segments of the log', () => {
   const world = new World({ seed: 1, units: 1, server: { segmentBytes: 16 << 10 } });
   const { scheduler } = world;
   const compressed: string[] = [];
   const disk = Object.assign(world.host(1).disk, {
     compress: (name: string) => compressed.push(name),
   });
-  world.host(3).release = OLDER_RELEASE;
   world.start();
   const load = new ScenarioLoad(world, 1, 20);
   scheduler.run(60e6, () => load.isReady);
@@ -22,11 +19,6 @@ it('compresses no segment while the way back to the first release is open', () =
       .filter((name) => name.endsWith('.seg'))
       .slice(0, -1);
   expect(fullSegments()).not.toEqual([]);
-  expect(compressed).toEqual([]);
-
-  world.kill(3);
-  world.host(3).release = RELEASE;
-  world.restart(3);
   scheduler.run(scheduler.nowUs + 60e6, () => compressed.length > 0);
   expect(compressed).toContain(fullSegments()[0]);
 });

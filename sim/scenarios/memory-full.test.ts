@@ -1,9 +1,8 @@
-import { expect, it, vi } from 'vitest';
-import { AccountFlag, ResultWord, RuleVersion } from '../../ledger/layout.ts';
+import { expect, it } from 'vitest';
+import { AccountFlag, ResultWord } from '../../ledger/layout.ts';
 import { spreadId } from '../../ledger/model/fields.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { accountOf, packAccounts } from '../../ledger/testing/records.ts';
-import { RELEASE } from '../../server/core/release.ts';
 import { accountsIn, accountsMaxOf } from '../../server/core/server/memory.ts';
 import { LEDGER, statusesOf, ThreeUnits, UNITS } from '../testing/three-units.ts';
 
@@ -84,18 +83,6 @@ it('creates a chain or a spread account whole or not at all, if only some units 
   expect(units.create([account(spreadId(1), AccountFlag.spread)])).toEqual([created]);
   pass(units, 200);
   expect(units.world.host(small).server!.unit(full)!.machine.accountCount).toBe(1);
-});
-
-it('tells an older server nothing of memory, and refuses nothing in its units', () => {
-  const release = { ...RELEASE, ruleVersion: RuleVersion.horizon - 1 };
-  const units = new ThreeUnits({ serverOf: (id) => (id === 3 ? { release } : { accountsMax: 0 }) });
-  const spies = [2, 3].map((id) => vi.spyOn(units.world.host(id), 'receive'));
-  pass(units, 500);
-  expect(units.create([account(1n)])).toEqual([created]);
-  const told = spies.map(({ mock }) =>
-    mock.calls.some(([from, frame]) => from === 1 && frame.some((one) => 'isMemoryFull' in one)),
-  );
-  expect(told).toEqual([true, false]);
 });
 
 function pass(units: ThreeUnits, ms: number): void {

@@ -3,7 +3,7 @@ import { Outcome } from '../load/request-log.ts';
 import { parsePlan } from '../plan/parse.ts';
 import { runPlan } from '../run/run-plan.ts';
 
-it('notes, erasures and blocks are refused until the last server is upgraded, and then hold', () => {
+it('notes, erasures and blocks hold throughout an upgrade', () => {
   const shares = { crossings: 0.5, twoPhase: 0, chains: 0.2, reads: 0.1, repeats: 0.2 };
   const plan = parsePlan({
     ...{ drill: 'swarm', seed: 1, topology: '1-1-1', weights: '1:1:0', units: 2 },
@@ -20,6 +20,6 @@ it('notes, erasures and blocks are refused until the last server is upgraded, an
   });
   const { findings, requests, checksMade } = runPlan(plan);
   expect(findings).toEqual([]);
-  expect(requests.outcome).toContain(Outcome.undone);
+  expect(requests.outcome).not.toContain(Outcome.undone);
   expect(checksMade['erased notes in no file']).toBeGreaterThan(0);
 });

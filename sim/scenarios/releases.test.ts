@@ -1,11 +1,13 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { isMember } from '../../consensus/membership.ts';
+import { REMOTE_NOTES } from '../../ledger/horizon.ts';
 import { RuleVersion } from '../../ledger/layout.ts';
 import { unlimitedGrant } from '../../server/core/access/grant.ts';
 import type { AccessChange } from '../../server/core/registry/access-change.ts';
+import { encodeRegistryEntry } from '../../server/core/registry/entry.ts';
+import { horizonAt } from '../../server/core/registry/testing/horizon.ts';
 import { RELEASE } from '../../server/core/release.ts';
-import { REGISTRY_UNIT } from '../../server/core/topology.ts';
 import { settled } from '../check/settle.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
@@ -14,7 +16,8 @@ import { World, type WorldOptions } from '../world/world.ts';
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 const SECOND_US = 1_000_000;
 
-const { common, last } = RuleVersion;
+const previous = OLDER_RELEASE.ruleVersion;
+const { last } = RuleVersion;
 
 class Cluster {
   readonly world: World;
@@ -86,56 +89,25 @@ describe('four eyes become strict', () => {
     return answer;
   }
 
-  it('at once where all servers are new', () => {
-    const cluster = new Cluster([]);
+  it('at once', () => {
+    const cluster = new Cluster([3]);
     expect([ask(cluster, enable), ask(cluster, grant('cert:a'))]).toEqual(['done', 'waits']);
   });
 
-  it('by themselves when the last server is upgraded, and earlier grants replay as they were', () => {
-    const cluster = new Cluster([3]);
-    const states = () => cluster.world.hosts.map(({ server }) => server!.registry.access);
-    cluster.load.stop();
-    expect([ask(cluster, enable), ask(cluster, grant('cert:a'))]).toEqual(['done', 'done']);
-    // A server that is down may come back as the older release.
-    cluster.world.kill(3);
-    cluster.runFor(3);
-    expect(ask(cluster, grant('cert:b'))).toBe('done');
-    cluster.restartAs(3, RELEASE);
-    cluster.until('strict four eyes', () => states().every(({ isStrict }) => isStrict));
-    expect(states()[2]!.grants.map(({ name }) => name)).toEqual(['cert:a', 'cert:b']);
-    cluster.world.kill(3);
-    cluster.runFor(3);
-    expect(ask(cluster, grant('cert:c'))).toBe('waits');
+  it('by themselves where release 0.2.0 has begun them, whose grants replay as they were', () => {
+    const cluster = new Cluster([]);
+    const registries = () => cluster.world.hosts.map(({ server }) => server!.registry);
+    const { group } = registries().find((registry) => registry.group.serving)!;
+    for (const change of [enable, grant('cert:a')]) {
+      const request = { id: JSON.stringify(change), by: 'cert:ann', atMs: 0, change };
+      group.propose(encodeRegistryEntry({ entry: 'access', request }));
+    }
+    cluster.until('strict four eyes', () => registries().every(({ access }) => access.isStrict));
+    expect(registries()[2]!.access.grants.map(({ name }) => name)).toEqual(['cert:a']);
+    expect(ask(cluster, grant('cert:b'))).toBe('waits');
   });
 
-  it('and names of new forms are granted only when no server is known to be older', () => {
-    const cluster = new Cluster([3]);
-    expect(() => ask(cluster, grant('dns:cards'))).toThrow('release_too_old: server 3');
-    cluster.restartAs(3, RELEASE);
-    cluster.runFor(1);
-    expect(ask(cluster, grant('dns:cards'))).toBe('done');
-  });
-
-  it('and lender and compliance are granted only when all servers know them', () => {
-    const cluster = new Cluster([3]);
-    const keepLocal = { change: 'enable', keepLocal: true, fourEyes: false } as const;
-    const lender = { ...grant('cert:loans'), role: 'lender' } as const;
-    const grantsOn = (id: number) => cluster.world.host(id).server!.registry.access.grants.length;
-    cluster.load.stop();
-    expect(() => ask(cluster, lender)).toThrow(/release_too_old: role: .*server 3 is of an older/);
-    expect([ask(cluster, keepLocal), grantsOn(1)]).toEqual(['done', 5]);
-    cluster.world.kill(3);
-    cluster.runFor(3);
-    expect(() => ask(cluster, lender)).toThrow('server 3 does not answer');
-    cluster.restartAs(3, RELEASE);
-    cluster.runFor(1);
-    expect([grantsOn(3), ask(cluster, lender)]).toEqual([5, 'done']);
-    cluster.world.kill(3);
-    cluster.runFor(3);
-    expect(ask(cluster, { ...lender, change: 'revoke' })).toBe('done');
-  });
-
-  it('and local keeps all seven roles where all servers are new', () => {
+  it('and local keeps all seven roles', () => {
     const cluster = new Cluster([]);
     ask(cluster, { change: 'enable', keepLocal: true, fourEyes: false });
     cluster.runFor(0.1);
@@ -144,7 +116,7 @@ describe('four eyes become strict', () => {
 });
 
 describe('units go over to newer rules', () => {
-  it('once all who replicate them know these, and not while one is old', () => {
+  it('once all servers know these, and not while one is old', () => {
     const cluster = new Cluster([2, 3]);
     cluster.runFor(2);
     cluster.restartAs(2, RELEASE);
@@ -154,7 +126,7 @@ describe('units go over to newer rules', () => {
     cluster.runFor(2);
     cluster.restartAs(2, RELEASE);
     cluster.runFor(2);
-    expect(cluster.rules).toEqual([common]);
+    expect(cluster.rules).toEqual([previous]);
     cluster.restartAs(3, RELEASE);
     cluster.until('newer rules', () => cluster.rules.join() === `${last}`);
     cluster.end();
@@ -166,10 +138,10 @@ describe('units go over to newer rules', () => {
     cluster.world.kill(3);
     cluster.restartAs(2, RELEASE);
     cluster.runFor(3);
-    expect(cluster.rules).toEqual([common]);
+    expect(cluster.rules).toEqual([previous]);
     cluster.restartAs(3, OLDER_RELEASE);
     cluster.runFor(1);
-    expect(cluster.rules).toEqual([common]);
+    expect(cluster.rules).toEqual([previous]);
     cluster.end();
   });
 
@@ -189,58 +161,18 @@ describe('units go over to newer rules', () => {
   });
 });
 
-it('a change of members names the entry that it follows only once all replicas can read that', () => {
-  const places = [4, 5].map((id) => ({
-    id,
-    zone: 'sh1',
-    address: `127.0.0.1:${7400 + id}`,
-    peerAddress: `127.0.0.1:${7500 + id}`,
-  }));
-  const cluster = new Cluster([3], { later: places });
-  const { world } = cluster;
-  const add = (id: number) => {
-    world.startLater(id);
-    const server = places.find((place) => place.id === id)!;
-    // An operator asks again who is told that the change before is not through yet.
-    const ask = () =>
-      world.host(1).server!.changes.make({ change: 'addServer', server }, (error) => {
-        if (error?.code === 'change_in_flight') world.scheduler.after(100_000, 'operator', ask);
-      });
-    ask();
-    const memberships = () => world.host(1).server!.units.map(({ group }) => group.raft.membership);
-    cluster.until(`server ${id}`, () => memberships().every((members) => isMember(members, id)));
-    return memberships().map(({ follows }) => follows > 0);
+it('a horizon that keeps remote notes waits for the last server, and then for none', () => {
+  const cluster = new Cluster([3]);
+  const horizon = { ...horizonAt(1, 1_000), rules: [{ ...REMOTE_NOTES, since: '0' }] };
+  const refusalAfter = (change: () => void) => {
+    change();
+    cluster.runFor(3);
+    return cluster.world.host(1).server!.registry.horizonRefusalOf(horizon)?.code;
   };
-  expect(add(4)).toEqual([false, false]);
-  cluster.restartAs(3, RELEASE);
-  cluster.until('newer rules', () => cluster.rules.join() === `${last}`);
-  expect(add(5)).toEqual([true, true]);
-  cluster.end();
-});
-
-it('a new server that leads the registry before it has its units lets all vote beside an older release', () => {
-  const places = ['hz1', 'hz1', 'hz2', 'sh1'].map((zone, i) => ({
-    id: i + 1,
-    zone,
-    address: `127.0.0.1:${7401 + i}`,
-    peerAddress: `127.0.0.1:${7501 + i}`,
-  }));
-  const [added, ...servers] = places as [(typeof places)[0], ...typeof places];
-  const cluster = new Cluster([4], { servers, later: [added], units: 1 });
-  const { world, load } = cluster;
-  load.stop();
-  world.startLater(1);
-  const server = world.host(1).server!;
-  const receive = server.receive.bind(server);
-  server.receive = (from, message) => {
-    if (message.type !== 'raft' || message.unit === REGISTRY_UNIT) receive(from, message);
-  };
-  world.host(2).server!.changes.make({ change: 'addServer', server: added }, () => {});
-  const { group } = server.registry;
-  cluster.until('its lead', () => group.serving);
-  cluster.runFor(1);
-  expect(server.units[0]!.machine.initialised).toBe(false);
-  expect(group.raft.membership.voters).toEqual([1, 2, 3, 4]);
+  expect(refusalAfter(() => {})).toBe('release_too_old');
+  expect(refusalAfter(() => cluster.world.kill(3))).toBe('server_silent');
+  expect(refusalAfter(() => cluster.restartAs(3, RELEASE))).toBeUndefined();
+  expect(refusalAfter(() => cluster.world.kill(3))).toBeUndefined();
 });
 
 describe('an older release is refused once its units have gone over', () => {

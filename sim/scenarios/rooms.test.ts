@@ -1,14 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { votersOf } from '../../consensus/membership.ts';
-import { RESULT_WORDS, RuleVersion } from '../../ledger/layout.ts';
+import { RESULT_WORDS } from '../../ledger/layout.ts';
 import { AccountBit, accountOf, transferOf } from '../../ledger/model/fields.ts';
 import { slotOf } from '../../ledger/slot.ts';
 import { CREATED } from '../../ledger/status.ts';
 import { idWords, packAccounts, packTransfers } from '../../ledger/testing/records.ts';
-import { RELEASE } from '../../server/core/release.ts';
 import { slotOwners } from '../../server/core/topology.ts';
 import { RoomsWorld } from '../testing/rooms-world.ts';
-import { OLDER_RELEASE } from '../world/releases.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 
@@ -186,20 +184,12 @@ it('names one keeper at the first placement, though a server is silent just then
   expect(rooms.topology.layout).toMatchObject({ keepers: [3], sharesEpochs: true });
 });
 
-it('keeps two keepers until all servers are upgraded and an operator names fewer', () => {
-  const release = { ...RELEASE, ruleVersion: RuleVersion.horizon - 1 };
-  const servers = ['hz1', 'hz2', 'sh1', 'hz2'].map((zone, i) => ({ id: i + 1, zone }));
-  const rooms = new RoomsWorld({ seed, units: 2, servers, copies: 3, server: { release } }, 0);
-  rooms.until('spread', () => rooms.serversOf(2).length === 3);
+it('keeps the two keepers that release 0.2.0 has named, until an operator names fewer', () => {
+  const rooms = new RoomsWorld({ seed, units: 2 }, 0);
+  const leader = rooms.world.hosts.find(({ server }) => server!.registry.group.serving)!;
+  leader.server!.registry.revise({ keepers: [1, 3] });
+  rooms.pause(3);
   const none = { change: 'setKeepers', keepers: [] } as const;
-  for (const { id } of servers) {
-    expect(rooms.change(none)).toBe('release_too_old');
-    expect(rooms.topology.layout).not.toHaveProperty('sharesEpochs');
-    rooms.world.kill(id);
-    rooms.world.host(id).release = RELEASE;
-    rooms.world.host(id).start();
-    rooms.pause(3);
-  }
   expect(rooms.topology.layout).toMatchObject({ keepers: [1, 3], sharesEpochs: true });
   expect(rooms.change(none)).toBe('done');
   rooms.settle();
@@ -207,15 +197,9 @@ it('keeps two keepers until all servers are upgraded and an operator names fewer
   expect(rooms.finish()).toEqual([]);
 });
 
-it('writes nothing about the layout beside an older release', () => {
-  const rooms = new RoomsWorld({ seed, units: 1, server: { release: OLDER_RELEASE } }, 0);
-  expect(rooms.addZone({ name: 'sh2', city: 'sh', leaderWeight: 0 })).toBe('release_too_old');
-  expect(rooms.topology.layout).toBeUndefined();
-});
-
 describe('a server without copies', () => {
   /** Returns the statuses of two payments, of which the second spends what the first brings. */
-  function relayBy(release: typeof RELEASE, isCutOff: boolean): number[] | null {
+  function relayWhileCutOff(): number[] | null {
     const rooms = new RoomsWorld({ seed, units: 3 }, 0);
     const { world } = rooms;
     expect(rooms.change({ change: 'balance' })).toBe('done');
@@ -232,10 +216,9 @@ describe('a server without copies', () => {
     world.host(1).server!.gateway.createAccounts(packAccounts(accounts), 3, () => {});
     world.kill(id);
     rooms.pause(1);
-    world.host(id).release = release;
     world.restart(id);
     rooms.pause(1);
-    if (isCutOff) for (const other of [1, 2, 3]) world.network.cut(other, id);
+    for (const other of [1, 2, 3]) world.network.cut(other, id);
     rooms.pause(1);
     const relay = packTransfers([
       transferOf({ id: 1n, debit: bank, credit: payer, ledger }),
@@ -251,10 +234,6 @@ describe('a server without copies', () => {
   }
 
   it('keeps the order of a request that comes while it hears nobody', () => {
-    expect(relayBy(RELEASE, true)).toEqual([CREATED, CREATED]);
-  });
-
-  it('gets no results if it is of a release that could not read them', () => {
-    expect(relayBy({ ...RELEASE, ruleVersion: RuleVersion.serializable - 1 }, false)).toBeNull();
+    expect(relayWhileCutOff()).toEqual([CREATED, CREATED]);
   });
 });

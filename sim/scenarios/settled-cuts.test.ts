@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { openRows, type Settlement, type Sums, settleCut } from '../../ledger/books/settle-cut.ts';
 import type { TrialBalance } from '../../ledger/books/trial-balance.ts';
 import { kindOf } from '../../ledger/crossing-kind.ts';
-import { CrossingKind, OpenRowWord, RuleVersion } from '../../ledger/layout.ts';
+import { CrossingKind, OpenRowWord } from '../../ledger/layout.ts';
 import { balancesBoth } from '../../ledger/leg.ts';
 import {
   AccountBit,
@@ -22,7 +22,6 @@ import { readSeal } from '../../ledger/state/seals.ts';
 import { CREATED } from '../../ledger/status.ts';
 import { Random } from '../../ledger/testing/random.ts';
 import { getWords, packTransfers, unpackTransfer } from '../../ledger/testing/records.ts';
-import { RELEASE } from '../../server/core/release.ts';
 import { LEDGER, SEED, statusesOf, ThreeUnits, UNITS } from '../testing/three-units.ts';
 
 const CUSTOMERS = 30;
@@ -47,14 +46,11 @@ class Customer {
   readonly #model = new ModelLedger();
   readonly #units: ThreeUnits;
   readonly #random: Random;
-  /** Older rules take no closing or balancing members in a chain over units. */
-  readonly #takesAnyMember: boolean;
   #lastId: bigint;
 
-  constructor(number: number, units: ThreeUnits, random: Random, takesAnyMember: boolean) {
+  constructor(number: number, units: ThreeUnits, random: Random) {
     this.#units = units;
     this.#random = random;
-    this.#takesAnyMember = takesAnyMember;
     this.#lastId = BigInt(number) << 32n;
     this.accounts = [0, 1, 2, 3, 4].map((i) => {
       const code = 10 * number + i;
@@ -92,7 +88,7 @@ class Customer {
     const random = this.#random;
     for (;;) {
       const before = this.#others();
-      const last = this.#transfer(before.length > 0, random.oneIn(2));
+      const last = this.#transfer(random.oneIn(2));
       yield chainOf([...before, last]);
       if (!this.#model.pendings.has(last.id)) continue;
       if (last.timeout !== 0) {
@@ -109,17 +105,15 @@ class Customer {
   }
 
   #others(): TransferFields[] {
-    return Array.from({ length: this.#random.pick([0, 0, 1, 2]) }, () =>
-      this.#transfer(true, false),
-    );
+    return Array.from({ length: this.#random.pick([0, 0, 1, 2]) }, () => this.#transfer(false));
   }
 
-  #transfer(isMember: boolean, isPending: boolean): TransferFields {
+  #transfer(isPending: boolean): TransferFields {
     const random = this.#random;
     const ids = this.accounts.map(({ id }) => id);
     const debit = random.pick(ids);
     const credit = random.oneIn(12) ? NOBODY : random.pick(ids.filter((id) => id !== debit));
-    const isPlain = isSpread(debit) || isSpread(credit) || (isMember && !this.#takesAnyMember);
+    const isPlain = isSpread(debit) || isSpread(credit);
     const { balancingDebit, balancingCredit, closingDebit, closingCredit } = Flag;
     const balancing = [0, 0, 0, balancingDebit, balancingCredit, balancingDebit | balancingCredit];
     const closing = isPending
@@ -147,7 +141,6 @@ function sumsOf(one: Sums & { readonly code: number }): unknown[] {
 
 /** Each case is a settlement, with the open row from which it comes. */
 const CASES: Record<string, (settlement: Settlement, row: Uint32Array) => boolean> = {
-  hold: (one, row) => kindOf(row) === CrossingKind.transfer && movesPendingOnly(one),
   expiry: (_, row) => kindOf(row) === CrossingKind.expiry,
   post: (_, row) => has(unpackTransfer(row, OpenRowWord.record), Flag.post),
   void: (_, row) => has(unpackTransfer(row, OpenRowWord.record), Flag.void),
@@ -157,58 +150,45 @@ const CASES: Record<string, (settlement: Settlement, row: Uint32Array) => boolea
   spread: ({ accountId }) => isSpread(accountId),
 };
 
-function movesPendingOnly(one: Sums): boolean {
-  return one.debitsPosted + one.creditsPosted === 0n && one.debitsPending + one.creditsPending < 0n;
-}
-
 /** A customer has one transaction open at a time, so its accounts tell where a settlement is from. */
 function isFrom({ accountId }: Settlement, row: Uint32Array): boolean {
   const { debit, credit } = unpackTransfer(row, OpenRowWord.record);
   return accountId === debit || accountId === credit;
 }
 
-it.each([RuleVersion.serializable - 1, RuleVersion.last])(
-  `settled sums are those after whole transactions, all acknowledged ones among them: rules %i, seed ${SEED}`,
-  (ruleVersion) => {
-    const units = new ThreeUnits({ server: { release: { ...RELEASE, ruleVersion } } });
-    const { world } = units;
-    const machinesOf = (server: number) => world.host(server).server!.units.map((u) => u.machine);
-    units.until(() => machinesOf(1).every((machine) => machine.ruleVersion === ruleVersion));
-    const random = new Random(SEED);
-    const isSerializable = ruleVersion >= RuleVersion.serializable;
-    const customers = Array.from(
-      { length: CUSTOMERS },
-      (_, i) => new Customer(i + 1, units, random, isSerializable),
-    );
-    units.create(customers.flatMap(({ accounts }) => accounts));
-    for (const customer of customers) customer.run();
+it(`settled sums are those after whole transactions, all acknowledged ones among them: seed ${SEED}`, () => {
+  const units = new ThreeUnits();
+  const { world } = units;
+  const machinesOf = (server: number) => world.host(server).server!.units.map((u) => u.machine);
+  const random = new Random(SEED);
+  const customers = Array.from({ length: CUSTOMERS }, (_, i) => new Customer(i + 1, units, random));
+  units.create(customers.flatMap(({ accounts }) => accounts));
+  for (const customer of customers) customer.run();
 
-    const unseen = new Set(Object.keys(CASES).filter((name) => name !== 'hold' || !isSerializable));
-    for (let cuts = 0; cuts < (unseen.size > 0 ? CUTS.max : CUTS.min); cuts += 1) {
-      const firsts = customers.map(({ acknowledged }) => acknowledged);
-      const taken: TrialBalance[] = [];
-      const server = 1 + random.below(3);
-      world.host(server).serve((to) => to.trialBalance(0, (_, balance) => taken.push(balance!)));
-      units.until(() => taken.length > 0);
-      const { epoch, ledgers, wrong } = taken[0]!;
-      const lasts = customers.map(({ states }) => states.length);
-      expect(wrong).toEqual([]);
-      units.until(() => machinesOf(server).every((machine) => machine.epoch >= epoch));
-      const seals = machinesOf(server).map((one) => readSeal(one.sealOf(epoch) as Uint32Array));
-      const settlements = settleCut(seals, (words, at) => units.unitOf(getWords(words, at, 4)));
-      for (const { row } of openRows(seals)) {
-        const own = settlements.filter((one) => isFrom(one, row));
-        for (const name of unseen)
-          if (own.some((one) => CASES[name]!(one, row))) unseen.delete(name);
-      }
-      const settled = ledgers[0]!.settled!;
-      for (const [i, { states }] of customers.entries()) {
-        const own = settled.filter(({ code }) => Math.floor(code / 10) === i + 1).map(sumsOf);
-        const allowed = states.slice(firsts[i], lasts[i]).map((state) => state.map(sumsOf));
-        if (!allowed.some((sums) => isDeepStrictEqual(sums, own)))
-          expect(allowed, `epoch ${epoch}`).toContainEqual(own);
-      }
+  const unseen = new Set(Object.keys(CASES));
+  for (let cuts = 0; cuts < (unseen.size > 0 ? CUTS.max : CUTS.min); cuts += 1) {
+    const firsts = customers.map(({ acknowledged }) => acknowledged);
+    const taken: TrialBalance[] = [];
+    const server = 1 + random.below(3);
+    world.host(server).serve((to) => to.trialBalance(0, (_, balance) => taken.push(balance!)));
+    units.until(() => taken.length > 0);
+    const { epoch, ledgers, wrong } = taken[0]!;
+    const lasts = customers.map(({ states }) => states.length);
+    expect(wrong).toEqual([]);
+    units.until(() => machinesOf(server).every((machine) => machine.epoch >= epoch));
+    const seals = machinesOf(server).map((one) => readSeal(one.sealOf(epoch) as Uint32Array));
+    const settlements = settleCut(seals, (words, at) => units.unitOf(getWords(words, at, 4)));
+    for (const { row } of openRows(seals)) {
+      const own = settlements.filter((one) => isFrom(one, row));
+      for (const name of unseen) if (own.some((one) => CASES[name]!(one, row))) unseen.delete(name);
     }
-    expect([...unseen]).toEqual([]);
-  },
-);
+    const settled = ledgers[0]!.settled!;
+    for (const [i, { states }] of customers.entries()) {
+      const own = settled.filter(({ code }) => Math.floor(code / 10) === i + 1).map(sumsOf);
+      const allowed = states.slice(firsts[i], lasts[i]).map((state) => state.map(sumsOf));
+      if (!allowed.some((sums) => isDeepStrictEqual(sums, own)))
+        expect(allowed, `epoch ${epoch}`).toContainEqual(own);
+    }
+  }
+  expect([...unseen]).toEqual([]);
+});

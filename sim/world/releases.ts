@@ -1,11 +1,6 @@
-import { RuleVersion } from '../../ledger/layout.ts';
-import { RELEASE, type Release } from '../../server/core/release.ts';
+import { CLUSTER_VERSION_MIN, RELEASE, type Release } from '../../server/core/release.ts';
 
 /**
- * This code can run as the release before it, and then speaks, announces and takes no more than
- * that could.
+ * This code can run as the release before it, and then announces and takes no more than that could.
  */
-export const OLDER_RELEASE: Release = {
-  protocol: { min: RELEASE.protocol.min, max: RELEASE.protocol.min },
-  ruleVersion: RuleVersion.common,
-};
+export const OLDER_RELEASE: Release = { ...RELEASE, ruleVersion: CLUSTER_VERSION_MIN };

@@ -6,6 +6,7 @@ import { closeArchivedDays } from '../../bank/days/restored.ts';
 import { timeZoneEntries } from '../../bank/diary/entries.ts';
 import { closeEndedDays, formatDay } from '../../bank/index.ts';
 import { EvenkeelClient, id, TransferFlag } from '../../client/index.ts';
+import { REMOTE_NOTES } from '../../ledger/horizon.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
 import { areLevel } from '../../live/checks/views.ts';
 import { certsFolderOf } from '../../live/cluster/certificates.ts';
@@ -24,7 +25,7 @@ import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { balancesOf, expectAllOk, openPlaced, payment } from './support/placed-accounts.ts';
-import { lackOfRelease, RELEASE_0_2, SETTINGS_0_2, unpackRelease } from './support/releases.ts';
+import { lackOfRelease, RELEASE_0_3, unpackRelease } from './support/releases.ts';
 
 const WAIT_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -347,11 +348,11 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
 }, 240_000);
 
 test('nothing is archived beside an older server, or without an audit log', async ({ skip }) => {
-  const lack = lackOfRelease(RELEASE_0_2);
+  const lack = lackOfRelease(RELEASE_0_3);
   skip(lack !== null, lack!);
   const root = tempFolder(onTestFinished);
-  const command = [...unpackRelease(RELEASE_0_2, join(root, 'old')), 'server'];
-  const cluster = await startCluster(onTestFinished, join(root, 'bank'), SETTINGS_0_2, { command });
+  const command = [...unpackRelease(RELEASE_0_3, join(root, 'old')), 'server'];
+  const cluster = await startCluster(onTestFinished, join(root, 'bank'), {}, { command });
   const [upgraded, old] = cluster.addresses as [string, string];
   const archive = `archive --before 2020-01-01 --backup ${root} --servers`;
   expect(await evenkeel(`${archive} ${old}`, 1)).toContain('release_too_old');
@@ -361,8 +362,9 @@ test('nothing is archived beside an older server, or without an audit log', asyn
   const config = configFileOf(cluster.server(1).folder);
   const server = await serve(config);
   const client = connect(onTestFinished, [upgraded]);
-  await expect(client.archive(horizonAt(1, 1_000))).rejects.toThrow(/release_too_old.*server [23]/);
-  await expect(client.reportFeed('lake', 1n)).rejects.toThrow('release_too_old');
+  const keepsNotes = { ...horizonAt(1, 1_000), rules: [{ ...REMOTE_NOTES, since: '0' }] };
+  await expect(client.archive(keepsNotes)).rejects.toThrow(/release_too_old.*server [23]/);
+  await client.reportFeed('lake', 1n);
   await evenkeel(`feed ${join(root, 'lake')} --until now --servers ${old}`);
   await evenkeel(`status --servers ${old}`);
 

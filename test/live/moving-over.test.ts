@@ -12,6 +12,7 @@ import { lackOfRelease, RELEASE_0_1, unpackRelease } from './support/releases.ts
 
 type Stage = 'released' | 'old configuration' | 'all' | 'loopback';
 
+/** Founds a cluster with the first release, and starts it again with this one. */
 async function threeServers(pki: TestPki) {
   const root = tempFolder(onTestFinished);
   const released = unpackRelease(RELEASE_0_1, join(root, 'release'));
@@ -23,9 +24,13 @@ async function threeServers(pki: TestPki) {
   const secretFile = join(root, 'secret');
   writeFileSync(secretFile, `${'5'.repeat(64)}\n`, { mode: 0o600 });
   const running = new Map<number, Command>();
-  const restart = async (server: number, stage: Stage) => {
+  const stop = async (server: number) => {
     running.get(server)?.signal('SIGTERM');
     await running.get(server)?.ended;
+    running.delete(server);
+  };
+  const restart = async (server: number, stage: Stage) => {
+    await stop(server);
     const secured = (stage === 'all' || stage === 'loopback') && {
       servers: rows.map((row) => ({ ...row, certName: `server-${row.id}` })),
       tls: { ...pki.writeServer(server), plaintext: stage },
@@ -48,6 +53,8 @@ async function threeServers(pki: TestPki) {
     await command.says('stdout', /"ready":true/, 60_000);
   };
   await Promise.all(rows.map((row) => restart(row.id, 'released')));
+  await Promise.all(rows.map((row) => stop(row.id)));
+  await Promise.all(rows.map((row) => restart(row.id, 'old configuration')));
   const move = async (stage: Stage, servers = [1, 2, 3]) => {
     for (const server of servers) await restart(server, stage);
   };
@@ -68,7 +75,7 @@ async function keepBooking(client: EvenkeelClient): Promise<() => Promise<unknow
   };
 }
 
-test('the first release moves to TLS and rights server by server, and back until they count', async ({
+test('a cluster of the first release moves to TLS and rights server by server, and back until they count', async ({
   skip,
 }) => {
   const lack = lackOfRelease(RELEASE_0_1);
@@ -92,9 +99,7 @@ test('the first release moves to TLS and rights server by server, and back until
   const grant = () => ann.grant({ name: 'cert:lake', role: 'reader' });
 
   await move('all', [1, 2]);
-  await saysSoon(grant, 'server 3 is of an older release');
-  await saysSoon(() => ann.enableRights(), 'server 3 is of an older release');
-  await move('released', [1]);
+  await move('old configuration', [1]);
   await move('all', [1, 3]);
   await saysSoon(grant, 'done');
   await saysSoon(() => ann.enableRights(), 'speaks plaintext beyond loopback');

@@ -1,5 +1,3 @@
-import { rmSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   type EvenkeelClient,
@@ -16,13 +14,6 @@ import { connect, startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { expectAllOk, openPlaced, payment } from './support/placed-accounts.ts';
-import {
-  CHECKOUT,
-  lackOfRelease,
-  RELEASE_0_2,
-  SETTINGS_0_2,
-  unpackRelease,
-} from './support/releases.ts';
 
 const WAIT_MS = 30_000;
 const RENT = {
@@ -46,50 +37,13 @@ async function eventsOf(client: EvenkeelClient, unit: number) {
   return all;
 }
 
-test('notes wait for the last server of 0.2.0, and then outlive a failover until they are erased', async ({
-  skip,
-}) => {
-  const lack = lackOfRelease(RELEASE_0_2);
-  skip(lack !== null, lack ?? '');
-  const root = tempFolder(onTestFinished);
-  const installed = join(root, 'installed');
-  unpackRelease(RELEASE_0_2, join(root, 'old'));
-  symlinkSync(join(root, 'old'), installed);
-  const command = [process.execPath, join(installed, 'cmd/main.ts'), 'server'];
-  const cluster = await startCluster(onTestFinished, join(root, 'cluster'), SETTINGS_0_2, {
-    command,
-  });
-  rmSync(installed);
-  symlinkSync(CHECKOUT, installed);
-  for (const server of [1, 2]) await cluster.restart(server);
+test('notes outlive a failover until they are erased', async () => {
+  const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished));
   const client = connect(onTestFinished, addressesFrom(cluster, 1));
   const { a, b } = await openPlaced(client, { a: { unit: 1 }, b: { unit: 2 } });
   const rent = { ...payment(a, b, 5n), note: RENT };
 
-  // A note fails alone among the transfers of its stream, at a new server and at an old one.
-  const tooOld = /release_too_old: transfers\[0\]\.note: .* server 3 is of an older release/;
-  const atOld = connect(onTestFinished, [addressesFrom(cluster, 3)[0]!]);
-  for (const [one, refusal] of [
-    [client, tooOld],
-    [atOld, /unknown field 16/],
-  ] as const) {
-    await one.transfer(payment(a, b, 1n));
-    const [before, after] = [payment(a, b, 1n), payment(a, b, 1n)];
-    const answers = [one.transfer(before), one.transfer(rent), one.transfer(after)] as const;
-    await expect(answers[1]).rejects.toThrow(refusal);
-    expectAllOk([await answers[0], await answers[2]]);
-  }
-  await expect(client.eraseNotes([rent.id])).rejects.toThrow('release_too_old: ids');
-  await expect(client.transferPage({ reference: 'a' })).rejects.toThrow(
-    'release_too_old: reference',
-  );
-  expect((await client.accountTransfers(b, { notes: true })).transfers).toHaveLength(6);
-
-  await cluster.restart(3);
-  await until('the new rules', WAIT_MS, async () => {
-    const { units } = await client.topology();
-    return units.every(({ ruleVersion }) => ruleVersion >= 23);
-  });
+  expectAllOk(await client.createTransfers(Array.from({ length: 6 }, () => payment(a, b, 1n))));
   const hold = pending({ ...payment(a, b, 7n), note: { text: 'hotel' } });
   const lapsing = pending({ ...payment(a, b, 8n), note: { text: 'lapses' } }, 1);
   const posted = post(hold, { id: id() });

@@ -1,4 +1,3 @@
-import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { configFileOf } from '../../live/cluster/cluster-folder.ts';
@@ -7,13 +6,7 @@ import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { EUR, expectAllOk, idIn, payment } from './support/placed-accounts.ts';
-import {
-  CHECKOUT,
-  lackOfRelease,
-  RELEASE_0_2,
-  SETTINGS_0_2,
-  unpackRelease,
-} from './support/releases.ts';
+import { Installation, lackOfRelease, RELEASE_0_2, SETTINGS_0_2 } from './support/releases.ts';
 
 const WAIT_MS = 60_000;
 const FAR = 5;
@@ -32,10 +25,10 @@ test('a cluster of 0.2.0 gives up one of its two keepers, and the other is promo
   skip(lack !== null, lack ?? '');
   const root = tempFolder(onTestFinished);
   const at = (...path: string[]) => join(root, ...path);
-  const old = unpackRelease(RELEASE_0_2, at('old'));
-  symlinkSync(at('old'), at('installed'));
+  const installation = new Installation(root, RELEASE_0_2);
+  const old = installation.programOf(RELEASE_0_2);
   const cluster = await startCluster(onTestFinished, at('cluster'), SETTINGS_0_2, {
-    command: [process.execPath, at('installed/cmd/main.ts'), 'server'],
+    command: installation.command,
     serversPerZone: [2, 2, 1],
   });
   const client = connect(onTestFinished, cluster.addresses);
@@ -68,13 +61,12 @@ test('a cluster of 0.2.0 gives up one of its two keepers, and the other is promo
   await runs(old, `audit export ${at('before')} ${all}`);
   const since = `--since ${at('before/epochs/checkpoint')}`;
 
-  rmSync(at('installed'));
-  symlinkSync(CHECKOUT, at('installed'));
-  for (const server of [near, others[0]!]) await cluster.restart(server);
-  // The upgraded server that is no keeper still sends its caller on.
+  for (const { id } of cluster.servers) cluster.kill(id, 'SIGTERM', { hold: true });
+  await until('all servers to end', WAIT_MS, () => cluster.servers.every(({ pid }) => !pid));
+  installation.install();
+  await Promise.all(cluster.servers.map(({ id }) => cluster.restart(id)));
+  // A server that is no keeper has yet to fetch the log of epochs.
   await backUp(on(others[0]!));
-  await expect(client.setKeepers([FAR])).rejects.toThrow(/release_too_old|name two servers/);
-  for (const server of [FAR, ...others.slice(1)]) await cluster.restart(server);
   await runs(old, `unit keepers ${near} ${FAR} ${all}`);
   await until('one keeper', WAIT_MS, () =>
     client.setKeepers([FAR]).then(

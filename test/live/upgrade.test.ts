@@ -1,5 +1,4 @@
 import { spawnSync } from 'node:child_process';
-import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import {
@@ -8,7 +7,6 @@ import {
   EvenkeelClient,
   id,
   isChainDone,
-  type NewTransfer,
   pending,
   post,
   TransferFlag,
@@ -18,88 +16,24 @@ import { verifyFiles } from '../../live/checks/books-files.ts';
 import { Views } from '../../live/checks/views.ts';
 import { addressesFrom } from '../../live/cluster/clients.ts';
 import { until } from '../../live/until.ts';
-import { RELEASE } from '../../server/core/release.ts';
+import { CLUSTER_VERSION_MIN, RELEASE } from '../../server/core/release.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
-import { connect, startCluster, UNITS } from './support/cluster.ts';
+import { connect, startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
+import { Customers, SLOW_LINKS } from './support/customers.ts';
 import { tempFolder } from './support/defer.ts';
-import {
-  balanceOf,
-  expectAllOk,
-  idIn,
-  NO_OVERDRAFT,
-  openBank,
-  openPlaced,
-  payment,
-} from './support/placed-accounts.ts';
+import { expectAllOk, openPlaced, payment } from './support/placed-accounts.ts';
 import {
   CHECKOUT,
+  Installation,
   lackOfRelease,
   RELEASE_0_1,
   RELEASE_0_2,
-  SETTINGS_0_2,
-  unpackRelease,
+  RELEASE_0_3,
 } from './support/releases.ts';
 
-const DEPOSIT = 1_000_000n;
-const CUSTOMERS_A_CLIENT = 8;
 const WAIT_MS = 60_000;
-/** With these links every customer has a crossing open nearly all the time. */
-const SLOW_LINKS = [{ from: '*', to: '*', delayMs: 15 }];
-
-/** Books transfers between units of every kind, and keeps the balances that must come of them. */
-class Customers {
-  readonly balances: Map<bigint, bigint>;
-  /** How many rounds of all kinds are through. */
-  rounds = 0;
-  readonly #accounts: readonly bigint[];
-
-  constructor(accounts: readonly bigint[]) {
-    this.#accounts = accounts;
-    this.balances = new Map(accounts.map((account) => [account, DEPOSIT]));
-  }
-
-  /** Accounts that follow each other are in different units. */
-  accountsFrom(first: number): [bigint, bigint, bigint] {
-    const at = (step: number) => this.#accounts[(first + step) % this.#accounts.length]!;
-    return [at(0), at(1), at(2)];
-  }
-
-  async book(client: EvenkeelClient, ...members: NewTransfer[]): Promise<void> {
-    const results = await client.createTransfers(chain(members));
-    expect(isChainDone(results), results.map(({ status }) => status).join()).toBe(true);
-    for (const { debitAccountId, creditAccountId, amount, flags = 0 } of members) {
-      if ((flags & TransferFlag.pending) !== 0) continue;
-      this.balances.set(debitAccountId, this.balances.get(debitAccountId)! - amount);
-      this.balances.set(creditAccountId, this.balances.get(creditAccountId)! + amount);
-    }
-  }
-
-  /** Each customer begins with another kind, so that all kinds are under way at any time. */
-  async keepBooking(client: EvenkeelClient, customer: number, signal: AbortSignal): Promise<void> {
-    const [a, b, c] = this.accountsFrom(customer);
-    const book = (...members: NewTransfer[]) => this.book(client, ...members);
-    const held = async (timeout = 0) => {
-      const hold = pending(payment(a, b, 20n), timeout);
-      await book(hold);
-      return hold;
-    };
-    const nobody = await idIn(client, (customer % UNITS) + 1);
-    const kinds = [
-      () => book(payment(a, b, 3n)),
-      async () => book(post(await held(), { id: id(), amount: 11n })),
-      async () => book(voidOf(await held(), { id: id() })),
-      () => held(1),
-      () => book(payment(a, b, 7n), payment(b, c, 5n)),
-      async () => book(post(await held(), { id: id(), amount: 20n }), payment(b, c, 1n)),
-      async () => expect((await client.transfer(payment(b, nobody, 9n))).ok).toBe(false),
-    ];
-    for (let turn = customer; !signal.aborted; turn += 1) {
-      await kinds[turn % kinds.length]!();
-      if (turn % kinds.length === 0) this.rounds += 1;
-    }
-  }
-}
+const RELEASES = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3];
 
 async function evenkeel(...args: string[]): Promise<string> {
   const end = await run(onTestFinished, args);
@@ -107,20 +41,23 @@ async function evenkeel(...args: string[]): Promise<string> {
   return end.stdout;
 }
 
-test('servers of 0.2.0 are upgraded one by one while crossings of every kind are open', async ({
+test('servers of 0.3.0 are upgraded one by one while crossings of every kind are open', async ({
   skip,
 }) => {
-  const lack = lackOfRelease(RELEASE_0_1) ?? lackOfRelease(RELEASE_0_2);
+  const lack = RELEASES.map(lackOfRelease).find(Boolean) ?? null;
   skip(lack !== null, lack ?? '');
   const root = tempFolder(onTestFinished);
   const at = (...path: string[]) => join(root, ...path);
-  for (const release of [RELEASE_0_1, RELEASE_0_2]) unpackRelease(release, at(release));
-  symlinkSync(at(RELEASE_0_2), at('installed'));
-  const command = [process.execPath, at('installed/cmd/main.ts'), 'server'];
-  const settings = { ...SETTINGS_0_2, links: SLOW_LINKS };
-  const cluster = await startCluster(onTestFinished, at('cluster'), settings, { command });
+  const installation = new Installation(root, RELEASE_0_3);
+  const { command } = installation;
+  const cluster = await startCluster(
+    onTestFinished,
+    at('cluster'),
+    { links: SLOW_LINKS },
+    { command },
+  );
   const old: { EvenkeelClient: typeof EvenkeelClient } = await import(
-    at(RELEASE_0_2, 'client/index.ts')
+    join(installation.folderOf(RELEASE_0_2), 'client/index.ts')
   );
   const clients = [EvenkeelClient, old.EvenkeelClient].flatMap((Client) =>
     cluster.servers.map((server) => new Client({ addresses: addressesFrom(cluster, server.id) })),
@@ -129,49 +66,34 @@ test('servers of 0.2.0 are upgraded one by one while crossings of every kind are
     for (const one of clients) one.close();
   });
   const client = clients[0]!;
-  await openBank(client);
-  const openings = Array.from({ length: 3 * UNITS }, (_, i) => {
-    return [
-      `account ${i}`,
-      { unit: (i % UNITS) + 1, flags: NO_OVERDRAFT, balance: DEPOSIT },
-    ] as const;
-  });
-  const accounts = Object.values(await openPlaced(client, Object.fromEntries(openings)));
-  const customers = new Customers(accounts);
+  const customers = await Customers.open(client);
   const [a, b, c] = customers.accountsFrom(0);
   const oldHolds = [pending(payment(a, b, 40n)), pending(payment(b, c, 50n))] as const;
   for (const hold of oldHolds) await customers.book(client, hold);
   const servers = ['--servers', cluster.addresses.join()];
   await evenkeel('audit', 'export', at('before'), ...servers);
 
-  const over = new AbortController();
-  const upgrade = async () => {
-    const keepsBooking = async () => {
-      const goal = customers.rounds + clients.length * CUSTOMERS_A_CLIENT;
-      await until('customers to book on', WAIT_MS, () => customers.rounds >= goal);
-      const { crossings } = await client.openCrossings({ unit: 1 });
-      expect(crossings.length).toBeGreaterThan(0);
-    };
-    rmSync(at('installed'));
-    symlinkSync(CHECKOUT, at('installed'));
-    for (const server of cluster.servers) {
-      await keepsBooking();
-      await cluster.restart(server.id);
-    }
-    await until('the new rules', WAIT_MS, async () => {
-      const { units } = await client.topology();
-      return units.every(({ ruleVersion }) => ruleVersion === RELEASE.ruleVersion);
-    });
-    await keepsBooking();
+  const versions = async () => {
+    const { units } = await client.topology();
+    return [...new Set(units.map(({ ruleVersion }) => ruleVersion))].join();
   };
-  await Promise.all([
-    upgrade().finally(() => over.abort()),
-    ...Array.from({ length: clients.length * CUSTOMERS_A_CLIENT }, (_, i) =>
-      customers.keepBooking(clients[i % clients.length]!, i, over.signal),
-    ),
-  ]);
+  await customers.bookDuring(clients, async () => {
+    // Server 2 goes back once, which it may until the last one is upgraded.
+    for (const [server, commit] of [[1], [2], [2, RELEASE_0_3], [2], [3]] as const) {
+      await customers.untilBusy(client);
+      expect(await versions()).toBe(`${CLUSTER_VERSION_MIN}`);
+      installation.install(commit);
+      await cluster.restart(server);
+    }
+    await until(
+      'the new rules',
+      WAIT_MS,
+      async () => (await versions()) === `${RELEASE.ruleVersion}`,
+    );
+    await customers.untilBusy(client);
+  });
 
-  // The client of 0.2.0 resolves holds of the old rules, and books what only the new rules take.
+  // The client of 0.2.0 resolves holds from before the upgrade, and closes an account.
   const oldClient = clients.at(-1)!;
   await customers.book(oldClient, post(oldHolds[0], { id: id(), amount: 30n }));
   await customers.book(oldClient, voidOf(oldHolds[1], { id: id() }));
@@ -185,19 +107,13 @@ test('servers of 0.2.0 are upgraded one by one while crossings of every kind are
   expectAllOk([await oldClient.transfer(payment(a, b, 60n))]);
   customers.balances.set(b, customers.balances.get(b)! + 100n).set(leaving, 0n);
 
-  const ids = [...customers.balances.keys()];
-  await until('the last holds to expire', WAIT_MS, async () => {
-    const now = await client.lookupAccounts(ids);
-    return now.every((one) => one.debitsPending + one.creditsPending === 0n);
-  });
-  const booked = await oldClient.lookupAccounts(ids);
-  expect(booked.map(balanceOf)).toEqual([...customers.balances.values()]);
-  for (const one of [client, oldClient]) expect((await one.trialBalance()).wrong).toEqual([]);
+  const booked = await customers.check(oldClient);
+  expect((await client.trialBalance()).wrong).toEqual([]);
 
   const since = ['--since', at('before/epochs/checkpoint')];
   await evenkeel('audit', 'export', at('all'), ...since, ...servers);
   await evenkeel('audit', 'export', at('one'), '--account', formatId(leaving), ...servers);
-  for (const release of [at(RELEASE_0_1), at(RELEASE_0_2), CHECKOUT]) {
+  for (const release of [...RELEASES.map((commit) => installation.folderOf(commit)), CHECKOUT]) {
     for (const bundle of [[at('all'), ...since], [at('one')]]) {
       const program = join(release, 'ledger/audit/bundle/verify.mjs');
       const args = [program, ...bundle, '--policy', at('cluster/policy.txt')];
@@ -213,7 +129,7 @@ test('servers of 0.2.0 are upgraded one by one while crossings of every kind are
   await evenkeel('restore', at('backup'), '--into', at('restored'));
   const restored = await startCluster(onTestFinished, at('restored'));
   const afterwards = connect(onTestFinished, restored.addresses);
-  expect(await afterwards.lookupAccounts(ids)).toEqual(booked);
+  expect(await afterwards.lookupAccounts([...customers.balances.keys()])).toEqual(booked);
   expectAllOk([await afterwards.transfer(payment(a, b, 1n))]);
   expect((await afterwards.trialBalance()).wrong).toEqual([]);
 }, 400_000);

@@ -697,8 +697,7 @@ export const Access: GenService<{
   },
   /**
    * Gives a name a role. The grant replaces one with the same name, role and ledger, and adds to all others.
-   * A cluster's first grant fails with FAILED_PRECONDITION (`release_too_old`, `servers_not_ready`) until all
-   * servers answer and support rights. The roles lender and compliance need cluster version 23 on all servers.
+   * A cluster's first grant fails with FAILED_PRECONDITION (`servers_not_ready`) until all servers answer.
    *
    * @generated from rpc evenkeel.v1.Access.GrantRole
    */
@@ -719,8 +718,8 @@ export const Access: GenService<{
     output: typeof RevokeRoleResponseSchema;
   },
   /**
-   * Starts enforcing grants. This cannot be undone. Fails with FAILED_PRECONDITION while a server is too old,
-   * does not answer, accepts plaintext beyond loopback, or has no administrator in its configuration.
+   * Starts enforcing grants. This cannot be undone. Fails with FAILED_PRECONDITION while a server does not
+   * answer, accepts plaintext beyond loopback, or has no administrator in its configuration.
    *
    * @generated from rpc evenkeel.v1.Access.EnableRights
    */

@@ -648,9 +648,8 @@ export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> 
  * the service Ledger.
  *
  * Every server has log 0. One that is still catching up answers Seal, Export, Backup and RotateKeys with
- * UNAVAILABLE (`not_keeper`), as do all but the two keepers before cluster version 24. The checkpoint of a unit
- * that a server lacks is answered with UNAVAILABLE (`no_copy`). The trailer `evenkeel-servers` then lists the
- * servers to ask.
+ * UNAVAILABLE (`not_keeper`). The checkpoint of a unit that a server lacks is answered with UNAVAILABLE
+ * (`no_copy`). The trailer `evenkeel-servers` then lists the servers to ask.
  *
  * @generated from service evenkeel.v1.Audit
  */

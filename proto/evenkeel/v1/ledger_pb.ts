@@ -252,8 +252,7 @@ export const TransferSchema: GenMessage<Transfer> = /*@__PURE__*/
  * A note is booked atomically with its transfer and never changes, but EraseNotes can erase it. Its texts,
  * keys and values have at most 1,024 bytes of UTF-8 together, and no control characters, line separators,
  * overrides of the direction of writing, U+FFFE or U+FFFF. Characters are counted as Unicode code points. An
- * empty note is the same as none. While a server of the cluster is too old for notes, a request with one
- * fails with FAILED_PRECONDITION (`release_too_old`), or with INVALID_ARGUMENT at that server.
+ * empty note is the same as none.
  *
  * @generated from message evenkeel.v1.Note
  */
@@ -1134,8 +1133,7 @@ export type QueryAccountsRequest = Message<"evenkeel.v1.QueryAccountsRequest"> &
 
   /**
    * Query only this unit, or all units if 0. A single unit lists every spread account, with the balances of
-   * its own part. Fails with FAILED_PRECONDITION (`release_too_old`) while a server of the cluster is too old
-   * for this.
+   * its own part.
    *
    * @generated from field: uint32 unit = 11;
    */
@@ -1850,7 +1848,7 @@ export const TransferFlag = {
   /**
    * The transfer is a block: until it is voided or expires, new transfers cannot debit its debit account. A
    * block is a pending transfer of 0 from that account to a spread account, with the reason in its note's
-   * text. Its void must have the same blocking flags. Both need the role `compliance` and cluster version 23.
+   * text. Its void must have the same blocking flags. Both need the role `compliance`.
    * The spread account of a ledger's blocks has the code 65535, and an id whose low 64 bits are 0xb10cb10c
    * followed by the ledger's number in 32 bits. `compliance` may create it.
    *
@@ -3007,9 +3005,7 @@ export const TransferStatusSchema: GenEnum<TransferStatus> = /*@__PURE__*/
  * that are both booked during the call, it may contain only the later one.
  *
  * A consistent read never delays a write. It needs all units if it reads transfers, or accounts that are
- * changing, and fails with UNAVAILABLE if one of them has not answered within 5 seconds. While the cluster
- * has a server that is too old for it, it fails with FAILED_PRECONDITION (`release_too_old`), or with
- * INVALID_ARGUMENT at that server.
+ * changing, and fails with UNAVAILABLE if one of them has not answered within 5 seconds.
  *
  * ## Newer clients
  *

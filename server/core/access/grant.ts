@@ -19,7 +19,7 @@
  */
 import { CODE_RANGES_MAX, GRANTS_PER_NAME_MAX, NAME_CHARS_MAX } from '../limits.ts';
 
-/** Servers before `RuleVersion.notes` know no other roles. */
+/** Releases up to 0.2.0 knew no other roles, and their entries must replay so. */
 export const FIRST_ROLES = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
 export const ROLES = [...FIRST_ROLES, 'lender', 'compliance'] as const;
 export type Role = (typeof ROLES)[number];
@@ -79,7 +79,7 @@ export function nameProblem(name: string): string | null {
     : `${JSON.stringify(name)} has invisible characters, or spaces at an end: leave them out`;
 }
 
-/** Servers before `RuleVersion.moreNames` know no other names. */
+/** False for the names by which a CA for workloads or for staff calls its holders. */
 export function isOfFirstForms(name: string): boolean {
   return name === LOCAL || /^(?:cert|token):/.test(name);
 }
@@ -137,10 +137,6 @@ export function hasScope(role: Role): boolean {
 /** Tells whether a grant of the role can be limited to codes of accounts. */
 export function hasCodes(role: Role): boolean {
   return role === 'reader' || role === 'writer';
-}
-
-export function isFirstRole(role: Role): boolean {
-  return FIRST_ROLES.some((first) => first === role);
 }
 
 function isWithin(value: number, min: number, max: number): boolean {

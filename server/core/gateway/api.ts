@@ -14,11 +14,11 @@ export interface Gateway {
    */
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle;
   /**
-   * The notes of the transfers follow their records (noted-records.ts), and need all servers to know
-   * RuleVersion.notes. The result has RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`. The
-   * transfers of a bundle have different callers, so none waits for another's result: those that
-   * would have to wait have the status 0, and must be sent again one by one. If each has come in a
-   * message of its own, `messages` is their count, by which the request is counted and limited.
+   * The notes of the transfers follow their records (noted-records.ts). The result has
+   * RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`. The transfers of a
+   * bundle have different callers, so none waits for another's result: those that would have to
+   * wait have the status 0, and must be sent again one by one. If each has come in a message of its
+   * own, `messages` is their count, by which the request is counted and limited.
    */
   createTransfers(
     records: Uint32Array,
@@ -31,8 +31,7 @@ export interface Gateway {
   /**
    * `ids` has four words for each account. The result has the records of those found, in the order
    * of the ids. Linearizable. A `consistent` read has whole transfers and chains
-   * (consistent-read.ts). It fails with `release_too_old` while a server can't answer so, and with
-   * `unavailable` after READ_WAIT_MS_MAX.
+   * (consistent-read.ts). It fails with `unavailable` after READ_WAIT_MS_MAX.
    */
   lookupAccounts(
     ids: Uint32Array,
@@ -70,10 +69,7 @@ export interface Gateway {
    * Linearizable.
    */
   accountBalance(accountId: Uint32Array, timestamp: bigint, done: GatewayDone): RequestHandle;
-  /**
-   * The result has account records from all units, or from the one that is named. For one unit it
-   * fails with `release_too_old` while a server can't answer so. Linearizable.
-   */
+  /** The result has account records from all units, or from the one that is named. Linearizable. */
   queryAccounts(query: AccountsRequest, done: PageDone): RequestHandle;
   /** The result has transfer rows (TRANSFER_ROW_WORDS) from all units. Linearizable. */
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle;
@@ -92,8 +88,8 @@ export interface Gateway {
   /**
    * Adds up all accounts of all units as of one consistent cut, and tells whether they balance.
    * `epoch` names an earlier cut, and 0 takes a new one. Fails with `invalid_request` if there is
-   * no such epoch yet, with `epoch_gone` if it is no longer kept, and with `release_too_old` while
-   * a unit can't seal. A `ledger` other than 0 leaves out the sums of all others; it must exist.
+   * no such epoch yet, and with `epoch_gone` if it is no longer kept. A `ledger` other than 0
+   * leaves out the sums of all others; it must exist.
    */
   trialBalance(epoch: number, done: TrialBalanceDone, ledger?: number): RequestHandle;
   /**

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { horizonSubBatch, sealSubBatch } from '../../../ledger/entry-builder.ts';
 import { Horizon, type KeepRule, REMOTE_NOTES } from '../../../ledger/horizon.ts';
-import { RECORD_WORDS, RuleVersion, TransferFlag } from '../../../ledger/layout.ts';
+import { RECORD_WORDS, TransferFlag } from '../../../ledger/layout.ts';
 import { isErased } from '../../../ledger/note.ts';
 import { CREATED, TransferStatus as S } from '../../../ledger/status.ts';
 import { packNote } from '../../../ledger/testing/notes.ts';
@@ -25,7 +25,6 @@ import { type ErasureDone, ErasureStatus, type GatewayDone, type LedgerGateway }
 import { AgreedTransferLookup } from './lookups.ts';
 import { NoteErasure } from './note-erasure.ts';
 import { readNotes } from './note-lookup.ts';
-import { NoteRules } from './note-rules.ts';
 import { ScopedGateway } from './scoped-gateway.ts';
 import { BareCluster } from './testing/bare-cluster.ts';
 
@@ -88,11 +87,11 @@ function newCluster(seed: number) {
   };
   /** Gives the status, or the code of the error. Server 3 is of an older release if `older` says so. */
   const erase = (id: bigint, { isAllowed = true, isDryRun = false, older = false } = {}) => {
-    const releases = { doAllKnow: () => !older, serverBefore: () => 3 };
-    const rules = new NoteRules(cluster.context, releases, RuleVersion.keptNotes);
+    const tooOld = { code: 'release_too_old', message: 'server 3 is older' } as const;
+    const version = { refusal: () => (older ? tooOld : null) };
     const request = { ids: idWords(id), isAllowed: () => isAllowed, isDryRun };
     const [error, results] = wait<Parameters<ErasureDone>>(
-      (done) => new NoteErasure(cluster.context, rules, request, done),
+      (done) => new NoteErasure(cluster.context, version, request, done),
     );
     return error?.code ?? results[0]!.status;
   };

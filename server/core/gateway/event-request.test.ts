@@ -96,8 +96,6 @@ function start(
     unitOf: (words, offset) => Math.max(1, Math.floor(words[offset]! / 100) % 10),
     units: () => units,
     partBytesMax,
-    checksTokens: () => true,
-    takesHints: () => true,
     nowMs: () => clock.nowMs,
     random: () => 0,
     later: (dueMs, callback) => {

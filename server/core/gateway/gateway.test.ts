@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { AccountWord, RECORD_WORDS, RESULT_WORDS, RuleVersion } from '../../../ledger/layout.ts';
+import { AccountWord, RECORD_WORDS, RESULT_WORDS } from '../../../ledger/layout.ts';
 import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
 import type { Router, RouterDone } from '../peers/router.ts';
 import { encodeLedgers } from '../registry/request.ts';
@@ -27,7 +27,7 @@ interface Asked {
   cancelled: boolean;
 }
 
-function setUp(knownRules: number = RuleVersion.last) {
+function setUp() {
   const registry = {
     topology: null as typeof TOPOLOGY | null,
     slotOwners: slotOwners(1),
@@ -50,23 +50,17 @@ function setUp(knownRules: number = RuleVersion.last) {
       request(unit, RequestKind.propose, words, done),
   } as unknown as Router;
   const open = new OpenRequests();
-  const gateway = new UnitGateway(
-    registry as unknown as RegistryUnit,
+  const gateway = new UnitGateway({
+    registry: registry as unknown as RegistryUnit,
     router,
-    new RegistryLedgers(
-      router,
-      open,
-      () => {},
-      () => null,
-    ),
+    ledgers: new RegistryLedgers(router, open, () => {}),
     open,
-    () => clock.nowMs,
-    () => 0,
-    () => {},
-    (ruleVersion) => ruleVersion <= knownRules,
-    () => true,
-    (count) => new Uint32Array(count),
-  );
+    version: { refusal: () => null },
+    nowMs: () => clock.nowMs,
+    random: () => 0,
+    randomWords: (count) => new Uint32Array(count),
+    wake: () => {},
+  });
   return { registry, gateway, open, asked, clock };
 }
 
@@ -134,16 +128,13 @@ describe('UnitGateway', () => {
     expect([asked.length, answers.length, gateway.load.requests]).toEqual([1, 0, 0]);
   });
 
-  it.each([
-    [1, RuleVersion.layout - 1, 'release_too_old: unit: '],
-    [2, RuleVersion.layout, 'unit: 2, must be 1 .. 1'],
-  ])('asks nobody for the accounts of unit %i under rules %i', (unit, rules, text) => {
-    const { registry, gateway, asked } = setUp(rules);
+  it('asks nobody for the accounts of a unit that does not exist', () => {
+    const { registry, gateway, asked } = setUp();
     registry.topology = TOPOLOGY;
     const errors: (string | undefined)[] = [];
-    gateway.queryAccounts({ ...EVER, unit }, (error) => errors.push(error?.message));
+    gateway.queryAccounts({ ...EVER, unit: 2 }, (error) => errors.push(error?.message));
     gateway.runDue();
-    expect([errors, asked]).toEqual([[expect.stringContaining(text)], []]);
+    expect([errors, asked]).toEqual([[expect.stringContaining('unit: 2, must be 1 .. 1')], []]);
   });
 
   it('seals nothing for a trial balance of an unknown ledger', () => {

@@ -1,5 +1,5 @@
 import { eraseNotesSubBatch } from '../../../ledger/entry-builder.ts';
-import { TransferWord } from '../../../ledger/layout.ts';
+import { RuleVersion, TransferWord } from '../../../ledger/layout.ts';
 import { hasOwnId } from '../../../ledger/leg.ts';
 import {
   ERASURE_REASON_WORD,
@@ -15,6 +15,7 @@ import { EvenkeelError } from '../error.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { isArchived } from '../reads/notes.ts';
 import { rowTimestampOf } from '../reads/row.ts';
+import type { ClusterVersion } from '../registry/cluster-version.ts';
 import { concat, u64At } from '../words.ts';
 import {
   type ErasureDone,
@@ -26,7 +27,6 @@ import {
 import type { GatewayContext } from './context.ts';
 import { findSides } from './lookups.ts';
 import { findNotes, findOldNotes, type StoredNote } from './note-lookup.ts';
-import type { NoteRules } from './note-rules.ts';
 import { WaitingRead } from './waiting-read.ts';
 
 const ELSEWHERE = new Uint32Array(ERASURE_WORDS).with(ERASURE_REASON_WORD, ErasureReason.elsewhere);
@@ -56,21 +56,20 @@ interface Subject {
  */
 export class NoteErasure implements RequestHandle {
   readonly #context: GatewayContext;
-  readonly #rules: NoteRules;
+  readonly #version: Pick<ClusterVersion, 'refusal'>;
   readonly #request: ErasureRequest;
   readonly #done: ErasureDone;
   readonly #sent: RequestHandle[] = [];
 
-  /** `rules` are those of RuleVersion.keptNotes. */
   constructor(
     context: GatewayContext,
-    rules: NoteRules,
+    version: Pick<ClusterVersion, 'refusal'>,
     request: ErasureRequest,
     done: ErasureDone,
   ) {
     const { ids, isAllowed } = request;
     this.#context = context;
-    this.#rules = rules;
+    this.#version = version;
     this.#request = request;
     this.#done = done;
     const waiting = new WaitingRead(
@@ -136,9 +135,15 @@ export class NoteErasure implements RequestHandle {
       }
       then();
     };
-    const begin = () =>
-      findOldNotes(this.#context, concat(old.map(({ id }) => id)), latest(times), found);
-    this.#sent.push(this.#rules.beginIfAdopted('ids', 'erasures of archived notes', begin, fail));
+    const what = 'ids: erasing an archived note';
+    const refusal = this.#version.refusal(RuleVersion.keptNotes, what);
+    if (refusal !== null) {
+      const text = `release_too_old: ${refusal.message}`;
+      fail(new EvenkeelError('release_too_old', text, { nothingDone: true }));
+      return;
+    }
+    const ids = concat(old.map(({ id }) => id));
+    this.#sent.push(findOldNotes(this.#context, ids, latest(times), found));
   }
 
   #finish(subjects: readonly Subject[]): void {

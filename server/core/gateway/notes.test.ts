@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { RuleVersion, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import { doubtOf } from '../../../ledger/doubt.ts';
+import {
+  RuleVersion,
+  SubBatchFlag,
+  SubBatchKind,
+  TransferFlag,
+  TransferWord,
+} from '../../../ledger/layout.ts';
 import { isTransfer } from '../../../ledger/leg.ts';
 import { contentOf, isErased } from '../../../ledger/note.ts';
 import { CREATED, InternalStatus, TransferStatus as S } from '../../../ledger/status.ts';
@@ -9,10 +16,12 @@ import {
   accountOf,
   getWords,
   idWords,
+  packTransfers,
   type TransferFields,
   transferOf,
 } from '../../../ledger/testing/records.ts';
 import { accountIn } from '../../../ledger/testing/slots.ts';
+import { Units } from '../../../ledger/testing/units.ts';
 import { unlimitedGrant } from '../access/grant.ts';
 import { rightsOf } from '../access/rights.ts';
 import { field } from '../books/notes.fixture.ts';
@@ -32,7 +41,6 @@ import {
 } from './api.ts';
 import { NoteErasure } from './note-erasure.ts';
 import { readNotes } from './note-lookup.ts';
-import { NoteRules } from './note-rules.ts';
 import { QueryPage } from './pages.ts';
 import { ScopedGateway } from './scoped-gateway.ts';
 import { BareCluster } from './testing/bare-cluster.ts';
@@ -56,8 +64,8 @@ function send(cluster: BareCluster, transfers: readonly Noted[]) {
 const book = (cluster: BareCluster, ...transfers: Noted[]) =>
   cluster.finish(send(cluster, transfers)).map(({ status }) => status);
 
-function opened(ruleVersion?: number): BareCluster {
-  const cluster = new BareCluster(1, ruleVersion);
+function opened(): BareCluster {
+  const cluster = new BareCluster(1);
   cluster.createAccounts([A, B, C, A2, B2].map((id) => accountOf({ id })));
   return cluster;
 }
@@ -91,13 +99,9 @@ function textsOf(cluster: BareCluster, rows: readonly Uint32Array[]): (string | 
 
 function erase(cluster: BareCluster, ids: readonly bigint[], how = {}): number[] {
   const request = { ids: concat(ids.map(idWords)), isAllowed: () => true, isDryRun: false, ...how };
-  const rules = new NoteRules(cluster.context, {
-    doAllKnow: () => true,
-    serverBefore: () => undefined,
-  });
   const [results] = awaited<[readonly ErasureResult[]]>(
     cluster,
-    (done) => new NoteErasure(cluster.context, rules, request, done),
+    (done) => new NoteErasure(cluster.context, { refusal: () => null }, request, done),
   );
   return results.map(({ status }) => status);
 }
@@ -302,28 +306,37 @@ it('fills up a page of a search, so that its length tells of no transfer that is
   expect(firstPage()).toEqual([[4n], true]);
 });
 
-describe('during an upgrade', () => {
-  it('a unit adopts the rules before it proposes a note', () => {
-    const cluster = opened(RuleVersion.notes - 1);
-    expect(book(cluster, { id: 1n, credit: A2, note: 'rent' })).toEqual([CREATED]);
-    const versions = () => cluster.units.map(({ plain }) => plain.ruleVersion);
-    expect(versions()).toEqual([23, 22, 22]);
-    expect(book(cluster, { id: 2n, credit: B, note: 'rent' })).toEqual([CREATED]);
-    expect(versions()).toEqual([23, 23, 22]);
-  });
+describe('in entries of older rules', () => {
+  function unitsUnder(rules: number): Units {
+    const units = new Units(20, rules);
+    const open = (unit: number, ...ids: bigint[]) =>
+      units
+        .of(unit)
+        .apply({ kind: 'accounts', events: ids.map((id) => accountOf({ id })), balances: false });
+    open(1, A, A2);
+    open(2, B);
+    return units;
+  }
 
-  it('a unit with older rules erases nothing for a chain that has the reserved flag `noted`', () => {
-    const cluster = opened(RuleVersion.notes - 1);
-    const chain = [
+  it('nothing is erased for a chain that has the reserved flag `noted`', () => {
+    const units = unitsUnder(RuleVersion.notes - 1);
+    const events = [
       transferOf({ id: 1n, debit: A, credit: B, flags: linked }),
       transferOf({ id: 2n, debit: A, credit: B, flags: noted }),
     ];
-    expect(cluster.createTransfers(chain)[1]!.status).toBe(S.reserved_flag);
-    const notes = cluster.units.flatMap(({ plain }) => plain.unfoldedNotes());
+    // The gateway sends the chain again by way of unit 2, and it goes round to be refused.
+    const doubt = doubtOf(units.begin(1, events)[1]!.status, 1);
+    const flags = SubBatchFlag.overUnits | SubBatchFlag.hints;
+    const body = concat([packTransfers(events), Uint32Array.of(0, doubt, 0, 0)]);
+    const header = Uint32Array.of((flags << 16) | SubBatchKind.createTransfers, 2, body.length, 0);
+    units.of(2).commit(concat([header, body]));
+    expect(units.of(2).openCrossings()).toHaveLength(2);
+    units.settle();
+    const notes = [1, 2].flatMap((unit) => units.of(unit).plain.unfoldedNotes());
     expect(notes.flatMap(unpackNotes)).toEqual([]);
   });
 
-  it('a unit with older rules lets nothing wait for a transfer with a reserved blocking flag', () => {
+  it('nothing waits for a transfer with a reserved blocking flag', () => {
     const events = [
       { id: 1n, credit: B },
       { id: 1n, credit: A2, flags: linked },
@@ -331,38 +344,7 @@ describe('during an upgrade', () => {
       { id: 3n, credit: A2 },
     ].map((fields) => transferOf({ debit: A, ...fields }));
     const lastUnder = (rules: number) =>
-      opened(rules).of(1).statuses({ kind: 'transfers', events, balances: false }).at(-1);
+      unitsUnder(rules).of(1).statuses({ kind: 'transfers', events, balances: false }).at(-1);
     expect([lastUnder(22), lastUnder(23)]).toEqual([CREATED, InternalStatus.undecided]);
-  });
-
-  it('a unit adopts the rules before it proposes a lift without a note', () => {
-    const cluster = opened(RuleVersion.blocks - 1);
-    const flags = TransferFlag.voidPendingTransfer | TransferFlag.blockingDebit;
-    const lift = { id: 1n, credit: A2, pendingId: 2n, flags };
-    expect(book(cluster, lift)).toEqual([S.pending_transfer_not_found]);
-  });
-
-  const ask = (cluster: BareCluster, older?: number) => {
-    const rules = new NoteRules(cluster.context, {
-      doAllKnow: () => false,
-      serverBefore: () => older,
-    });
-    const begin = (done: (error: null) => void) => () => {
-      done(null);
-      return { cancel: () => {} };
-    };
-    return awaited<[]>(cluster, (done) => rules.beginIfAdopted('f', 'notes', begin(done), done));
-  };
-
-  it('a gateway refuses while a server is older, or silent and perhaps older', () => {
-    const cluster = opened(RuleVersion.notes - 1);
-    expect(() => ask(cluster, 4)).toThrow(/^release_too_old: f: notes .* server 4 is of an older/);
-    expect(() => ask(cluster)).toThrow(/^release_too_old: f: notes .* does not answer/);
-  });
-
-  it('a gateway that cannot tell by itself takes the word of any unit', () => {
-    const cluster = opened();
-    cluster.down.add(1);
-    expect(ask(cluster)).toEqual([]);
   });
 });

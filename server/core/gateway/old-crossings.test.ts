@@ -1,4 +1,11 @@
+// testdata/open-crossings.json.br has, for each case, the logs of three units under rule version 19
+// at each moment at which the crossing was open: ACCOUNTS, BEFORE, and the first entries of the
+// case. The leaders and the gateway of commit 021ce06a wrote them. This release writes no such
+// entries, so the file can't be recorded again.
+import { readFileSync } from 'node:fs';
+import { brotliDecompressSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import type { TrialBalance } from '../../../ledger/books/trial-balance.ts';
 import { CrossingKind, RuleVersion } from '../../../ledger/layout.ts';
 import {
   AccountBit,
@@ -10,7 +17,9 @@ import {
 } from '../../../ledger/model/fields.ts';
 import { ModelLedger } from '../../../ledger/model/ledger.ts';
 import { accountIn, UNITS } from '../../../ledger/testing/slots.ts';
+import type { UnitUnderTest } from '../../../ledger/testing/unit-under-test.ts';
 import { BareCluster, type Call } from './testing/bare-cluster.ts';
+import { TrialBalanceRequest } from './trial-balance.ts';
 
 const [payer, payee, third] = UNITS.map((unit) => accountIn(unit, 0)) as [bigint, bigint, bigint];
 const ACCOUNTS = [payer, payee, third].map((id) =>
@@ -56,68 +65,111 @@ const CASES: [name: string, kind: number, ...events: Partial<TransferFields>[]][
   ['a chain of accounts', K.account],
 ];
 
+interface Moment {
+  /** The timestamp of the case's import. */
+  readonly past: string;
+  /** Each unit's entries, in base64. */
+  readonly logs: readonly (readonly string[])[];
+}
+const MOMENTS = JSON.parse(
+  brotliDecompressSync(
+    readFileSync(new URL('./testdata/open-crossings.json.br', import.meta.url)),
+  ).toString(),
+) as Record<string, Moment[]>;
+
 describe('a crossing that is open when the rules rise ends as in the model', () => {
-  it.each(CASES)('%s', (_, kind, ...fields) => {
-    // The rules rise at each moment at which a unit has just applied an entry.
-    let entries = 1;
-    while (riseAfter(entries, false, kind, fields) && riseAfter(entries, true, kind, fields))
-      entries += 1;
-    expect(entries).toBeGreaterThan(2);
+  it.each(CASES)('%s', (name, kind, ...fields) => {
+    expect(MOMENTS[name]!.length).toBeGreaterThan(1);
+    for (const [i, moment] of MOMENTS[name]!.entries()) {
+      // The new leaders have the crossing from the log, or from the books.
+      for (const then of [() => {}, restart])
+        riseAt(replay(i + 1, moment, then), BigInt(moment.past), kind, fields);
+    }
   });
 });
 
-/** Returns false if the crossing is complete after so many entries. */
-function riseAfter(
-  entries: number,
-  failsOver: boolean,
-  kind: number,
-  fields: readonly Partial<TransferFields>[],
-): boolean {
-  const cluster = new BareCluster(entries, RuleVersion.serializable - 1);
-  const model = new ModelLedger();
-  cluster.createAccounts(ACCOUNTS);
-  model.createAccounts(ACCOUNTS, 1n);
-  for (const event of BEFORE) cluster.createTransfers([event]);
-  model.createTransfers(BEFORE, 10n);
-  const applied = () => cluster.units.reduce((sum, { log }) => sum + log.length, 0);
-  const end = applied() + entries;
+it.each(CASES)('a cut counts %s of older rules whole or not at all', (name, kind, ...fields) => {
+  for (const moment of MOMENTS[name]!) {
+    const cluster = replay(1, moment, (unit) => unit.seal());
+    const cuts: (TrialBalance | null)[] = [];
+    new TrialBalanceRequest(cluster.context, 1, (_, balance) => cuts.push(balance));
+    cluster.runUntil(() => cuts.length > 0);
+    const model = modelBefore();
+    const allowed = [sumsOf([...model.accounts.values()])];
+    const events = eventsOf(fields, BigInt(moment.past));
+    if (kind === K.expiry) model.expire(3n, 20n);
+    else if (kind !== K.account) model.createTransfers(events, events[0]!.timestamp + 20n);
+    allowed.push(sumsOf([...model.accounts.values()]));
+    expect(cuts[0]!.wrong).toEqual([]);
+    expect(allowed).toContainEqual(sumsOf(cuts[0]!.ledgers[0]!.settled!));
+  }
+});
 
-  const past = cluster.nowNs + 1_000n;
-  cluster.nowMs += kind === K.expiry ? 61_000 : 1;
-  const events = fields.map((one) =>
+const SIDES = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPosted'] as const;
+
+function sumsOf(balances: readonly Record<(typeof SIDES)[number], bigint>[]): bigint[] {
+  return SIDES.map((side) => balances.reduce((sum, one) => sum + one[side], 0n));
+}
+
+function modelBefore(): ModelLedger {
+  const model = new ModelLedger();
+  model.createAccounts(ACCOUNTS, 1n);
+  model.createTransfers(BEFORE, 10n);
+  return model;
+}
+
+function eventsOf(fields: readonly Partial<TransferFields>[], past: bigint): TransferFields[] {
+  return fields.map((one) =>
     transferOf(one.flags === Flag.imported ? { ...one, timestamp: past } : one),
   );
+}
+
+function restart(unit: UnitUnderTest): void {
+  unit.fold();
+  unit.restart();
+}
+
+function replay(seed: number, { logs }: Moment, then: (unit: UnitUnderTest) => void): BareCluster {
+  return new BareCluster(seed, RuleVersion.last, (units) => {
+    for (const [i, unit] of units.entries()) {
+      for (const entry of logs[i]!)
+        unit.applyEntry(new Uint32Array(Uint8Array.from(Buffer.from(entry, 'base64')).buffer));
+      expect(unit.plain.ruleVersion).toBe(RuleVersion.serializable - 1);
+      then(unit);
+    }
+  });
+}
+
+function riseAt(
+  cluster: BareCluster,
+  past: bigint,
+  kind: number,
+  fields: readonly Partial<TransferFields>[],
+): void {
+  const open = cluster.units.flatMap((unit) => unit.openCrossings());
+  expect(open.map((one) => one.kind)).toContain(kind);
+  const model = modelBefore();
+  const events = eventsOf(fields, past);
+  // The client repeats its request, and may then hear what it would of a finished one.
+  const statuses = (results: readonly { status: number }[]) => results.map(({ status }) => status);
   let call: Call | null = null;
-  let expected: readonly { status: number }[] = [];
+  let expected: number[][] = [[]];
   if (kind === K.expiry) model.expire(3n, 20n);
   else if (kind === K.account) {
     const chain = UNITS.map((unit) =>
       accountOf({ id: accountIn(unit, 1), flags: unit < 3 ? AccountBit.linked : 0 }),
     );
     call = cluster.sendAccounts(chain);
-    expected = model.createAccounts(chain, 20n);
+    expected = [20n, 30n].map((time) => statuses(model.createAccounts(chain, time)));
   } else {
     call = cluster.send(events);
-    expected = model.createTransfers(events, events[0]!.timestamp + 20n);
-  }
-  cluster.runUntil(() => applied() >= end);
-  const open = cluster.units.flatMap((unit) => unit.openCrossings());
-  if (!open.some((one) => one.kind === kind)) return false;
-
-  cluster.ruleVersion = RuleVersion.last;
-  if (failsOver) {
-    for (const unit of UNITS) {
-      cluster.of(unit).fold();
-      cluster.failOver(unit);
-    }
+    const at = (time: bigint) => model.createTransfers(events, events[0]!.timestamp + time);
+    expected = [20n, 30n].map((time) => statuses(at(time)));
   }
   // This sweeps the account where the crossing is open, and must wait for it.
   const sweep = AFTER[events.some((event) => has(event, Flag.balancingCredit)) ? 2 : 1]!;
   const later = cluster.send([sweep]);
-  const statuses = (results: readonly { status: number }[]) => results.map(({ status }) => status);
-  const results = call === null ? [] : cluster.finish(call);
-  // The gateway repeats what a leader has not answered, and may then hear that it exists.
-  if (!failsOver) expect(statuses(results)).toEqual(statuses(expected));
+  expect(expected).toContainEqual(statuses(call === null ? [] : cluster.finish(call)));
   cluster.finish(later);
   cluster.settle();
   for (const event of [sweep, ...AFTER]) {
@@ -131,5 +183,4 @@ function riseAfter(
     expect(unit.plain.ruleVersion).toBe(RuleVersion.last);
     unit.fold();
   }
-  return true;
 }

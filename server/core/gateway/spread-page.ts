@@ -73,7 +73,7 @@ export class SpreadPage implements RequestHandle {
         waiting -= 1;
         if (waiting > 0) return;
         if (told[own]!.record === null) done(null, NO_WORDS, NO_TOKEN);
-        else finish(context, filter, cursors, told, own, done);
+        else finish(filter, cursors, told, own, done);
       });
     });
   }
@@ -129,7 +129,6 @@ function read(words: Uint32Array, filter: Uint32Array, isOver: boolean): PartAns
 }
 
 function finish(
-  context: GatewayContext,
   filter: Uint32Array,
   cursors: readonly Cursor[],
   told: readonly PartAnswer[],
@@ -154,7 +153,7 @@ function finish(
   }
   const wantsBalances = hasBit(filter, FilterBit.balances);
   const rows = wantsBalances ? withSums(filter, told, merged.rows) : merged.rows;
-  done(null, concat([account, ...rows]), tokenOf(context, kind, filter, merged.cursors));
+  done(null, concat([account, ...rows]), tokenOf(kind, filter, merged.cursors));
 }
 
 /** Picks the merged rows that are to be listed, and adds the sums after each. */

@@ -16,7 +16,7 @@ import { TrialBalanceRequest } from './trial-balance.ts';
 /** This unit seals when it is asked to, and keeps only its newest seal. */
 class FakeUnit {
   epoch: number;
-  ruleVersion: number = RuleVersion.common;
+  readonly ruleVersion = RuleVersion.last;
   #after = 0;
 
   constructor(epoch: number) {
@@ -60,8 +60,6 @@ function take(units: readonly FakeUnit[], epoch: number) {
     unitOf: () => 1,
     units: () => units.map((_, i) => i + 1),
     partBytesMax: Number.POSITIVE_INFINITY,
-    checksTokens: () => true,
-    takesHints: () => true,
     nowMs: () => 0,
     random: () => 0,
     later: () => {},
@@ -89,14 +87,12 @@ it('completes an epoch that only some units have', () => {
   expect(units[0]!.epoch).toBe(3);
 });
 
-it('seals nothing where an epoch is yet to come, or while a unit goes by older rules', () => {
+it('seals nothing where an epoch is yet to come', () => {
   const units = [new FakeUnit(2), new FakeUnit(3)];
   expect(take(units, 4)).toMatchObject({
     told: expect.stringContaining('newest is 3'),
     proposals: 0,
   });
-  units[1]!.ruleVersion = RuleVersion.common - 1;
-  expect(take(units, 0)).toMatchObject({ told: expect.stringContaining('unit 2'), proposals: 0 });
 });
 
 it('names an epoch that a unit no longer keeps', () => {

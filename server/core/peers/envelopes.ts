@@ -5,7 +5,7 @@ import { ACK_NUMBERS, BEAT_NUMBERS, type EnvelopeMessage } from './messages.ts';
 /** Every envelope of a turn says the same of its sender. */
 export type EnvelopeHead = Pick<
   EnvelopeMessage,
-  'epoch' | 'sentUs' | 'wallMs' | 'logEnd' | 'isSick' | 'stoodMs' | 'ruleVersion'
+  'epoch' | 'sentUs' | 'wallMs' | 'logEnd' | 'isSick' | 'stoodMs' | 'ruleVersion' | 'isMemoryFull'
 >;
 
 interface Waiting {

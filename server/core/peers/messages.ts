@@ -51,10 +51,7 @@ export interface EnvelopeMessage {
   readonly stoodMs: number;
   /** The newest rules that the sender can apply (Release). */
   readonly ruleVersion: number;
-  /**
-   * True if the sender has no memory for more accounts. Servers before RuleVersion.horizon don't
-   * tell, and must never be told: they would refuse the frame.
-   */
+  /** True if the sender has no memory for more accounts. Only refused releases leave this out. */
   readonly isMemoryFull?: boolean;
   /** Each heartbeat is four numbers: unit, term, commit and read context. */
   readonly beats: readonly number[];
@@ -96,15 +93,9 @@ export const RequestKind = {
   seal: 20,
   /** Asks for the unit's members. There is no body; the answer is a MembersReport as JSON. */
   members: 21,
-  /**
-   * The body is a step of a consistent read (reads/consistent-reads.ts). Servers before
-   * RuleVersion.serializable would never answer it.
-   */
+  /** The body is a step of a consistent read (reads/consistent-reads.ts). */
   consistent: 22,
-  /**
-   * The body holds keys of NOTE_KEY_WORDS each, and the answer the packed notes found. Servers before
-   * RuleVersion.notes would never answer this, or `rules`.
-   */
+  /** The body holds keys of NOTE_KEY_WORDS each, and the answer the packed notes found. */
   notes: 23,
   /** Asks which rules the unit follows. There is no body; the answer is one word. */
   rules: 24,

@@ -100,15 +100,16 @@ describe('a change of the layout', () => {
     expect(layoutRequestProblem({ id: 'a', change, isTrial: false })).not.toBeNull();
   });
 
-  it('chooses keepers in two cities although the other city is unwell just now', () => {
+  it('chooses a keeper in the far city although that is unwell just now', () => {
     const situation = situationOf(topologyOf(['hz1', 'hz2', 'sh1'], 2), [], [3]);
-    expect(decide(situation, { change: 'balance' })).toMatchObject({ keepers: [1, 3] });
+    expect(decide(situation, { change: 'balance' })).toMatchObject({ keepers: [3] });
   });
 
-  it('chooses the first keepers within the limit of the first placed unit', () => {
-    const { layout } = decided(ON_ALL, place(1, 'bj1', 'sh1', 'sh2'));
-    expect(layout!.keepers).toEqual([3, 5]);
-    expect(new Set(layout!.placements[0]!.servers)).toEqual(new Set([3, 4, 5]));
+  it('chooses the first keeper within the limit of the first placed unit', () => {
+    const twoCities = topologyOf(['hz1', 'hz2', 'sh1', 'sh2'], 2);
+    const { layout } = decided(twoCities, place(1, 'hz1', 'hz2', 'sh2'));
+    expect(layout!.keepers).toEqual([4]);
+    expect(new Set(layout!.placements[0]!.servers)).toEqual(new Set([1, 2, 4]));
   });
 
   it('takes a removed zone out of the limits, for another place may get its name', () => {
@@ -126,7 +127,7 @@ it.each<[string | undefined, Topology, number[], number[]]>([
   ['quorum_at_risk', PLACED, [2], [3]],
   ['quorum_at_risk', PLACED, [2, 3], []],
   ['quorum_at_risk', MOVING, [2], [1]],
-  ['quorum_at_risk', revised(PLACED, { keepers: [5, 6] }), [5, 6], []],
+  [undefined, revised(PLACED, { keepers: [5, 6] }), [5, 6], []],
   ['too_few_zones', PLACED, [4], []],
   [
     'too_few_cities',

@@ -13,10 +13,9 @@ const TWO_CITIES = thrice('hz1', 'hz2', 'sh1');
 const BALANCE = { change: 'balance' } as const;
 const keepers = (...ids: number[]) => ({ change: 'setKeepers', keepers: ids }) as const;
 
-/** Makes changes in a cluster whose servers all know the rules of the horizon. */
 function changed(start: Topology, ...changes: readonly LayoutChange[]): Topology {
   return changes.reduce((topology, change) => {
-    const decision = decide({ ...situationOf(topology), canShareEpochs: true }, change);
+    const decision = decide(situationOf(topology), change);
     if (isRefusal(decision)) throw new Error(decision.message);
     return arrived(revised(topology, decision));
   }, start);
@@ -45,8 +44,10 @@ describe('nine servers', () => {
 
 describe('keepers', () => {
   it('stay as they are until an operator names others', () => {
-    const old = balanced(topologyOf(thrice('hz1', 'sh1', 'bj1')));
-    expect(old.layout).not.toHaveProperty('sharesEpochs');
+    // Release 0.2.0 gave every placed cluster two keepers.
+    const placed = balanced(topologyOf(thrice('hz1', 'sh1', 'bj1')));
+    const { sharesEpochs: _, ...layout } = placed.layout!;
+    const old = { ...placed, layout: { ...layout, keepers: [1, 2] } };
     expect(changed(old, BALANCE).layout!.keepers).toEqual([1, 2]);
     expect(changed(old, keepers(2), BALANCE).layout!.keepers).toEqual([2]);
     expect(changed(old, keepers(), keepers(4, 5)).layout!.keepers).toEqual([4, 5]);

@@ -53,7 +53,7 @@ function carriedOut(
 
 describe('a balanced cluster', () => {
   it('of nine servers has as many copies on each, and its keepers lead nothing', () => {
-    const topology = balanced(topologyOf(NINE, 12));
+    const topology = balanced(revised(topologyOf(NINE, 12), { keepers: [1, 3] }));
     expect(topology.layout!.keepers).toEqual([1, 3]);
     const lists = listsOf(topology);
     expect(counts(topology, lists.flat())).toEqual(new Array(9).fill(4));

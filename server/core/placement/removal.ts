@@ -2,7 +2,7 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { type Placement, votersOfList } from '../topology.ts';
 import { tooFewZones } from './decide-units.ts';
 import { refusal, type Situation } from './decision.ts';
-import { chooseKeepers, KEEPERS_MAX } from './keepers.ts';
+import { chooseKeepers } from './keepers.ts';
 import type { LayoutRefusal } from './request.ts';
 import { canCommit, countOf } from './risk.ts';
 
@@ -29,17 +29,7 @@ export function removalRefusal(
       'too_few_cities',
       "commits need two cities, and one would be left; add a server in another city, or go back with 'evenkeel survive zone' first",
     );
-  const { keepers, placements } = layout;
-  if (
-    placements.length > 0 &&
-    layout.sharesEpochs !== true &&
-    keepers.length === KEEPERS_MAX &&
-    keepers.every((id) => ids.includes(id))
-  )
-    return refusal(
-      'quorum_at_risk',
-      `servers ${keepers.join(' and ')} alone hold all units and the log of epochs; remove one, and the other when that has finished`,
-    );
+  const { keepers } = layout;
   const limited = layout.placements.filter(({ zones }) => zones !== undefined);
   const refusals = [
     ...layout.placements.map((placement) => stoppedUnit(left, placement, ids)),

@@ -69,17 +69,13 @@ export const FilterBit = {
    * (accountTransfers).
    */
   part: 1 << 9,
-  /** Only releases that know rights get this, for no other can be a member once they count. */
   scoped: 1 << 10,
-  /** Releases before RuleVersion.layout would overlook this bit, so they must never get it. */
   oneUnit: 1 << 11,
-  /** This only ends a page sooner, so older releases may overlook it, and no token depends on it. */
+  /** This only ends a page sooner, so no token depends on it. */
   brief: 1 << 12,
   /** Releases before RuleVersion.keptNotes overlook this bit, and answer `archived`. */
   pastHorizon: 1 << 13,
-  /** Releases before RuleVersion.blocks would overlook this bit, so they must never get it. */
   blocks: 1 << 16,
-  /** Releases before RuleVersion.notes would refuse such a filter, so they must never get it. */
   reference: 1 << 20,
 } as const;
 const CONDITIONS =

@@ -13,6 +13,7 @@ export const SEAL_HEAD_WORDS = 4;
 export const SealHeadWord = {
   /** The epoch of the unit's newest seal. */
   epoch: 0,
+  /** Gateways of release 0.3.0 refuse a trial balance if this is below 15. */
   ruleVersion: 1,
   /** The length of the whole seal in words; 0 if it is not kept any more, or not made yet. */
   length: 2,

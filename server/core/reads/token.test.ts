@@ -10,9 +10,9 @@ const cursor = (unit: number): Cursor => ({ unit, position: BigInt(unit) * 7n, e
 const UNITS = [1, 2, 3];
 const CURSORS = UNITS.map(cursor);
 const FILTER = packAccountQuery(ALL);
-const TOKEN = encodeToken(KIND, FILTER, CURSORS, true);
-/** Release 0.1.0 writes and reads such tokens. */
-const UNCHECKED = encodeToken(KIND, FILTER, CURSORS, false);
+const TOKEN = encodeToken(KIND, FILTER, CURSORS);
+/** Release 0.1.0 gave tokens of version 1, without the check. */
+const UNCHECKED = TOKEN.slice(0, -4).with(0, 1);
 
 describe('a page token', () => {
   it('brings the cursors back, also with another limit', () => {
@@ -22,8 +22,6 @@ describe('a page token', () => {
   });
 
   it('of an older server leads on, and is refused if it does not fit', () => {
-    expect(UNCHECKED[0]).toBe(1);
-    expect(UNCHECKED).toHaveLength(TOKEN.length - 4);
     expect(decodeToken(UNCHECKED, KIND, FILTER, UNITS)).toEqual(CURSORS);
     for (const units of [
       [1, 2],

@@ -26,15 +26,14 @@ export type RegistryEntry =
       readonly feeds?: readonly FeedMark[];
     }
   | { readonly entry: 'access'; readonly request: AccessRequest }
-  /** Only servers that know RuleVersion.strictFourEyes read this. */
+  /** From here on four eyes cover all grants and the layout (access-state.ts). */
   | { readonly entry: 'strictFourEyes' }
   | { readonly entry: 'layout'; readonly revision: Revision }
-  /** All units are to adopt this horizon. It needs RuleVersion.horizon on all servers. */
+  /** All units are to adopt this horizon. */
   | { readonly entry: 'horizon'; readonly horizon: ClusterHorizon }
-  /** This too needs RuleVersion.horizon on all servers. */
   | { readonly entry: 'feed'; readonly mark: FeedMark }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
-  /** Adds a ledger with a currency code, or gives it one. It needs RuleVersion.notes on all servers. */
+  /** Adds a ledger with a currency code, or gives it one. */
   | { readonly entry: 'currency'; readonly ledger: LedgerDefinition }
   | { readonly entry: 'cluster'; readonly change: ClusterChange };
 

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { decodeRegistryEntry, encodeRegistryEntry, type RegistryEntry } from './entry.ts';
 import { type ClusterHorizon, horizonProblem, horizonRefusal } from './horizon.ts';
-import { horizonReleaseRefusal } from './server-releases.ts';
 import { RegistryState } from './state.ts';
 import { horizonAt } from './testing/horizon.ts';
 
@@ -66,18 +65,4 @@ it('the entry closes the request that waits for it, and no other', () => {
   };
   const { access } = registry(ask(FIRST), ask(NEXT), { entry: 'horizon', horizon: FIRST });
   expect(access.approvals.map(({ isDone }) => isDone)).toEqual([true, false]);
-});
-
-it.each([
-  [24, false, undefined],
-  [23, false, 'release_too_old'],
-  [23, true, 'release_too_old'],
-  [0, false, 'server_silent'],
-  [0, true, undefined],
-])('beside a server of version %i, with a horizon: %s', (version, hasHorizon, code) => {
-  const known = {
-    ruleVersionOf: (id: number) => (id === 1 ? 24 : version),
-    hasUnitGoneOver: () => true,
-  };
-  expect(horizonReleaseRefusal(TOPOLOGY, hasHorizon, known)?.code).toBe(code);
 });

@@ -11,8 +11,7 @@ import { ledgerProblem } from './ledger-definition.ts';
 
 /**
  * A ledger is its number, its scale and the length of its name in bytes. The name follows, filled
- * up to whole words with zeros. The three bytes above the scale have the currency code, or zeros. No
- * code exists while a server is too old to know that.
+ * up to whole words with zeros. The three bytes above the scale have the currency code, or zeros.
  */
 const HEADER_WORDS = 3;
 const WORD_BYTES = 4;

@@ -41,7 +41,6 @@ it.each([
     silentMs: () => 0,
     isHeard: (id) => !silent.includes(id),
     siteOf: sitesOf(topology),
-    choosesByZone: () => true,
   });
   for (const ms of [0, 30_000])
     members.step(ms, { topology, decisionIndex: () => 1, ruleOf: () => null }, [group]);

@@ -19,16 +19,14 @@ interface Seen {
   readonly silent?: readonly number[];
   readonly away?: readonly number[];
   readonly preferred?: number;
-  readonly choosesByZone?: boolean;
 }
 
 function next(membership: Membership, wanted: readonly Candidate[], seen: Seen = {}) {
-  const { close = [], away = [], silent = away, preferred = 0, choosesByZone = true } = seen;
+  const { close = [], away = [], silent = away, preferred = 0 } = seen;
   const view: MembersView = {
     wanted,
     preferred,
     leader: 3,
-    choosesByZone,
     isCaughtUp: (id) => close.includes(id),
     isHeard: (id) => !silent.includes(id),
     isAway: (id) => away.includes(id),
@@ -120,11 +118,6 @@ describe('the next step towards the members that the registry names', () => {
       'no votes go to servers that could not agree now',
       next(at([1, 2, 3]), without(three, 3), { silent: [2] }),
       null,
-    ],
-    [
-      'beside an older release all vote',
-      next(at([1, 2, 3], [4]), four, { close: [4], choosesByZone: false }),
-      at([1, 2, 3, 4]),
     ],
   ])('%s', (_, step, expected) => {
     expect(step).toEqual(expected);

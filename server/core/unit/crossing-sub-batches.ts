@@ -15,7 +15,6 @@ import {
   RESULT_WORDS,
   ResultFlag,
   ResultWord,
-  RuleVersion,
   SUB_BATCH_HEADER_WORDS,
   SubBatchFlag,
   SubBatchKind,
@@ -34,10 +33,8 @@ export function decideOf(
   sequences: readonly number[],
 ): Uint32Array {
   const { openRows } = machine;
-  const hasHints = machine.ruleVersion >= RuleVersion.serializable;
   const count = sequences.length;
-  let flags = hasHints ? SubBatchFlag.hints : 0;
-  if (machine.ruleVersion >= RuleVersion.notes) flags |= SubBatchFlag.notes;
+  let flags = SubBatchFlag.hints | SubBatchFlag.notes;
   const items = SUB_BATCH_HEADER_WORDS + DECIDE_HEADER_WORDS;
   const amounts = items + count * DECIDE_ITEM_WORDS;
   const all = new Uint32Array(amounts + count * 4);
@@ -49,14 +46,14 @@ export function decideOf(
     const kind = kindOf(rows, row);
     const openFlags = openFlagsOf(rows, row);
     if ((openFlags & OpenFlag.balances) !== 0) flags |= SubBatchFlag.balances;
-    if (hasHints && kind === CrossingKind.chain) {
+    if (kind === CrossingKind.chain) {
       if (balances(rows, row + OpenRowWord.record)) flags |= SubBatchFlag.amounts;
       copy(rows, row + OpenRowWord.requested, all, amounts + i * 4);
     }
     if (i === 0) all[SUB_BATCH_HEADER_WORDS + DECIDE_DOUBT_WORD] = rows[hints + HintWord.doubt]!;
     all[at + DecideItemWord.sequence] = rows[row + OpenRowWord.sequence]!;
     all[at + DecideItemWord.sequence + 1] = rows[row + OpenRowWord.sequence + 1]!;
-    const hinted = hasHints ? (openFlags << 8) | (rows[hints + HintWord.ticket]! << 16) : 0;
+    const hinted = (openFlags << 8) | (rows[hints + HintWord.ticket]! << 16);
     all[at + DecideItemWord.kind] = kind | hinted;
     all[at + DecideItemWord.earlier] = rows[hints + HintWord.earlier]!;
     copyRecord(rows, row + OpenRowWord.record, all, at + DecideItemWord.record);

@@ -1,6 +1,5 @@
 import { horizonSubBatch } from '../../../ledger/entry-builder.ts';
 import type { Horizon } from '../../../ledger/horizon.ts';
-import { RuleVersion } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
 import { type ClusterHorizon, horizonOfUnit } from '../registry/horizon.ts';
 import type { Proposals } from './proposals.ts';
@@ -32,13 +31,11 @@ export class HorizonProposer {
 
   get isDue(): boolean {
     const wanted = this.#wanted();
-    const { epoch, horizon, ruleVersion } = this.#state.machine;
+    const { epoch, horizon } = this.#state.machine;
     if (wanted === null || this.#isUnderWay || wanted.epoch <= (horizon?.epoch ?? 0)) return false;
     if (wanted !== this.#known)
       [this.#known, this.#part] = [wanted, horizonOfUnit(wanted, this.#unit)];
-    return (
-      ruleVersion >= RuleVersion.horizon && wanted.epoch <= epoch && this.#part!.follows(horizon)
-    );
+    return wanted.epoch <= epoch && this.#part!.follows(horizon);
   }
 
   drive(): void {

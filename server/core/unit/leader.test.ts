@@ -3,16 +3,14 @@ import { ruleVersionOf } from '../../../ledger/entry.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
 import type { Router } from '../peers/router.ts';
+import { CLUSTER_VERSION_MIN } from '../release.ts';
 import type { Group } from '../replication/group.ts';
 import type { AppliedState } from './applied-state.ts';
 import type { UnitEnvironment } from './environment.ts';
 import { UnitLeader } from './leader.ts';
 
-/**
- * Lets server 1 lead a unit whose last entry has these rules, beside a server that knows others,
- * and gives the rules of its entries.
- */
-function proposedRules(ruleVersion: number, peerKnows: number, allKnow = peerKnows): number[] {
+/** Leads a unit whose last entry has these rules, and gives the rules of the entries it proposes. */
+function proposedRules(ruleVersion: number, current: number): number[] {
   const proposed: number[] = [];
   const machine: Partial<Machine> = {
     ...{ ruleVersion, initialised: true, lastTimestamp: 1n, nextDeadline: null, unfoldedBytes: 0 },
@@ -28,11 +26,8 @@ function proposedRules(ruleVersion: number, peerKnows: number, allKnow = peerKno
     },
   };
   const options = {
-    self: 1,
     slots: new Uint16Array(0),
-    ruleVersion: RuleVersion.last,
-    ruleVersionOf: () => peerKnows,
-    doAllKnow: (version: number) => version <= allKnow,
+    version: { current },
     isRegistered: () => true,
     horizon: () => null,
     isMemoryFull: () => false,
@@ -54,19 +49,10 @@ function proposedRules(ruleVersion: number, peerKnows: number, allKnow = peerKno
 }
 
 it.each([
-  ['rules that every release knows', RuleVersion.first, 0, [RuleVersion.common]],
-  ['the newest that the others know', RuleVersion.common, RuleVersion.last, [RuleVersion.last]],
-  ['nothing while another server is older', RuleVersion.common, RuleVersion.common, []],
-])('an idle unit goes over to %s', (_, before, peerKnows, after) => {
-  expect(proposedRules(before, peerKnows)).toEqual(after);
-});
-
-it('a unit does not take notes while any server of the cluster is older', () => {
-  const before = RuleVersion.notes - 1;
-  expect(proposedRules(RuleVersion.common, RuleVersion.last, before)).toEqual([before]);
-});
-
-it('a unit does not become serializable while any server of the cluster is older', () => {
-  const before = RuleVersion.serializable - 1;
-  expect(proposedRules(RuleVersion.common, RuleVersion.last, before)).toEqual([before]);
+  ['those of the previous release', RuleVersion.first, CLUSTER_VERSION_MIN, [CLUSTER_VERSION_MIN]],
+  ['the newest that all know', RuleVersion.common, RuleVersion.last, [RuleVersion.last]],
+  ['nothing while a server is older', CLUSTER_VERSION_MIN, CLUSTER_VERSION_MIN, []],
+  ['nothing older than it has', RuleVersion.last, CLUSTER_VERSION_MIN, []],
+])('the rules of an idle unit go over to %s', (_, before, current, after) => {
+  expect(proposedRules(before, current)).toEqual(after);
 });

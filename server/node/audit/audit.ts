@@ -28,7 +28,7 @@ const NEWS_MS = 50;
 const POLL_MS = 10;
 /** Other zones get this long to sign a new epoch before the seal fails. */
 const COVER_MS_MAX = 60_000;
-/** Another server stands in for one that is silent, or signs no epoch, for this long. */
+/** Another server stands in for one that signs no epoch for this long. */
 const STAND_IN_MS = 2_000;
 /** A server whose log of epochs lacks more than these sends callers to another. */
 const EPOCHS_BEHIND_MAX = 1_000;
@@ -60,7 +60,6 @@ export class Audit {
   readonly thread: AuditThread;
   readonly otherKeys: OtherKeys;
   readonly exports: Exports;
-  readonly #self: number;
   readonly #core: Core;
   readonly #place: LogsPlace;
   readonly #log: LogLine;
@@ -92,7 +91,6 @@ export class Audit {
     log: LogLine,
   ) {
     const { server, zone, clusterId, units, audit, limits } = config;
-    this.#self = server;
     this.#core = core;
     this.#log = log;
     this.#lagMax = limits.auditLagMax;
@@ -126,7 +124,7 @@ export class Audit {
     this.#heads = new SealHeads({
       thread: this.thread,
       calls,
-      others: () => (this.#sharesEpochs ? this.#others() : []),
+      others: () => (this.#isPlaced ? this.#others() : []),
       isBehind: () => this.#newestEpoch === 0 || this.#newestEpoch > this.#epochs.size,
       log,
     });
@@ -210,8 +208,6 @@ export class Audit {
         throw new EvenkeelError('unavailable', text);
       }
       await sleep(POLL_MS);
-      if (!this.#keepsEpochs)
-        throw new EvenkeelError('unavailable', 'this server is no longer a full replica (keeper)');
     }
     return epoch;
   }
@@ -283,23 +279,12 @@ export class Audit {
     );
   }
 
+  /** Two servers that lead the log of epochs for a moment do no harm, for both sign the same tree. */
   #led(): number[] {
-    const led = this.#core.units.filter(({ group }) => group.serving).map(({ unit }) => unit);
-    const standsIn = this.#sharesEpochs && this.#isEpochOverdue;
-    return this.#leadsEpochs() || standsIn ? [EPOCHS_LOG, ...led] : led;
-  }
-
-  /** Two servers that lead for a moment do no harm, for both sign the same tree. */
-  #leadsEpochs(): boolean {
-    const { registry, health } = this.#core;
-    const [first] = this.#keepers;
-    if (first === undefined || this.#sharesEpochs) return registry.group.serving;
-    if (first === this.#self) return true;
-    if (!this.#keepsEpochs) return false;
-    return (
-      this.#isEpochOverdue ||
-      !health.peers.some(({ server, heardMsAgo }) => server === first && heardMsAgo < STAND_IN_MS)
-    );
+    const { registry, units } = this.#core;
+    const led = units.filter(({ group }) => group.serving).map(({ unit }) => unit);
+    const standsIn = this.#isPlaced && this.#isEpochOverdue;
+    return registry.group.serving || standsIn ? [EPOCHS_LOG, ...led] : led;
   }
 
   get #isEpochOverdue(): boolean {
@@ -330,16 +315,14 @@ export class Audit {
     return [...logs.map(({ log }) => log), ...empty.map(({ unit }) => unit)];
   }
 
-  get #sharesEpochs(): boolean {
-    return this.#core.registry.topology?.layout?.sharesEpochs === true;
+  /** True if a server may lack some units. */
+  get #isPlaced(): boolean {
+    const { placements = [] } = this.#core.registry.topology?.layout ?? {};
+    return placements.length > 0 || this.#keepers.length > 0;
   }
 
   get #keepers(): readonly number[] {
     return this.#core.registry.topology?.layout?.keepers ?? [];
-  }
-
-  get #keepsEpochs(): boolean {
-    return keepsLog(this.#core.registry.topology, this.#self, EPOCHS_LOG);
   }
 
   /** Gives the other servers that keep a log. */
@@ -349,12 +332,10 @@ export class Audit {
 
   /** A new server may need minutes for its log of epochs, so callers are sent to another. */
   #assertEpochs(): void {
-    if (!this.#keepsEpochs) throw this.#notKeeper('is no keeper');
     if (this.#holdsAll) {
-      const isPlaced = this.#sharesEpochs || this.#keepers.length > 0;
-      if (isPlaced && this.#catchingUp.length > 0)
+      if (this.#isPlaced && this.#catchingUp.length > 0)
         throw this.#notKeeper('is a full replica that has not caught up yet');
-    } else if (!this.#sharesEpochs) throw this.#notKeeper('does not have all units yet');
+    } else if (!this.#isPlaced) throw this.#notKeeper('does not have all units yet');
     else if (this.#newestEpoch - this.#epochs.size > EPOCHS_BEHIND_MAX)
       throw this.#notKeeper('is still fetching the log of epochs');
   }
@@ -364,8 +345,7 @@ export class Audit {
   }
 
   #heldLogs(): number[] {
-    const units = this.#core.units.map(({ unit }) => unit);
-    return this.#keepsEpochs ? [EPOCHS_LOG, ...units] : units;
+    return [EPOCHS_LOG, ...this.#core.units.map(({ unit }) => unit)];
   }
 
   #tellHeld(): void {
@@ -403,7 +383,7 @@ export class Audit {
   }
 
   #sealIfDue(): void {
-    if (this.#isSealing || !this.#leadsEpochs()) return;
+    if (this.#isSealing || !this.#core.registry.group.serving) return;
     this.#isSealing = true;
     Promise.resolve(this.#hasNews || (!this.#holdsAll && this.#heads.askAll()))
       .then((hasNews) => (hasNews ? this.#takeEpoch() : 0))

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { RuleVersion } from '../../../ledger/layout.ts';
 import { type RotationOptions, rotateKeys } from './rotate-keys.ts';
 import type { ServerKeys } from './signing/signatures.ts';
 
@@ -16,7 +15,7 @@ const keysOf = (...lines: string[]): ServerKeys => ({
  * Makes two units that lack generation 1, and another server that answers `other` when asked for
  * its keys.
  */
-function cluster(other: ServerKeys | Error, ruleVersion: number = RuleVersion.common) {
+function cluster(other: ServerKeys | Error) {
   const changed: number[] = [];
   const answers = {
     keys: keysOf('a', 'b'),
@@ -27,7 +26,6 @@ function cluster(other: ServerKeys | Error, ruleVersion: number = RuleVersion.co
   };
   const options = {
     core: {
-      units: [{ unit: 1, machine: { ruleVersion } }],
       changes: {
         changeAuditKey: (unit: number, _: Uint32Array, done: (error: null) => void) => {
           changed.push(unit);
@@ -60,12 +58,6 @@ describe('new keys', () => {
   ])('come to none if a server %s', async (_, other, message) => {
     const { changed, rotate } = cluster(other);
     await expect(rotate()).rejects.toThrow(message);
-    expect(changed).toEqual([]);
-  });
-
-  it('have to wait for the rules that know them', async () => {
-    const { changed, rotate } = cluster(keysOf('a', 'b'), RuleVersion.common - 1);
-    await expect(rotate()).rejects.toThrow('release_too_old: unit 1');
     expect(changed).toEqual([]);
   });
 });

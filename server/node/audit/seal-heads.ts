@@ -6,7 +6,7 @@ import type { AuditThread } from './thread/audit-thread.ts';
 export interface SealHeadsOptions {
   readonly thread: Pick<AuditThread, 'ask'>;
   readonly calls: Pick<AuditCalls, 'sealHeads'>;
-  /** Gives all servers but this one, or none while one of them may be too old for the call. */
+  /** Gives all servers but this one, or none while every server has all units. */
   readonly others: () => readonly ServerRow[];
   /** Tells whether there may be epochs beyond this server's log of epochs. */
   readonly isBehind: () => boolean;

@@ -3,8 +3,7 @@ import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { encodeMembership } from '../../../consensus/membership.ts';
-import { type PeerMessage, type RaftMessage, RequestKind } from '../../core/peers/messages.ts';
-import { RELEASE } from '../../core/release.ts';
+import type { PeerMessage, RaftMessage } from '../../core/peers/messages.ts';
 import { FrameDecoder, FrameError } from './decode-frame.ts';
 import { encodeFrame, sizeBound } from './encode-frame.ts';
 
@@ -150,12 +149,12 @@ describe('every message', () => {
   for (const message of peerMessages) {
     const name = message.type === 'raft' ? message.message.type : message.type;
     test(`${name} comes back as it was sent`, () => {
-      expect(decode(encodeFrame([message], RELEASE.protocol.max))).toEqual([message]);
+      expect(decode(encodeFrame([message]))).toEqual([message]);
     });
     test(`${name} is on the wire what peer.proto says`, () => {
       const plain = (frame: protobuf.Message) =>
         LaneFrame.toObject(frame, { longs: Number, bytes: String, defaults: true });
-      const read = plain(LaneFrame.decode(encodeFrame([message], RELEASE.protocol.max)));
+      const read = plain(LaneFrame.decode(encodeFrame([message])));
       const expected = plain(LaneFrame.fromObject({ messages: [asProto(message)] }));
       expect(read).toEqual(expected);
       const written = LaneFrame.encode(LaneFrame.fromObject({ messages: [asProto(message)] }));
@@ -167,21 +166,14 @@ describe('every message', () => {
     [false, 1],
     [true, 2],
   ])('tells that memory is full: %s', (isMemoryFull, memory) => {
-    const frame = encodeFrame([{ ...ENVELOPE, isMemoryFull }], RELEASE.protocol.max);
+    const frame = encodeFrame([{ ...ENVELOPE, isMemoryFull }]);
     expect(decode(frame)).toEqual([{ ...ENVELOPE, isMemoryFull }]);
     expect(LaneFrame.decode(frame)).toMatchObject({ messages: [{ envelope: { memory } }] });
   });
 
-  test('is left out if the peer is too old to know it', () => {
-    const cancel: PeerMessage = { ...REQUEST, kind: RequestKind.cancel };
-    const relayed: PeerMessage = { type: 'relay', from: 7, to: 8, message: cancel };
-    expect(decode(encodeFrame([cancel, relayed, REPLY], 4))).toEqual([REPLY]);
-    expect(decode(encodeFrame([cancel, relayed], 5))).toHaveLength(2);
-  });
-
   test('keeps its zeroes, which the wire leaves out', () => {
     const zeroes = peerMessages.map((message) => zeroed(message));
-    expect(decode(encodeFrame(zeroes, RELEASE.protocol.max))).toEqual(zeroes);
+    expect(decode(encodeFrame(zeroes))).toEqual(zeroes);
   });
 });
 
@@ -207,7 +199,7 @@ const append = (payloads: Uint8Array[]): PeerMessage => ({
 describe('a frame', () => {
   test('carries many messages in order', () => {
     const many = Array.from({ length: 50 }, () => peerMessages).flat();
-    expect(decode(encodeFrame(many, RELEASE.protocol.max))).toEqual(many);
+    expect(decode(encodeFrame(many))).toEqual(many);
   });
 
   test('is never longer than the sum of its size bounds', () => {
@@ -226,22 +218,17 @@ describe('a frame', () => {
       );
     fc.assert(
       fc.property(raft, (message) => {
-        expect(encodeFrame([message], RELEASE.protocol.max).length).toBeLessThanOrEqual(
-          sizeBound(message),
-        );
+        expect(encodeFrame([message]).length).toBeLessThanOrEqual(sizeBound(message));
       }),
     );
     const worst: PeerMessage = { ...REPLY, epoch: BIG, ref: 2 ** 32 - 1, count: 2 ** 32 - 1 };
-    expect(encodeFrame([worst], RELEASE.protocol.max).length).toBeLessThanOrEqual(sizeBound(worst));
+    expect(encodeFrame([worst]).length).toBeLessThanOrEqual(sizeBound(worst));
   });
 
   test('gives payloads that are aligned and do not refer to the receive buffer', () => {
     const payloads = [1, 5, 4, 40_000, 3, 8, 1 << 20].map((n, i) => new Uint8Array(n).fill(i + 1));
     for (const shift of [0, 1, 2, 3]) {
-      const encoded = encodeFrame(
-        [append(payloads), { ...REQUEST, body: payloads[1]! }],
-        RELEASE.protocol.max,
-      );
+      const encoded = encodeFrame([append(payloads), { ...REQUEST, body: payloads[1]! }]);
       const received = new Uint8Array(encoded.length + shift).subarray(shift);
       received.set(encoded);
       const [first, second] = decode(received);
@@ -261,9 +248,7 @@ describe('a frame', () => {
   test('read piece by piece never lets one small payload keep more than a chunk alive', () => {
     const decoder = new FrameDecoder(from, to);
     for (let n = 0; n < 20; n += 1) {
-      const [message] = decoder.decode(
-        encodeFrame([append([new Uint8Array(30_000)])], RELEASE.protocol.max),
-      );
+      const [message] = decoder.decode(encodeFrame([append([new Uint8Array(30_000)])]));
       if (message?.type !== 'raft' || message.message.type !== 'append')
         throw new Error('no append');
       expect(message.message.entries[0]!.payload.buffer.byteLength).toBeLessThanOrEqual(64 << 10);
@@ -298,7 +283,7 @@ describe('bad bytes', () => {
   });
 
   test('cut or flipped anywhere give messages or a FrameError, never anything else', () => {
-    const whole = encodeFrame(peerMessages, RELEASE.protocol.max);
+    const whole = encodeFrame(peerMessages);
     fc.assert(
       fc.property(fc.nat(whole.length - 1), fc.nat(255), fc.boolean(), (at, byte, cut) => {
         const broken = cut ? whole.slice(0, at) : whole.slice();
@@ -317,6 +302,6 @@ describe('bad bytes', () => {
 test('a negative, fractional or too large number is never encoded', () => {
   for (const term of [-1, 0.5, 2 ** 53, Number.NaN]) {
     const message: PeerMessage = { type: 'raft', unit: 1, message: { ...SAMPLES.read, term } };
-    expect(() => encodeFrame([message], RELEASE.protocol.max)).toThrow('not an unsigned integer');
+    expect(() => encodeFrame([message])).toThrow('not an unsigned integer');
   }
 });

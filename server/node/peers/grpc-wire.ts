@@ -6,10 +6,9 @@ import { HELLO_BYTES_MAX } from './limits.ts';
 /** A message follows one byte that tells of compression, and four of its length. */
 export const PREFIX_BYTES = 5;
 /**
- * From this protocol version on that byte may be 1, for an lz4 block behind its plain length. The
- * handshake agrees on it, since a `grpc-encoding` header would leave before the peer is known.
+ * After the welcome that byte may be 1, for an lz4 block behind its plain length. The protocol
+ * version implies this, so no `grpc-encoding` header is sent.
  */
-export const COMPRESSION_KNOWN_SINCE = 6;
 const COMPRESSED = 1;
 
 /** A lane has ended with this status of gRPC. */

@@ -27,6 +27,8 @@ export interface Hello {
   readonly founders: readonly ServerId[];
   /** The caller is no peer, and only brings the notice of a promotion. */
   readonly notice?: string;
+  /** The highest cluster version that the sender supports. Releases up to 0.3.0 leave this out. */
+  readonly ruleVersion?: number;
 }
 
 /** The receiver answers a hello with this. */
@@ -97,7 +99,7 @@ function placeRefusal(hello: Hello, rules: HelloRules): string | null {
     return `other cluster: this is ${rules.clusterId}, the caller belongs to ${hello.clusterId}`;
   }
   if (commonVersion(hello.protocol, rules.protocol) === null) {
-    return `other protocol version: this server speaks ${rangeText(rules.protocol)}, the caller ${rangeText(hello.protocol)}: upgrade the older one by way of a release that speaks both`;
+    return `other protocol version: this server speaks ${rangeText(rules.protocol)}, the caller ${rangeText(hello.protocol)}: stop the older one, and start it with the newer release`;
   }
   if (hello.serverId === rules.self) return `own id: this is server ${rules.self} itself`;
   const otherFounders = foundersRefusal(hello, rules);
@@ -140,6 +142,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   writer.ldelim();
   writer.uint32(80).uint32(hello.protocol.max);
   if (hello.notice !== undefined) writer.uint32(90).string(hello.notice);
+  if (hello.ruleVersion !== undefined) writer.uint32(96).uint32(hello.ruleVersion);
   return writer.ldelim().finish();
 }
 
@@ -160,7 +163,7 @@ export function decodeHello(frame: Uint8Array): Hello {
   let lane: Lane | null = null;
   let min = 0;
   let max = 0;
-  let notice: string | undefined;
+  const optional: { notice?: string; ruleVersion?: number } = {};
   readOnly(frame, (field, reader) => {
     if (field === 10) hello.clusterId = reader.string();
     else if (field === 16) hello.serverId = reader.uint32();
@@ -174,11 +177,12 @@ export function decodeHello(frame: Uint8Array): Hello {
       const end = reader.uint32() + reader.pos;
       while (reader.pos < end) hello.founders.push(reader.uint32());
     } else if (field === 80) max = reader.uint32();
-    else if (field === 90) notice = reader.string();
+    else if (field === 90) optional.notice = reader.string();
+    else if (field === 96) optional.ruleVersion = reader.uint32();
     else reader.skipType(field & 7);
   });
   if (lane === null) throw new Error('the hello names no peer stream');
-  return { ...hello, protocol: { min, max }, lane, ...(notice !== undefined && { notice }) };
+  return { ...hello, protocol: { min, max }, lane, ...optional };
 }
 
 export function encodeWelcome(welcome: Welcome): Uint8Array {

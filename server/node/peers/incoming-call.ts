@@ -1,7 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import type { AnsweringCarrier } from './carrier.ts';
-import { COMPRESSION_KNOWN_SINCE, type LaneEnd, MessageReader, prefixed } from './grpc-wire.ts';
-import { decodeWelcome } from './handshake.ts';
+import { type LaneEnd, MessageReader, prefixed } from './grpc-wire.ts';
 import { GRPC_MESSAGE_BYTES_MAX } from './limits.ts';
 
 /** A call knows this of its connection. */
@@ -47,7 +46,7 @@ export class IncomingCall {
     if (this.#isOver) return;
     this.#release = this.caller.keep();
     this.#reader.bytesMax = GRPC_MESSAGE_BYTES_MAX;
-    this.#reader.takesCompressed = decodeWelcome(reply).protocolVersion >= COMPRESSION_KNOWN_SINCE;
+    this.#reader.takesCompressed = true;
     this.#carrier.welcome(prefixed(reply));
   }
 

@@ -16,23 +16,30 @@ import {
   unknownServer,
 } from './handshake.ts';
 import type { Caller, IncomingCall } from './incoming-call.ts';
-import { LANE_CALLS_MAX, REFUSALS_LOGGED_MAX } from './limits.ts';
+import { EARLY_BYTES_MAX, LANE_CALLS_MAX, REFUSALS_LOGGED_MAX } from './limits.ts';
+import type { PeerVersions } from './peer-versions.ts';
 
 export interface IncomingLanesOptions extends HelloRules {
   readonly epoch: number;
   readonly log: LogLine;
+  readonly versions: PeerVersions;
   peerOf(id: ServerId): (Place & { readonly certName: string }) | undefined;
   /** An error from this function ends the process. */
   receive(from: ServerId, message: PeerMessage): void;
   /** The process of this peer has shown that it lives. */
   onHello(from: ServerId): void;
+  /** The peer has turned out to run a release that is refused. */
+  onTooOld(from: ServerId): void;
   /** Gives the answer to a hello that a promotion concerns, which is no fault to be logged. */
   readonly fence?: { answer(hello: Hello): string | null };
 }
 
 interface Greeted {
   readonly call: IncomingCall;
-  readonly epoch: number;
+  readonly hello: Hello;
+  /** These wait until the version of the peer's process is known. */
+  readonly early: PeerMessage[];
+  earlyBytes: number;
 }
 
 /**
@@ -81,15 +88,23 @@ export class IncomingLanes {
       this.#refuse(call, hello, refusal);
       return;
     }
+    const { versions } = this.#options;
+    if (hello.ruleVersion !== undefined) versions.note(hello, hello.ruleVersion);
+    const tooOld = versions.refusalOf(hello);
+    if (tooOld !== null) {
+      this.#refuse(call, hello, { text: tooOld });
+      return;
+    }
     const key = `${hello.serverId}/${hello.lane}`;
     const before = (this.#calls.get(key) ?? []).filter((one) => !one.call.isOver);
-    const kept = before.filter((one) => one.epoch === hello.epoch).slice(1 - LANE_CALLS_MAX);
+    const kept = before.filter((one) => one.hello.epoch === hello.epoch).slice(1 - LANE_CALLS_MAX);
     replace(before.filter((one) => !kept.includes(one)));
-    this.#calls.set(key, [...kept, { call, epoch: hello.epoch }]);
+    const greeted: Greeted = { call, hello, early: [], earlyBytes: 0 };
+    this.#calls.set(key, [...kept, greeted]);
     const decoder = new FrameDecoder(hello.serverId, self);
     call.onMessage = (frame) => {
       if (kept.length > 0) replace(kept.splice(0));
-      this.#deliver(call, hello, decoder, frame);
+      this.#deliver(greeted, decoder, frame);
     };
     const protocolVersion = commonVersion(hello.protocol, protocol)!;
     call.welcome(encodeWelcome({ serverId: self, epoch, protocolVersion }));
@@ -117,7 +132,8 @@ export class IncomingLanes {
     this.#options.log('warn', 'hello refused', fields);
   }
 
-  #deliver(call: IncomingCall, hello: Hello, decoder: FrameDecoder, frame: Uint8Array): void {
+  #deliver(greeted: Greeted, decoder: FrameDecoder, frame: Uint8Array): void {
+    const { call, hello } = greeted;
     let messages: PeerMessage[];
     try {
       messages = decoder.decode(frame);
@@ -131,7 +147,38 @@ export class IncomingLanes {
       call.end({ code: status.INVALID_ARGUMENT, details: String(error) });
       return;
     }
-    for (const message of messages) this.#options.receive(hello.serverId, message);
+    if (this.#options.versions.has(hello)) this.#receive(hello, messages);
+    else this.#hold(greeted, messages, frame.length);
+  }
+
+  #receive({ serverId }: Hello, messages: readonly PeerMessage[]): void {
+    for (const message of messages) this.#options.receive(serverId, message);
+  }
+
+  /** Keeps the messages of a process until an envelope tells its version (peer-versions.ts). */
+  #hold(greeted: Greeted, messages: readonly PeerMessage[], bytes: number): void {
+    const { call, hello, early } = greeted;
+    for (const message of messages) early.push(message);
+    greeted.earlyBytes += bytes;
+    const envelope = messages.find((message) => message.type === 'envelope');
+    if (envelope !== undefined) this.#learn(hello, envelope.ruleVersion);
+    else if (greeted.earlyBytes > EARLY_BYTES_MAX) {
+      early.length = 0;
+      call.end({ code: status.UNAVAILABLE, details: 'no envelope has told the cluster version' });
+    }
+  }
+
+  #learn(peer: Hello, version: number): void {
+    const { versions } = this.#options;
+    versions.note(peer, version);
+    const tooOld = versions.refusalOf(peer);
+    for (const { call, hello, early } of [...this.#calls.values()].flat()) {
+      if (hello.serverId !== peer.serverId || hello.epoch !== peer.epoch) continue;
+      const held = early.splice(0);
+      if (tooOld === null) this.#receive(hello, held);
+      else this.#refuse(call, hello, { text: tooOld });
+    }
+    if (tooOld !== null) this.#options.onTooOld(peer.serverId);
   }
 }
 

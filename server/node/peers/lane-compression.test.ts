@@ -26,10 +26,10 @@ const nothing = () => {};
 let close = nothing;
 afterEach(() => close());
 
-/** A real lane to a peer of this version, under a clock that the test moves. */
-async function laneTo(protocolVersion: number) {
+/** A real lane to a peer, under a clock that the test moves. */
+async function laneTo() {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const peer = { serverId: 2, epoch: 1, protocolVersion };
+  const peer = { serverId: 2, epoch: 1, protocolVersion: 6 };
   const received: PeerMessage[] = [];
   let nowMs = 0;
   let workedMs = 0;
@@ -45,6 +45,7 @@ async function laneTo(protocolVersion: number) {
     peer: { id: 2, address, certName: '' },
     tls: null,
     hello: () => Uint8Array.of(0),
+    refusalOf: () => null,
     queueBytesMax: 1 << 20,
     nowMs: () => nowMs,
     idleMs: () => nowMs - workedMs,
@@ -77,16 +78,16 @@ async function laneTo(protocolVersion: number) {
     expect(received.splice(0)).toEqual(messages);
     return Math.floor((lane.stats().frameBytes - before) / BODY_BYTES);
   };
-  return { lane, peer, plainOf };
+  return { lane, plainOf };
 }
 
 it('compresses nothing but copies of books on a line that keeps up', async () => {
-  const { plainOf } = await laneTo(6);
+  const { plainOf } = await laneTo();
   expect(await plainOf([REQUEST, COPY, COPY, REQUEST, REQUEST])).toBe(3);
 });
 
 it('compresses for a while after the line was slow to take a write', async () => {
-  const { plainOf } = await laneTo(6);
+  const { plainOf } = await laneTo();
   expect(await plainOf([REQUEST], { writeMs: 99 })).toBe(1);
   expect(await plainOf([REQUEST], { writeMs: 100 })).toBe(1);
   expect(await plainOf([REQUEST], { queuedMs: 30_000 })).toBe(0);
@@ -94,24 +95,14 @@ it('compresses for a while after the line was slow to take a write', async () =>
 });
 
 it('does not take its own work during a write for a slow line', async () => {
-  const { plainOf } = await laneTo(6);
+  const { plainOf } = await laneTo();
   expect(await plainOf([REQUEST], { writeMs: 500, workMs: 401 })).toBe(1);
   expect(await plainOf([REQUEST], { writeMs: 500, workMs: 400 })).toBe(1);
   expect(await plainOf([REQUEST])).toBe(0);
 });
 
 it('brings more over an emulated narrow line than it could carry plain', async () => {
-  const { lane, plainOf } = await laneTo(6);
+  const { lane, plainOf } = await laneTo();
   lane.setLink({ ...PLAIN_LINK, bandwidthBytesPerSecond: BODY_BYTES }, false);
   expect(await plainOf([REQUEST, REQUEST, REQUEST, REQUEST], { queuedMs: 2_000 })).toBe(1);
-});
-
-it('sends an older peer nothing compressed, not even what waited when it went back', async () => {
-  const { lane, peer, plainOf } = await laneTo(6);
-  lane.push(COPY, 0);
-  peer.protocolVersion = 5;
-  lane.reconnect();
-  await until(() => lane.isOpen);
-  expect(await plainOf([REQUEST], { writeMs: 100 })).toBe(1);
-  expect(await plainOf([COPY, REQUEST])).toBe(2);
 });

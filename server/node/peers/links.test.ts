@@ -14,7 +14,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import { useTurnClock } from '../../../proto/testing/clock.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
-import { RELEASE } from '../../core/release.ts';
+import { CLUSTER_VERSION_MIN, RELEASE } from '../../core/release.ts';
 import { bind } from '../net/bind.ts';
 import { type Pair, Use } from '../tls/certificate.ts';
 import { issue, issueCa, issueClient, issueServer, validFor } from '../tls/issue.ts';
@@ -32,7 +32,7 @@ import {
   type Hello,
   otherDisk,
 } from './handshake.ts';
-import { BACKOFF_MS_MAX, HELD_UNCONNECTED_MS, STRANGERS_MAX } from './limits.ts';
+import { BACKOFF_MS_MAX, EARLY_BYTES_MAX, HELD_UNCONNECTED_MS, STRANGERS_MAX } from './limits.ts';
 import { PeerLinks, type PeerLinksOptions } from './links.ts';
 import { LANE_METHOD } from './testing/lane-method.ts';
 
@@ -81,6 +81,7 @@ async function startNode(
     epoch: 1_000 + id,
     clusterId: CLUSTER,
     protocol: { min: 1, max: 2 },
+    ruleVersion: RELEASE.ruleVersion,
     disk: diskOf(id),
     founders: [1, 2, 3],
     diskRefusal: ({ serverId, disk }) => (disk === diskOf(serverId) ? null : otherDisk(disk)),
@@ -143,6 +144,7 @@ const hello: Hello = {
   serverId: 1,
   zone: 'hz1',
   protocol: { min: 1, max: 2 },
+  ruleVersion: RELEASE.ruleVersion,
   epoch: 5,
   lane: 'control',
   disk: diskOf(1),
@@ -241,6 +243,61 @@ describe('messages', () => {
   });
 });
 
+describe('a peer whose hello tells no cluster version', () => {
+  const envelope = (ruleVersion: number): PeerMessage => ({
+    ...{ type: 'envelope', epoch: 1_001, sentUs: 1, echoUs: 0, wallMs: 1, logEnd: 0 },
+    ...{ isSick: false, stoodMs: 0, ruleVersion, beats: [], acks: [] },
+  });
+
+  /** Server 1 is that peer. It has sent a message on each lane, and no envelope yet. */
+  async function withUntoldPeer(): Promise<[Node, Node, number[]]> {
+    const ports = await freePorts(2);
+    const one = await startNode(1, ports, { ruleVersion: undefined as never });
+    const two = await startNode(2, ports);
+    await until(() => isConnected(one) && isConnected(two));
+    one.links.send(2, request(1));
+    one.links.send(2, read(5));
+    one.links.flush();
+    await sleep(50);
+    expect(two.received).toEqual([]);
+    return [one, two, ports];
+  }
+
+  test('is heard, with all that it has sent, once an envelope tells the previous release', async () => {
+    const [one, two] = await withUntoldPeer();
+    one.links.send(2, envelope(CLUSTER_VERSION_MIN));
+    one.links.send(2, request(2));
+    one.links.flush();
+    await until(() => two.received.length === 4);
+    expect(refsOf(two).filter((ref) => ref > 0)).toEqual([1, 2]);
+  });
+
+  test('is refused both ways if it is older, until it comes back as a newer one', async () => {
+    const [one, two, ports] = await withUntoldPeer();
+    one.links.send(2, envelope(CLUSTER_VERSION_MIN - 1));
+    one.links.flush();
+    const why = `release too old: server 1 supports cluster version ${CLUSTER_VERSION_MIN - 1},`;
+    await until(() => [one, two].every(({ links }) => links.stats()[0]!.refusal.startsWith(why)));
+    await sleep(2 * BACKOFF_MS_MAX);
+    two.links.send(1, request(9));
+    two.links.flush();
+    await sleep(50);
+    expect([one.received, two.received]).toEqual([[], []]);
+    one.kill();
+    const upgraded = await startNode(1, ports, { epoch: 7 });
+    await until(() => isConnected(upgraded) && isConnected(two));
+    expect(two.links.stats()[0]!.refusal).toBe('');
+  });
+
+  test('loses its stream if it sends too much before an envelope', async () => {
+    const [one, two] = await withUntoldPeer();
+    for (let i = 0; i < EARLY_BYTES_MAX >> 20; i += 1) one.links.send(2, request(2, 1 << 20));
+    one.links.flush();
+    await until(() => one.logs.some((line) => line.includes('no envelope has told')), 10_000);
+    expect(two.received).toEqual([]);
+  });
+});
+
 describe('a hello is refused', () => {
   async function greet(
     first: Uint8Array,
@@ -264,7 +321,7 @@ describe('a hello is refused', () => {
     [{ clusterId: 'f'.repeat(32) }, 'other cluster'],
     [
       { protocol: { min: 3, max: 4 } },
-      'other protocol version: this server speaks 1 to 2, the caller 3 to 4: upgrade the older one',
+      'other protocol version: this server speaks 1 to 2, the caller 3 to 4: stop the older one',
     ],
     [{ serverId: 2 }, 'own id'],
     [
@@ -293,6 +350,11 @@ describe('a hello is refused', () => {
     expect(told[0]).toBe(`2: other disk: ${'f'.repeat(32)}`);
   });
 
+  test('for a cluster version before that of the previous release', async () => {
+    const old = await greet(encodeHello({ ...hello, ruleVersion: CLUSTER_VERSION_MIN - 1 }));
+    expect(old).toMatchObject({ details: expect.stringMatching(/^release too old: server 1 /) });
+  });
+
   test('never if all is right', async () => {
     expect(await greet(encodeHello(hello))).toBe('welcome');
   });
@@ -304,7 +366,7 @@ describe('a hello is refused', () => {
 
   test('when it is none, and a frame of garbage ends the stream', async () => {
     const code = status.INVALID_ARGUMENT;
-    expect(await greet(encodeFrame([read(1)], RELEASE.protocol.max))).toMatchObject({ code });
+    expect(await greet(encodeFrame([read(1)]))).toMatchObject({ code });
     expect(await greet(Uint8Array.of(255, 255))).toMatchObject({ code });
     expect(await greet(encodeHello(hello), Uint8Array.of(0x12, 0))).toMatchObject({ code });
   });
@@ -374,7 +436,12 @@ test('a new stream of a server and lane ends the older one, whose frames no long
     const stream = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
     stream.on('error', () => {});
     const hello = { clusterId: CLUSTER, serverId: 1, zone: 'hz1', protocol: { min: 1, max: 2 } };
-    const more = { disk: diskOf(1), logEnd: 7, founders: [1, 2, 3] };
+    const more = {
+      ruleVersion: RELEASE.ruleVersion,
+      disk: diskOf(1),
+      logEnd: 7,
+      founders: [1, 2, 3],
+    };
     stream.write(encodeHello({ ...hello, ...more, epoch, lane: 'bulk' }));
     return stream;
   };
@@ -383,7 +450,7 @@ test('a new stream of a server and lane ends the older one, whose frames no long
   const newer = greet(2);
   const [[error]] = await Promise.all([once(older, 'error'), once(newer, 'data')]);
   expect(error).toMatchObject({ code: status.ABORTED });
-  newer.write(encodeFrame([request(2)], RELEASE.protocol.max));
+  newer.write(encodeFrame([request(2)]));
   await until(() => two.received.length === 1);
   expect(refsOf(two)).toEqual([2]);
 });
@@ -693,7 +760,7 @@ describe('with TLS', () => {
     const ports = await freePorts(2);
     const two = await startNode(2, ports, { tls: await pki.open(2) });
     const [beat, garbage] = [new Uint8Array(0), Uint8Array.of(0x12, 0)];
-    const [first, second, third] = [1, 2, 3].map((ref) => encodeFrame([request(ref)], 2));
+    const [first, second, third] = [1, 2, 3].map((ref) => encodeFrame([request(ref)]));
     const said = [encodeHello(hello), beat, first!, beat, second!, garbage, third!];
     const [welcome, end] = await sayBare(ports[1]!, ...said);
     expect(decodeWelcome(welcome!)).toMatchObject({ serverId: 2 });
@@ -705,7 +772,7 @@ describe('with TLS', () => {
     const ports = await freePorts(3);
     const two = await startNode(2, ports, { tls: await pki.open(2) });
     const third = encodeHello({ ...hello, serverId: 3, zone: 'sh1', disk: diskOf(3) });
-    const replies = await sayBare(ports[1]!, third, encodeFrame([request(1)], 2));
+    const replies = await sayBare(ports[1]!, third, encodeFrame([request(1)]));
     expect(replies.map((reply) => decodeLaneEnd(reply)?.details)).toEqual([
       expect.stringMatching(/^not proved to be server 3/),
     ]);

@@ -12,6 +12,7 @@ import { IncomingLanes } from './incoming-lanes.ts';
 import { BULK_QUEUE_BYTES_MAX, CONTROL_QUEUE_BYTES_MAX } from './limits.ts';
 import { type LaneStats, OutgoingLane } from './outgoing-lane.ts';
 import { PeerListener } from './peer-listener.ts';
+import { PeerVersions } from './peer-versions.ts';
 
 export type PeerPlace = Place & Callee;
 
@@ -21,6 +22,8 @@ export interface PeerLinksOptions {
   readonly epoch: number;
   readonly clusterId: string;
   readonly protocol: VersionRange;
+  /** The highest cluster version that this server supports. */
+  readonly ruleVersion: number;
   /** The id of this server's data folder. */
   readonly disk: string;
   /** The servers that this server began with, in ascending order. */
@@ -86,6 +89,7 @@ export class PeerLinks {
   readonly #self: Place;
   readonly #peers = new Map<ServerId, Peer>();
   #started = false;
+  readonly #versions = new PeerVersions();
   readonly #incoming: IncomingLanes;
   readonly #listener: PeerListener;
   readonly #timer = new DueTimer(nowMs, () => this.flush());
@@ -99,7 +103,11 @@ export class PeerLinks {
       peerOf: (id) => this.#peers.get(id),
       diskRefusal: (hello) => options.diskRefusal(hello),
       receive: (from, message) => options.receive(from, message),
+      versions: this.#versions,
       onHello: (from) => this.#heard(from),
+      onTooOld: (from) => {
+        for (const lane of Object.values(this.#peers.get(from)!.lanes)) lane.reconnect();
+      },
     });
     this.#listener = new PeerListener(options.tls, (call) => this.#incoming.accept(call));
     this.#rules = options.links ?? [];
@@ -218,7 +226,7 @@ export class PeerLinks {
   #peer({ id, zone, address, certName }: PeerPlace): Peer {
     const lane = (lane: Lane) => {
       const { self: serverId, zone: ownZone, ...own } = this.#options;
-      const { clusterId, protocol, epoch, disk, founders } = own;
+      const { clusterId, protocol, ruleVersion, epoch, disk, founders } = own;
       const bulkBytesMax = this.#options.bulkQueueBytesMax ?? BULK_QUEUE_BYTES_MAX;
       return new OutgoingLane({
         lane,
@@ -230,12 +238,14 @@ export class PeerLinks {
             serverId,
             zone: ownZone,
             protocol,
+            ruleVersion,
             epoch,
             lane,
             disk,
             logEnd: this.#options.logEnd(),
             founders,
           }),
+        refusalOf: (welcome) => this.#versions.refusalOf(welcome),
         queueBytesMax: lane === 'control' ? CONTROL_QUEUE_BYTES_MAX : bulkBytesMax,
         nowMs,
         idleMs: () => performance.nodeTiming.idleTime,

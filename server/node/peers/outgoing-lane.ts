@@ -7,7 +7,7 @@ import type { Callee } from '../net/dial.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { type Link, PLAIN_LINK } from './emulation.ts';
 import { encodePrefixedFrame, sizeBound } from './encode-frame.ts';
-import { COMPRESSION_KNOWN_SINCE, compressed, type LaneEnd } from './grpc-wire.ts';
+import { compressed, type LaneEnd } from './grpc-wire.ts';
 import { decodeWelcome, saysOtherDisk, type Welcome } from './handshake.ts';
 import { LaneCompression } from './lane-compression.ts';
 import {
@@ -29,6 +29,8 @@ export interface OutgoingLaneOptions {
   readonly tls: ServerTls | null;
   /** Gives the first frame of a stream. */
   hello(): Uint8Array;
+  /** Gives the reason why this server won't talk to the process that has welcomed it, or null. */
+  refusalOf(welcome: Welcome): string | null;
   readonly queueBytesMax: number;
   readonly nowMs: () => number;
   /** Gives the time that this thread has spent without work so far. */
@@ -58,12 +60,7 @@ type State =
   | { readonly name: 'waiting'; readonly timer: NodeJS.Timeout }
   | { readonly name: 'probing'; readonly cancel: () => void }
   | { readonly name: 'opening'; readonly call: OutgoingCall }
-  | {
-      readonly name: 'open';
-      readonly call: OutgoingCall;
-      /** The peer takes messages of this version. */
-      readonly protocolVersion: number;
-    };
+  | { readonly name: 'open'; readonly call: OutgoingCall };
 
 /**
  * A message is compressed before it waits, so that the queue and an emulated line count the bytes
@@ -72,7 +69,6 @@ type State =
 interface ReadyFrame {
   readonly type: 'frame';
   readonly bytes: Uint8Array;
-  readonly protocolVersion: number;
 }
 
 /**
@@ -173,7 +169,7 @@ export class OutgoingLane {
     while (this.#state.name === 'open' && this.#unwrittenBytes < UNWRITTEN_BYTES_MAX) {
       const due = this.#queue.take(nowMs, this.#link, FRAME_BYTES_MAX);
       if (due.length === 0) return;
-      for (const frame of framesOf(due, this.#state.protocolVersion)) this.#write(frame);
+      for (const frame of framesOf(due)) this.#write(frame);
     }
   }
 
@@ -192,18 +188,16 @@ export class OutgoingLane {
     this.#queue.clear();
   }
 
-  /** Gives null if the message is better sent as it is, or must be. */
+  /** Gives null if the message is better sent as it is, or has to wait for a stream. */
   #compress(message: PeerMessage, bytes: number, nowMs: number): ReadyFrame | null {
     if (this.#state.name !== 'open') return null;
-    const { protocolVersion } = this.#state;
-    if (protocolVersion < COMPRESSION_KNOWN_SINCE) return null;
     // An emulated line holds bytes back in the queue, where a real one is slow to take writes.
     const { bandwidthBytesPerSecond: bandwidth, delayMs } = this.#link;
     if (bandwidth > 0)
       this.#compression.waited((this.#queue.bytes / bandwidth) * 1e3 - delayMs, nowMs);
     if (!this.#compression.pays(message.type, bytes, nowMs)) return null;
-    const plain = encodePrefixedFrame([message], protocolVersion);
-    return { type: 'frame', bytes: compressed(plain), protocolVersion };
+    const plain = encodePrefixedFrame([message]);
+    return { type: 'frame', bytes: compressed(plain) };
   }
 
   #write(frame: Uint8Array): void {
@@ -273,15 +267,17 @@ export class OutgoingLane {
   #welcomed(call: OutgoingCall, reply: Uint8Array): void {
     const { peer, lane, log } = this.#options;
     const welcome = welcomeOf(reply);
-    if (welcome?.serverId !== peer.id) {
-      this.#refuse(
-        `${peer.address} answers as ${welcome === null ? 'something else' : `server ${welcome.serverId}`}`,
-      );
+    const refusal =
+      welcome?.serverId === peer.id
+        ? this.#options.refusalOf(welcome)
+        : `${peer.address} answers as ${welcome === null ? 'something else' : `server ${welcome.serverId}`}`;
+    if (refusal !== null) {
+      this.#refuse(refusal);
       this.#backoffMs = BACKOFF_MS_MAX;
       this.#backOff();
       return;
     }
-    this.#state = { name: 'open', call, protocolVersion: welcome.protocolVersion };
+    this.#state = { name: 'open', call };
     this.#backoffMs = BACKOFF_MS_MIN;
     this.#lastRefusal = '';
     const nowMs = this.#options.nowMs();
@@ -334,7 +330,7 @@ export class OutgoingLane {
 }
 
 /** Keeps the order. Messages that follow each other share a frame. */
-function framesOf(due: readonly (PeerMessage | ReadyFrame)[], version: number): Uint8Array[] {
+function framesOf(due: readonly (PeerMessage | ReadyFrame)[]): Uint8Array[] {
   const frames: Uint8Array[] = [];
   const messages: PeerMessage[] = [];
   for (const item of due) {
@@ -342,12 +338,10 @@ function framesOf(due: readonly (PeerMessage | ReadyFrame)[], version: number): 
       messages.push(item);
       continue;
     }
-    // The peer has come back as another release. Any message may be lost with a connection.
-    if (item.protocolVersion !== version) continue;
-    if (messages.length > 0) frames.push(encodePrefixedFrame(messages.splice(0), version));
+    if (messages.length > 0) frames.push(encodePrefixedFrame(messages.splice(0)));
     frames.push(item.bytes);
   }
-  if (messages.length > 0) frames.push(encodePrefixedFrame(messages, version));
+  if (messages.length > 0) frames.push(encodePrefixedFrame(messages));
   return frames;
 }
 

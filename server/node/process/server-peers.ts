@@ -111,6 +111,7 @@ export class ServerPeers {
       epoch,
       clusterId,
       protocol: release.protocol,
+      ruleVersion: release.ruleVersion,
       disk: folder.disk,
       // The folder keeps the founders of the first start. The configuration may have changed since.
       founders: [...folder.founders].sort((a, b) => a - b),

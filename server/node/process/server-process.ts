@@ -62,6 +62,7 @@ import { answerProbesWhileOpening } from './opening-probes.ts';
 import { Readiness } from './readiness.ts';
 import { assertRestoredBooks } from './restored-books.ts';
 import { ServerPeers } from './server-peers.ts';
+import { noteStart, refuseSkippedRelease } from './skipped-release.ts';
 import { topologyView } from './topology-view.ts';
 import { Turns } from './turns.ts';
 import { databaseBytes, usageOf } from './usage.ts';
@@ -126,7 +127,7 @@ export class ServerProcess {
 
   /**
    * Throws `EvenkeelError`, without having changed anything, if the folder, the log or the books
-   * belong to another server or can't be trusted, or if a port is taken.
+   * belong to another server or can't be trusted, if a port is taken, or if a peer's release is too old.
    *
    * `onFatal` is called when the process must end at once, because an invariant is broken or a disk
    * has failed. `release` tells what the server may speak and apply, if that is less than this code
@@ -146,6 +147,7 @@ export class ServerProcess {
     }
     const tls = await openTls(config, log);
     await refuseIfSuperseded(config, tls);
+    await refuseSkippedRelease(config, tls);
     const issuers = await Issuers.open(config.access, log);
     // Opening the log writes, so another server that runs here must be noticed before.
     await checkFree(config.peerListen);
@@ -176,6 +178,7 @@ export class ServerProcess {
       throw error;
     }
     try {
+      noteStart(folder.path);
       await starting.links.listen(config.peerListen);
       await starting.#askPeers();
       starting.#address = await bind(starting.#clientServer, config.listen, starting.#front.guard);

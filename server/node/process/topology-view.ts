@@ -95,6 +95,7 @@ export function topologyView(
     refusedPeers: refusedPeers.filter(({ serverId }) => servers.some(({ id }) => id === serverId)),
     recoveries: core.recovering.map(recoveryView),
     ruleVersion,
+    clusterVersion: core.version.current,
     tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs), chain: [...tls.chain] },
     access: { inForce: access.authority.state.isInForce, troubles: access.troubles() },
     ...(promotion && { promotion }),

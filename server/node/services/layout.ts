@@ -70,10 +70,7 @@ export function layoutHandlers(deps: ServiceDeps) {
     SetKeepers: answer(method.setKeepers, async ({ serverIds: keepers, none }, caller, left) => {
       if (none !== (keepers.length === 0))
         throw invalid('server_ids: name one or two servers, or else set none');
-      const change = { change: 'setKeepers', keepers } as const;
-      // A server of an older release could not read the request for an approval.
-      if (keepers.length < 2) await ask(deps, { id: randomUUID(), change, isTrial: true }, left);
-      await make(change, caller, left);
+      await make({ change: 'setKeepers', keepers }, caller, left);
       return {};
     }),
     Survive: answerWithUrl(method.survive, async ({ survives, arbiter }, caller, left) => {
@@ -84,8 +81,6 @@ export function layoutHandlers(deps: ServiceDeps) {
         survives: survives === Survives.CITY ? 'city' : 'zone',
         ...(arbiter !== '' && { arbiter }),
       };
-      // A server of an older release could approve the request, and would pass over the arbiter.
-      if (arbiter !== '') await ask(deps, { id: randomUUID(), change, isTrial: true }, left);
       await make(change, caller, left);
       return {};
     }),

@@ -313,6 +313,7 @@ describe('the Cluster service', () => {
       refusedPeers: [{ serverId: 3, reason: 'other protocol version' }],
       recoveries: [{ unitId: 3, lastIndex: 70, heldIndex: 2 ** 40 }],
       ruleVersion: 3,
+      clusterVersion: 2,
       auditTroubles: [{ log: 2, unsignedMs: 2 ** 34 }],
     });
   });

@@ -78,10 +78,7 @@ describe('WatchEvents', () => {
       { unit: 1, cursor: [1] },
       'cursor: damaged; resume after the timestamp of the last event instead',
     ],
-    [
-      { unit: 1, cursor: [...encodeCursor(2, { account: 1n, row: 1n }, true)] },
-      'cursor: of unit 2',
-    ],
+    [{ unit: 1, cursor: [...encodeCursor(2, { account: 1n, row: 1n })] }, 'cursor: of unit 2'],
   ])('refuses %o: %s', async (request, details) => {
     expect(await server.watch(request).status).toMatchObject({
       code: status.INVALID_ARGUMENT,

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const CHECKOUT = join(import.meta.dirname, '../../..');
@@ -7,7 +7,7 @@ export const CHECKOUT = join(import.meta.dirname, '../../..');
 export const RELEASE_0_1 = '6bc5e47';
 export const RELEASE_0_2 = '43f6afc3';
 export const RELEASE_0_3 = '021ce06a';
-/** Overrides of `startCluster` for servers of 0.2.0, which have no `consensus.stallMs`. */
+/** Overrides of `startCluster` for servers up to 0.2.0, which have no `consensus.stallMs`. */
 export const SETTINGS_0_2 = { consensus: {} };
 
 /** Tells why a test that needs the release can't run here, or null if it can. */
@@ -25,4 +25,35 @@ export function unpackRelease(commit: string, folder: string): string[] {
   execFileSync('sh', ['-c', `git archive ${commit} | tar -x -C "$0"`, folder], { cwd: CHECKOUT });
   symlinkSync(join(CHECKOUT, 'node_modules'), join(folder, 'node_modules'));
   return [process.execPath, join(folder, 'cmd/main.ts')];
+}
+
+/** A release on a machine. A server runs the one that is installed when it starts. */
+export class Installation {
+  /** Give this to `startCluster`. */
+  readonly command: readonly string[];
+  readonly #root: string;
+
+  constructor(root: string, commit: string) {
+    this.#root = root;
+    this.command = [process.execPath, join(root, 'installed/cmd/main.ts'), 'server'];
+    this.install(commit);
+  }
+
+  /** Without a commit, this checkout is installed. */
+  install(commit?: string): void {
+    const link = join(this.#root, 'installed');
+    rmSync(link, { force: true });
+    symlinkSync(commit === undefined ? CHECKOUT : this.folderOf(commit), link);
+  }
+
+  folderOf(commit: string): string {
+    const folder = join(this.#root, commit);
+    if (!existsSync(folder)) unpackRelease(commit, folder);
+    return folder;
+  }
+
+  /** Gives the command `evenkeel` of a release, whichever is installed. */
+  programOf(commit: string): string[] {
+    return [process.execPath, join(this.folderOf(commit), 'cmd/main.ts')];
+  }
 }

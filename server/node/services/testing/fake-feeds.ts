@@ -53,7 +53,7 @@ function eventAt(unit: number, time: number): FeedEvent {
   return {
     kind: EventKind.transfer,
     timestamp,
-    cursor: encodeCursor(unit, { account: 0n, row: timestamp }, true),
+    cursor: encodeCursor(unit, { account: 0n, row: timestamp }),
     account: null,
     transfer,
     requested: null,

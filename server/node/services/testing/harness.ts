@@ -76,6 +76,7 @@ export const TOPOLOGY = create(GetTopologyResponseSchema, {
     { unitId: 3, lastIndex: 70n, heldIndex: 2n ** 40n, goalIndex: 0n, leaderServerId: 0 },
   ],
   ruleVersion: 3,
+  clusterVersion: 2,
   auditTroubles: [{ log: 2, unsignedMs: 2n ** 34n, error: '' }],
 });
 

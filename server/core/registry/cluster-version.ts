@@ -1,0 +1,82 @@
+import type { ServerId } from '../../../consensus/types.ts';
+import { RequestKind } from '../peers/messages.ts';
+import type { Router } from '../peers/router.ts';
+import { CLUSTER_VERSION_MIN } from '../release.ts';
+
+export interface ClusterVersionOptions {
+  /** The highest version that this server supports. */
+  readonly own: number;
+  readonly peers: () => readonly ServerId[];
+  /** The highest version that a peer supports; 0 while it is silent. */
+  readonly versionOf: (peer: ServerId) => number;
+  /** This server's replicas. The list changes in place. */
+  readonly units: readonly { readonly machine: { readonly ruleVersion: number } }[];
+  readonly router: Pick<Router, 'request'>;
+}
+
+export interface VersionRefusal {
+  readonly code: 'release_too_old' | 'server_silent';
+  readonly message: string;
+}
+
+/** A server without replicas asks for the cluster's version at most this often. */
+const ASK_MS = 1_000;
+const NO_WORDS = new Uint32Array(0);
+
+/**
+ * Tells whether all servers support a cluster version. This is the only such check: whatever a
+ * server of the previous release could not read or answer must pass `supports` first.
+ *
+ * A silent server may come back as the previous release, so it holds the version back. Once a unit
+ * has adopted a version no server can go back, because leaders adopt only what passes here.
+ */
+export class ClusterVersion {
+  readonly #options: ClusterVersionOptions;
+  /** The highest version that a unit on another server is known to have adopted. */
+  #adopted: number = CLUSTER_VERSION_MIN;
+  #askDueMs = 0;
+
+  constructor(options: ClusterVersionOptions) {
+    this.#options = options;
+  }
+
+  /** The highest version that all servers are known to support. */
+  get current(): number {
+    const { own, peers, versionOf, units } = this.#options;
+    let adopted = this.#adopted;
+    for (const { machine } of units) adopted = Math.max(adopted, machine.ruleVersion);
+    if (adopted >= own) return own;
+    return Math.max(adopted, Math.min(own, ...peers().map(versionOf)));
+  }
+
+  supports(version: number): boolean {
+    return this.current >= version;
+  }
+
+  /** Gives null if the version is supported. `what` names the request's field and the feature. */
+  refusal(version: number, what: string): VersionRefusal | null {
+    if (this.supports(version)) return null;
+    const { peers, versionOf } = this.#options;
+    const needs = `${what} needs cluster version ${version} on all servers`;
+    const behind = peers().filter((peer) => versionOf(peer) < version);
+    const older = behind.find((peer) => versionOf(peer) > 0);
+    if (older === undefined && behind.length > 0) {
+      const message = `${needs}, but server ${behind[0]} does not answer and may be of an older release; start it, or remove it`;
+      return { code: 'server_silent', message };
+    }
+    const who = older === undefined ? 'this server' : `server ${older}`;
+    const message = `${needs}, but ${who} is of an older release; upgrade it first`;
+    return { code: 'release_too_old', message };
+  }
+
+  /** Call this every tick. A server without replicas learns here what the units have adopted. */
+  tick(nowMs: number): void {
+    const { own, units, router } = this.#options;
+    if (units.length > 0 || this.#adopted >= own || nowMs < this.#askDueMs) return;
+    this.#askDueMs = Number.POSITIVE_INFINITY;
+    router.request(1, RequestKind.rules, NO_WORDS, (_outcome, [version = 0]) => {
+      this.#adopted = Math.max(this.#adopted, version);
+      this.#askDueMs = nowMs + ASK_MS;
+    });
+  }
+}

@@ -1,0 +1,58 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { EvenkeelError } from '../../core/error.ts';
+import { CLUSTER_VERSION_MIN } from '../../core/release.ts';
+import type { ServerConfig } from '../config/config.ts';
+import { writeWhole } from '../files/whole-file.ts';
+import type { ServerTls } from '../tls/server-tls.ts';
+import { membersOf } from './members.ts';
+import { visit } from './visit.ts';
+
+const FILE = 'release.json';
+
+/**
+ * Throws `release_skipped` if a server of the cluster is running a release before the previous one.
+ * Call this before the folder is opened: opening may convert the books, and there is no way back.
+ *
+ * Only the first start of a release on a folder asks. Afterwards an old server that comes up by
+ * mistake must not keep this one down, and the links refuse it (peers/peer-versions.ts).
+ */
+export async function refuseSkippedRelease(
+  config: ServerConfig,
+  tls: ServerTls | null,
+): Promise<void> {
+  if (hasStarted(config.dataDir)) return;
+  const peers = membersOf(config, null).filter(({ id }) => id !== config.server);
+  const visits = await Promise.all(peers.map((peer) => visit(peer, config.server, tls)));
+  const older = visits
+    .flatMap(({ users }) => ('topology' in users ? [users.topology] : []))
+    .filter(({ clusterId }) => clusterId === config.clusterId)
+    .filter(({ ruleVersion }) => ruleVersion < CLUSTER_VERSION_MIN)
+    .map(({ serverId, ruleVersion }) => `server ${serverId} supports ${ruleVersion}`);
+  if (older.length === 0) return;
+  throw new EvenkeelError(
+    'release_skipped',
+    `release_skipped: this release runs only beside servers that support cluster version ${CLUSTER_VERSION_MIN}, but ${older.join(' and ')}; nothing in ${config.dataDir} was changed. Upgrade one release at a time, or stop all older servers before you start this release`,
+  );
+}
+
+/** Call this once the log and the books are open. */
+export function noteStart(folder: string): void {
+  if (hasStarted(folder)) return;
+  try {
+    writeWhole(folder, FILE, { clusterVersionMin: CLUSTER_VERSION_MIN });
+  } catch {
+    // A server must start on a full disk too. The next start asks the peers again.
+  }
+}
+
+function hasStarted(folder: string): boolean {
+  const path = join(folder, FILE);
+  if (!existsSync(path)) return false;
+  try {
+    const noted = JSON.parse(readFileSync(path, 'utf8')) as { clusterVersionMin: number };
+    return noted.clusterVersionMin >= CLUSTER_VERSION_MIN;
+  } catch {
+    return false; // The peers are asked again, and the file is written anew.
+  }
+}
