@@ -315,8 +315,7 @@ it.each(['an instalment loan', 'a credit line'])('reverses recoveries on %s', as
 it('keeps books that release 0.3.0 can serve until the last server is upgraded', async () => {
   const bank = await bankWith();
   const topology = await client.topology();
-  const units = topology.units.map((unit) => ({ ...unit, ruleVersion: 24 }));
-  const mixed = vi.spyOn(client, 'topology').mockResolvedValue({ ...topology, units });
+  const mixed = vi.spyOn(client, 'topology').mockResolvedValue({ ...topology, clusterVersion: 24 });
   const payEarly = async () => {
     const loan = await bank.lend({ method: 'equal-principal' });
     const { principal, interest } = (await readSchedule(loan)).instalments[0]!;

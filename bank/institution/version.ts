@@ -5,7 +5,7 @@ import { createSpare } from '../basics/create-accounts.ts';
 import { GUARD_PRODUCT, guardEntry, noticeEntries, versionEntry } from '../diary/entries.ts';
 import type { Institution } from './institution.ts';
 
-/** No unit has this cluster version while a server of release 0.3.0 is left. */
+/** The cluster does not have this version while a server of release 0.3.0 is left. */
 const REVISED_CLUSTER_VERSION = 25;
 
 /**
@@ -46,10 +46,8 @@ export async function allowNumberedLoans(institution: Institution): Promise<void
  * During a rolling upgrade it does nothing and gives false, because older servers must go on serving.
  */
 export async function reviseSchedules(institution: Institution): Promise<boolean> {
-  const { units } = await institution.client.topology();
-  // A server gives 0 for a unit that it does not hold.
-  const versions = units.map(({ ruleVersion }) => ruleVersion).filter((version) => version > 0);
-  if (versions.length > 0 && Math.max(...versions) < REVISED_CLUSTER_VERSION) return false;
+  const { clusterVersion = 0 } = await institution.client.topology();
+  if (clusterVersion < REVISED_CLUSTER_VERSION) return false;
   const { today } = await institution.present();
   await institution.diary.enter(0, 'version 2', [versionEntry(2, today)]);
   await institution.present();
