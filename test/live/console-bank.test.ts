@@ -1,4 +1,3 @@
-import { fromBinary } from '@bufbuild/protobuf';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { timeZoneEntries } from '../../bank/diary/entries.ts';
@@ -16,7 +15,6 @@ import {
 import { block, blockAccount, formatId, id, liftOf, type Note } from '../../client/index.ts';
 import { changeLimit, openCurrentAccount } from '../../docs/recipes/overdraft.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
-import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
 import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
 import { newBank } from '../bank-setup.ts';
 import {
@@ -432,29 +430,11 @@ describe('the console of a bank', BUDGET, () => {
     await sees(limited.locator('h1')).toEqual([`Account ${payee}`]);
   });
 
-  test('shows the books as before where a server is too old for notes and the bank', async () => {
+  test('says so where a server is too old for a call of the bank', async () => {
     const page = await open('#/members');
-    const { lookupTransfers, getAccountTransfers, queryTransfers } = Ledger.method;
-    for (const { name, input } of [lookupTransfers, getAccountTransfers, queryTransfers]) {
-      await page.route(`**/api/Ledger/${name}`, (route) => {
-        const asked = fromBinary(input, route.request().postDataBuffer()!);
-        const json = { code: 'invalid_argument', message: 'unknown field 14' };
-        const isNew = asked.notes || ('ifReference' in asked && asked.ifReference.case);
-        return isNew ? route.fulfill({ status: 400, json }) : route.continue();
-      });
-    }
     await page.route('**/api/Bank/*', (route) =>
       route.fulfill({ status: 404, json: { code: 'unimplemented', message: 'no such call' } }),
     );
-    await find(page, `${payee}`);
-    await seesRows(page, 'Statement', (row) => row.at(-2)).toEqual(['25.00 EUR', '12.50 EUR']);
-    expect(await page.locator('.note').count()).toBe(0);
-    await goTo(page, `#/transfer/${noted}`);
-    await sees(page.locator('.value')).toEqual(['12.50 EUR']);
-    await follow(page, 'Transfers');
-    await seesRows(page, 'Transfers').not.toEqual([]);
-    await find(page, 'gone', 'reference');
-    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('too old for notes')]);
     await follow(page, 'Institutions');
     await sees(page.getByRole('alert')).toEqual([expect.stringContaining('older release')]);
   });

@@ -4,8 +4,6 @@ import { html, type Markup } from '../parts/html.ts';
 
 /** A consistent read may need a unit that is down, and the accounts should be shown even then. */
 const CONSISTENT_MS_MAX = 3_000;
-/** A server of an older release refuses the field, and the others refuse while there is one. */
-const TOO_OLD = ['invalid_argument', 'failed_precondition'];
 
 /**
  * Reads the accounts again if they may lie in several units, so that their balances have whole
@@ -23,7 +21,6 @@ export async function together(
     return { rows: (await consoles.call(Ledger.method.lookupAccounts, request, inTime)).accounts };
   } catch (error) {
     const code = error instanceof CallError ? error.code : '';
-    if (TOO_OLD.includes(code)) return { rows };
     if (signal.aborted || !(inTime.aborted || code === 'unavailable')) throw error;
     const text = 'Not all units answer, so these balances may have only one side of a transfer.';
     return { rows, note: html`<p class="note">${text}</p>` };

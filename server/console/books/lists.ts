@@ -6,7 +6,6 @@ import {
   type QueryTransfersRequestSchema,
   type Transfer,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { isTooOld } from '../cluster/consoles.ts';
 import type { Markup } from '../parts/html.ts';
 import { idLink, moment } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
@@ -57,12 +56,7 @@ export function transferPages(
       const request = { ...conditions, ...page, reversed: true };
       const answer = await withNotes(signal, (notes, inTime) =>
         consoles.call(Ledger.method.queryTransfers, { ...request, notes }, inTime),
-      ).catch((error: unknown) => {
-        if (!isTooOld(error)) throw error;
-        throw new RangeError(
-          'A server is too old for notes and their references. Upgrade all servers.',
-        );
-      });
+      );
       // The rows are in the order of booking, which for a crossing is after its own timestamp.
       const rows = answer.transfers.map((row) => ({
         ...row.transfer!,

@@ -29,7 +29,6 @@ export async function accountsNamed(
     const { accounts } = await askBank(consoles, Bank.method.resolveNames, request, signal);
     return accounts.flatMap(({ accountId }) => (accountId === '' ? [] : BigInt(accountId)));
   } catch (error) {
-    if (couldBeName(text) && isRefused(error, BankStatus.RELEASE_TOO_OLD)) return [];
     if (!isRefused(error, BankStatus.UNSPECIFIED)) throw error;
     const why = (error as Error).message.replace(/^.*?names\[0\]: /, '');
     throw new RangeError(`“${text}” is neither an id nor a name: ${why}.`);
@@ -50,7 +49,7 @@ export function Names({ session, ledger, accountId }: NamesProps): Markup {
     const request = { ledger, accountIds: [`${accountId}`] };
     return (await askBank(consoles, Bank.method.resolveNames, request, signal)).names[0]!.names;
   });
-  if (error !== null && !isRefused(error, BankStatus.RELEASE_TOO_OLD))
+  if (error !== null)
     return html`<p class="quiet">The account's names could not be read: ${error.message}</p>`;
   if (value.length === 0) return null;
   return html`<dl class="facts names"><div>

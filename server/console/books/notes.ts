@@ -1,5 +1,5 @@
 import { type Note, type Transfer, TransferFlag } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { CallError, isTooOld } from '../cluster/consoles.ts';
+import { CallError } from '../cluster/consoles.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { badge, facts, section, userText } from '../parts/pieces.ts';
 import type { Column } from '../parts/table.ts';
@@ -17,7 +17,7 @@ export async function withNotes<Answer>(
     return await read(true, inTime);
   } catch (error) {
     const isDown = inTime.aborted || (error instanceof CallError && error.code === 'unavailable');
-    if (signal.aborted || !(isDown || isTooOld(error))) throw error;
+    if (signal.aborted || !isDown) throw error;
     return read(false, signal);
   }
 }

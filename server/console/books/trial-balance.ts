@@ -180,14 +180,10 @@ function bookSection(session: Session, book: Book): Markup {
     }));
     return longTable({ name, columns, rows, total: { name: 'Total', of } }, format);
   };
-  // The page may have gone on with a server of an older release.
-  const isSettled = settled.length === codes.filter(({ code }) => code !== 0).length;
   return section(
     title,
-    isSettled
-      ? codesTable(title, settled)
-      : html`<p class="note">The server that answered is too old to give settled sums.</p>`,
-    html`<details open=${!isSettled}>
+    codesTable(title, settled),
+    html`<details>
       <summary>As the units have booked it, with clearing accounts</summary>
       ${codesTable(`${title} as booked`, codes)}
     </details>`,

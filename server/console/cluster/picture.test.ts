@@ -121,11 +121,6 @@ it('names the cause of an outage, and the section to read', () => {
   expect(outage(view(1, ALL, { standstill: 'audit log behind' }))![1]).toMatch(/^The audit log/);
 });
 
-it('sees the full disk of a leader of an older release', () => {
-  const troubles = ['it books nothing of unit 1: disk full'];
-  expect(outage(view(1, ALL, {}, { troubles }))![1]).toMatch(/^The disk is full on server 1,/);
-});
-
 it('sees the outage of a unit whose replicas are all on servers that are gone', () => {
   expect(outage(view(1, [2], {}, { unitCount: 2, voters: [ALL, [3]] }))).toEqual([
     'Part of the bank books nothing: 1 of 2 units cannot commit.',

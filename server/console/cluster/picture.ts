@@ -109,12 +109,8 @@ interface Held extends ReplicaFigures {
   readonly voters: readonly number[] | undefined;
 }
 
-function heldBy({ serverId, voters, troubles }: Figures, replica: ReplicaFigures): Held {
-  // An older release tells of a standstill only among its troubles.
-  const words = `it books nothing of unit ${replica.unit}: `;
-  const told = voters ? undefined : troubles.find((trouble) => trouble.startsWith(words));
-  const standstill = replica.standstill ?? told?.slice(words.length);
-  return { ...replica, server: serverId, voters: voters?.[replica.unit - 1], standstill };
+function heldBy({ serverId, voters }: Figures, replica: ReplicaFigures): Held {
+  return { ...replica, server: serverId, voters: voters?.[replica.unit - 1] };
 }
 
 function unitOf(

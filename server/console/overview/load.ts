@@ -19,8 +19,7 @@ const SLOW_MS = 5_000;
 export function loadTiles(picture: Picture, past: Past, format: Format): Markup {
   const { units, servers, registry } = picture;
   const hasRates = servers.some(({ rates }) => rates !== null);
-  const isRecorded = servers.some(({ figures }) => figures?.historyMs !== undefined);
-  const recent = isRecorded ? past.recent.slice(-LATENCY_STEPS) : [];
+  const recent = past.recent.slice(-LATENCY_STEPS);
   const times = Array.from({ length: BUCKETS }, (_, i) =>
     sum(recent, (one) => one.writeTimes[i] ?? 0),
   );

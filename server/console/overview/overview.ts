@@ -40,7 +40,7 @@ export function Overview({ session, sight: live }: { session: Session; sight: Si
       ${farServer(picture)}
       ${h(LoadCharts, { past, format })}
       ${h(Units, { session, picture, origins, isPaused: paused !== null })}
-      <div class="pair">${newsLog(past, picture, format)}${h(Crossings, { session, units: picture.units })}</div>
+      <div class="pair">${newsLog(past, format)}${h(Crossings, { session, units: picture.units })}</div>
     </div>`;
 }
 
@@ -61,7 +61,7 @@ function verdict([worst]: readonly Alert[], isOutage: boolean): Markup {
 }
 
 /** A screen reader reads out what is added to a log, and none of the figures that change. */
-function newsLog({ news, sinceMs }: Past, { servers }: Picture, format: Format): Markup {
+function newsLog({ news, sinceMs }: Past, format: Format): Markup {
   const lines = news
     .slice(-NEWS_MAX)
     .toReversed()
@@ -69,15 +69,11 @@ function newsLog({ news, sinceMs }: Past, { servers }: Picture, format: Format):
       ({ atMs, text }) =>
         html`<p key="${atMs} ${text}"><span class="quiet">${format.clock(atMs)}</span> <span>${text}</span></p>`,
     );
-  const older = servers.filter(
-    ({ figures }) => figures !== null && figures.historyMs === undefined,
-  );
   const about = [
     sinceMs !== null &&
       `${news.length === 0 ? 'Nothing has changed' : 'Recorded by the servers'} since ${format.clock(sinceMs)}.`,
     news.length > NEWS_MAX &&
       `The newest ${NEWS_MAX} of ${format.count(news.length)} events are shown.`,
-    ...older.map(({ id }) => `Server ${id} runs an older release, which keeps no history.`),
   ];
   return section(
     'What happened',
