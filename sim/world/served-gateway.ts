@@ -1,8 +1,8 @@
-import type { TrialBalance } from '../../ledger/books/trial-balance.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { AdmissionTicket } from '../../server/core/gateway/admission.ts';
 import type {
   CrossingsQuery,
+  Done,
   ErasureDone,
   ErasureRequest,
   Gateway,
@@ -10,7 +10,6 @@ import type {
   NotesDone,
   PageDone,
   RequestHandle,
-  StatementPage,
   StatementsDone,
   TrialBalanceDone,
 } from '../../server/core/gateway/api.ts';
@@ -117,13 +116,8 @@ export class ServedGateway implements Gateway {
     queries: readonly AccountTransfersRequest[],
     done: StatementsDone,
   ): RequestHandle {
-    let pages: readonly StatementPage[] = [];
-    const told: GatewayDone = (error) => done(error, pages);
-    return this.#read(queries.length, told, (finish) =>
-      this.#gateway.consistentStatements(queries, (error, read) => {
-        pages = read;
-        finish(error, NO_WORDS);
-      }),
+    return this.#ask(this.#options.doors.reads, 0, queries.length, [], done, (finish) =>
+      this.#gateway.consistentStatements(queries, finish),
     );
   }
 
@@ -156,26 +150,21 @@ export class ServedGateway implements Gateway {
   }
 
   openCrossings(query: CrossingsQuery, done: GatewayDone): RequestHandle {
-    return this.#ask(null, 0, 1, done, (finish) => this.#gateway.openCrossings(query, finish));
-  }
-
-  trialBalance(epoch: number, done: TrialBalanceDone): RequestHandle {
-    let balance: TrialBalance | null = null;
-    const told: GatewayDone = (error) => done(error, balance);
-    return this.#ask(null, 0, 1, told, (finish) =>
-      this.#gateway.trialBalance(epoch, (error, taken) => {
-        balance = taken;
-        finish(error, NO_WORDS);
-      }),
+    return this.#ask(null, 0, 1, NO_WORDS, done, (finish) =>
+      this.#gateway.openCrossings(query, finish),
     );
   }
 
+  trialBalance(epoch: number, done: TrialBalanceDone): RequestHandle {
+    return this.#ask(null, 0, 1, null, done, (finish) => this.#gateway.trialBalance(epoch, finish));
+  }
+
   #write(records: Uint32Array, count: number, done: GatewayDone, ask: Ask): RequestHandle {
-    return this.#ask(this.#options.doors.writes, records.byteLength, count, done, ask);
+    return this.#ask(this.#options.doors.writes, records.byteLength, count, NO_WORDS, done, ask);
   }
 
   #read(count: number, done: GatewayDone, ask: Ask): RequestHandle {
-    return this.#ask(this.#options.doors.reads, 0, count, done, ask);
+    return this.#ask(this.#options.doors.reads, 0, count, NO_WORDS, done, ask);
   }
 
   #readPage(done: PageDone, ask: (finish: PageDone) => RequestHandle): RequestHandle {
@@ -189,30 +178,32 @@ export class ServedGateway implements Gateway {
     );
   }
 
-  #ask(
+  /** `none` is the answer that goes with a refusal. */
+  #ask<Answer>(
     door: Door | null,
     bytes: number,
     events: number,
-    done: GatewayDone,
-    ask: Ask,
+    none: NoInfer<Answer>,
+    done: Done<Answer>,
+    ask: Ask<Answer>,
   ): RequestHandle {
     const { caller, reader, asked, leave } = this.#options;
     let cancelled = false;
     let place: AdmissionTicket | null = null;
     let handle: RequestHandle | null = null;
-    const tell: GatewayDone = (error, words) =>
+    const tell: Done<Answer> = (error, answer) =>
       leave(() => {
-        if (!cancelled) done(error, words);
+        if (!cancelled) done(error, answer);
       });
     const begin = (begun: AdmissionTicket | null) => {
       place = begun;
-      handle = ask((error, words) => {
-        tell(error, words);
+      handle = ask((error, answer) => {
+        tell(error, answer);
         place?.leave(error === null || reader !== null);
       });
       reader?.begun();
     };
-    const refuse = reader === null ? (error: EvenkeelError) => tell(error, NO_WORDS) : null;
+    const refuse = reader === null ? (error: EvenkeelError) => tell(error, none) : null;
     const read = () => {
       if (cancelled) return;
       asked(events);
@@ -232,4 +223,4 @@ export class ServedGateway implements Gateway {
   }
 }
 
-type Ask = (finish: GatewayDone) => RequestHandle;
+type Ask<Answer = Uint32Array> = (finish: Done<Answer>) => RequestHandle;

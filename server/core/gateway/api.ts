@@ -152,16 +152,17 @@ export interface ErasureResult {
   readonly ledgers: readonly number[];
 }
 
-export type ErasureDone = (error: EvenkeelError | null, results: readonly ErasureResult[]) => void;
+export type ErasureDone = Done<readonly ErasureResult[]>;
 
 /** Each row has its packed note (ledger/note.ts), that of its pending transfer, or null. */
 export type RowNotes = readonly (Uint32Array | null)[];
-export type NotesDone = (error: EvenkeelError | null, notes: RowNotes) => void;
+export type NotesDone = Done<RowNotes>;
 
-/** The balance is null if there is an error. */
-export type TrialBalanceDone = (error: EvenkeelError | null, balance: TrialBalance | null) => void;
-export type GatewayDone = (error: EvenkeelError | null, words: Uint32Array) => void;
-export type StatementsDone = (error: EvenkeelError | null, pages: readonly StatementPage[]) => void;
+/** With an error the answer is empty, or null. */
+export type Done<Answer> = (error: EvenkeelError | null, answer: Answer) => void;
+export type TrialBalanceDone = Done<TrialBalance | null>;
+export type GatewayDone = Done<Uint32Array>;
+export type StatementsDone = Done<readonly StatementPage[]>;
 /** The next page goes on at `nextPageToken`, which is empty after the last page. */
 export type PageDone = (
   error: EvenkeelError | null,
