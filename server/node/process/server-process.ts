@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Server as GrpcServer } from '@grpc/grpc-js';
-import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { LOG_FORMAT_VERSION } from '../../core/log/log.ts';
 import type { LogLine } from '../../core/log-line.ts';
@@ -22,7 +22,6 @@ import { Audit } from '../audit/audit.ts';
 import { AuditCalls } from '../audit/calls.ts';
 import { removeStoreInBackground, storeFile } from '../audit/log/store.ts';
 import { AuditKeys, originOf } from '../audit/signing/keys.ts';
-import { troublesOf } from '../audit/troubles.ts';
 import { BooksDamage } from '../books/file/checked-file.ts';
 import { booksFile } from '../books/file/connection.ts';
 import { waitForLocks } from '../books/file/wait-for-locks.ts';
@@ -30,21 +29,15 @@ import { Archiver } from '../books/storage/archiver.ts';
 import { openFeed } from '../books/storage/commit-feed.ts';
 import { StorageThread } from '../books/storage/storage-thread.ts';
 import { convertAtStart } from '../books/upgrade/at-start.ts';
-import { linkProblems } from '../config/checks.ts';
 import { type ServerConfig, warningsOf } from '../config/config.ts';
 import { coreOptions, memoryOf } from '../config/core-options.ts';
-import { serveConsole } from '../console/console.ts';
 import { WriteTimes } from '../console/write-times.ts';
 import { type DataFolder, openDataFolder } from '../files/data-folder.ts';
 import { NodeDisk } from '../files/disk.ts';
 import { FlushThread } from '../files/flush-thread.ts';
 import { assertNotPromoted } from '../files/promoted-folder.ts';
-import { type JsonPort, serveJson } from '../http/port.ts';
-import { DayBacklog } from '../metrics/day-backlog.ts';
-import { isGuarded, notReady, serveEndpoint } from '../metrics/endpoint.ts';
-import type { Figures } from '../metrics/metrics.ts';
-import { scrape } from '../metrics/scrape.ts';
-import { bind, checkFree } from '../net/bind.ts';
+import type { JsonPort } from '../http/port.ts';
+import { bind } from '../net/bind.ts';
 import { ServerCalls } from '../net/server-calls.ts';
 import type { PeerLinks } from '../peers/links.ts';
 import { refuseIfSuperseded } from '../promotion/fence.ts';
@@ -54,19 +47,26 @@ import { Gate } from '../services/gate.ts';
 import { createUserServer, registerServices, type ServicesHandle } from '../services/register.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { Archiving } from './archiving.ts';
-import { type ControlStatus, type ServerWork, startControl } from './control.ts';
 import { feedsOf } from './feeds.ts';
 import { Forecaster } from './forecaster.ts';
 import { memberChannels, openTls } from './members.ts';
 import { answerProbesWhileOpening } from './opening-probes.ts';
+import type { ProcessParts } from './parts.ts';
+import {
+  checkPortsFree,
+  logDefect,
+  openConsole,
+  openControl,
+  openHttp,
+  openMetrics,
+  type Port,
+} from './ports.ts';
 import { Readiness } from './readiness.ts';
 import { assertRestoredBooks } from './restored-books.ts';
 import { ServerPeers } from './server-peers.ts';
 import { noteStart, refuseSkippedRelease } from './skipped-release.ts';
-import { topologyView } from './topology-view.ts';
+import { topologyOf } from './status.ts';
 import { Turns } from './turns.ts';
-import { databaseBytes, usageOf } from './usage.ts';
-import { VERSION } from './version.ts';
 
 /**
  * A stopping server waits at most this long for another leader, for the last answers, and for the
@@ -81,13 +81,11 @@ const POLL_MS = 10;
 const HEALTH_MS = 500;
 const CUT_OFF_POLL_MS = 100;
 const PEERS_LOOK_MS = 5_000;
-const STOPPING = 'the server is stopping';
 
 /** One server as a process of its own, with files, sockets, threads and time around the core. */
 export class ServerProcess {
   readonly links: PeerLinks;
   readonly #config: ServerConfig;
-  readonly #release: Release;
   readonly #onFatal: (error: Error) => void;
   readonly #folder: DataFolder;
   readonly #storage: StorageThread;
@@ -95,8 +93,7 @@ export class ServerProcess {
   readonly #turns: Turns;
   readonly #tls: ServerTls | null;
   readonly #front: Front;
-  readonly #gate: Gate;
-  readonly #writeTimes = new WriteTimes();
+  readonly #parts: ProcessParts;
   readonly #clientServer: GrpcServer;
   readonly #services: ServicesHandle;
   readonly #access: Access;
@@ -104,7 +101,6 @@ export class ServerProcess {
   readonly #audit: Audit | null;
   readonly #archiver: Archiver;
   readonly #forecaster: Forecaster;
-  readonly #archiving: Archiving;
   readonly #calls: ServerCalls;
   readonly #flushThread = new FlushThread();
   readonly #arbiter = new ArbiterThread();
@@ -116,9 +112,9 @@ export class ServerProcess {
   readonly #peersTimer: NodeJS.Timeout;
   /** The files of these copies are being deleted. */
   readonly #removals = new Set<Promise<void>>();
-  #control: { close(): void } | null = null;
-  #metrics: { close(): void } | null = null;
-  #console: { close(): void } | null = null;
+  #control: Port | null = null;
+  #metrics: Port | null = null;
+  #console: Port | null = null;
   #http: JsonPort | null = null;
   #address = '';
   #stopping = false;
@@ -150,11 +146,7 @@ export class ServerProcess {
     await refuseSkippedRelease(config, tls);
     const issuers = await Issuers.open(config.access, log);
     // Opening the log writes, so another server that runs here must be noticed before.
-    await checkFree(config.peerListen);
-    await checkFree(config.listen);
-    if (config.metricsListen !== undefined) await checkFree(config.metricsListen);
-    if (config.consoleListen !== undefined) await checkFree(config.consoleListen);
-    if (config.httpListen !== undefined) await checkFree(config.httpListen);
+    await checkPortsFree(config);
     const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
     const founders = config.join ? [] : config.servers.map(({ id }) => id);
     const folder = openDataFolder(config.dataDir, identity, founders);
@@ -182,11 +174,7 @@ export class ServerProcess {
       await starting.links.listen(config.peerListen);
       await starting.#askPeers();
       starting.#address = await bind(starting.#clientServer, config.listen, starting.#front.guard);
-      await starting.#openControl();
-      await endOpeningProbes();
-      await starting.#openMetrics(log);
-      await starting.#openConsole(log);
-      await starting.#openHttp(log);
+      await starting.#openPorts(endOpeningProbes);
     } catch (error) {
       await endOpeningProbes();
       await starting.stop();
@@ -207,7 +195,6 @@ export class ServerProcess {
     release: Release,
   ) {
     this.#config = config;
-    this.#release = release;
     this.#folder = folder;
     this.#onFatal = onFatal;
     this.#tls = tls;
@@ -221,7 +208,12 @@ export class ServerProcess {
     this.#disk = new NodeDisk(join(folder.path, 'log'), { reserveBytes, log }, this.#flushThread);
     const epoch = randomInt(1, 2 ** 32);
     this.#peers = new ServerPeers({
-      ...{ config, release, folder, tls, epoch, log },
+      config,
+      release,
+      folder,
+      tls,
+      epoch,
+      log,
       core: () => this.#core,
       input: (run) => this.#input(run),
       fatal: (error) => this.#fatal(error),
@@ -277,24 +269,38 @@ export class ServerProcess {
           : (unit) => AuditKeys.read(secretFile).saltKey(originOf(config.clusterId, unit)),
       log,
     });
-    this.#archiving = new Archiving(
+    const archiving = new Archiving(
       this.#core,
       this.#audit,
       this.#archiver,
       config.archive.minimumDays,
     );
     this.#access = openAccess({
-      ...{ config, tls, issuers, log, core: this.#core, dataFolder: folder.path },
+      config,
+      tls,
+      issuers,
+      log,
+      core: this.#core,
+      dataFolder: folder.path,
       calls: new ServerCalls(memberChannels(() => this.#peers.members, tls)),
     });
-    this.#gate = new Gate(this.#front, this.#access);
-    this.#clientServer = createUserServer(this.#gate, this.#lineage());
+    this.#readiness = new Readiness(config.server, this.#core, this.#access.authority);
+    this.#forecaster = new Forecaster(folder.path, memoryOf(config), this.#core.units, this.#audit);
+    this.#arbiterCheck = new ArbiterCheck(this.#arbiter, config.clusterId, config.server, log);
+    const { registry } = this.#core;
+    const lineage: Lineage = {
+      clusterId: config.clusterId,
+      formers: () => (registry.topology === null ? null : registry.formers),
+    };
+    const gate = new Gate(this.#front, this.#access);
+    const writeTimes = new WriteTimes();
+    this.#clientServer = createUserServer(gate, lineage);
     this.#services = registerServices(this.#clientServer, {
       access: this.#access,
       gateway: this.#core.gateway,
       ledgers: this.#core.ledgers,
       changes: this.#core.changes,
-      topology: () => this.#topology(),
+      topology: () => topologyOf(this.#parts),
       askTopology: (address) => this.#calls.call(address, Cluster.method.getTopology, {}),
       probeArbiter: (url, probeId, address) =>
         address === undefined
@@ -303,14 +309,36 @@ export class ServerProcess {
       calls: this.#calls,
       feeds: feedsOf(config, this.#core, (error) => this.#fatal(error)),
       audit: this.#audit,
-      archiving: this.#archiving,
-      onWritten: config.consoleListen === undefined ? undefined : this.#writeTimes.add,
-      onDefect: (error) =>
-        log('error', 'a request failed with an internal error', { error: String(error) }),
+      archiving,
+      onWritten: config.consoleListen === undefined ? undefined : writeTimes.add,
+      onDefect: logDefect(log, 'a request'),
     });
-    this.#readiness = new Readiness(config.server, this.#core, this.#access.authority);
-    this.#forecaster = new Forecaster(folder.path, memoryOf(config), this.#core.units, this.#audit);
-    this.#arbiterCheck = new ArbiterCheck(this.#arbiter, config.clusterId, config.server, log);
+    this.#parts = {
+      config,
+      tls,
+      log,
+      gate,
+      lineage,
+      release,
+      archiving,
+      dataFolder: folder.path,
+      booksFileOf: (unit) => booksFile(booksFolder(folder.path), unit),
+      arbiterCheck: this.#arbiterCheck,
+      forecaster: this.#forecaster,
+      disk: this.#disk,
+      storage: this.#storage,
+      turns: this.#turns,
+      writeTimes,
+      core: this.#core,
+      links: this.links,
+      access: this.#access,
+      services: this.#services,
+      audit: this.#audit,
+      calls: this.#calls,
+      readiness: this.#readiness,
+      members: () => this.#peers.members,
+      isStopping: () => this.#stopping,
+    };
     this.#healthTimer = setInterval(() => this.#lookAtHealth(), HEALTH_MS);
     this.#cutOffTimer = setInterval(
       () => this.#input(() => this.#core.sendClientsAwayIfCutOff()),
@@ -401,161 +429,22 @@ export class ServerProcess {
     if (this.#superseded !== null) throw await this.#superseded;
   }
 
+  /** The thread that answers probes during the start has the metrics port until it is ended. */
+  async #openPorts(endOpeningProbes: () => Promise<void>): Promise<void> {
+    this.#control = await openControl(this.#parts);
+    await endOpeningProbes();
+    this.#metrics = await openMetrics(this.#parts);
+    this.#console = await openConsole(this.#parts);
+    this.#http = await openHttp(this.#parts);
+    if (this.#superseded !== null) this.#http?.close();
+  }
+
   #supersede(ending: Promise<Error>): void {
     this.#superseded = ending;
     this.#turns.stop();
     this.#clientServer.forceShutdown();
     this.#http?.close();
     void ending.then((error) => this.#fatal(error));
-  }
-
-  async #openControl(): Promise<void> {
-    const { drill, controlPort } = this.#config;
-    if (!drill || controlPort === undefined) return;
-    this.#control = await startControl(controlPort, {
-      setLinks: (rules) => {
-        const problems = linkProblems(rules, this.#config, this.#core.registry.topology);
-        if (problems.length === 0) this.links.setLinks(rules);
-        return problems;
-      },
-      resetLinks: () => this.links.setLinks(this.#config.links),
-      status: (): ControlStatus => ({
-        links: this.links.links,
-        peers: this.links.stats(),
-        work: this.#work(),
-      }),
-    });
-  }
-
-  async #openMetrics(log: LogLine): Promise<void> {
-    const { metricsListen } = this.#config;
-    if (metricsListen === undefined) return;
-    const tls = this.#tls;
-    const gate =
-      tls !== null && isGuarded(metricsListen)
-        ? { access: this.#access, tls, members: () => this.#peers.members }
-        : null;
-    const backlog = new DayBacklog(this.#access, this.#config.server, this.#services, log);
-    const figures = (): Figures => ({
-      ...this.#figures(),
-      backlog: this.#core.registry.group.serving ? backlog.look() : null,
-    });
-    this.#metrics = await serveEndpoint(metricsListen, tls, {
-      whyNotReady: () =>
-        this.#stopping ? STOPPING : this.#readiness.whyNotReady(performance.now()),
-      scrape: async (request) =>
-        this.#stopping ? notReady(STOPPING) : scrape(request, gate, figures),
-      onDefect: (error) =>
-        log('error', 'a scrape or probe failed with an internal error', { error: String(error) }),
-    });
-  }
-
-  async #openConsole(log: LogLine): Promise<void> {
-    const { consoleListen } = this.#config;
-    if (consoleListen === undefined) return;
-    this.#console = await serveConsole(consoleListen, {
-      config: this.#config,
-      tls: this.#tls,
-      members: () => this.#peers.members,
-      askTopology: (address) => this.#calls.call(address, Cluster.method.getTopology, {}),
-      gate: this.#gate,
-      services: this.#services,
-      audit: this.#audit,
-      sources: () => ({
-        // The sizes of the books take several system calls a unit, and no console shows them.
-        ...this.#figures(this.#view(() => 0)),
-        unitOf: (unit) => this.#core.unit(unit),
-        writeTimes: this.#writeTimes.counts,
-      }),
-      onDefect: (error) =>
-        log('error', 'the console failed with an internal error', { error: String(error) }),
-    });
-  }
-
-  async #openHttp(log: LogLine): Promise<void> {
-    const { httpListen } = this.#config;
-    if (httpListen === undefined) return;
-    const tls = this.#tls;
-    this.#http = await serveJson(httpListen, {
-      config: this.#config,
-      version: VERSION,
-      lineRules: tls === null ? null : { tls, members: () => this.#peers.members },
-      gate: this.#gate,
-      lineage: this.#lineage(),
-      services: this.#services,
-      onDefect: (error) =>
-        log('error', 'an HTTP request failed with an internal error', { error: String(error) }),
-    });
-    if (this.#superseded !== null) this.#http.close();
-  }
-
-  #lineage(): Lineage {
-    return {
-      clusterId: this.#config.clusterId,
-      formers: () => (this.#core.registry.topology === null ? null : this.#core.registry.formers),
-    };
-  }
-
-  #figures(topology = this.#topology()): Figures {
-    const { health, load, requestEnds, logFlushes } = this.#core;
-    const audit = this.#audit?.view ?? [];
-    return {
-      topology,
-      peers: health.peers,
-      load,
-      requestEnds,
-      logFlushes,
-      erasuresPending: this.#core.erasuresPending,
-      audit,
-      accessLog: this.#access.accessLog,
-      issuers: this.#access.issuers?.all ?? [],
-    };
-  }
-
-  #topology(): GetTopologyResponse {
-    const { path } = this.#folder;
-    const view = this.#view((unit) => {
-      const fileBytes = databaseBytes(booksFile(booksFolder(path), unit));
-      return Math.max(0, fileBytes - this.#forecaster.freeBytesOfBooks(unit));
-    });
-    const forecast = this.#forecaster.forecast(Number(view.roomBytes));
-    const archive = this.#archiving.status;
-    return { ...view, usage: usageOf(path, this.#core, view.units), forecast, archive };
-  }
-
-  #view(booksBytes: (unit: number) => number): GetTopologyResponse {
-    const troubles = troublesOf(this.#audit?.view ?? []);
-    return topologyView(
-      this.#config,
-      this.#release,
-      this.#core,
-      refusedPeers(this.links),
-      troubles,
-      this.#tls?.state,
-      this.#access,
-      this.#arbiterCheck.problem,
-      {
-        roomBytes: Math.max(0, this.#disk.freeBytes() - this.#config.limits.diskReserveBytes),
-        booksBytes,
-      },
-    );
-  }
-
-  #work(): ServerWork {
-    const { logFlushes } = this.#core;
-    const groups = Array.from(
-      { length: this.#config.units },
-      (_, i) => this.#core.unit(i + 1)?.group,
-    );
-    return {
-      turns: this.#turns.turns,
-      flushes: logFlushes,
-      ...this.#storage.work,
-      units: groups.map((group) => ({
-        leads: group?.serving ?? false,
-        commitIndex: group?.raft.commit ?? 0,
-      })),
-    };
   }
 
   #environment(epoch: number, log: LogLine): Environment {
@@ -630,14 +519,6 @@ function booksFolder(dataFolder: string): string {
 
 function booksFiles(dataFolder: string, units: number): string[] {
   return Array.from({ length: units }, (_, i) => booksFile(booksFolder(dataFolder), i + 1));
-}
-
-/** Gives the peers that refuse this server, or that it refuses. Each has told the other. */
-function refusedPeers(links: PeerLinks): { serverId: number; reason: string }[] {
-  return links
-    .stats()
-    .filter(({ refusal }) => refusal !== '')
-    .map(({ id, refusal }) => ({ serverId: id, reason: refusal }));
 }
 
 /** Resolves once `isDone` gives true, or the time is over. */

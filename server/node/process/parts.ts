@@ -1,0 +1,49 @@
+import type { LogLine } from '../../core/log-line.ts';
+import type { Release } from '../../core/release.ts';
+import type { Server } from '../../core/server/server.ts';
+import type { Access } from '../access/access.ts';
+import type { ArbiterCheck } from '../arbiter/check.ts';
+import type { Audit } from '../audit/audit.ts';
+import type { StorageThread } from '../books/storage/storage-thread.ts';
+import type { ServerConfig } from '../config/config.ts';
+import type { WriteTimes } from '../console/write-times.ts';
+import type { NodeDisk } from '../files/disk.ts';
+import type { ServerCalls } from '../net/server-calls.ts';
+import type { PeerLinks } from '../peers/links.ts';
+import type { Lineage } from '../services/cluster-check.ts';
+import type { Gate } from '../services/gate.ts';
+import type { ServicesHandle } from '../services/register.ts';
+import type { ServerTls } from '../tls/server-tls.ts';
+import type { Archiving } from './archiving.ts';
+import type { Forecaster } from './forecaster.ts';
+import type { NamedServer } from './members.ts';
+import type { Readiness } from './readiness.ts';
+import type { Turns } from './turns.ts';
+
+/** The parts of a running process that its ports and its status read. */
+export interface ProcessParts {
+  readonly config: ServerConfig;
+  readonly release: Release;
+  readonly dataFolder: string;
+  readonly booksFileOf: (unit: number) => string;
+  readonly tls: ServerTls | null;
+  readonly log: LogLine;
+  readonly core: Server;
+  readonly links: PeerLinks;
+  readonly access: Access;
+  readonly gate: Gate;
+  readonly services: ServicesHandle;
+  readonly audit: Audit | null;
+  readonly archiving: Archiving;
+  readonly arbiterCheck: ArbiterCheck;
+  readonly forecaster: Forecaster;
+  readonly disk: NodeDisk;
+  readonly storage: StorageThread;
+  readonly turns: Turns;
+  readonly calls: ServerCalls;
+  readonly lineage: Lineage;
+  readonly readiness: Readiness;
+  readonly writeTimes: WriteTimes;
+  readonly members: () => readonly NamedServer[];
+  readonly isStopping: () => boolean;
+}

@@ -1,0 +1,102 @@
+// The optional ports of a server. Each function gives null if the configuration does not ask for it.
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import { linkProblems } from '../config/checks.ts';
+import type { ServerConfig } from '../config/config.ts';
+import { serveConsole } from '../console/console.ts';
+import { type JsonPort, serveJson } from '../http/port.ts';
+import { DayBacklog } from '../metrics/day-backlog.ts';
+import { isGuarded, notReady, serveEndpoint } from '../metrics/endpoint.ts';
+import type { Figures } from '../metrics/metrics.ts';
+import { scrape } from '../metrics/scrape.ts';
+import { checkFree } from '../net/bind.ts';
+import { startControl } from './control.ts';
+import type { ProcessParts } from './parts.ts';
+import { figuresOf, topologyOf, viewOf, workOf } from './status.ts';
+import { VERSION } from './version.ts';
+
+export interface Port {
+  close(): void;
+}
+
+const STOPPING = 'the server is stopping';
+
+/** Throws `port_in_use` if any port of the server is taken. */
+export async function checkPortsFree(config: ServerConfig): Promise<void> {
+  const { peerListen, listen, metricsListen, consoleListen, httpListen } = config;
+  for (const address of [peerListen, listen, metricsListen, consoleListen, httpListen])
+    if (address !== undefined) await checkFree(address);
+}
+
+export async function openControl(parts: ProcessParts): Promise<Port | null> {
+  const { config, core, links } = parts;
+  if (!config.drill || config.controlPort === undefined) return null;
+  return startControl(config.controlPort, {
+    setLinks: (rules) => {
+      const problems = linkProblems(rules, config, core.registry.topology);
+      if (problems.length === 0) links.setLinks(rules);
+      return problems;
+    },
+    resetLinks: () => links.setLinks(config.links),
+    status: () => ({ links: links.links, peers: links.stats(), work: workOf(parts) }),
+  });
+}
+
+export async function openMetrics(parts: ProcessParts): Promise<Port | null> {
+  const { config, tls, log, core, access, services, readiness, members, isStopping } = parts;
+  const { metricsListen } = config;
+  if (metricsListen === undefined) return null;
+  const gate = tls !== null && isGuarded(metricsListen) ? { access, tls, members } : null;
+  const backlog = new DayBacklog(access, config.server, services, log);
+  const figures = (): Figures => ({
+    ...figuresOf(parts, topologyOf(parts)),
+    backlog: core.registry.group.serving ? backlog.look() : null,
+  });
+  return serveEndpoint(metricsListen, tls, {
+    whyNotReady: () => (isStopping() ? STOPPING : readiness.whyNotReady(performance.now())),
+    scrape: async (request) => (isStopping() ? notReady(STOPPING) : scrape(request, gate, figures)),
+    onDefect: logDefect(log, 'a scrape or probe'),
+  });
+}
+
+export async function openConsole(parts: ProcessParts): Promise<Port | null> {
+  const { config, tls, log, core, gate, services, audit, calls, members } = parts;
+  if (config.consoleListen === undefined) return null;
+  return serveConsole(config.consoleListen, {
+    config,
+    tls,
+    members,
+    askTopology: (address) => calls.call(address, Cluster.method.getTopology, {}),
+    gate,
+    services,
+    audit,
+    sources: () => ({
+      // No console shows the sizes of the books.
+      ...figuresOf(
+        parts,
+        viewOf(parts, () => 0),
+      ),
+      unitOf: (unit) => core.unit(unit),
+      writeTimes: parts.writeTimes.counts,
+    }),
+    onDefect: logDefect(log, 'the console'),
+  });
+}
+
+export async function openHttp(parts: ProcessParts): Promise<JsonPort | null> {
+  const { config, tls, log, gate, lineage, services, members } = parts;
+  if (config.httpListen === undefined) return null;
+  return serveJson(config.httpListen, {
+    config,
+    version: VERSION,
+    lineRules: tls === null ? null : { tls, members },
+    gate,
+    lineage,
+    services,
+    onDefect: logDefect(log, 'an HTTP request'),
+  });
+}
+
+export function logDefect(log: LogLine, what: string): (error: unknown) => void {
+  return (error) => log('error', `${what} failed with an internal error`, { error: String(error) });
+}

@@ -1,0 +1,74 @@
+// What a server says of itself: to clients, to metrics and the console, and to drills.
+import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { troublesOf } from '../audit/troubles.ts';
+import type { Figures } from '../metrics/metrics.ts';
+import type { ServerWork } from './control.ts';
+import type { ProcessParts } from './parts.ts';
+import { topologyView } from './topology-view.ts';
+import { databaseBytes, usageOf } from './usage.ts';
+
+export function topologyOf(parts: ProcessParts): GetTopologyResponse {
+  const { dataFolder, booksFileOf, core, forecaster, archiving } = parts;
+  const view = viewOf(parts, (unit) =>
+    Math.max(0, databaseBytes(booksFileOf(unit)) - forecaster.freeBytesOfBooks(unit)),
+  );
+  const forecast = forecaster.forecast(Number(view.roomBytes));
+  const usage = usageOf(dataFolder, core, view.units);
+  return { ...view, usage, forecast, archive: archiving.status };
+}
+
+/** Gives the topology without usage and forecast, which take several system calls a unit. */
+export function viewOf(
+  parts: ProcessParts,
+  booksBytes: (unit: number) => number,
+): GetTopologyResponse {
+  const { config, release, core, links, audit, tls, access, arbiterCheck, disk } = parts;
+  // These peers refuse this server, or it refuses them. Each has told the other.
+  const refusedPeers = links
+    .stats()
+    .filter(({ refusal }) => refusal !== '')
+    .map(({ id, refusal }) => ({ serverId: id, reason: refusal }));
+  const roomBytes = Math.max(0, disk.freeBytes() - config.limits.diskReserveBytes);
+  return topologyView(
+    config,
+    release,
+    core,
+    refusedPeers,
+    troublesOf(audit?.view ?? []),
+    tls?.state,
+    access,
+    arbiterCheck.problem,
+    { roomBytes, booksBytes },
+  );
+}
+
+export function figuresOf(
+  { core, audit, access }: ProcessParts,
+  topology: GetTopologyResponse,
+): Figures {
+  const { health, load, requestEnds, logFlushes, erasuresPending } = core;
+  return {
+    topology,
+    peers: health.peers,
+    load,
+    requestEnds,
+    logFlushes,
+    erasuresPending,
+    audit: audit?.view ?? [],
+    accessLog: access.accessLog,
+    issuers: access.issuers?.all ?? [],
+  };
+}
+
+export function workOf({ config, core, turns, storage }: ProcessParts): ServerWork {
+  const groups = Array.from({ length: config.units }, (_, i) => core.unit(i + 1)?.group);
+  return {
+    turns: turns.turns,
+    flushes: core.logFlushes,
+    ...storage.work,
+    units: groups.map((group) => ({
+      leads: group?.serving ?? false,
+      commitIndex: group?.raft.commit ?? 0,
+    })),
+  };
+}
