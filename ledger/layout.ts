@@ -108,7 +108,8 @@ export const EntryWord = {
 /**
  * Rules say what entries may hold, and what comes of it. A unit's rule version is that of its last
  * entry: it never falls, and rises once all servers can apply the next rules. So servers of two
- * releases agree, and an older one can be told that it is too old.
+ * releases agree, and an older one can be told that it is too old. Versions by which no code
+ * branches any more have no name here; docs/operate/upgrade.md lists all.
  */
 export const RuleVersion = {
   /**
@@ -125,48 +126,24 @@ export const RuleVersion = {
    */
   closedFirst: 16,
   /**
-   * A change of a unit's members names the registry's entry that it follows, and so many servers
-   * vote in each zone that any one may be lost.
-   */
-  members: 16,
-  /**
    * A unit begins another clearing account where the amount does not fit on the one it has
    * (transfers/clearing.ts).
    */
   moreClearing: 16,
-  /** Page tokens and cursors end with a check, which older servers don't take. */
-  checkedTokens: 16,
   /** The books go over to format 11, which older servers don't open. */
   compactBooks: 16,
-  /** Entries may be packed (packed-entry.ts). */
-  packedEntries: 16,
-  /**
-   * Money moves as before. A server that knows these rules reads the registry's entries about zones
-   * and placements, and can do without a copy of a unit.
-   */
-  layout: 17,
   /** The books go over to format 12, which older servers don't open. */
   accountChanges: 17,
   /** The books go over to format 13, which older servers don't open. */
   rowBlocks: 18,
   /**
-   * Money moves as before. A server that knows these rules reads the registry's entry that makes
-   * four eyes strict (registry/access-state.ts).
-   */
-  strictFourEyes: 19,
-  /** Older servers take requests only for names with `cert:` or `token:` (access/grant.ts). */
-  moreNames: 19,
-  /**
-   * No result rests on an open crossing, and no crossing has a `hold` (crossings/reserve.ts). Units
-   * adopt these rules only once every server of the cluster knows them.
+   * No result rests on an open crossing, and no crossing has a `hold` (crossings/reserve.ts).
    */
   serializable: 20,
   /** The books go over to format 14, which older servers don't open. */
   appendOnlyBooks: 21,
   /**
-   * Money moves as before. A server that knows these rules reads a layout with an arbiter, and
-   * memberships with a waiver. A burnt id is refused as such while a post or void searches for it,
-   * also if it has left memory.
+   * A burnt id is refused as such while a post or void searches for it, also if it has left memory.
    */
   arbiter: 22,
   /** Transfers may have notes, and notes may be erased. */
@@ -177,7 +154,7 @@ export const RuleVersion = {
   horizon: 24,
   /**
    * Money moves as before. A horizon may keep remote notes (horizon.ts), and units search the notes
-   * behind it for erasures. Units adopt these rules only once every server of the cluster knows them.
+   * behind it for erasures.
    */
   keptNotes: 25,
   /** This release can apply no newer rules. */

@@ -328,10 +328,7 @@ export class Log {
     return this.#contents.segments.needsCleaning(2 * SLACK_SEGMENTS * this.#segmentBytes);
   }
 
-  /**
-   * Lets the disk compress the segments that have become full. The first release refuses such a
-   * log, so the caller waits until there is no way back to that release.
-   */
+  /** Lets the disk compress the segments that have become full. */
   compressSegments(): void {
     const from = this.#compressedBefore;
     if (from === this.#flushedSegment) return;

@@ -1,7 +1,7 @@
 import type { LaneEnd } from './grpc-wire.ts';
 
 // A carrier moves the bytes of one lane, and knows nothing of hellos and frames. Two servers with TLS
-// agree on the bare one (bare-carrier.ts). Older releases and plaintext take gRPC (grpc-carrier.ts).
+// agree on the bare one (bare-carrier.ts). Plaintext takes gRPC (grpc-carrier.ts).
 
 export interface CarrierEvents {
   /** The bytes are messages with their prefixes, cut anywhere. */

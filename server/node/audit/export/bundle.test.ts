@@ -55,7 +55,7 @@ describe('a bundle', () => {
   });
 
   it('of a unit that changed its rules twice before it got its slots', async () => {
-    const unit = new MadeUpUnit(1, slotsOf(), [RuleVersion.common, RuleVersion.members]);
+    const unit = new MadeUpUnit(1, slotsOf(), [RuleVersion.common, RuleVersion.moreClearing]);
     unit.account(1n);
     unit.seal(1);
     const own = madeUpLogs([unit], 1);
