@@ -26,7 +26,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   client: ['proto'],
   bank: ['client'],
-  sim: ['server/core', 'consensus', 'ledger', 'proto'],
+  sim: ['server/node', 'server/core', 'consensus', 'ledger', 'proto'],
   'tools/terminal': ['server/core', 'client', 'proto'],
   'tools/backup': ['package', ...SERVER],
   'tools/feed': ['tools/backup', 'server/node', 'server/core', 'client', 'proto'],
@@ -204,6 +204,11 @@ export default defineConfig({
         'no-restricted-globals': ['error', ...CLOCKS, ...TIMERS, ...ESCAPES],
         'no-restricted-properties': ['error', { object: 'Math', property: 'random' }],
       },
+    },
+    {
+      // A process of its own removes the files of the books, and no run hears of it.
+      files: ['sim/books/folder.ts'],
+      rules: { 'no-restricted-imports': 'off' },
     },
     {
       // This file closes what the others of its part may not name.

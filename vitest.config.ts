@@ -21,7 +21,7 @@ const SLOW = [
   'scripts/*.test.ts',
   'tools/backup/store/s3-store.test.ts',
   'tools/doctor/*.test.ts',
-  'test/{archived-books,backup,bank*,client-*,old-books,salvage,server-bundle}.test.ts',
+  'test/{backup,bank*,client-*,old-books,salvage,server-bundle}.test.ts',
   'test/docs/client-page.test.ts',
   'test/mutants/test-runs.test.ts',
   // Whole simulated clusters.
@@ -35,7 +35,7 @@ const SLOW = [
 
 export default defineConfig({
   test: {
-    setupFiles: ['test/seed.ts'],
+    setupFiles: ['test/seed.ts', 'test/simulated-books.ts'],
     projects: [
       {
         extends: true,

@@ -115,7 +115,7 @@ export class BookedUnit implements UnitBooks {
   }
 
   read(...[after, limit]: Parameters<UnitBooks['read']>): ReturnType<UnitBooks['read']> {
-    return this.books.audit.read(after, limit);
+    return this.books.tables.readAudit(after, limit);
   }
 
   rowOf(id: bigint): bigint | null {

@@ -16,7 +16,7 @@ const make = (): AuditedBooks => {
       all.set(unit, books);
       return books;
     },
-    audit: (unit) => all.get(unit)!.audit,
+    audit: (unit) => ({ read: (after, limit) => all.get(unit)!.tables.readAudit(after, limit) }),
     async restart() {
       for (const books of all.values()) books.close();
     },
@@ -57,25 +57,51 @@ describe('a crash', () => {
     expect(calls).toEqual([0, null, 0]);
   });
 
-  test('takes back what was not synced, where that may be', () => {
-    books = new SimulatedBooks(UNIT, (_bytes, complete) => waiting.push(complete), true);
-    waiting.length = 0;
-    const maker = new FoldMaker(UNIT, { mix: 'plain' });
+  describe('of books that forget', () => {
+    let maker: FoldMaker;
     const commit = () => {
       books.commit(maker.next({ accounts: 2, transfers: 3, burnt: 1 }), () => {});
       waiting.shift()!();
-      return books.index();
+      const { index, digest, transferCount } = books.load();
+      return { index, digest, transferCount };
     };
-    const first = commit();
-    books.sync((_error, index) => calls.push(index));
-    waiting.shift()!();
-    expect(calls.at(-1)).toBe(first);
-    const { digest, transferCount } = books.load();
-    expect(commit()).toBeGreaterThan(first);
-    books.crash('kept');
-    expect(commit()).toBeGreaterThan(first);
-    books.crash('lost');
-    expect(books.load()).toMatchObject({ index: first, digest, transferCount });
+    const sync = () => {
+      books.sync((error, index) => calls.push(error?.message ?? index));
+      waiting.shift()!();
+      return calls.at(-1);
+    };
+    beforeEach(() => {
+      books = new SimulatedBooks(UNIT, (_bytes, run) => waiting.push(run), { forgets: true });
+      waiting.length = 0;
+      maker = new FoldMaker(UNIT, { mix: 'plain' });
+    });
+
+    test('takes back what was not synced', () => {
+      const first = commit();
+      expect(sync()).toBe(first.index);
+      expect(commit().index).toBeGreaterThan(first.index);
+      books.crash('lost');
+      expect(books.load()).toMatchObject(first);
+    });
+
+    test('takes back what a failed sync covered, although a later one succeeds', () => {
+      const first = commit();
+      sync();
+      const second = commit();
+      books.failSyncs(1);
+      expect([sync(), sync()]).toEqual(['unit 4: EIO: simulated', second.index]);
+      books.crash('lost');
+      expect(books.load()).toMatchObject(first);
+    });
+
+    test('leaves what a dead process had committed, which the next one makes durable', () => {
+      const first = commit();
+      books.kill();
+      expect(books.load()).toMatchObject(first);
+      commit();
+      books.crash('lost');
+      expect(books.load()).toMatchObject(first);
+    });
   });
 
   test('opens the books to the next server, whose commits the old thread cannot complete', () => {

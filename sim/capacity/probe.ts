@@ -7,6 +7,7 @@ import {
   TransferWord,
 } from '../../ledger/layout.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
+import { BooksFolder } from '../books/folder.ts';
 import { Accounts, CODE, LEDGER } from '../load/accounts.ts';
 import { quantile } from '../report/quantile.ts';
 import { goHome } from '../run/founding.ts';
@@ -48,7 +49,12 @@ const ACCOUNTS_PER_REQUEST = 4_096;
 
 /** The load is open, in a world of its own. */
 export function probeRate(options: CapacityOptions, perSecond: number): Probe {
-  return new RateProbe(options, perSecond).run();
+  const folder = new BooksFolder();
+  try {
+    return new RateProbe(options, perSecond, folder).run();
+  } finally {
+    folder.remove();
+  }
 }
 
 /**
@@ -71,7 +77,7 @@ class RateProbe {
   #answeredInTime = 0;
   #endUs = 0;
 
-  constructor(options: CapacityOptions, perSecond: number) {
+  constructor(options: CapacityOptions, perSecond: number, folder: BooksFolder) {
     const { seed, topology, units, cores, costs } = options;
     this.#options = options;
     this.#perSecond = perSecond;
@@ -81,6 +87,7 @@ class RateProbe {
       seed,
       units,
       costs,
+      folder,
       ...foundingOf(topology, '1:1:0'),
       ...(cores === null ? {} : { sharedCores: cores }),
       server: { residentTransfersMax: 16_384, segmentBytes: 16 << 20, logCacheBytes: 16 << 20 },

@@ -1,3 +1,4 @@
+import { NO_LIMIT } from '../books/tables.ts';
 import { noteName, noteNamesIn } from '../load/notes.ts';
 import { Outcome } from '../load/request-log.ts';
 import type { World } from '../world/world.ts';
@@ -28,8 +29,8 @@ export const archivedEverywhere: Checker<CheckedRun> = {
     for (const unit of unitNumbers(world)) {
       const books = copiesOf(world, unit)[0]?.unit.books;
       const namesIn = (notes?: Uint32Array) => new Set(notes && noteNamesIn(notes));
-      const all = namesIn(world.backup.whole(unit)!.notes.between(0, Infinity, Infinity));
-      for (const name of all.difference(namesIn(books?.notesBetween(0, Infinity, Infinity))))
+      const all = namesIn(world.backup.whole(unit)!.notes.between(0, NO_LIMIT, NO_LIMIT));
+      for (const name of all.difference(namesIn(books?.notesBetween(0, NO_LIMIT, NO_LIMIT))))
         gone.add(name);
       for (const { index, payload } of watch.logs.get(unit)!.commands()) {
         if (index > (books?.archivedIndex ?? 0))

@@ -1,3 +1,4 @@
+import { BooksFolder } from '../books/folder.ts';
 import { ANSWERS, askEveryServer } from '../check/answers.ts';
 import type { AcknowledgedProof, Finding } from '../check/checker.ts';
 import { CitiesWatch } from '../check/cities.ts';
@@ -62,16 +63,21 @@ export function runPlan(plan: Plan): RunRecord {
  */
 export function* stepPlan(plan: Plan): Generator<RunProgress, RunRecord> {
   yield { phase: 'starting', atMs: 0, requests: 0 };
-  const run = withoutEntropy(() => new Run(plan));
-  if (yield* run.underLoad()) {
-    yield run.progress('settling');
-    if (run.settle()) {
-      yield* run.check();
-      run.askEveryServer();
-      run.loseIdleLeader();
+  const folder = new BooksFolder();
+  try {
+    const run = withoutEntropy(() => new Run(plan, folder));
+    if (yield* run.underLoad()) {
+      yield run.progress('settling');
+      if (run.settle()) {
+        yield* run.check();
+        run.askEveryServer();
+        run.loseIdleLeader();
+      }
     }
+    return run.record();
+  } finally {
+    folder.remove();
   }
-  return run.record();
 }
 
 class Run {
@@ -89,7 +95,7 @@ class Run {
   #acknowledged: AcknowledgedProof | null = null;
 
   /** Starts the world first, and load and faults once every unit is led where it belongs. */
-  constructor(plan: Plan) {
+  constructor(plan: Plan, folder: BooksFolder) {
     this.#plan = plan;
     const recorder = new Recorder({
       units: plan.units,
@@ -103,6 +109,7 @@ class Run {
       ...foundingOf(plan.topology, plan.weights, plan.copies),
       ...ledgersOf(plan),
       server: serverSettings(plan),
+      folder,
       booksForget: plan.drill === SWARM,
       costs: COSTS,
       ...(plan.cores !== undefined && { sharedCores: plan.cores }),

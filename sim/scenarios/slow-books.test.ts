@@ -56,7 +56,7 @@ class Load {
       seed: 5,
       server: serverOptions(1, 'hz1', topology),
       busy: null,
-      booksForget: false,
+      books: {},
       send: () => {},
       log: () => {},
       fatal: (_, error) => {

@@ -12,7 +12,7 @@ import type { Promotability } from '../../server/core/promotion/hold.ts';
 import type { Release } from '../../server/core/release.ts';
 import { Server, type ServerOptions } from '../../server/core/server/server.ts';
 import type { Topology } from '../../server/core/topology.ts';
-import { SimulatedBooks } from '../books/books.ts';
+import { SimulatedBooks, type SimulatedBooksOptions } from '../books/books.ts';
 import { quantile } from '../report/quantile.ts';
 import type { Cores } from './cores.ts';
 import type { Costs } from './costs.ts';
@@ -34,8 +34,9 @@ const BOOKS_US = 2_000;
 const BOOKS_BYTES_PER_US = 160;
 /** Late ticks are made up for as by server/node's Turns. */
 const TICKS_AT_ONCE_MAX = 2;
-/** Books do a step of archiving once in so many ticks. */
-const ARCHIVE_TICKS = [1, 5, 25, 75];
+/** Books do so many steps of archiving once in so many ticks. */
+const ARCHIVE_STEPS = 8;
+const ARCHIVE_TICKS = [1, 3, 10, 25];
 /** Simulated wall clocks start at 2026-01-01T00:00:00Z, ns. */
 export const WALL_START_NS = 1_767_225_600_000_000_000n;
 
@@ -45,8 +46,7 @@ export interface HostOptions {
   readonly server: ServerOptions;
   /** Null means that CPU is free, and that all that comes in is a turn of its own. */
   readonly busy: Busy | null;
-  /** A power cut takes back what the books have not synced. */
-  readonly booksForget: boolean;
+  readonly books: SimulatedBooksOptions;
   readonly bucket: Bucket;
   /** The server has read of a promotion in the bucket. The call is an event of its own. */
   promoted(record: ArbiterRecord): void;
@@ -248,6 +248,7 @@ export class Host {
       hasBooks: (unit) => this.#books.has(unit),
       removeBooks: (unit, done) =>
         this.#later(BOOKS_US * this.booksSlowness, mix(this.#whats.books, unit), () => {
+          this.#books.get(unit)?.remove();
           this.#books.delete(unit);
           this.#options.deleted?.(unit);
           done(null);
@@ -339,6 +340,7 @@ export class Host {
 
   /** Somebody removes the files of the books while the server is down. */
   loseBooks(): void {
+    for (const books of this.#books.values()) books.remove();
     this.#books.clear();
   }
 
@@ -669,7 +671,7 @@ export class Host {
       if (!books.isArchiving) continue;
       const pace = new Random(this.#options.seed, `server ${this.id} deletes unit ${unit}`);
       if (this.counts.ticks % ARCHIVE_TICKS[pace.below(ARCHIVE_TICKS.length)]! === 0)
-        books.archive();
+        books.archive(ARCHIVE_STEPS);
     }
   }
 
@@ -753,7 +755,7 @@ export class Host {
         }
         this.#later(usualUs * this.booksSlowness, mix(this.#whats.books, unit), done);
       };
-      books = new SimulatedBooks(unit, schedule, this.#options.booksForget);
+      books = new SimulatedBooks(unit, schedule, this.#options.books);
       this.#books.set(unit, books);
     }
     return books;

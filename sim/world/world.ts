@@ -8,6 +8,7 @@ import { isReleaseTooOld, RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
 import type { LedgerDefinition, ServerPlace, Topology, Zone } from '../../server/core/topology.ts';
 import { SimulatedBackup } from '../books/backup.ts';
+import { BooksFolder } from '../books/folder.ts';
 import { SimBucket } from './bucket.ts';
 import { Cores } from './cores.ts';
 import type { Costs } from './costs.ts';
@@ -48,10 +49,9 @@ export interface WorldOptions {
    * thread and disk is alone.
    */
   readonly sharedCores?: number;
-  /**
-   * A power cut takes back what the books have not synced, as it may. Without this they keep it,
-   * which is faster.
-   */
+  /** The files of the books go here. Without it they stay until the process ends. */
+  readonly folder?: BooksFolder;
+  /** A power cut takes back what the books have not synced, as it may. Without this they keep it. */
   readonly booksForget?: boolean;
   /** Only what differs from the usual settings is told. */
   readonly server?: Partial<ServerOptions>;
@@ -103,12 +103,11 @@ export class World {
   readonly scheduler: Scheduler;
   readonly network: Network;
   readonly bucket: SimBucket;
-  readonly backup: SimulatedBackup = new SimulatedBackup(
-    (unit) => this.#hosts.find(({ server }) => server?.unit(unit))?.books.get(unit)?.tables,
-  );
+  readonly backup: SimulatedBackup;
   /** All threads run on these cores. */
   readonly cores: Cores;
   readonly #options: WorldOptions;
+  readonly #folder: BooksFolder;
   #hosts: readonly Host[];
   /** After a promotion the hosts are the successor alone, and these members wait to be fenced. */
   #former: readonly Host[] = [];
@@ -144,6 +143,11 @@ export class World {
   constructor(options: WorldOptions) {
     const { seed, leaderWeights = [1, 1, 0], later = [] } = options;
     this.#options = options;
+    this.#folder = options.folder ?? new BooksFolder();
+    this.backup = new SimulatedBackup(
+      this.#folder,
+      (unit) => this.#hosts.find(({ server }) => server?.unit(unit))?.books.get(unit)?.tables,
+    );
     this.scheduler = new Scheduler(new Random(seed, 'same-time order'));
     this.#topology = {
       zones:
@@ -195,7 +199,7 @@ export class World {
       promoted: ({ far }) => {
         if (far !== id) this.#fence(id);
       },
-      booksForget: this.#options.booksForget ?? false,
+      books: { folder: this.#folder, forgets: this.#options.booksForget ?? false },
       send: (from, to, lane, frame) => {
         watch?.sent(from, frame);
         this.network.send(from, to, lane, frame);
