@@ -18,22 +18,20 @@ import type { Cores } from './cores.ts';
 import type { Costs } from './costs.ts';
 import { SimDisk } from './disk.ts';
 import type { Choose } from './disk-file.ts';
-import { EventLoop } from './event-loop.ts';
 import { HostClock } from './host-clock.ts';
 import { Random } from './random.ts';
 import { hashOf, mix } from './run-hash.ts';
 import type { Scheduler } from './scheduler.ts';
 import { type Caller, ServedGateway } from './served-gateway.ts';
 import { StreamReader } from './stream-reader.ts';
-import { type LedEntries, Work } from './work.ts';
+import { Threads } from './threads.ts';
+import type { LedEntries, Work } from './work.ts';
 
 /** Operations take these times while no costs are modelled. */
 const WRITE_US = 30;
 const SYNC_US = 200;
 const BOOKS_US = 2_000;
 const BOOKS_BYTES_PER_US = 160;
-/** Late ticks are made up for as by server/node's Turns. */
-const TICKS_AT_ONCE_MAX = 2;
 /** Books do so many steps of archiving once in so many ticks. */
 const ARCHIVE_STEPS = 8;
 const ARCHIVE_TICKS = [1, 3, 10, 25];
@@ -76,17 +74,6 @@ export interface Busy {
    * own.
    */
   readonly sharedDisk: Cores | null;
-}
-
-/** A server's process has two threads, and what they have yet to hand over. */
-interface Threads {
-  readonly logic: EventLoop<() => void>;
-  readonly storage: EventLoop<Commit>;
-}
-
-interface Commit {
-  readonly bytes: number;
-  readonly done: () => void;
 }
 
 type What = 'tick' | 'turn' | 'disk' | 'books' | 'doors' | 'fatal';
@@ -132,14 +119,9 @@ export class Host {
   /** A turn is on its way. */
   #awake = false;
   readonly #whats: Readonly<Record<What, number>>;
+  /** Null means that there is no process, or that CPU is free. */
   #threads: Threads | null = null;
-  /** The round under way has done so much. */
-  #work = new Work();
   readonly #led: LedEntries = new Map();
-  #inRound = false;
-  /** Messages leave when the round ends. */
-  #leaving: (() => void)[] = [];
-  #ticksDue = 0;
   readonly #diskTimes: Random;
   /** All that the processor does takes this many times longer than usual. */
   cpuSlowness = 1;
@@ -189,7 +171,7 @@ export class Host {
     };
     this.#diskTimes = new Random(options.seed, `disk times of server ${this.id}`);
     this.disk = new SimDisk((kind, bytes, done) => {
-      if (kind === 'sync') this.#work.flushes += 1;
+      if (kind === 'sync' && this.#threads !== null) this.#threads.work.flushes += 1;
       this.#atRoundEnd(() => this.#diskDoes(kind, bytes, () => this.#guard(done)));
     });
   }
@@ -220,9 +202,6 @@ export class Host {
     this.#isLeaving = false;
     this.#awake = false;
     this.#outbox = [];
-    this.#leaving = [];
-    this.#work = new Work();
-    this.#ticksDue = 0;
     this.#threads = this.#startThreads();
     // The machine stands still, whichever process it has.
     if (this.isPaused) this.pause();
@@ -322,8 +301,7 @@ export class Host {
     this.#doors = null;
     this.#readers.clear();
     this.#process += 1;
-    this.#threads?.logic.stop();
-    this.#threads?.storage.stop();
+    this.#threads?.stop();
     this.#threads = null;
   }
 
@@ -335,7 +313,7 @@ export class Host {
 
   /** A logic thread that is at work may hold frames that have arrived, or are yet to leave. */
   get isAtWork(): boolean {
-    return this.#threads?.logic.isIdle === false;
+    return this.#threads?.isLogicIdle === false;
   }
 
   /** Somebody removes the files of the books while the server is down. */
@@ -405,8 +383,7 @@ export class Host {
   /** The process stands still, as after SIGSTOP, until `resume`. */
   pause(): void {
     this.#held ??= [];
-    this.#threads?.logic.hold();
-    this.#threads?.storage.hold();
+    this.#threads?.hold();
   }
 
   /** All that has come due meanwhile happens at once, in order. */
@@ -414,8 +391,7 @@ export class Host {
     const held = this.#held;
     this.#held = null;
     for (const run of held ?? []) this.#whenAwake(run);
-    this.#threads?.logic.release();
-    this.#threads?.storage.release();
+    this.#threads?.release();
   }
 
   pauseFor(us: number): void {
@@ -445,7 +421,7 @@ export class Host {
         this.#turn();
         return;
       }
-      this.#work.received(frame);
+      this.#threads.work.received(frame);
       this.#wake();
     });
   }
@@ -469,8 +445,9 @@ export class Host {
       caller,
       reader: caller?.isStream === true ? this.#readerOf(caller.peer, this.#doors) : null,
       asked: (events) => {
-        this.#work.requests += 1;
-        this.#work.requestTransfers += events;
+        if (this.#threads === null) return;
+        this.#threads.work.requests += 1;
+        this.#threads.work.requestTransfers += events;
       },
       leave: (answer) => this.#atRoundEnd(answer),
     });
@@ -532,7 +509,7 @@ export class Host {
         this.#awake = false;
         this.#guard(() => this.#turn());
       });
-    } else if (!this.#inRound) this.#threads.logic.push(() => {});
+    } else this.#threads.wake();
   }
 
   #turn(): void {
@@ -546,71 +523,39 @@ export class Host {
     if (!this.#isLeaving) this.#options.send(this.id, to, lane, frame);
   }
 
-  // --- busy while it works ---
-
   #startThreads(): Threads | null {
     const { busy } = this.#options;
     if (busy === null) return null;
-    const { costs, cores } = busy;
-    const logic = new EventLoop<() => void>({
-      cores,
-      what: this.#whats.turn,
-      atOnceMax: Number.POSITIVE_INFINITY,
-      round: (inputs) => this.#round(inputs) * this.cpuSlowness,
-      roundEnded: () => this.#roundEnded(),
-    });
-    let committing: Commit | null = null;
-    const storage = new EventLoop<Commit>({
-      cores,
-      what: this.#whats.books,
-      atOnceMax: 1,
-      round: ([commit]) => {
-        committing = commit!;
-        const { commitUs, rowKibUs } = costs.storage;
-        const us = commitUs + (committing.bytes / 1_024) * rowKibUs;
-        return us * this.booksSlowness * this.cpuSlowness;
-      },
+    return new Threads({
+      costs: busy.costs,
+      cores: busy.cores,
+      whats: this.#whats,
+      slowness: this,
+      round: (inputs, work) => this.#round(inputs, work),
       roundEnded: () => {
-        const done = committing?.done;
-        committing = null;
-        if (done !== undefined) this.#input(done);
+        if (this.#awake) this.#threads?.wake();
       },
+      committed: (done) => this.#input(done),
     });
-    return { logic, storage };
   }
 
-  #round(inputs: readonly (() => void)[]): number {
-    this.#inRound = true;
+  #round(inputs: readonly (() => void)[], work: Work): void {
     for (const input of inputs) this.#guard(input);
     if (this.#awake) {
       this.#awake = false;
-      this.#work.turns += 1;
+      work.turns += 1;
       this.#guard(() => this.#server?.turn());
     }
-    this.#inRound = false;
-    const frames = this.#outbox;
-    this.#outbox = [];
-    for (const { to, lane, frame } of frames) {
-      this.#work.sent(frame, this.#led);
-      this.#leaving.push(() => this.#send(to, lane, frame));
+    for (const { to, lane, frame } of this.#outbox.splice(0)) {
+      work.sent(frame, this.#led);
+      this.#atRoundEnd(() => this.#send(to, lane, frame));
     }
     this.counts.rounds += 1;
-    const us = this.#work.us(this.#options.busy!.costs);
-    this.#work = new Work();
-    return us;
   }
 
-  #roundEnded(): void {
-    const leaving = this.#leaving;
-    this.#leaving = [];
-    for (const leave of leaving) leave();
-    if (this.#awake) this.#threads?.logic.push(() => {});
-  }
-
-  /** What is said or begun now leaves when the thread has come to the end of its round. */
   #atRoundEnd(leave: () => void): void {
-    if (this.#inRound) this.#leaving.push(leave);
-    else leave();
+    if (this.#threads === null) leave();
+    else this.#threads.atRoundEnd(leave);
   }
 
   #diskDoes(kind: 'write' | 'sync' | 'remove', bytes: number, done: () => void): void {
@@ -652,15 +597,13 @@ export class Host {
     this.#later(this.#clock.realUs(this.#options.server.tickMs * 1_000), this.#whats.tick, () => {
       this.counts.ticks += 1;
       this.#archive();
-      if (this.#threads === null) {
+      const threads = this.#threads;
+      if (threads === null) {
         this.#guard(() => {
           this.#server?.tick();
           this.#turn();
         });
-      } else {
-        this.#ticksDue += 1;
-        if (this.#ticksDue === 1) this.#threads.logic.push(() => this.#tickOn());
-      }
+      } else threads.tick((ticks) => this.#tickOn(threads, ticks));
       this.#tick();
     });
   }
@@ -675,11 +618,8 @@ export class Host {
     }
   }
 
-  /** Some ticks came due while the thread was busy. */
-  #tickOn(): void {
-    const ticks = Math.min(this.#ticksDue, TICKS_AT_ONCE_MAX);
-    this.#ticksDue = 0;
-    this.#work.tickUnits += ticks * (this.#server?.units.length ?? 0);
+  #tickOn({ work }: Threads, ticks: number): void {
+    work.tickUnits += ticks * (this.#server?.units.length ?? 0);
     for (let i = 0; i < ticks; i += 1) this.#server?.tick();
     this.#wake();
   }
@@ -703,7 +643,7 @@ export class Host {
   #input(run: () => void): void {
     this.#whenAwake(() => {
       if (this.#threads === null) this.#guard(run);
-      else this.#threads.logic.push(run);
+      else this.#threads.push(run);
     });
   }
 
@@ -747,13 +687,9 @@ export class Host {
     if (books === undefined) {
       const schedule = (bytes: number, done: () => void) => {
         this.counts.commits += 1;
-        const usualUs = BOOKS_US + Math.ceil(bytes / BOOKS_BYTES_PER_US);
-        if (this.#threads !== null) {
-          const { storage } = this.#threads;
-          this.#atRoundEnd(() => storage.push({ bytes, done }));
-          return;
-        }
-        this.#later(usualUs * this.booksSlowness, mix(this.#whats.books, unit), done);
+        const us = (BOOKS_US + Math.ceil(bytes / BOOKS_BYTES_PER_US)) * this.booksSlowness;
+        if (this.#threads === null) this.#later(us, mix(this.#whats.books, unit), done);
+        else this.#threads.commit(bytes, done);
       };
       books = new SimulatedBooks(unit, schedule, this.#options.books);
       this.#books.set(unit, books);
