@@ -1,6 +1,9 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { NO_LIMIT } from '../books/tables.ts';
 import { noteName, noteNamesIn } from '../load/notes.ts';
 import { Outcome } from '../load/request-log.ts';
+import type { Host } from '../world/host.ts';
 import type { World } from '../world/world.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import { erasedTimes, isErasing } from './notes.ts';
@@ -42,13 +45,22 @@ export const archivedEverywhere: Checker<CheckedRun> = {
 };
 
 function filesWith({ members }: World, names: ReadonlySet<string>): string[] {
-  return members.flatMap(({ id, disk }) =>
-    disk.list().flatMap((file) =>
-      noteNamesIn(disk.peek(file))
+  return members.flatMap((host) =>
+    [...filesOf(host)].flatMap(([file, bytes]) =>
+      noteNamesIn(bytes)
         .filter((name) => names.has(name))
-        .map((name) => `${file} of server ${id} has ${name}`),
+        .map((name) => `${file} of server ${host.id} has ${name}`),
     ),
   );
+}
+
+/** Gives the files of the log, and those of the books with their WALs and other generations. */
+function* filesOf({ disk, books }: Host): Generator<[name: string, bytes: Uint8Array]> {
+  for (const name of disk.list()) yield [name, disk.peek(name)];
+  for (const [unit, { file }] of books) {
+    for (const name of readdirSync(dirname(file)).sort())
+      yield [`${name} of unit ${unit}`, readFileSync(join(dirname(file), name))];
+  }
 }
 
 function goneNames(run: CheckedRun): ReadonlySet<string> {

@@ -1,5 +1,6 @@
 import { agrees } from './agrees.ts';
 import { audit } from './audit.ts';
+import { booksVerified } from './books-verified.ts';
 import type { CheckedBooks, CheckedHistory, Checker } from './checker.ts';
 import { copies } from './copies.ts';
 import { archivedEverywhere, erasedEverywhere } from './erased.ts';
@@ -59,6 +60,7 @@ export const CHECKERS: readonly Checker[] = [
   members,
   nowhereElse,
   copies,
+  booksVerified,
   money,
   trialBalances,
   audit,
