@@ -87,7 +87,7 @@ class RateProbe {
       seed,
       units,
       costs,
-      folder,
+      books: { folder },
       ...foundingOf(topology, '1:1:0'),
       ...(cores === null ? {} : { sharedCores: cores }),
       server: { residentTransfersMax: 16_384, segmentBytes: 16 << 20, logCacheBytes: 16 << 20 },

@@ -24,12 +24,13 @@ import { COSTS } from '../world/costs.ts';
 import { withoutEntropy } from '../world/no-entropy.ts';
 import { foundingOf } from '../world/topologies.ts';
 import { World } from '../world/world.ts';
+import { BooksPaths } from './books-paths.ts';
 import { goHome } from './founding.ts';
 import { skipIdle } from './idle.ts';
 import { ENDED_OVER_UNITS } from './rare-paths.ts';
 import type { RunRecord } from './record.ts';
 import { Recorder } from './recorder.ts';
-import { ledgersOf, serverSettings } from './settings.ts';
+import { booksSettings, ledgersOf, serverSettings } from './settings.ts';
 
 export interface RunProgress {
   readonly phase: 'starting' | 'under load' | 'settling' | 'checking';
@@ -87,6 +88,7 @@ class Run {
   readonly #balances: TrialBalances;
   readonly #faults: PlanFaults;
   readonly #watch = new Watch();
+  readonly #booksPaths = new BooksPaths();
   readonly #cities: CitiesWatch | null;
   readonly #recorder: Recorder;
   readonly #findings: Finding[] = [];
@@ -109,8 +111,7 @@ class Run {
       ...foundingOf(plan.topology, plan.weights, plan.copies),
       ...ledgersOf(plan),
       server: serverSettings(plan),
-      folder,
-      booksForget: plan.drill === SWARM,
+      books: { ...booksSettings(plan), folder, paths: this.#booksPaths },
       costs: COSTS,
       ...(plan.cores !== undefined && { sharedCores: plan.cores }),
       watch: this.#watch,
@@ -237,6 +238,7 @@ class Run {
       checksMade: this.#checksMade,
       coverage: {
         ...this.#recorder.coverage,
+        ...this.#booksPaths.coverage,
         [ENDED_OVER_UNITS]: endedOverUnits(this.#load),
         ...this.#cities?.coverage,
         ...this.#faults.archiving.coverage(this.#load.requests),

@@ -1,5 +1,6 @@
 import { RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
+import type { SimulatedBooksOptions } from '../books/books.ts';
 import { OTHER_LEDGER } from '../load/accounts.ts';
 import { oneOf } from '../plan/draw.ts';
 import { isAboutCities, type Plan } from '../plan/plan.ts';
@@ -13,11 +14,44 @@ const ERASURE_TIMES = { roundMs: 400, waitMs: 60, stepMs: 10 };
 /** A replica that was away needs a snapshot, as it would after the weeks between two horizons. */
 const SHORT_LOG = { segmentBytes: 16 << 10, logKeepBytes: 4 << 10, tickMs: 10 };
 
+/** This share of the swarm's plans writes the books as production does. */
+const USUAL_BOOKS_SHARE = 0.1;
+
 /** Drills have servers of usual sizes. A swarm draws small ones, so that rare paths are walked. */
 export function serverSettings(plan: Plan): Partial<ServerOptions> {
   // Servers that are to be upgraded have an older release before.
   const isUpgraded = plan.faults.some(({ what }) => what.kind === 'upgrade');
   return { ...sizesOf(plan), release: isUpgraded ? OLDER_RELEASE : RELEASE };
+}
+
+/**
+ * In a swarm power cuts take commits back. Most of its plans also write the books in portions so
+ * small that merges and pruning take many steps, however few rows a unit gets.
+ */
+export function booksSettings({
+  drill,
+  seed,
+  load,
+  durationMs,
+  units,
+}: Plan): SimulatedBooksOptions {
+  if (drill !== 'swarm') return {};
+  const random = new Random(seed, 'books');
+  if (random.chance(USUAL_BOOKS_SHARE)) return { forgets: true };
+  const unitRows = (load.perSecond * durationMs) / 1_000 / units;
+  const scale = Math.min(32, Math.ceil(unitRows / 128));
+  const sizes = {
+    blockEntries: scale * oneOf(random, [2, 4]),
+    segmentBlocks: oneOf(random, [1, 2, 3]),
+    mergedRuns: oneOf(random, [2, 2, 3]),
+    levelEntriesMin: scale * oneOf(random, [4, 64]),
+    mergePace: oneOf(random, [0.5, 1, 2]),
+    sliceBlocksMin: oneOf(random, [2, 4]),
+    pruneRows: scale * 8,
+    pruneBlocks: oneOf(random, [1, 2]),
+    snapshotRows: oneOf(random, [1, 1_024]),
+  };
+  return { forgets: true, sizes };
 }
 
 export function ledgersOf({ load }: Plan): Pick<WorldOptions, 'moreLedgers'> {

@@ -33,7 +33,7 @@ const SYNC_US = 200;
 const BOOKS_US = 2_000;
 const BOOKS_BYTES_PER_US = 160;
 /** Books do so many steps of archiving once in so many ticks. */
-const ARCHIVE_STEPS = 8;
+const ARCHIVE_STEPS = 16;
 const ARCHIVE_TICKS = [1, 3, 10, 25];
 /** Simulated wall clocks start at 2026-01-01T00:00:00Z, ns. */
 export const WALL_START_NS = 1_767_225_600_000_000_000n;

@@ -8,6 +8,7 @@ import { isReleaseTooOld, RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
 import type { LedgerDefinition, ServerPlace, Topology, Zone } from '../../server/core/topology.ts';
 import { SimulatedBackup } from '../books/backup.ts';
+import type { SimulatedBooksOptions } from '../books/books.ts';
 import { BooksFolder } from '../books/folder.ts';
 import { SimBucket } from './bucket.ts';
 import { Cores } from './cores.ts';
@@ -49,10 +50,8 @@ export interface WorldOptions {
    * thread and disk is alone.
    */
   readonly sharedCores?: number;
-  /** The files of the books go here. Without it they stay until the process ends. */
-  readonly folder?: BooksFolder;
-  /** A power cut takes back what the books have not synced, as it may. Without this they keep it. */
-  readonly booksForget?: boolean;
+  /** Without a `folder` the files of the books stay until the process ends. */
+  readonly books?: SimulatedBooksOptions;
   /** Only what differs from the usual settings is told. */
   readonly server?: Partial<ServerOptions>;
   /** Gives the settings in which one server differs from the others. */
@@ -143,7 +142,7 @@ export class World {
   constructor(options: WorldOptions) {
     const { seed, leaderWeights = [1, 1, 0], later = [] } = options;
     this.#options = options;
-    this.#folder = options.folder ?? new BooksFolder();
+    this.#folder = options.books?.folder ?? new BooksFolder();
     this.backup = new SimulatedBackup(
       this.#folder,
       (unit) => this.#hosts.find(({ server }) => server?.unit(unit))?.books.get(unit)?.tables,
@@ -199,7 +198,7 @@ export class World {
       promoted: ({ far }) => {
         if (far !== id) this.#fence(id);
       },
-      books: { folder: this.#folder, forgets: this.#options.booksForget ?? false },
+      books: { ...this.#options.books, folder: this.#folder },
       send: (from, to, lane, frame) => {
         watch?.sent(from, frame);
         this.network.send(from, to, lane, frame);

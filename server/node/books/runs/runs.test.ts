@@ -2,6 +2,7 @@ import Sqlite from 'better-sqlite3';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createSchema, readMeta, writeMeta } from '../file/schema.ts';
+import { WRITE_SIZES } from '../write/sizes.ts';
 import { BLOCK_ENTRIES } from './block.ts';
 import { compare, IDS, type Index, keyAfter, USER_DATA } from './entries.ts';
 import { type Run, readList } from './list.ts';
@@ -9,7 +10,7 @@ import { keyOf, RunReader } from './reader.ts';
 import { SegmentCache } from './segment-cache.ts';
 import { sortEntries } from './sort.ts';
 import { RunStore } from './store.ts';
-import { MERGED_RUNS, RunWriter, SLICE_BLOCKS_MIN } from './writer.ts';
+import { RunWriter } from './writer.ts';
 
 const INDEX = USER_DATA[64];
 const LAST = 2n ** 63n - 1n;
@@ -97,7 +98,7 @@ test.each<[string, (n: number) => number[]]>([
 
 test('a short period is read without the blocks before and after it', () => {
   const { reader, all, add, isMerging } = indexOf(INDEX, (n) => [0, n % 3]);
-  for (let commit = 0; commit < MERGED_RUNS; commit++) add(3_000);
+  for (let commit = 0; commit < WRITE_SIZES.mergedRuns; commit++) add(3_000);
   expect(isMerging()).toBe(true);
   const timeOf = ([, , high, low]: number[]): bigint => (BigInt(high!) << 32n) | BigInt(low!);
   for (const first of [0, 383, 11_000, 23_500]) {
@@ -122,8 +123,10 @@ test('a commit does a bounded part of each merge, and runs stay few', () => {
     const before = readList(database).nextNumber;
     add(400);
     const blocks = readList(database).nextNumber - before;
-    expect(blocks).toBeLessThan(SLICE_BLOCKS_MIN + 3 * MERGED_RUNS + 3_200 / BLOCK_ENTRIES);
-    expect(runs().length).toBeLessThan(2 * MERGED_RUNS);
+    expect(blocks).toBeLessThan(
+      WRITE_SIZES.sliceBlocksMin + 3 * WRITE_SIZES.mergedRuns + 3_200 / BLOCK_ENTRIES,
+    );
+    expect(runs().length).toBeLessThan(2 * WRITE_SIZES.mergedRuns);
   }
   expect(runs()[0]).toMatchObject({ count: 64 * 400, inputs: [] });
 });

@@ -4,30 +4,14 @@ import { invariant } from '../../../../ledger/invariant.ts';
 import { pick } from '../../../core/books/row.ts';
 import { chunks, slice } from '../file/columns.ts';
 import { prepared } from '../file/prepared.ts';
+import { WRITE_SIZES, type WriteSizes } from '../write/sizes.ts';
 import { BLOCK_ENTRIES, type Block, packBlock } from './block.ts';
 import { compare, HISTORY, IDS, type Index } from './entries.ts';
 import { inputSpans, type Run, type RunList, readList, spansOf, writeList } from './list.ts';
-import {
-  type Fence,
-  fenceOf,
-  hashOf,
-  packSegment,
-  SEGMENT_BLOCKS,
-  type Segment,
-} from './segment.ts';
+import { type Fence, fenceOf, hashOf, packSegment, type Segment } from './segment.ts';
 import { sortEntries } from './sort.ts';
 import { keyBytes, type Part, RunStore, type Slice } from './store.ts';
 
-/** So many runs of a level are merged into one. A level's runs are as many times larger. */
-export const MERGED_RUNS = 8;
-/** All smaller runs are of the lowest level. */
-const LEVEL_ENTRIES_MIN = 64;
-/**
- * Each merge goes on by so many entries for each that is added, so it is done before its level has
- * enough runs for the next. This also bounds the work of a commit.
- */
-export const MERGE_PACE = 2;
-export const SLICE_BLOCKS_MIN = 2 * SEGMENT_BLOCKS;
 /** New entries are compared with so many blocks of each run. Merges compare all others. */
 const CHECKED_BLOCKS = 8;
 const WORD_MAX = 0xffff_ffff;
@@ -39,6 +23,7 @@ const WORD_MAX = 0xffff_ffff;
  */
 export class RunWriter {
   readonly #database: Database;
+  readonly #sizes: WriteSizes;
   readonly #list: RunList;
   readonly #store: RunStore;
   readonly #putBlock: Statement;
@@ -46,7 +31,8 @@ export class RunWriter {
   readonly #dropBlock: Statement;
   readonly #dropSegments: Statement;
 
-  constructor(database: Database) {
+  constructor(database: Database, sizes: WriteSizes = WRITE_SIZES) {
+    this.#sizes = sizes;
     this.#database = database;
     this.#list = readList(database);
     this.#store = new RunStore(database);
@@ -73,7 +59,8 @@ export class RunWriter {
     invariant(added.count * index.entryWords === entries.length, 'a new run lacks entries');
     runs.push(added);
     this.#beginMerges(runs);
-    const blocks = Math.max(SLICE_BLOCKS_MIN, (MERGE_PACE * added.count) / BLOCK_ENTRIES);
+    const { sliceBlocksMin, mergePace, blockEntries } = this.#sizes;
+    const blocks = Math.max(sliceBlocksMin, (mergePace * added.count) / blockEntries);
     for (const run of runs) if (run.inputs.length > 1) this.#merge(index, run, blocks);
   }
 
@@ -106,7 +93,7 @@ export class RunWriter {
     const at = runs.findIndex(isDue);
     if (at < 0) return false;
     const due = runs[at]!;
-    if (due.inputs.length > 1) this.#merge(index, due, SLICE_BLOCKS_MIN);
+    if (due.inputs.length > 1) this.#merge(index, due, this.#sizes.sliceBlocksMin);
     else if (due.inputs.length === 0) {
       runs[at] = { ...this.#newRun(due.since, due.until, [due]), pruned: epoch };
     } else {
@@ -117,7 +104,8 @@ export class RunWriter {
   }
 
   #pruneSlice(index: Index, run: Run, stays: (entries: Uint32Array, at: number) => boolean): void {
-    const { ending, last, isLast } = this.#store.slice(index, inputSpans(run), SLICE_BLOCKS_MIN)!;
+    const blocks = this.#sizes.sliceBlocksMin;
+    const { ending, last, isLast } = this.#store.slice(index, inputSpans(run), blocks)!;
     const all = this.#store.entries(index, ending, last).slice();
     const entries = pick(all, index.entryWords, (at) => stays(all, at));
     let fences = ending.map(({ fence }) => fence);
@@ -181,10 +169,10 @@ export class RunWriter {
    */
   #beginMerges(runs: Run[]): void {
     for (let at = runs.length - 1, level = 0, count = 0; at >= 0; at--) {
-      const own = levelOf(runs[at]!);
+      const own = levelOf(runs[at]!, this.#sizes);
       if (own > level) [level, count] = [own, 0];
       count = runs[at]!.inputs.length > 0 ? 0 : count + 1;
-      if (count < MERGED_RUNS) continue;
+      if (count < this.#sizes.mergedRuns) continue;
       const inputs = runs.slice(at, at + count);
       const since = Math.min(...inputs.map((run) => run.since));
       const until = Math.max(...inputs.map((run) => run.until));
@@ -230,7 +218,10 @@ export class RunWriter {
     for (const part of ending) {
       const { words, firstAt, count } = part.fence;
       const before = kept.at(-1)?.fence;
-      if (count < BLOCK_ENTRIES / 2 || compare(words, firstAt, part.start, 0, keyWords) < 0)
+      if (
+        count < this.#sizes.blockEntries / 2 ||
+        compare(words, firstAt, part.start, 0, keyWords) < 0
+      )
         continue;
       if (before && compare(words, firstAt, before.words, before.lastAt, keyWords) < 0) continue;
       kept.push(part);
@@ -256,7 +247,8 @@ export class RunWriter {
     for (let at = entryWords; at < entries.length; at += entryWords) {
       if (isSame(index, entries, at - entryWords, entries, at)) taken(index);
     }
-    return Array.from(chunks(entries.length / entryWords, BLOCK_ENTRIES), ([from, count]) => {
+    const blocks = chunks(entries.length / entryWords, this.#sizes.blockEntries);
+    return Array.from(blocks, ([from, count]) => {
       const some = slice(entries, entryWords, from, count);
       const place = this.#list.nextNumber++;
       this.#putBlock.run(place, packBlock(index, some, place));
@@ -268,7 +260,7 @@ export class RunWriter {
   #extend(index: Index, run: Run, fences: readonly Fence[]): void {
     const { keyWords } = index;
     let last: Uint32Array = Uint32Array.from(run.last);
-    for (const [from, count] of chunks(fences.length, SEGMENT_BLOCKS)) {
+    for (const [from, count] of chunks(fences.length, this.#sizes.segmentBlocks)) {
       const some = fences.slice(from, from + count);
       const segment = packSegment(index, run.number, last, some);
       for (const fence of some) {
@@ -306,10 +298,10 @@ function isSame(index: Index, a: Uint32Array, aAt: number, b: Uint32Array, bAt: 
   return true;
 }
 
-function levelOf({ count, inputs }: Run): number {
+function levelOf({ count, inputs }: Run, { levelEntriesMin, mergedRuns }: WriteSizes): number {
   let size = inputs.length > 0 ? Math.max(...inputs.map((input) => input.count)) : count;
   let level = 0;
-  for (; size >= LEVEL_ENTRIES_MIN * MERGED_RUNS; size /= MERGED_RUNS) level += 1;
+  for (; size >= levelEntriesMin * mergedRuns; size /= mergedRuns) level += 1;
   return level;
 }
 

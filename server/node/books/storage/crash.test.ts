@@ -10,9 +10,9 @@ import { accountsOf, idsOf, transferIdsOf } from '../../../core/books/books.conf
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
 import { booksFile, openToRead } from '../file/connection.ts';
 import { readList } from '../runs/list.ts';
-import { MERGED_RUNS } from '../runs/writer.ts';
 import { CLUSTER, nextFold, UNIT } from '../testing/committing-child.ts';
 import { verifyBooks } from '../verify/verify.ts';
+import { WRITE_SIZES } from '../write/sizes.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 import { StorageThread } from './storage-thread.ts';
 
@@ -74,15 +74,15 @@ test('kill -9 in the middle of a merge loses no entry, and the merge goes on aft
     return runs.transfer_id!.some((run) => run.inputs.length > 0);
   };
   // The eighth commit begins a merge that takes three, and the process dies within the ninth.
-  const killed = start(10_000, MERGED_RUNS + 1);
+  const killed = start(10_000, WRITE_SIZES.mergedRuns + 1);
   await killed.exited;
   expect([killed.child.signalCode, killed.index(), isMerging()]).toEqual([
     'SIGKILL',
-    MERGED_RUNS,
+    WRITE_SIZES.mergedRuns,
     true,
   ]);
   expect(verifyBooks(file, () => {}).difference).toBe(null);
-  await start(MERGED_RUNS + 3).exited;
+  await start(WRITE_SIZES.mergedRuns + 3).exited;
   expect(isMerging()).toBe(false);
   expect(verifyBooks(file, () => {}).difference).toBe(null);
 });

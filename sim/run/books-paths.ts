@@ -1,0 +1,62 @@
+import { prepared } from '../../server/node/books/file/prepared.ts';
+import { ROW_COUNT } from '../../server/node/books/file/stored-row.ts';
+import { type Run, readList } from '../../server/node/books/runs/list.ts';
+import type { BooksTables } from '../books/tables.ts';
+
+const ROWS = `SELECT coalesce(sum(${ROW_COUNT}), 0) FROM transfer_row`;
+
+/** A replica's file was like this when it was last seen. */
+interface Seen {
+  readonly index: number;
+  /** Gives the number of entries of each sorted run. */
+  readonly runs: ReadonlyMap<number, number>;
+}
+
+/** Counts what the storage engine has done in a run. A swarm says nothing about what stays at 0. */
+export class BooksPaths {
+  readonly coverage = {
+    'sorted run written': 0,
+    'sorted run merged': 0,
+    'merge continued by a later commit': 0,
+    'books opened during a merge': 0,
+    'books opened during archiving': 0,
+    'commits lost in a power cut': 0,
+    'archived row deleted': 0,
+  };
+  readonly #seen = new Map<string, Seen>();
+
+  opened(tables: BooksTables): void {
+    const { coverage } = this;
+    const [before, runs] = [this.#seen.get(tables.file), this.#look(tables)];
+    if (runs.some(({ inputs }) => inputs.length > 1)) coverage['books opened during a merge'] += 1;
+    if (tables.isArchiving) coverage['books opened during archiving'] += 1;
+    if (tables.committedIndex < (before?.index ?? 0)) coverage['commits lost in a power cut'] += 1;
+  }
+
+  committed(tables: BooksTables): void {
+    const { coverage } = this;
+    const gone = new Map(this.#seen.get(tables.file)!.runs);
+    for (const { number, count } of this.#look(tables)) {
+      if (!gone.has(number)) coverage['sorted run written'] += 1;
+      else if (count > gone.get(number)!) coverage['merge continued by a later commit'] += 1;
+      gone.delete(number);
+    }
+    coverage['sorted run merged'] += gone.size;
+  }
+
+  /** `archive` does some steps of archiving. */
+  archiving(tables: BooksTables, archive: () => void): void {
+    const rows = prepared(tables.database, ROWS).pluck();
+    const before = rows.get() as number;
+    archive();
+    this.coverage['archived row deleted'] += before - (rows.get() as number);
+    this.#look(tables);
+  }
+
+  #look({ file, database, committedIndex }: BooksTables): Run[] {
+    const runs = Object.values(readList(database).runs).flat();
+    const counts = new Map(runs.map(({ number, count }) => [number, count]));
+    this.#seen.set(file, { index: committedIndex, runs: counts });
+    return runs;
+  }
+}
