@@ -1,4 +1,5 @@
 import { allOf, type SwarmBug } from './bug.ts';
+import { BOOKS_SWARM_BUGS } from './bugs-of-books.ts';
 import { CITY_SWARM_BUGS } from './bugs-of-cities.ts';
 import { HORIZON_SWARM_BUGS } from './bugs-of-horizons.ts';
 import { NOTE_SWARM_BUGS } from './bugs-of-notes.ts';
@@ -572,4 +573,5 @@ export const SWARM_BUGS = allOf<SwarmBug>({
   'the loss of a city': CITY_SWARM_BUGS,
   'notes and blocks': NOTE_SWARM_BUGS,
   horizons: HORIZON_SWARM_BUGS,
+  'the storage engine': BOOKS_SWARM_BUGS,
 });

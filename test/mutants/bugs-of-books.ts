@@ -1,0 +1,28 @@
+import type { SwarmBug } from './bug.ts';
+
+/** These bugs lie in the storage engine, which the swarm runs on real files. */
+export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
+  {
+    name: 'merge-skips-open-blocks',
+    fault: 'A slice of a merge loses the entries of blocks that reach beyond its end.',
+    in: 'RunWriter.#take',
+    find: ', ...crossing]',
+    replace: ']',
+    quick: true,
+  },
+  {
+    name: 'kept-row-unindexed',
+    fault: 'Pruning deletes the state and the index entries of a row that stays.',
+    in: 'pruneSteps',
+    find: '&& !stored.at(timestamp)',
+    replace: '',
+    plans: 'horizons',
+  },
+  {
+    name: 'old-balances-over-snapshot',
+    fault: "A replica's own newest balances stay, and hide those that a snapshot brings.",
+    in: 'CopyWriter.#dropChanging',
+    find: "'DELETE FROM account_block;",
+    plans: 'horizons',
+  },
+];
