@@ -128,6 +128,19 @@ test('no id books twice, and what is left is what the horizon keeps', () => {
   ]);
 });
 
+test('a part of a snapshot that a newer base overtakes fails as that, and not as damage', () => {
+  const { unit, replica } = archived(1, 50);
+  const reader = new CopyReader(replica.file, null, 10);
+  const chunks = reader.chunks();
+  expect(reader.offer.isPart).toBe(true);
+  chunks.next();
+  unit.adopt(unit.seal());
+  replica.makeBase();
+  replica.prune();
+  expect(() => [...chunks]).toThrow('more rows were archived meanwhile');
+  reader.close();
+});
+
 test('nothing is deleted if the rows are not those of the backup', () => {
   const replica = new Replica(0);
   const unit = new AgingUnit(1, [replica]);
