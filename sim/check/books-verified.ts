@@ -1,9 +1,12 @@
-import { CheckedFile } from '../../server/node/books/file/checked-file.ts';
-import { verifyFile } from '../../server/node/books/verify/verify.ts';
+import { BooksDamage, CheckedFile } from '../../server/node/books/file/checked-file.ts';
+import { readMeta } from '../../server/node/books/file/schema.ts';
+import { DifferenceError } from '../../server/node/books/verify/difference.ts';
+import { checkContents } from '../../server/node/books/verify/verify.ts';
+import type { BooksTables } from '../books/tables.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
-/** Each replica's file passes `verify-books`, which also sees the indexes that no client has read. */
+/** Each replica's rows pass `verify-books`, which also sees entries that no client has read. */
 export const booksVerified: Checker<Pick<CheckedRun, 'world'>> = {
   name: 'books verified',
   check({ world }) {
@@ -11,15 +14,24 @@ export const booksVerified: Checker<Pick<CheckedRun, 'world'>> = {
     let made = 0;
     for (const unit of unitNumbers(world)) {
       for (const { server } of copiesOf(world, unit)) {
-        const { file, database } = world.host(server).books.get(unit)!.tables;
-        const opened = new CheckedFile(file, { numbers: false, open: () => database });
-        const { difference } = verifyFile(opened, () => {});
+        const problem = problemOf(world.host(server).books.get(unit)!.tables);
+        if (problem !== null) wrong.push(`unit ${unit}, server ${server}: ${problem}`);
         made += 1;
-        if (difference === null) continue;
-        const { table, row, expected, found } = difference;
-        wrong.push(`unit ${unit}, server ${server}: ${table} ${row}: ${found}, not ${expected}`);
       }
     }
     return resultOf(this.name, made, wrong);
   },
 };
+
+function problemOf({ file, database }: BooksTables): string | null {
+  const opened = new CheckedFile(file, { numbers: false, open: () => database });
+  try {
+    checkContents(opened, readMeta(database), () => {});
+    return null;
+  } catch (error) {
+    if (error instanceof BooksDamage) return `${error.table}: ${error.text}`;
+    if (!(error instanceof DifferenceError)) throw error;
+    const { table, row, expected, found } = error.difference;
+    return `${table}: ${row}: ${found}, not ${expected}`;
+  }
+}

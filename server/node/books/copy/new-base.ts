@@ -12,7 +12,11 @@ import { CopyRows } from './rows.ts';
  * Does `computeBase` for the horizon that these books have, and yields what `BooksWriter.addToBase`
  * takes. The books may be written meanwhile, but not pruned.
  */
-export function* newBase(path: string, saltKey: Uint8Array): Generator<BooksChunk> {
+export function* newBase(
+  path: string,
+  saltKey: Uint8Array,
+  hasher = new Hasher(),
+): Generator<BooksChunk> {
   const file = new CheckedFile(path);
   const source = new AuditReader(path);
   try {
@@ -24,7 +28,7 @@ export function* newBase(path: string, saltKey: Uint8Array): Generator<BooksChun
       stored: former && reader.stored(former),
       source,
       saltKey,
-      hasher: new Hasher(),
+      hasher,
       *rows({ eventCount }) {
         const rows = new CopyRows(file);
         yield* rows.transfers(after, horizon.row, Number.POSITIVE_INFINITY);

@@ -6,7 +6,7 @@ export class CheckedFile {
   readonly file: string;
   readonly database: Database;
 
-  /** `numbers` adds the table that statements over many rows need. It takes 5 ms. */
+  /** `numbers` adds the table that statements over many rows need. */
   constructor(file: string, { numbers = true, open = openToRead } = {}) {
     this.file = file;
     this.database = open(file);

@@ -109,9 +109,12 @@ function open(file: string, readonly: boolean): Database {
   return database;
 }
 
-/** A statement over the table `numbers` takes at most this many rows. */
-export const NUMBERS = 8_192;
-const FEW = 64;
+/**
+ * A statement over the table `numbers` takes at most this many rows, which fit into the processor's
+ * cache.
+ */
+export const NUMBERS = 1_024;
+const FEW = 32;
 
 /**
  * Adds a temporary table of the numbers 0 to NUMBERS - 1 to the connection. The file stays as it

@@ -6,14 +6,13 @@ import { sequenceOfNote } from '../../../core/books/notes.ts';
 import { sameId } from '../../../core/books/row.ts';
 import { u64At } from '../../../core/words.ts';
 import { NUMBER_BYTES, numberAt, putNumber } from '../file/columns.ts';
+import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { storedWords } from '../file/note-tables.ts';
 import { prepared } from '../file/prepared.ts';
 import { addPart, partOf, removeEntries } from './references.ts';
 import { readNotesAt } from './rows.ts';
 
-/** The rows of one statement fit into the processor's cache. */
-const INSERT_ROWS = 1_024;
 const INSERT = `INSERT OR FAIL INTO note_row
   SELECT ${numberAt('sequences')}, ${numberAt('timestamps')},
     substr(:rows, ${numberAt('starts')}, ${numberAt('lengths')})
@@ -39,8 +38,8 @@ export function putNotes(database: Database, notes: Uint32Array): void {
     if (last > 0 && partOf(sequence) > partOf(last)) complete.push(partOf(last));
     last = sequence;
   }
-  for (let from = 0; from < added.length; from += INSERT_ROWS) {
-    insert(database, notes, added.slice(from, from + INSERT_ROWS));
+  for (let from = 0; from < added.length; from += NUMBERS) {
+    insert(database, notes, added.slice(from, from + NUMBERS));
   }
   for (const part of complete) addPart(database, part);
   const erased = erasures.flatMap((at) => erase(database, notes, at));
