@@ -4,11 +4,11 @@ import { invariant } from '../../../../ledger/invariant.ts';
 import { pick } from '../../../core/books/row.ts';
 import { chunks, slice } from '../file/columns.ts';
 import { prepared } from '../file/prepared.ts';
-import { WRITE_SIZES, type WriteSizes } from '../write/sizes.ts';
 import { BLOCK_ENTRIES, type Block, packBlock } from './block.ts';
 import { compare, HISTORY, IDS, type Index } from './entries.ts';
 import { inputSpans, type Run, type RunList, readList, spansOf, writeList } from './list.ts';
 import { type Fence, fenceOf, hashOf, packSegment, type Segment } from './segment.ts';
+import { WRITE_SIZES, type WriteSizes } from './sizes.ts';
 import { sortEntries } from './sort.ts';
 import { keyBytes, type Part, RunStore, type Slice } from './store.ts';
 

@@ -10,9 +10,9 @@ import { accountsOf, idsOf, transferIdsOf } from '../../../core/books/books.conf
 import { FoldMaker } from '../../../core/books/books.fixture.ts';
 import { booksFile, openToRead } from '../file/connection.ts';
 import { readList } from '../runs/list.ts';
+import { WRITE_SIZES } from '../runs/sizes.ts';
 import { CLUSTER, nextFold, UNIT } from '../testing/committing-child.ts';
 import { verifyBooks } from '../verify/verify.ts';
-import { WRITE_SIZES } from '../write/sizes.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 import { StorageThread } from './storage-thread.ts';
 

@@ -1,5 +1,5 @@
-import { BLOCK_ENTRIES } from '../runs/block.ts';
-import { SEGMENT_BLOCKS } from '../runs/segment.ts';
+import { BLOCK_ENTRIES } from './block.ts';
+import { SEGMENT_BLOCKS } from './segment.ts';
 
 /**
  * Says in which portions the books are written. Readers depend on none of these. The simulator makes
