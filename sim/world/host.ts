@@ -135,8 +135,6 @@ export class Host {
   swallowsConnections = false;
   /** The next process will be of this release. */
   release: Release;
-  /** Some process on this machine knew the rules of this version. */
-  newestRulesRun = 0;
   /** The last process showed this when others last saw it. */
   lastShown: Promotability | null = null;
   readonly #clock: HostClock;
@@ -209,7 +207,6 @@ export class Host {
     const random = new Random(this.#options.seed, `server ${this.id} process ${this.#process}`);
     const { applied } = this.#options;
     const settings = { ...this.#options.server, release: this.release };
-    this.newestRulesRun = Math.max(this.newestRulesRun, this.release.ruleVersion);
     this.#server = new Server(settings, {
       disk: this.disk,
       clock: {
