@@ -28,7 +28,9 @@ async function oldCluster(commit: string) {
   const installation = new Installation(root, commit);
   const { command } = installation;
   const settings = { ...SETTINGS_0_2, links: SLOW_LINKS };
-  const cluster = await startCluster(onTestFinished, join(root, 'bank'), settings, { command });
+  // The first release knows no TLS.
+  const more = { command, ...(commit === RELEASE_0_1 && { tls: false as const }) };
+  const cluster = await startCluster(onTestFinished, join(root, 'bank'), settings, more);
   const client = connect(onTestFinished, cluster.addresses);
   return { root, installation, cluster, client, customers: await Customers.open(client) };
 }

@@ -17,7 +17,7 @@ export async function startCluster(
   more?: Partial<
     Pick<
       LocalClusterOptions,
-      'units' | 'command' | 'serversPerZone' | 'drill' | 'metrics' | 'administrators'
+      'units' | 'command' | 'serversPerZone' | 'drill' | 'metrics' | 'administrators' | 'tls'
     >
   >,
 ): Promise<LocalCluster> {
