@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { booksFile } from '../../server/node/books/file/connection.ts';
 import { openUntouched } from '../../server/node/books/file/untouched.ts';
 import { replaceHint } from '../../server/node/books/upgrade/at-start.ts';
-import { lackOfRoom, planConversion } from '../../server/node/books/upgrade/plan.ts';
+import { lackOfSpace, planConversion } from '../../server/node/books/upgrade/plan.ts';
 import type { ServerConfig } from '../../server/node/config/config.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 import { bytesText, durationText } from './forecast.ts';
@@ -14,7 +14,7 @@ export function conversionFinding({ dataDir, units, server }: ServerConfig): Fin
     const plan = planConversion(files, openUntouched);
     const { books, seconds, neededBytes } = plan;
     if (books.length === 0) return ok('conversion', 'no books need to be converted');
-    const lack = lackOfRoom(plan);
+    const lack = lackOfSpace(plan);
     const text = `the next start converts the books of ${books.length} of ${units} units, which takes about ${durationText(seconds)} and up to ${bytesText(neededBytes)} of disk`;
     const finding =
       lack === null

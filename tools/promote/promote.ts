@@ -10,7 +10,7 @@ import { LOG_FORMAT_VERSION, type LogIdentity } from '../../server/core/log/log.
 import { successorFold } from '../../server/core/promotion/successor.ts';
 import { REGISTRY_UNIT } from '../../server/core/topology.ts';
 import { openUntouched } from '../../server/node/books/file/untouched.ts';
-import { assertRoom, planConversion } from '../../server/node/books/upgrade/plan.ts';
+import { assertFreeSpace, planConversion } from '../../server/node/books/upgrade/plan.ts';
 import { loadConfig, type ServerConfig } from '../../server/node/config/config.ts';
 import {
   checkIdentity,
@@ -114,7 +114,7 @@ async function promoteAnew(
     const says = examined.findings.arbiter?.says ?? 'ignored';
     if (confirm.code === undefined ? says !== 'both' : confirm.code !== confirmation)
       throw confirmationDiffers(configFile);
-    assertRoomToConvert(path, examined.findings);
+    assertSpaceToConvert(path, examined.findings);
     const plan = makePlan(examined, confirm.reason);
     const folds = examined.survivor.units.map((unit) => successorFold(config.server, unit));
     stopped.unlock();
@@ -173,9 +173,9 @@ function assertPromotable(path: string, config: ServerConfig, identity: LogIdent
 }
 
 /** The books of an earlier release are converted on the way. */
-function assertRoomToConvert(path: string, { units }: Findings): void {
+function assertSpaceToConvert(path: string, { units }: Findings): void {
   const files = units.map(({ unit }) => booksFileOf(path, unit));
-  assertRoom(planConversion(files, openUntouched), 'free some space, and run this again');
+  assertFreeSpace(planConversion(files, openUntouched), 'free some space, and run this again');
 }
 
 function identityFor({ clusterId, server, zone }: ServerConfig): LogIdentity {

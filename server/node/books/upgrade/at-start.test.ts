@@ -5,7 +5,7 @@ import { openToRead, prepareFile } from '../file/connection.ts';
 import { nextGeneration } from '../file/generation.ts';
 import { oldBooks, stored } from '../testing/old-books.ts';
 import { convertAtStart } from './at-start.ts';
-import { assertRoom, planConversion } from './plan.ts';
+import { assertFreeSpace, planConversion } from './plan.ts';
 
 async function start(file: string, clusterId = 'c'): Promise<string[]> {
   const told: string[] = [];
@@ -57,8 +57,8 @@ test('damage stops the start, which names the way out', async () => {
 test('too little free space is refused with the figures', () => {
   const plan = planConversion([oldBooks('13'), oldBooks('16')], openToRead);
   expect(plan.books).toHaveLength(2);
-  assertRoom({ ...plan, freeBytes: plan.neededBytes }, 'free some');
-  expect(() => assertRoom({ ...plan, freeBytes: plan.neededBytes - 1 }, 'free some')).toThrow(
+  assertFreeSpace({ ...plan, freeBytes: plan.neededBytes }, 'free some');
+  expect(() => assertFreeSpace({ ...plan, freeBytes: plan.neededBytes - 1 }, 'free some')).toThrow(
     'disk_full: converting the books of an earlier release needs 1 MiB, and 0 MiB are free; free some',
   );
 });

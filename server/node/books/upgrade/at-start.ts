@@ -7,7 +7,7 @@ import { BooksDamage } from '../file/checked-file.ts';
 import { nextGeneration, removeGeneration } from '../file/generation.ts';
 import { assertIdentity } from '../file/schema.ts';
 import { convertInPlace } from './in-place.ts';
-import { assertRoom, planConversion } from './plan.ts';
+import { assertFreeSpace, planConversion } from './plan.ts';
 
 const PROGRESS_MS = 5_000;
 
@@ -29,7 +29,7 @@ export async function convertAtStart(
   for (const { file, meta } of plan.books) {
     assertIdentity(meta, file, Number(/(\d+)\.sqlite$/.exec(file)![1]), clusterId);
   }
-  assertRoom(plan, `free some space, or ${replaceHint(server)}`);
+  assertFreeSpace(plan, `free some space, or ${replaceHint(server)}`);
   for (const file of files) removeOldSnapshot(nextGeneration(file));
   if (plan.books.length === 0) return;
   const { books, seconds } = plan;

@@ -7,7 +7,7 @@ import { needsConversion, oldTables } from './convert.ts';
 import { readAnyMeta } from './old-schema.ts';
 
 /** One core converts about this many bytes of old tables in a second. */
-const BYTES_A_SECOND = 15e6;
+const BYTES_A_SECOND = 10e6;
 /** What replaces an old table takes at most this many times its bytes. */
 const GROWTH_MAX = 1.25;
 const MIB = 1 << 20;
@@ -41,14 +41,14 @@ export function planConversion(
 }
 
 /** Gives null if there is enough free space. */
-export function lackOfRoom({ neededBytes, freeBytes }: ConversionPlan): string | null {
+export function lackOfSpace({ neededBytes, freeBytes }: ConversionPlan): string | null {
   if (freeBytes >= neededBytes) return null;
   const [needed, free] = [Math.ceil(neededBytes / MIB), Math.floor(freeBytes / MIB)];
   return `converting the books of an earlier release needs ${needed} MiB, and ${free} MiB are free`;
 }
 
-export function assertRoom(plan: ConversionPlan, remedy: string): void {
-  const lack = lackOfRoom(plan);
+export function assertFreeSpace(plan: ConversionPlan, remedy: string): void {
+  const lack = lackOfSpace(plan);
   if (lack !== null) throw new EvenkeelError('disk_full', `disk_full: ${lack}; ${remedy}`);
 }
 
