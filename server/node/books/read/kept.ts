@@ -1,9 +1,4 @@
-import {
-  REQUESTED_ROW_WORDS,
-  RequestedRowWord,
-  TRANSFER_ROW_WORDS,
-  TransferRowWord,
-} from '../../../../ledger/layout.ts';
+import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../../ledger/layout.ts';
 import { noteEnd } from '../../../../ledger/note.ts';
 import { KEPT_ID_WORDS } from '../../../core/books/base.ts';
 import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../../core/books/copy.ts';
@@ -12,6 +7,7 @@ import { type BaseExtent, Retention } from '../../../core/books/retention.ts';
 import { pick } from '../../../core/books/row.ts';
 import { concat, u64At } from '../../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
+import { requestedAt } from '../file/requested-rows.ts';
 import { IdReader } from './id-reader.ts';
 import { NoteReader } from './note-reader.ts';
 import { RowReader } from './row-reader.ts';
@@ -22,13 +18,11 @@ const NOTES_AT_ONCE = 1_024;
 /** Reads what stays behind a base from the books' file. */
 export class Kept extends Retention {
   readonly #file: CheckedFile;
-  readonly #rows: RowReader;
 
   constructor(file: CheckedFile, base: BaseExtent) {
     const rows = new RowReader(file);
     super(base, rows, rows.pendings);
     this.#file = file;
-    this.#rows = rows;
   }
 
   /** Yields all that is kept. A chunk may be empty, and each takes a limited time. */
@@ -77,14 +71,7 @@ export class Kept extends Retention {
       const at = i * TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp;
       return rows.subarray(at, at + 2);
     });
-    const found = this.#rows.requestedAt(concat(timestamps)).flatMap((amount, i) => {
-      if (amount === null) return [];
-      const row = new Uint32Array(REQUESTED_ROW_WORDS);
-      row.set(timestamps[i]!, RequestedRowWord.timestamp);
-      row.set(amount, RequestedRowWord.amount);
-      return [row];
-    });
-    return concat(found);
+    return concat(requestedAt(this.#file, concat(timestamps)).filter((row) => row !== null));
   }
 }
 

@@ -1,6 +1,5 @@
 import {
   Leg,
-  REQUESTED_ROW_WORDS,
   RequestedRowWord,
   TransferFlag,
   TransferRowWord,
@@ -11,6 +10,7 @@ import { legOf, resolvesPending } from '../../../core/books/row.ts';
 import { addSums, requestedSum } from '../../../core/books/sum.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { u64Of } from '../file/columns.ts';
+import { requestedAt } from '../file/requested-rows.ts';
 import { RowReader } from '../read/row-reader.ts';
 import { checkedAfter, offsetsOf, type RowChunk, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
@@ -48,14 +48,11 @@ export class RequestedCheck {
       const timestamp = at + TransferRowWord.rowTimestamp;
       timestamps.set(rows.subarray(timestamp, timestamp + 2), i * 2);
     }
-    for (const [i, amount] of this.#rows.requestedAt(timestamps).entries()) {
-      if (amount === null) continue;
+    for (const [i, row] of requestedAt(this.#file, timestamps).entries()) {
+      if (row === null) continue;
       this.#found += 1;
-      const row = new Uint32Array(REQUESTED_ROW_WORDS);
-      row.set(timestamps.subarray(i * 2, i * 2 + 2), RequestedRowWord.timestamp);
-      row.set(amount, RequestedRowWord.amount);
       this.sum = addSums(this.sum, requestedSum(row));
-      checkAmount(rows, offsets[i]!, u128At(amount, 0));
+      checkAmount(rows, offsets[i]!, u128At(row, RequestedRowWord.amount));
     }
   }
 

@@ -3,8 +3,6 @@ import {
   PENDING_ROW_WORDS,
   PendingRowWord,
   PendingState,
-  REQUESTED_ROW_WORDS,
-  RequestedRowWord,
   WORD_BYTES,
 } from '../../../../ledger/layout.ts';
 import {
@@ -18,11 +16,8 @@ import {
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { appendCrc } from '../file/with-crc.ts';
 
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
-const STORED_REQUESTED_BYTES = (REQUESTED_ROW_WORDS + 1) * WORD_BYTES;
-const AMOUNT_AT = RequestedRowWord.amount * WORD_BYTES;
 
 const VALUES = `${numberAt('timestamps')}, ${numberAt('states')}, ${numberAt('deadlines')},
   ${numberAt('resolved')}, ${numberAt('crcs')}`;
@@ -42,24 +37,14 @@ const RESOLVE = `INSERT INTO pending_row (timestamp, state, deadline, resolved, 
     SET state = excluded.state, resolved = excluded.resolved, crc = excluded.crc
     WHERE pending_row.state = ${PendingState.pending} AND pending_row.deadline = excluded.deadline`;
 
-const INSERT_REQUESTED = `INSERT INTO requested_row (timestamp, amount)
-  SELECT ${numberAt('timestamps')},
-    substr(:rows, i * ${STORED_REQUESTED_BYTES} + 1 + ${AMOUNT_AT}, ${STORED_REQUESTED_BYTES - AMOUNT_AT})
-  FROM temp.numbers WHERE i < :count`;
-
-/**
- * Writes the states of pending transfers, and the amounts that were requested where others were
- * booked.
- */
+/** Writes the states of pending transfers. */
 export class BulkPending {
   readonly #book: Statement;
   readonly #resolve: Statement;
-  readonly #requested: Statement;
 
   constructor(database: Database) {
     this.#book = database.prepare(BOOK);
     this.#resolve = database.prepare(RESOLVE);
-    this.#requested = database.prepare(INSERT_REQUESTED);
   }
 
   /**
@@ -87,18 +72,6 @@ export class BulkPending {
   /** Writes the states as they are, into books that have none. */
   insertPendings(rows: Uint32Array): void {
     put(this.#book, rows);
-  }
-
-  insertRequested(rows: Uint32Array): void {
-    const timestamps = u64Column(rows, REQUESTED_ROW_WORDS, RequestedRowWord.timestamp);
-    const withCrc = appendCrc(rows, REQUESTED_ROW_WORDS);
-    for (const [from, count] of chunks(rows.length / REQUESTED_ROW_WORDS, NUMBERS)) {
-      this.#requested.run({
-        timestamps: slice(timestamps, NUMBER_WORDS, from, count),
-        rows: slice(withCrc, REQUESTED_ROW_WORDS + 1, from, count),
-        count,
-      });
-    }
   }
 }
 
