@@ -130,18 +130,10 @@ export const RuleVersion = {
    * (transfers/clearing.ts).
    */
   moreClearing: 16,
-  /** The books go over to format 11, which older servers don't open. */
-  compactBooks: 16,
-  /** The books go over to format 12, which older servers don't open. */
-  accountChanges: 17,
-  /** The books go over to format 13, which older servers don't open. */
-  rowBlocks: 18,
   /**
    * No result rests on an open crossing, and no crossing has a `hold` (crossings/reserve.ts).
    */
   serializable: 20,
-  /** The books go over to format 14, which older servers don't open. */
-  appendOnlyBooks: 21,
   /**
    * A burnt id is refused as such while a post or void searches for it, also if it has left memory.
    */
@@ -150,7 +142,7 @@ export const RuleVersion = {
   notes: 23,
   /** Accounts may be blocked. */
   blocks: 23,
-  /** Old rows may be archived (horizon.ts). The books go over to format 16. */
+  /** Old rows may be archived (horizon.ts). */
   horizon: 24,
   /**
    * Money moves as before. A horizon may keep remote notes (horizon.ts), and units search the notes
