@@ -26,6 +26,7 @@ const SLOW = [
   'test/mutants/test-runs.test.ts',
   // Whole simulated clusters.
   'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',
+  'test/envelopes.test.ts',
   // Very many cases.
   'ledger/audit/published-proofs.test.ts',
   'server/core/codec/fuzz.test.ts',

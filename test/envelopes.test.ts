@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { ServerId } from '../consensus/types.ts';
 import { BEAT_NUMBERS, type PeerMessage } from '../server/core/peers/messages.ts';
 import { encodeFrame } from '../server/node/peers/encode-frame.ts';
+import { BooksFolder } from '../sim/books/folder.ts';
 import { World } from '../sim/world/world.ts';
 
 const UNITS = 256;
@@ -24,7 +25,8 @@ function idleSecond(units: number, city: string): Sent[] {
     { name: 'hz2', city: 'hz', leaderWeight: 1 },
     { name: 'sh1', city, leaderWeight: 0 },
   ];
-  const world = new World({ seed: 1, units, zones });
+  const folder = new BooksFolder();
+  const world = new World({ seed: 1, units, zones, books: { folder } });
   const { network, scheduler } = world;
   const sent: Sent[] = [];
   const send = network.send.bind(network);
@@ -37,6 +39,7 @@ function idleSecond(units: number, city: string): Sent[] {
   scheduler.run(2 * SECOND_US);
   sent.length = 0;
   scheduler.run(3 * SECOND_US);
+  folder.remove();
   return sent;
 }
 
