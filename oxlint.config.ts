@@ -4,7 +4,7 @@ const SERVER = ['server/node', 'server/core', 'consensus', 'ledger'];
 
 /**
  * Which part of the house may import which, besides itself. Imports run one way.
- * docs/concepts/architecture.md says what the parts are; test/house.ts keeps the rules that no linter has.
+ * docs/concepts/architecture.md says what the parts are; test/house.ts checks this table.
  */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   proto: [],
@@ -113,28 +113,6 @@ const FOR_TESTS_ONLY = {
   message: 'This is for tests only.',
 };
 
-/** These tests find free ports as local clusters do. */
-const MAY_IMPORT_IN_TESTS: Readonly<Record<string, readonly string[]>> = {
-  'server/node': ['live'],
-  'tools/doctor': ['live'],
-};
-
-/** What may not be imported from a part: relative paths that lead to another one. */
-function otherParts(part: string, isTest: boolean) {
-  const allowed = [part, ...MAY_IMPORT[part]!, ...((isTest && MAY_IMPORT_IN_TESTS[part]) || [])];
-  const isAllowed = (other: string) => allowed.some((open) => `${other}/`.startsWith(`${open}/`));
-  const closed = [...Object.keys(MAY_IMPORT), 'test'].filter((other) => !isAllowed(other));
-  // A path to a sibling in server/ or tools/ does not name the folder that the two share. Any other
-  // part lies two steps up at least.
-  const parent = part.slice(0, part.indexOf('/') + 1);
-  const paths = closed.map((other) => {
-    if (parent === '') return other;
-    return other.startsWith(parent) ? other.replace(parent, `(${parent})?`) : `\\.\\./${other}`;
-  });
-  const message = `${part} may import ${MAY_IMPORT[part]!.join(', ') || 'nothing else of ours'}: see MAY_IMPORT.`;
-  return { regex: `^(\\.\\./)+(${paths.join('|')})/`, message };
-}
-
 function packagesBut(allowed: readonly string[]) {
   const open = ['./**', '../**', '.', '..', 'node:crypto', ...PURE_MODULES, ...allowed];
   const group = ['*', ...open.map((name) => `!${name}`)];
@@ -146,7 +124,7 @@ function partRules(part: string): OxlintOverride[] {
   const packages = PURE[part];
   const paths =
     packages === undefined ? [] : [{ name: 'node:crypto', allowImportNames: PURE_CRYPTO }];
-  const patterns = [otherParts(part, false), FOR_TESTS_ONLY];
+  const patterns = [FOR_TESTS_ONLY];
   const inSim = part === 'sim' ? CLOSED_TO_SIM.map((name) => ({ name })) : [];
   return [
     {
@@ -161,10 +139,6 @@ function partRules(part: string): OxlintOverride[] {
           },
         ],
       },
-    },
-    {
-      files: TESTS.map((pattern) => `${part}/${pattern}`),
-      rules: { 'no-restricted-imports': ['error', { patterns: [otherParts(part, true)] }] },
     },
   ];
 }

@@ -50,20 +50,15 @@ describe('the checkout', () => {
 
 /** Files of a made-up checkout that breach a rule of the linter. */
 const BAD: Readonly<Record<string, string>> = {
-  'consensus/other-part.ts': "import { x } from '../ledger/x.ts'; x();",
   'consensus/package.ts': "import { create } from '@bufbuild/protobuf'; create();",
   'consensus/random.ts': "import { randomBytes } from 'node:crypto'; randomBytes(1);",
   'consensus/testing-tools.ts': "import { x } from './testing/x.ts'; x();",
-  'client/server.ts': "import { x } from '../server/core/x.ts'; x();",
   'ledger/async.ts': 'export async function f() { return 1; }',
   'ledger/clock.ts': 'export const ms = () => Date.now();',
   'ledger/locale.ts': "export const order = 'a'.localeCompare('b');",
   'proto/flow/clock.ts': 'export const ms = () => performance.now();',
   'server/core/chance.ts': 'export const x = () => Math.random();',
-  'server/core/neighbour.ts': "import { x } from '../node/x.ts'; x();",
-  'server/core/room/neighbour.ts': "import { x } from '../../node/x.ts'; x();",
   'server/core/disk.ts': "import { readFileSync } from 'node:fs'; readFileSync('x');",
-  'tools/backup/sibling.ts': "import { x } from '../feed/x.ts'; x();",
   'sim/clock.ts': 'setTimeout(() => {}, 1);',
   'sim/process.ts': "import { spawn } from 'node:child_process'; spawn('x');",
 };
@@ -75,7 +70,7 @@ const GOOD: Readonly<Record<string, string>> = {
   'sim/report.ts': "import { readFileSync } from 'node:fs'; readFileSync('x');",
 };
 
-it('has a linter that finds what breaches the table, and nothing else', () => {
+it('has a linter that finds what is impure or only for tests, and nothing else', () => {
   const root = mkdtempSync(join(tmpdir(), 'evenkeel-lint-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const name of ['node_modules', 'oxlint.config.ts', 'tsconfig.json'])
@@ -113,6 +108,23 @@ describe('state that outlives a call', () => {
   });
 });
 
+describe('imports of other parts', () => {
+  it.each([
+    ['consensus/a.ts', "import { x } from '../ledger/x.ts';"],
+    ['client/a.test.ts', "import {\n  x,\n} from '../server/core/x.ts';"],
+    ['server/core/a.ts', "export type { x } from '../node/x.ts';"],
+    ['server/core/unit/a.ts', "import '../../node/x.ts';"],
+    ['tools/backup/a.ts', "const { x } = await import('../feed/x.ts');"],
+    ['tools/init/a.ts', "import { x } from '../../live/x.ts';"],
+  ])('are refused in %s', (path, text) => {
+    expect(breaches({ [path]: text })).toEqual([expect.stringContaining('may not import')]);
+  });
+
+  it('are told from a folder of the same name in its own part', () => {
+    expect(breaches({ 'server/core/unit/a.ts': "import { x } from '../node/x.ts';" })).toEqual([]);
+  });
+});
+
 describe('rooms', () => {
   const lower = { 'ledger/ids/a.ts': "import { x } from '../layout.ts';" };
   const upper = { 'ledger/state/a.ts': "import {\n  x,\n} from '../ids/a.ts';" };
@@ -128,7 +140,7 @@ describe('rooms', () => {
 
 describe('the simulator', () => {
   const real = {
-    'sim/world/world.ts': "import { Server } from '../server/core/server/server.ts';",
+    'sim/world/world.ts': "import { Server } from '../../server/core/server/server.ts';",
   };
 
   it('runs the real server', () => {

@@ -10,6 +10,12 @@ import { lineAt, parse, type Sources } from './sources.ts';
 /** In these parts no room may import one that, by way of others or not, imports it. */
 const ONE_WAY = ['ledger', 'server/core', 'server/node', 'server/console', 'bank', 'cmd', 'tools'];
 
+/** These tests find free ports as local clusters do. */
+const MAY_IMPORT_IN_TESTS: Readonly<Record<string, readonly string[]>> = {
+  'server/node': ['live'],
+  'tools/doctor': ['live'],
+};
+
 /** The simulator runs the real server: it has no second one. */
 const SIM_MAY_NOT_HAVE = /raft|machine|replica|ledger/i;
 const SIM_MUST_RUN = 'server/core/server/server.ts';
@@ -31,6 +37,7 @@ export function breaches(sources: Sources): string[] {
   const pureSources = Object.fromEntries(pure.map((path) => [path, sources[path]!]));
   return [
     ...homeless.map((path) => `${path}: lies in no part of the house; give it a row in MAY_IMPORT`),
+    ...parted.flatMap((path) => closedImports(path, sources[path]!)),
     ...[...parse(pureSources)].flatMap(([path, file]) => moduleStates(path, file)),
     ...ONE_WAY.flatMap((part) => circles(part, sources)),
     ...badSimulator(sources),
@@ -57,6 +64,19 @@ export function leaks(sources: Sources): string[] {
         : [`${path}:${lineAt(text, match.index)}: holds ${what}: ${match[0]}`];
     }),
   );
+}
+
+/** Imports from parts that MAY_IMPORT closes to this file. */
+function closedImports(path: string, text: string): string[] {
+  const part = partOf(path)!;
+  const listed = MAY_IMPORT[part];
+  if (listed === undefined) return [];
+  const open = [part, ...listed, ...((isForTests(path) && MAY_IMPORT_IN_TESTS[part]) || [])];
+  const imports = /(?:^(?:import|export|\}) (?:.*from )?|\bimport\()'(\.[^']+)'/gm;
+  return [...text.matchAll(imports)]
+    .map(([, specifier]) => posix.join(posix.dirname(path), specifier!))
+    .filter((target) => partOf(target) && !open.some((one) => target.startsWith(`${one}/`)))
+    .map((target) => `${path}: ${part} may not import ${target}; see MAY_IMPORT`);
 }
 
 /** Rooms of the part that import each other in a circle. */
