@@ -1,6 +1,8 @@
 import { defineConfig, type OxlintOverride } from 'oxlint';
 
-const SERVER = ['server/node', 'server/core', 'consensus', 'ledger'];
+const CORES = ['server/core', 'consensus', 'ledger'];
+const STORAGE = ['server/audit', 'server/books', 'server/system', ...CORES];
+const SERVER = ['server/node', 'server/api', 'server/arbiter', ...STORAGE];
 
 /**
  * Which part of the house may import which, besides itself. Imports run one way.
@@ -14,28 +16,32 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ledger: [],
   'server/console': ['proto'],
   'server/core': ['consensus', 'ledger', 'proto'],
-  'server/node': [
-    'server/core',
+  'server/system': [...CORES, 'package', 'proto'],
+  'server/books': ['server/system', ...CORES, 'package', 'proto'],
+  'server/audit': ['server/books', 'server/system', ...CORES, 'package', 'proto'],
+  'server/arbiter': ['server/system', 'server/core', 'package', 'proto'],
+  'server/api': [
     'server/console',
-    'consensus',
-    'ledger',
+    'server/arbiter',
+    ...STORAGE,
     'package',
     'proto',
     'client',
     'bank',
   ],
+  'server/node': ['server/api', 'server/arbiter', ...STORAGE, 'package', 'proto', 'bank'],
   client: ['proto'],
   bank: ['client'],
-  sim: ['server/node', 'server/core', 'consensus', 'ledger', 'proto'],
+  sim: ['server/books', 'server/core', 'consensus', 'ledger', 'proto'],
   'tools/terminal': ['server/core', 'client', 'proto'],
   'tools/backup': ['package', ...SERVER],
-  'tools/feed': ['tools/backup', 'server/node', 'server/core', 'client', 'proto'],
+  'tools/feed': ['tools/backup', 'server/system', 'server/core', 'client', 'proto'],
   'tools/promote': ['tools/terminal', 'package', 'proto', ...SERVER],
   'tools/migrate': ['tools/terminal', 'client'],
   'tools/salvage': ['tools/promote', 'tools/terminal', ...SERVER, 'client', 'bank'],
   'tools/doctor': SERVER,
   'tools/audit-reports': ['tools/terminal', ...SERVER, 'client', 'bank', 'proto'],
-  'tools/init': ['tools/terminal', 'server/node', 'server/core', 'consensus', 'client', 'package'],
+  'tools/init': ['tools/terminal', ...SERVER, 'client', 'package'],
   'tools/statements': ['tools/audit-reports', 'tools/terminal', 'ledger', 'client', 'bank'],
   'tools/swarm': ['tools/terminal', 'sim', 'package'],
   live: ['tools/terminal', 'tools/migrate', 'sim', ...SERVER, 'client'],

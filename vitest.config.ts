@@ -16,7 +16,7 @@ const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'tes
 /** `npm run slow` runs these, and `npm test` all others (docs/internals/hacking.md). */
 const SLOW = [
   // Real sockets, threads, files and processes.
-  'server/node/**/*.test.ts',
+  'server/{api,arbiter,audit,books,node,system}/**/*.test.ts',
   'cmd/{access,cert,replay,servers}/*.test.ts',
   'scripts/*.test.ts',
   'tools/backup/store/s3-store.test.ts',

@@ -5,7 +5,7 @@ import { ClientError, type EvenkeelClient } from '../client/index.ts';
 import { certsFolderOf, SUPERVISOR } from '../live/cluster/certificates.ts';
 import { loneClientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
-import { tlsFilesIn } from '../server/node/tls/names.ts';
+import { tlsFilesIn } from '../server/system/tls/names.ts';
 import { LEDGER } from './accounts.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
 import { loadFully, openLoad } from './runner/load.ts';

@@ -2,7 +2,7 @@ import type { EvenkeelClient } from '../client/index.ts';
 import { clientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster, LocalClusterOptions } from '../live/cluster/local-cluster.ts';
 import { type WithClusterOptions, withCluster } from '../live/cluster/with-cluster.ts';
-import { isMemoryFileSystem } from '../server/node/files/data-folder.ts';
+import { isMemoryFileSystem } from '../server/system/files/data-folder.ts';
 
 /** The options that all benches on servers of their own have. */
 export interface OnClusterOptions

@@ -21,7 +21,7 @@ if (process.pid === 1 && !isDebugged) {
 } else if (process.argv[2] === 'server') {
   const { restartWithNodeSettings } = await import('./servers/node-settings.ts');
   restartWithNodeSettings();
-  const { compileInBackground } = await import('../server/node/priority.ts');
+  const { compileInBackground } = await import('../server/system/priority.ts');
   compileInBackground();
   const { serverMain } = await import('../package/server-bundle.ts');
   await import(serverMain().href);

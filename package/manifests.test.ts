@@ -9,7 +9,7 @@ it('gives the client the version of the whole, and the one dependency that it is
   expect(client.dependencies).toEqual({ [name]: whole.dependencies[name] });
 });
 
-// net/bind.ts, services/frames.ts and services/front.ts of server/node rely on its internals, and an
+// system/net/bind.ts and api/services/{frames,front}.ts of server/ rely on its internals, and an
 // installed package has no lock file.
 it('pins grpc-js to one version', () => {
   expect(whole.dependencies['@grpc/grpc-js']).toMatch(/^\d+\.\d+\.\d+$/);

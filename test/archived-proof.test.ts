@@ -7,17 +7,17 @@ import type { ArchivedEntry, BundleRequest } from '../ledger/audit/bundle/reques
 import type { BackupRequest } from '../ledger/backup/cut.ts';
 import { Leg } from '../ledger/layout.ts';
 import { ExportRequestSchema } from '../proto/evenkeel/v1/audit_pb.ts';
-import { decodeRequest, encodeMessage } from '../server/core/codec/messages.ts';
-import { exportCut } from '../server/node/audit/export/cut.ts';
-import { messageOf, requestOf } from '../server/node/audit/export/request.ts';
+import { exportCut } from '../server/audit/export/cut.ts';
+import { messageOf, requestOf } from '../server/audit/export/request.ts';
 import {
   clearingId,
   MadeUpUnit,
   madeUpLogs,
   slotsOf,
   withCrossings,
-} from '../server/node/audit/testing/made-up-logs.ts';
-import { filesOf } from '../server/node/audit/testing/small-bank.ts';
+} from '../server/audit/testing/made-up-logs.ts';
+import { filesOf } from '../server/audit/testing/small-bank.ts';
+import { decodeRequest, encodeMessage } from '../server/core/codec/messages.ts';
 import { addCut } from '../tools/backup/add-cut.ts';
 import { findInBackup, type TransferSearch } from '../tools/backup/find-transfer.ts';
 import { identitiesOf, type Recipients, recipientsOf } from '../tools/backup/keys.ts';

@@ -30,8 +30,8 @@ import { ArchivedError, formatId, id, pending, voidOf } from '../client/index.ts
 import { isRemoteNotesRule } from '../ledger/horizon.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
+import { misfitsOf } from '../server/api/http/testing/document.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
-import { misfitsOf } from '../server/node/http/testing/document.ts';
 import { salvageErasures } from '../tools/salvage/erasures.ts';
 import { lookUpUnarchived } from '../tools/salvage/look-up.ts';
 import { FIRST, startBanks, TERMS } from './bank-setup.ts';

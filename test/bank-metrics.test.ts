@@ -3,7 +3,7 @@ import { dateIn, formatDay } from '../bank/basics/dates.ts';
 import { closeEndedDays } from '../bank/days/close.ts';
 import { EvenkeelClient } from '../client/index.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
-import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
+import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import { newBank, TERMS } from './bank-setup.ts';
 
 it('tells a scraper without a role which days are behind, although no runner runs', async () => {

@@ -45,8 +45,8 @@ import { exitWith } from '../cmd/exit-with.ts';
 import { accountIdOf, parseAccount } from '../cmd/ledger/account-arg.ts';
 import { Bank } from '../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../proto/evenkeel/v1/cluster_pb.ts';
-import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
-import { issueClient } from '../server/node/tls/issue.ts';
+import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
+import { issueClient } from '../server/system/tls/issue.ts';
 import { chargesOf, FIRST, newBank, refusal, TERMS } from './bank-setup.ts';
 
 const EUR = 978;

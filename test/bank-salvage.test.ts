@@ -16,7 +16,7 @@ import {
 } from '../bank/index.ts';
 import { block, blockAccount, EvenkeelClient, id, liftOf } from '../client/index.ts';
 import { until } from '../live/until.ts';
-import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
+import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import { StoppedFolder } from '../tools/promote/stopped-folder.ts';
 import { loadOldCluster } from '../tools/salvage/old-cluster.ts';
 import { diskOf } from '../tools/salvage/old-folders.ts';

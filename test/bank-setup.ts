@@ -13,7 +13,7 @@ import {
 } from '../bank/index.ts';
 import { EvenkeelClient, id } from '../client/index.ts';
 import { until } from '../live/until.ts';
-import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
+import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 
 export const FIRST = parseDay('day', '2024-01-01');
 /** At this rate 1,000.00 cost 1.00 a day. */

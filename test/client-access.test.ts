@@ -3,11 +3,11 @@ import { createSecureServer, createServer, type ServerHttp2Stream } from 'node:h
 import type { AddressInfo, Server } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ClientError, type ClientOptions, EvenkeelClient, id } from '../client/index.ts';
-import { GuardedCluster } from '../server/node/access/testing/cluster.ts';
-import { TestProvider } from '../server/node/access/testing/provider.ts';
-import { issueCa, issueClient, type Validity, validFor } from '../server/node/tls/issue.ts';
-import { DAY_MS } from '../server/node/tls/limits.ts';
-import { PAST } from '../server/node/tls/testing/test-pki.ts';
+import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
+import { TestProvider } from '../server/api/access/testing/provider.ts';
+import { issueCa, issueClient, type Validity, validFor } from '../server/system/tls/issue.ts';
+import { DAY_MS } from '../server/system/tls/limits.ts';
+import { PAST } from '../server/system/tls/testing/test-pki.ts';
 
 const cluster = await GuardedCluster.start(1);
 const { pki, provider, addresses } = cluster;

@@ -11,9 +11,9 @@ import {
 import { RESULT_WORDS } from '../ledger/layout.ts';
 import { slotOf } from '../ledger/slot.ts';
 import { Ledger } from '../proto/evenkeel/v1/ledger_pb.ts';
+import { GuardedCluster, u128 } from '../server/api/access/testing/cluster.ts';
 import { UnitGateway } from '../server/core/gateway/gateway.ts';
 import { slotOwners } from '../server/core/topology.ts';
-import { GuardedCluster, u128 } from '../server/node/access/testing/cluster.ts';
 
 const OWNERS = slotOwners(2);
 const IDS = Array.from({ length: 12 }, (_, i) => i + 1);

@@ -2,9 +2,9 @@ import { credentials, Client as GrpcClient, Metadata, Server, status } from '@gr
 import { HealthImplementation } from 'grpc-health-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { type ClientEvent, type ClientOptions, EvenkeelClient } from '../client/index.ts';
+import { Harness } from '../server/api/services/testing/harness.ts';
 import type { Former } from '../server/core/registry/former.ts';
-import { bind } from '../server/node/net/bind.ts';
-import { Harness } from '../server/node/services/testing/harness.ts';
+import { bind } from '../server/system/net/bind.ts';
 
 const [A, B, C] = ['a'.repeat(32), 'b'.repeat(32), 'c'.repeat(32)];
 const REFUSED = { code: 'other_cluster', message: expect.stringContaining('restart the program') };

@@ -8,11 +8,15 @@ import { MAY_IMPORT, PURE } from '../oxlint.config.ts';
 import { lineAt, parse, type Sources } from './sources.ts';
 
 /** In these parts no room may import one that, by way of others or not, imports it. */
-const ONE_WAY = ['ledger', 'server/core', 'server/node', 'server/console', 'bank', 'cmd', 'tools'];
+const ONE_WAY = ['ledger', 'server', 'bank', 'cmd', 'tools'];
 
-/** These tests find free ports as local clusters do. */
+/** These tests start a server, or find free ports as local clusters do. */
 const MAY_IMPORT_IN_TESTS: Readonly<Record<string, readonly string[]>> = {
+  'server/api': ['live', 'server/node'],
+  'server/audit': ['live'],
+  'server/books': ['server/node'],
   'server/node': ['live'],
+  'server/system': ['live'],
   'tools/doctor': ['live'],
 };
 

@@ -13,22 +13,18 @@ import { OLD_RULES, replayOldLog } from '../ledger/testing/old-logs.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { idWords } from '../ledger/testing/records.ts';
 import type { UnitUnderTest } from '../ledger/testing/unit-under-test.ts';
+import { exportCut } from '../server/audit/export/cut.ts';
+import { inPieces } from '../server/audit/export/pieces.ts';
+import { madeUpLogs, type UnitBooks, withCrossings } from '../server/audit/testing/made-up-logs.ts';
+import { MadeUpNotes } from '../server/audit/testing/made-up-notes.ts';
+import { filesOf, inMemory } from '../server/audit/testing/small-bank.ts';
+import { booksFile, prepareFile } from '../server/books/file/connection.ts';
+import { BooksReader } from '../server/books/read/reader.ts';
+import { verifyBooks } from '../server/books/verify/verify.ts';
+import { BooksWriter } from '../server/books/write/writer.ts';
 import { BareCluster } from '../server/core/gateway/testing/bare-cluster.ts';
 import { ClusterWorld } from '../server/core/gateway/testing/cluster-world.ts';
 import { Crowd } from '../server/core/gateway/testing/crowd.ts';
-import { exportCut } from '../server/node/audit/export/cut.ts';
-import { inPieces } from '../server/node/audit/export/pieces.ts';
-import {
-  madeUpLogs,
-  type UnitBooks,
-  withCrossings,
-} from '../server/node/audit/testing/made-up-logs.ts';
-import { MadeUpNotes } from '../server/node/audit/testing/made-up-notes.ts';
-import { filesOf, inMemory } from '../server/node/audit/testing/small-bank.ts';
-import { booksFile, prepareFile } from '../server/node/books/file/connection.ts';
-import { BooksReader } from '../server/node/books/read/reader.ts';
-import { verifyBooks } from '../server/node/books/verify/verify.ts';
-import { BooksWriter } from '../server/node/books/write/writer.ts';
 import { addCut } from '../tools/backup/add-cut.ts';
 import { Chain } from '../tools/backup/chain.ts';
 import { restoreBooks } from '../tools/backup/restore/books.ts';

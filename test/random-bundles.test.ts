@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import type { BundleScope } from '../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
 import { Random } from '../ledger/testing/random.ts';
-import { madeUpLogs } from '../server/node/audit/testing/made-up-logs.ts';
-import { filesOf, inMemory } from '../server/node/audit/testing/small-bank.ts';
+import { madeUpLogs } from '../server/audit/testing/made-up-logs.ts';
+import { filesOf, inMemory } from '../server/audit/testing/small-bank.ts';
 import { BookedUnit, UNITS, worldAfter } from './random-world.ts';
 
 const firstSeed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;

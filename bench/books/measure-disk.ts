@@ -10,13 +10,13 @@ import { emptyImage } from '../../ledger/fold.ts';
 import * as layout from '../../ledger/layout.ts';
 import { Machine } from '../../ledger/machine/machine.ts';
 import { slotOf } from '../../ledger/slot.ts';
+import { AuditStore, StoreVersion } from '../../server/audit/log/store.ts';
+import { UnitLog } from '../../server/audit/log/unit-log.ts';
+import { prepareFile } from '../../server/books/file/connection.ts';
+import { AuditReader } from '../../server/books/read/audit-reader.ts';
+import { BooksWriter } from '../../server/books/write/writer.ts';
 import { slotOwners } from '../../server/core/topology.ts';
 import { concat } from '../../server/core/words.ts';
-import { AuditStore, StoreVersion } from '../../server/node/audit/log/store.ts';
-import { UnitLog } from '../../server/node/audit/log/unit-log.ts';
-import { prepareFile } from '../../server/node/books/file/connection.ts';
-import { AuditReader } from '../../server/node/books/read/audit-reader.ts';
-import { BooksWriter } from '../../server/node/books/write/writer.ts';
 import { MachineLoad } from '../machine-load.ts';
 
 // Bytes on disk for a transfer between random accounts, on a replica of four units. A seal comes every

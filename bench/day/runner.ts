@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { closeDay, type Day, formatDay, type Institution, TransferCode } from '../../bank/index.ts';
-import { PACED_MS_MAX } from '../../server/node/audit/log/seal-pace.ts';
+import { PACED_MS_MAX } from '../../server/audit/log/seal-pace.ts';
 import type { OnClusterOptions } from '../on-cluster.ts';
 import { type Span, timed } from '../runner/timings.ts';
 import { inTurns } from '../runner/turns.ts';

@@ -1,7 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { Institution, WorkPace, workDays } from '../../bank/index.ts';
 import { EvenkeelClient } from '../../client/index.ts';
-import { giveWayToServers } from '../../server/node/priority.ts';
+import { giveWayToServers } from '../../server/system/priority.ts';
 import type { WorkData, WorkNews } from './work.ts';
 
 const { addresses, ledger, rates } = workerData as WorkData;

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
-import { issueClient } from '../../server/node/tls/issue.ts';
-import { tlsFilesIn } from '../../server/node/tls/names.ts';
+import { GuardedCluster } from '../../server/api/access/testing/cluster.ts';
+import { issueClient } from '../../server/system/tls/issue.ts';
+import { tlsFilesIn } from '../../server/system/tls/names.ts';
 import { errorJson } from '../exit-with.ts';
 import { createProgram } from '../program.ts';
 

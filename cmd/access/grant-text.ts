@@ -1,6 +1,6 @@
 import type { Grant, Grants, Identity, Ledger } from '../../client/index.ts';
 import { unlimitedGrant } from '../../server/core/access/grant.ts';
-import { timeText } from '../../server/node/tls/certificate.ts';
+import { timeText } from '../../server/system/tls/certificate.ts';
 import { table } from '../../tools/terminal/show.ts';
 
 const NOT_IN_FORCE =

@@ -1,7 +1,7 @@
 import { UserCalls } from '../../live/cluster/user-calls.ts';
-import { visible } from '../../server/node/access-log/format.ts';
-import { folderSource, type Source, serverSource } from '../../server/node/access-log/source.ts';
-import { identityOf } from '../../server/node/files/data-folder.ts';
+import { visible } from '../../server/api/access-log/format.ts';
+import { folderSource, type Source, serverSource } from '../../server/api/access-log/source.ts';
+import { identityOf } from '../../server/system/files/data-folder.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { type Answer, askAll, topologiesOf } from '../cluster/ask-servers.ts';
 import type { ServersFlags } from '../cluster/connect.ts';

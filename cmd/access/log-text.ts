@@ -1,7 +1,7 @@
-import { linesText } from '../../server/node/access-log/chain-check.ts';
-import { visible } from '../../server/node/access-log/format.ts';
-import type { ServerRecord } from '../../server/node/access-log/records.ts';
-import type { ChainVerdict, Verdict } from '../../server/node/access-log/verify.ts';
+import { linesText } from '../../server/api/access-log/chain-check.ts';
+import { visible } from '../../server/api/access-log/format.ts';
+import type { ServerRecord } from '../../server/api/access-log/records.ts';
+import type { ChainVerdict, Verdict } from '../../server/api/access-log/verify.ts';
 import { table } from '../../tools/terminal/show.ts';
 
 export const RECORD_HEADER = [

@@ -6,8 +6,8 @@ import {
   newFolder,
   openLog,
   record,
-} from '../../server/node/access-log/testing/logs.ts';
-import { openDataFolder } from '../../server/node/files/data-folder.ts';
+} from '../../server/api/access-log/testing/logs.ts';
+import { openDataFolder } from '../../server/system/files/data-folder.ts';
 import { register } from './log.ts';
 
 const HOSTILE = 'token:x  10.0.0.1\n\x1b[2J\x9b\u202e';

@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
-import { visible } from '../../server/node/access-log/format.ts';
-import { type RecordFilter, readRecords } from '../../server/node/access-log/records.ts';
-import type { Source } from '../../server/node/access-log/source.ts';
-import { verifyAccessLogs } from '../../server/node/access-log/verify.ts';
+import { visible } from '../../server/api/access-log/format.ts';
+import { type RecordFilter, readRecords } from '../../server/api/access-log/records.ts';
+import type { Source } from '../../server/api/access-log/source.ts';
+import { verifyAccessLogs } from '../../server/api/access-log/verify.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
 import { Progress } from '../../tools/terminal/progress.ts';

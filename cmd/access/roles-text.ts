@@ -1,6 +1,6 @@
 import { Help } from 'commander';
+import { callsOf } from '../../server/api/access/rules.ts';
 import { ROLES, type Role } from '../../server/core/access/grant.ts';
-import { callsOf } from '../../server/node/access/rules.ts';
 
 const PURPOSES: Readonly<Record<Role, string>> = {
   reader: 'look up, query and watch accounts and transfers',

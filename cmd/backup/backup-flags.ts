@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { parsePolicy } from '../../ledger/audit/bundle/verify.mjs';
-import type { Store } from '../../server/node/store/store.ts';
-import { readTextFile } from '../../server/node/text/text-file.ts';
+import type { Store } from '../../server/system/store/store.ts';
+import { readTextFile } from '../../server/system/text/text-file.ts';
 import type { CutPoint } from '../../tools/backup/cuts.ts';
 import { openStore } from '../../tools/backup/store/open-store.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
+import type { CutAbout } from '../../server/audit/export/cut-about.ts';
+import { type CutSettings, cutSettingsOf } from '../../server/audit/export/cut-settings.ts';
 import { revised } from '../../server/core/placement/revision.ts';
 import { UNTOUCHED } from '../../server/core/registry/access-state.ts';
 import { RegistryState } from '../../server/core/registry/state.ts';
-import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
-import { type CutSettings, cutSettingsOf } from '../../server/node/audit/export/cut-settings.ts';
-import { checkConfig } from '../../server/node/config/config.ts';
-import type { ConfigInput } from '../../server/node/config/schema.ts';
+import { checkConfig } from '../../server/system/config/config.ts';
+import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { registryEntries } from '../../tools/backup/restore/registry.ts';
 import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
 import { localFounding, machinesFounding } from './foundings.ts';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { clusterIn, writeCluster } from '../../live/cluster/cluster-folder.ts';
 import { planCluster, ZONES } from '../../live/cluster/cluster-plan.ts';
-import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
-import type { CutSettings } from '../../server/node/audit/export/cut-settings.ts';
-import { newClusterId } from '../../server/node/files/data-folder.ts';
+import type { CutAbout } from '../../server/audit/export/cut-about.ts';
+import type { CutSettings } from '../../server/audit/export/cut-settings.ts';
+import { newClusterId } from '../../server/system/files/data-folder.ts';
 import type { Founding } from '../../tools/backup/restore/restore.ts';
 import {
   administratorsOf,

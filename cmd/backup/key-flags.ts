@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { readTextFile } from '../../server/node/text/text-file.ts';
+import { readTextFile } from '../../server/system/text/text-file.ts';
 import {
   type GivenKey,
   type Identities,

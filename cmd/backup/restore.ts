@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { BackupFormat } from '../../ledger/backup/cut.ts';
-import { newClusterId } from '../../server/node/files/data-folder.ts';
+import { newClusterId } from '../../server/system/files/data-folder.ts';
 import { Chain } from '../../tools/backup/chain.ts';
 import { assertUnused, FORMER_CHECKPOINT, restore } from '../../tools/backup/restore/restore.ts';
 import type { Dropped } from '../../tools/backup/restore/settings.ts';

@@ -10,7 +10,7 @@ import {
 import { BACKDATED_DAYS_MAX, isRehearsed } from '../../bank/institution/calendar.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
-import { readJsonFile } from '../../server/node/text/text-file.ts';
+import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';

@@ -7,7 +7,7 @@ import {
   WorkPace,
   workDays,
 } from '../../bank/index.ts';
-import { giveWayToServers } from '../../server/node/priority.ts';
+import { giveWayToServers } from '../../server/system/priority.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { counted, forEach, type InstitutionsFlags, moneyText, namesOf } from './institutions.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../bank/index.ts';
 import { overdueDays } from '../../bank/institution/calendar.ts';
 import { EvenkeelClient } from '../../client/index.ts';
-import { giveWayToServers } from '../../server/node/priority.ts';
+import { giveWayToServers } from '../../server/system/priority.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { CA_DAYS, LEAF_DAYS } from '../../server/node/tls/issue.ts';
+import { CA_DAYS, LEAF_DAYS } from '../../server/system/tls/issue.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { makeCa, makeClient, makeServer } from './make.ts';
 import { show } from './show.ts';

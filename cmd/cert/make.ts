@@ -10,15 +10,15 @@ import {
   quoted,
   timeProblem,
   timeText,
-} from '../../server/node/tls/certificate.ts';
+} from '../../server/system/tls/certificate.ts';
 import {
   issueCa,
   issueClient,
   issueServer,
   type Validity,
   validFor,
-} from '../../server/node/tls/issue.ts';
-import { type PairFiles, readPair, writePair } from '../../server/node/tls/pem.ts';
+} from '../../server/system/tls/issue.ts';
+import { type PairFiles, readPair, writePair } from '../../server/system/tls/pem.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';

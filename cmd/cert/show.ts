@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
-import { shortLine } from '../../server/node/text/plain-text.ts';
-import { Authorities, strangerProblem } from '../../server/node/tls/authorities.ts';
+import { shortLine } from '../../server/system/text/plain-text.ts';
+import { Authorities, strangerProblem } from '../../server/system/tls/authorities.ts';
 import {
   type Chain,
   isFor,
@@ -8,9 +8,9 @@ import {
   timeProblem,
   timeText,
   Use,
-} from '../../server/node/tls/certificate.ts';
-import { clientNameOf } from '../../server/node/tls/client-name.ts';
-import { readCertificates, readPair } from '../../server/node/tls/pem.ts';
+} from '../../server/system/tls/certificate.ts';
+import { clientNameOf } from '../../server/system/tls/client-name.ts';
+import { readCertificates, readPair } from '../../server/system/tls/pem.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 

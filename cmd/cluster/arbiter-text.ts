@@ -1,6 +1,6 @@
 import type { ArbiterStatus, Topology } from '../../client/index.ts';
 import { registryViewOf } from '../../live/checks/unit-places.ts';
-import { shortLine } from '../../server/node/text/plain-text.ts';
+import { shortLine } from '../../server/system/text/plain-text.ts';
 
 const PROBLEM_CHARS_MAX = 500;
 

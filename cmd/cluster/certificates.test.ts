@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DAY_MS } from '../../server/node/tls/limits.ts';
+import { DAY_MS } from '../../server/system/tls/limits.ts';
 import { certificateNotes, expiredTexts } from './certificates.ts';
 
 it('tells of a certificate from 30 days before its end, and of files that are refused', () => {

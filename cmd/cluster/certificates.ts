@@ -1,6 +1,6 @@
 import type { Topology } from '../../client/index.ts';
-import { timeText } from '../../server/node/tls/certificate.ts';
-import { endingSoon } from '../../server/node/tls/expiry.ts';
+import { timeText } from '../../server/system/tls/certificate.ts';
+import { endingSoon } from '../../server/system/tls/expiry.ts';
 
 type Server = Pick<Topology, 'serverId' | 'tls'>;
 

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { dirname, resolve } from 'node:path';
 import type * as Zod from 'zod';
-import { readJsonFile } from '../../server/node/text/text-file.ts';
+import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 
 /** zod has a hundred modules, so only a command that is given such a file loads it. */

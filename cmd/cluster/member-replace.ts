@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
-import type { ServerConfig } from '../../server/node/config/config.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { ask, topologiesOf } from './ask-servers.ts';
@@ -49,7 +49,7 @@ export function register(member: Command): void {
 async function run(idText: string, given: Flags): Promise<void> {
   const formerId = parseServerId('id', idText);
   // The other commands of `member` need neither the schema of configurations nor SQLite.
-  const { loadConfig } = await import('../../server/node/config/config.ts');
+  const { loadConfig } = await import('../../server/system/config/config.ts');
   const config = loadConfig(given.config);
   const flags = { ...given, servers: othersOf(config, given).join() };
   await withClient(flags, async (client) => {

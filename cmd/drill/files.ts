@@ -1,5 +1,5 @@
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
-import { readTextFile } from '../../server/node/text/text-file.ts';
+import { readTextFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 
 /** A record is written as one string, and Node has no longer ones. */

@@ -1,4 +1,4 @@
-import { readTextFile } from '../../server/node/text/text-file.ts';
+import { readTextFile } from '../../server/system/text/text-file.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { drawPlan, SWARM } from '../../sim/plan/draw.ts';
 import { PlanError } from '../../sim/plan/error.ts';

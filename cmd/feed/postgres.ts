@@ -1,4 +1,4 @@
-import { readTextFile } from '../../server/node/text/text-file.ts';
+import { readTextFile } from '../../server/system/text/text-file.ts';
 import { postgresTarget } from '../../tools/feed/postgres/target.ts';
 import type { OpenTarget } from '../../tools/feed/target.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';

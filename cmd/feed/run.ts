@@ -1,4 +1,4 @@
-import { serveEndpoint } from '../../server/node/metrics/endpoint.ts';
+import { serveEndpoint } from '../../server/api/metrics/endpoint.ts';
 import { Feed, type FeedEvent, type FeedOptions, type FeedStatus } from '../../tools/feed/feed.ts';
 import { metricsOf } from '../../tools/feed/metrics.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
-import { newClusterId } from '../../server/node/files/data-folder.ts';
+import { newClusterId } from '../../server/system/files/data-folder.ts';
 import {
   CERTS_FOLDER,
   CLIENT_FILE,

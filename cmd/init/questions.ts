@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { isAddress } from '../../server/core/address.ts';
-import { configSchema } from '../../server/node/config/schema.ts';
+import { configSchema } from '../../server/system/config/schema.ts';
 import { checkPlaces } from '../../tools/init/configs.ts';
 import { InterruptedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';

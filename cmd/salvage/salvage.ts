@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { EvenkeelClient, Role } from '../../client/index.ts';
-import { readJsonFile } from '../../server/node/text/text-file.ts';
+import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { writeBundle } from '../../tools/audit-reports/bundle/write-bundle.ts';
 import type { Report } from '../../tools/promote/report.ts';
 import type { StoppedFolder } from '../../tools/promote/stopped-folder.ts';

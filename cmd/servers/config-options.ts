@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { configFields, unwrapped } from '../../server/node/config/config.ts';
+import { configFields, unwrapped } from '../../server/system/config/config.ts';
 
 /** The heading in help of the options that override the configuration file. */
 export const SETTINGS = 'Settings:';

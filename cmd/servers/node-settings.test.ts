@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { lanesWith } from '../../server/node/audit/thread/lanes.ts';
+import { lanesWith } from '../../server/audit/thread/lanes.ts';
 import { nodeSettings } from './node-settings.ts';
 
 const plain = { execArgv: [], env: {}, version: process.version, arch: process.arch };

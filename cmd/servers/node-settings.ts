@@ -1,4 +1,4 @@
-import { JOIN_VECTORS_FLAG } from '../../server/node/audit/thread/lanes.ts';
+import { JOIN_VECTORS_FLAG } from '../../server/audit/thread/lanes.ts';
 
 // A server passes hundreds of megabytes of buffers a second through a small heap. By their defaults
 // V8 answers that with a full collection for every 64 MiB, and glibc gives each large buffer back to

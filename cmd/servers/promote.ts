@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { createLogger } from '../../server/node/text/logger.ts';
+import { createLogger } from '../../server/system/text/logger.ts';
 import { type Outcome, type PromoteOptions, promote } from '../../tools/promote/promote.ts';
 import { outcomeText, REASON_CHARS_MAX } from '../../tools/promote/text.ts';
 import { WhenAlone } from '../../tools/promote/when-alone.ts';

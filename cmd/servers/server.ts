@@ -2,9 +2,9 @@ import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import type { Command } from 'commander';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
-import { loadConfig } from '../../server/node/config/config.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
-import { createLogger } from '../../server/node/text/logger.ts';
+import { loadConfig } from '../../server/system/config/config.ts';
+import { createLogger } from '../../server/system/text/logger.ts';
 import { EXIT_FAILED, EXIT_SUPERSEDED } from '../../tools/terminal/exit.ts';
 import { type ConfigFlags, withConfig } from './config-options.ts';
 

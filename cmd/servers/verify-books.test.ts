@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { Command } from 'commander';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { booksFile, prepareFile } from '../../server/books/file/connection.ts';
+import { BooksWriter } from '../../server/books/write/writer.ts';
 import { FoldMaker } from '../../server/core/books/books.fixture.ts';
-import { booksFile, prepareFile } from '../../server/node/books/file/connection.ts';
-import { BooksWriter } from '../../server/node/books/write/writer.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { EXIT_UNREAD, register } from './verify-books.ts';
 

@@ -1,11 +1,7 @@
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
+import { type Difference, type Verified, verifyBooks } from '../../server/books/verify/verify.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import {
-  type Difference,
-  type Verified,
-  verifyBooks,
-} from '../../server/node/books/verify/verify.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';

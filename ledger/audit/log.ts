@@ -21,7 +21,7 @@
  * which the *-code.ts files generate.
  *
  * The caller feeds records in order, stores hashes and seals, and keeps the keys
- * (server/node/audit/). What is hashed is frozen: docs/reference/audit-format.md specifies it.
+ * (server/audit/). What is hashed is frozen: docs/reference/audit-format.md specifies it.
  */
 import {
   AUDIT_RECORD_WORDS,

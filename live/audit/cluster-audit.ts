@@ -1,5 +1,5 @@
 import { unwatchFile, watchFile } from 'node:fs';
-import type { AuditCalls } from '../../server/node/audit/calls.ts';
+import type { AuditCalls } from '../../server/audit/calls.ts';
 import { writePolicy } from './policy-file.ts';
 import { sealEverywhere } from './seal-everywhere.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import type { ServerKeys } from '../../server/node/audit/signing/signatures.ts';
-import { writeWholeText } from '../../server/node/files/whole-file.ts';
+import type { ServerKeys } from '../../server/audit/signing/signatures.ts';
+import { writeWholeText } from '../../server/system/files/whole-file.ts';
 
 const WITNESS = /^witness ([^/\s]+)\/(\S+) (\S+)$/gm;
 const HEAD = `# Whose signatures make a checkpoint of this cluster's audit log valid: that of the log, and those of servers in two zones.

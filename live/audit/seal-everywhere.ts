@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type AuditCalls, atKeeper } from '../../server/node/audit/calls.ts';
+import { type AuditCalls, atKeeper } from '../../server/audit/calls.ts';
 
 const PAUSE_MS = 100;
 

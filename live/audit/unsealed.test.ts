@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { MadeUpUnit, madeUpLogs, slotsOf } from '../../server/node/audit/testing/made-up-logs.ts';
-import { smallBank } from '../../server/node/audit/testing/small-bank.ts';
+import { MadeUpUnit, madeUpLogs, slotsOf } from '../../server/audit/testing/made-up-logs.ts';
+import { smallBank } from '../../server/audit/testing/small-bank.ts';
 import { unsealedText } from './unsealed.ts';
 
 it('counts what a killed cluster has booked behind its last seal', () => {

@@ -1,5 +1,5 @@
-import type { ExportedLogs } from '../../server/node/audit/export/bundle.ts';
-import { newestEpoch, sealAt } from '../../server/node/audit/export/period.ts';
+import type { ExportedLogs } from '../../server/audit/export/bundle.ts';
+import { newestEpoch, sealAt } from '../../server/audit/export/period.ts';
 
 /**
  * Counts in words what no bundle of these logs has yet: records of transfers behind the newest seal

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { booksFile } from '../../server/node/books/file/connection.ts';
-import { verifyBooks } from '../../server/node/books/verify/verify.ts';
+import { booksFile } from '../../server/books/file/connection.ts';
+import { verifyBooks } from '../../server/books/verify/verify.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 
 /** Names the SQLite files of a server's books, unit after unit. */

@@ -9,11 +9,11 @@ import {
   TransferRowWord,
   WORD_BYTES,
 } from '../../ledger/layout.ts';
-import { CheckedFile } from '../../server/node/books/file/checked-file.ts';
-import { openToRead } from '../../server/node/books/file/connection.ts';
-import { readAccounts, readSmallTable } from '../../server/node/books/read/image-reader.ts';
-import { converting } from '../../server/node/books/upgrade/convert.ts';
-import { rowChunks } from '../../server/node/books/verify/chunk.ts';
+import { CheckedFile } from '../../server/books/file/checked-file.ts';
+import { openToRead } from '../../server/books/file/connection.ts';
+import { readAccounts, readSmallTable } from '../../server/books/read/image-reader.ts';
+import { converting } from '../../server/books/upgrade/convert.ts';
+import { rowChunks } from '../../server/books/verify/chunk.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
 

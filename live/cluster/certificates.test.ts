@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { timeProblem } from '../../server/node/tls/certificate.ts';
-import { issueCa } from '../../server/node/tls/issue.ts';
-import { readCertificates } from '../../server/node/tls/pem.ts';
-import { PAST, TestPki } from '../../server/node/tls/testing/test-pki.ts';
+import { timeProblem } from '../../server/system/tls/certificate.ts';
+import { issueCa } from '../../server/system/tls/issue.ts';
+import { readCertificates } from '../../server/system/tls/pem.ts';
+import { PAST, TestPki } from '../../server/system/tls/testing/test-pki.ts';
 import { writeCertificates } from './certificates.ts';
 
 it.each(['good', 'expired', 'damaged'])(

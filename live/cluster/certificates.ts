@@ -1,14 +1,14 @@
 import { resolve } from 'node:path';
-import { endOf, type Pair, timeProblem } from '../../server/node/tls/certificate.ts';
+import { endOf, type Pair, timeProblem } from '../../server/system/tls/certificate.ts';
 import {
   issueCa,
   issueClient,
   issueServer,
   LEAF_DAYS,
   validFor,
-} from '../../server/node/tls/issue.ts';
-import { tlsFilesIn } from '../../server/node/tls/names.ts';
-import { readPair, writePair } from '../../server/node/tls/pem.ts';
+} from '../../server/system/tls/issue.ts';
+import { tlsFilesIn } from '../../server/system/tls/names.ts';
+import { readPair, writePair } from '../../server/system/tls/pem.ts';
 
 /** Whoever runs the cluster has its audit log sealed in this name. */
 export const SUPERVISOR = 'supervisor';

@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
+import type { LogsPlace } from '../../server/audit/export/open-logs.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import type { LogsPlace } from '../../server/node/audit/export/open-logs.ts';
-import type { ConfigInput } from '../../server/node/config/schema.ts';
-import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
-import { readJsonFile } from '../../server/node/text/text-file.ts';
+import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { writeWhole, writeWholeText } from '../../server/system/files/whole-file.ts';
+import { readJsonFile } from '../../server/system/text/text-file.ts';
 
 export const CLUSTER_FILE = 'cluster.json';
 const SECRET_FILE = 'audit-secret.txt';

@@ -1,12 +1,12 @@
 import { join, resolve } from 'node:path';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { LOG_FORMAT_VERSION } from '../../server/core/log/format.ts';
-import { checkConfig } from '../../server/node/config/config.ts';
-import type { ConfigInput } from '../../server/node/config/schema.ts';
-import { clusterIdOf, openDataFolder } from '../../server/node/files/data-folder.ts';
-import { assertNotPromoted } from '../../server/node/files/promoted-folder.ts';
-import { cityLinks, type LinkRule, REMOTE_DELAY_MS } from '../../server/node/peers/emulation.ts';
-import { certNameOf, tlsFilesIn } from '../../server/node/tls/names.ts';
+import { checkConfig } from '../../server/system/config/config.ts';
+import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { clusterIdOf, openDataFolder } from '../../server/system/files/data-folder.ts';
+import { assertNotPromoted } from '../../server/system/files/promoted-folder.ts';
+import { cityLinks, type LinkRule, REMOTE_DELAY_MS } from '../../server/system/net/emulation.ts';
+import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
 import { certsFolderOf, SUPERVISOR, writeCertificates } from './certificates.ts';
 import {
   clusterIn,

@@ -1,8 +1,8 @@
 import { dirname, join } from 'node:path';
 import type { NewZone } from '../../client/index.ts';
-import { checkConfig } from '../../server/node/config/config.ts';
-import type { ConfigInput } from '../../server/node/config/schema.ts';
-import { certNameOf, tlsFilesIn } from '../../server/node/tls/names.ts';
+import { checkConfig } from '../../server/system/config/config.ts';
+import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
 import { certsFolderOf, writeCertificates } from './certificates.ts';
 import { serverFolderOf, writeConfig } from './cluster-folder.ts';
 import { linksOf, type ServerPlan } from './cluster-plan.ts';

@@ -1,15 +1,15 @@
 import { EventEmitter } from 'node:events';
 import { join } from 'node:path';
 import { EvenkeelClient, type NewZone } from '../../client/index.ts';
+import { AuditCalls } from '../../server/audit/calls.ts';
+import { PACED_MS_MAX } from '../../server/audit/log/seal-pace.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
-import { AuditCalls } from '../../server/node/audit/calls.ts';
-import { PACED_MS_MAX } from '../../server/node/audit/log/seal-pace.ts';
-import { assertNotRestoring } from '../../server/node/files/restoring.ts';
-import { isSilent, type LinkRule, linkOf } from '../../server/node/peers/emulation.ts';
 import type { LaneStats } from '../../server/node/peers/outgoing-lane.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
-import { tlsFilesIn } from '../../server/node/tls/names.ts';
+import { assertNotRestoring } from '../../server/system/files/restoring.ts';
+import { isSilent, type LinkRule, linkOf } from '../../server/system/net/emulation.ts';
+import { tlsFilesIn } from '../../server/system/tls/names.ts';
 import { ClusterAudit } from '../audit/cluster-audit.ts';
 import { certsFolderOf, SUPERVISOR } from './certificates.ts';
 import {

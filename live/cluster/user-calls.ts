@@ -16,7 +16,7 @@ import {
   type Calls,
   type Method,
   pathOf,
-} from '../../server/node/net/server-calls.ts';
+} from '../../server/system/net/server-calls.ts';
 
 /** A user shows these to servers. They are options of the client too. */
 export interface UserCredentials {

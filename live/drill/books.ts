@@ -1,4 +1,4 @@
-import { BooksReader } from '../../server/node/books/read/reader.ts';
+import { BooksReader } from '../../server/books/read/reader.ts';
 import type { CheckedBooks, CheckResult } from '../../sim/check/index.ts';
 import { booksFilesOf, verifyFiles } from '../checks/books-files.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { linkOf } from '../../server/node/peers/emulation.ts';
+import { linkOf } from '../../server/system/net/emulation.ts';
 import type { ActiveFault } from '../../sim/plan/apply/active.ts';
 import type { Fault } from '../../sim/plan/faults.ts';
 import { TOPOLOGIES } from '../../sim/world/topologies.ts';

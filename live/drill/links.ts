@@ -4,7 +4,7 @@ import {
   type LinkRule,
   linkOf,
   type Place,
-} from '../../server/node/peers/emulation.ts';
+} from '../../server/system/net/emulation.ts';
 import type { ActiveFault } from '../../sim/plan/apply/active.ts';
 import type { Fault } from '../../sim/plan/faults.ts';
 import { ZONES } from '../../sim/world/topologies.ts';

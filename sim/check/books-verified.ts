@@ -1,7 +1,7 @@
-import { BooksDamage, CheckedFile } from '../../server/node/books/file/checked-file.ts';
-import { readMeta } from '../../server/node/books/file/schema.ts';
-import { DifferenceError } from '../../server/node/books/verify/difference.ts';
-import { checkContents } from '../../server/node/books/verify/verify.ts';
+import { BooksDamage, CheckedFile } from '../../server/books/file/checked-file.ts';
+import { readMeta } from '../../server/books/file/schema.ts';
+import { DifferenceError } from '../../server/books/verify/difference.ts';
+import { checkContents } from '../../server/books/verify/verify.ts';
 import type { BooksTables } from '../books/tables.ts';
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';

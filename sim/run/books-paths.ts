@@ -1,6 +1,6 @@
-import { prepared } from '../../server/node/books/file/prepared.ts';
-import { ROW_COUNT } from '../../server/node/books/file/stored-row.ts';
-import { type Run, readList } from '../../server/node/books/runs/list.ts';
+import { prepared } from '../../server/books/file/prepared.ts';
+import { ROW_COUNT } from '../../server/books/file/stored-row.ts';
+import { type Run, readList } from '../../server/books/runs/list.ts';
 import type { BooksTables } from '../books/tables.ts';
 
 const ROWS = `SELECT coalesce(sum(${ROW_COUNT}), 0) FROM transfer_row`;

@@ -49,7 +49,7 @@ export interface ServedOptions {
 }
 
 /**
- * Clients see a server's gateway over the network, through its doors, as server/node/services lets
+ * Clients see a server's gateway over the network, through its doors, as server/api/services lets
  * them in.
  */
 export class ServedGateway implements Gateway {

@@ -3,13 +3,13 @@ import type { Door } from '../../server/core/gateway/doors.ts';
 
 /**
  * This many messages of one stream may wait for their turn, as by STREAM_WAITING_MAX of
- * server/node/services.
+ * server/api/services.
  */
 const WAITING_MAX = 256;
 
 /**
  * A client's stream is read no further than its turns allow, as by SubmitStream in
- * server/node/services.
+ * server/api/services.
  */
 export class StreamReader {
   readonly #asker: Asker;

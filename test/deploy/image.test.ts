@@ -2,7 +2,7 @@ import { chmodSync, chownSync, cpSync, mkdirSync, readdirSync, readFileSync } fr
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
-import { serviceLinks } from '../../server/node/config/testing/service-links.ts';
+import { serviceLinks } from '../../server/system/config/testing/service-links.ts';
 import { Command, EVENKEEL } from '../live/support/command.ts';
 import { forFile, tempFolder } from '../live/support/defer.ts';
 import { type ContainerSpec, Containers, type Mount, stop, whyNoContainers } from './containers.ts';

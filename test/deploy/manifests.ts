@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { ServicePort } from '../../server/node/config/testing/service-links.ts';
+import type { ServicePort } from '../../server/system/config/testing/service-links.ts';
 import { DEPLOY, output } from './tools.ts';
 
 export const MANIFESTS = join(DEPLOY, 'kubernetes');

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import protobuf from 'protobufjs';
-import { ruleOf, type Who } from '../../server/node/access/rules.ts';
+import { ruleOf, type Who } from '../../server/api/access/rules.ts';
 
 const FOLDER = join(import.meta.dirname, '../../proto/evenkeel/v1');
 /** In the order of the page. peer.proto is left out, because only servers speak it. */

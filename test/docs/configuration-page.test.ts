@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { checkConfig } from '../../server/node/config/config.ts';
+import { checkConfig } from '../../server/system/config/config.ts';
 import { configurationPage } from './configuration-page.ts';
 
 it('docs/reference/configuration.md says what the schema says', async () => {

@@ -1,9 +1,9 @@
 // Generates docs/reference/configuration.md from the schema of the configuration.
 import { z } from 'zod';
-import { configFields, unwrapped } from '../../server/node/config/config.ts';
-import { configSchema } from '../../server/node/config/schema.ts';
+import { configFields, unwrapped } from '../../server/system/config/config.ts';
+import { configSchema } from '../../server/system/config/schema.ts';
 
-const INTRODUCTION = `<!-- Generated from server/node/config/schema.ts. To update: npx vitest run test/docs/configuration-page.test.ts -u -->
+const INTRODUCTION = `<!-- Generated from server/system/config/schema.ts. To update: npx vitest run test/docs/configuration-page.test.ts -u -->
 
 # Configuration
 

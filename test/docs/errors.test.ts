@@ -12,8 +12,8 @@ const LISTS: readonly (readonly [path: string, list: RegExp])[] = [
   ['server/core/log/error.ts', /type LogErrorCode =.*?';/s],
   ['server/core/placement/request.ts', /code:\s+\|.*?';/s],
   ['server/core/registry/cluster-change.ts', /code:\s+\|.*?';/s],
-  ['server/node/access/refusals.ts', /const CODES = \[.*?\]/s],
-  ['server/node/services/status.ts', /case '\w+':/g],
+  ['server/api/access/refusals.ts', /const CODES = \[.*?\]/s],
+  ['server/api/services/status.ts', /case '\w+':/g],
 ];
 
 it.each(LISTS)('docs/reference/errors.md has a row for each code of %s', (path, list) => {

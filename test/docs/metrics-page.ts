@@ -1,9 +1,9 @@
 // Generates docs/reference/metrics.md from the definitions of the servers' and the feeds' metrics.
-import { METRICS } from '../../server/node/metrics/metrics.ts';
+import { METRICS } from '../../server/api/metrics/metrics.ts';
 import { metricsOf } from '../../tools/feed/metrics.ts';
 
 export async function metricsPage(): Promise<string> {
-  return `<!-- Generated from server/node/metrics/metrics.ts and tools/feed/metrics.ts. To update: npx vitest run test/docs/metrics-page.test.ts -u -->
+  return `<!-- Generated from server/api/metrics/metrics.ts and tools/feed/metrics.ts. To update: npx vitest run test/docs/metrics-page.test.ts -u -->
 
 # Metrics
 

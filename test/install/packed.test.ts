@@ -2,7 +2,7 @@ import { credentials } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
 import { Bank, BankStatus } from '../../proto/evenkeel/v1/bank_pb.ts';
-import { TestUser } from '../../server/node/access/testing/user.ts';
+import { TestUser } from '../../server/api/access/testing/user.ts';
 import { tempFolder } from '../live/support/defer.ts';
 import { booksAndAudits, booksInModule } from './programs.ts';
 import { release } from './release.ts';

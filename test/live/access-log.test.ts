@@ -7,14 +7,14 @@ import { until } from '../../live/until.ts';
 import { AccessLog } from '../../proto/evenkeel/v1/access_log_pb.ts';
 import { Bank, CorrectionKind } from '../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
-import { GuardedCluster, ROOT } from '../../server/node/access/testing/cluster.ts';
-import { LogShares } from '../../server/node/access-log/shares.ts';
+import { GuardedCluster, ROOT } from '../../server/api/access/testing/cluster.ts';
+import { LogShares } from '../../server/api/access-log/shares.ts';
 import {
   editLines,
   firstFile,
   relinked,
   stored,
-} from '../../server/node/access-log/testing/logs.ts';
+} from '../../server/api/access-log/testing/logs.ts';
 import { FIRST, newBank } from '../bank-setup.ts';
 import { connect } from './support/cluster.ts';
 import { run } from './support/command.ts';

@@ -9,7 +9,7 @@ import { EvenkeelClient } from '../../client/index.ts';
 import { readClientFile } from '../../cmd/cluster/client-file.ts';
 import { control } from '../../live/cluster/control-client.ts';
 import { until } from '../../live/until.ts';
-import { CHECK_MS } from '../../server/node/arbiter/check.ts';
+import { CHECK_MS } from '../../server/arbiter/check.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { folderDigest } from './support/folder-digest.ts';

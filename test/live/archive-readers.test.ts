@@ -4,7 +4,7 @@ import { type EvenkeelClient, formatId, id } from '../../client/index.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
 import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
-import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
+import { GuardedCluster } from '../../server/api/access/testing/cluster.ts';
 import { goTo, openPage, rowsOf, sees, startBrowser, WITHOUT_BROWSER } from './support/browser.ts';
 import { connect } from './support/cluster.ts';
 import { run } from './support/command.ts';

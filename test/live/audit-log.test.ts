@@ -9,7 +9,7 @@ import {
 } from '../../ledger/audit/bundle/verify.mjs';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
-import { AuditStore, storeFile } from '../../server/node/audit/log/store.ts';
+import { AuditStore, storeFile } from '../../server/audit/log/store.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';

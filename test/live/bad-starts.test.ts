@@ -7,7 +7,7 @@ import Database from 'better-sqlite3';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { id } from '../../client/index.ts';
 import { freePorts, isFree } from '../../live/cluster/free-ports.ts';
-import { FORMAT_VERSION } from '../../server/node/books/file/schema.ts';
+import { FORMAT_VERSION } from '../../server/books/file/schema.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, EVENKEEL, run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';

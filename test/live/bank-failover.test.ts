@@ -7,9 +7,9 @@ import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { Bank, BankStatus } from '../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
-import { TestUser } from '../../server/node/access/testing/user.ts';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
-import { tlsFilesIn } from '../../server/node/tls/names.ts';
+import { TestUser } from '../../server/api/access/testing/user.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
+import { tlsFilesIn } from '../../server/system/tls/names.ts';
 import { newBank, TERMS } from '../bank-setup.ts';
 import { tempFolder } from './support/defer.ts';
 

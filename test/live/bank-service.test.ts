@@ -12,13 +12,13 @@ import {
 } from '../../proto/evenkeel/v1/bank_pb.ts';
 import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
 import { Trailer } from '../../proto/trailers.ts';
+import { GuardedCluster, type Limits } from '../../server/api/access/testing/cluster.ts';
+import { stored } from '../../server/api/access-log/testing/logs.ts';
+import { Institutions } from '../../server/api/bank/institutions.ts';
+import type { LedgerCall } from '../../server/api/bank/messages.ts';
+import { JobThread } from '../../server/api/jobs/thread.ts';
+import { BANK_CALLS_MAX } from '../../server/api/services/limits.ts';
 import { encodeMessage } from '../../server/core/codec/messages.ts';
-import { GuardedCluster, type Limits } from '../../server/node/access/testing/cluster.ts';
-import { stored } from '../../server/node/access-log/testing/logs.ts';
-import { Institutions } from '../../server/node/bank/institutions.ts';
-import type { LedgerCall } from '../../server/node/bank/messages.ts';
-import { JobThread } from '../../server/node/jobs/thread.ts';
-import { BANK_CALLS_MAX } from '../../server/node/services/limits.ts';
 import { newBank } from '../bank-setup.ts';
 import { forFile } from './support/defer.ts';
 

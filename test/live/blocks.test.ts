@@ -18,9 +18,9 @@ import {
 } from '../../client/index.ts';
 import { seize } from '../../docs/recipes/seizure.ts';
 import { until } from '../../live/until.ts';
-import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
-import { stored } from '../../server/node/access-log/testing/logs.ts';
-import { issueClient } from '../../server/node/tls/issue.ts';
+import { GuardedCluster } from '../../server/api/access/testing/cluster.ts';
+import { stored } from '../../server/api/access-log/testing/logs.ts';
+import { issueClient } from '../../server/system/tls/issue.ts';
 import { run } from './support/command.ts';
 import { forFile } from './support/defer.ts';
 

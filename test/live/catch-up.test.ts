@@ -8,7 +8,7 @@ import { Views } from '../../live/checks/views.ts';
 import { loneClientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
-import { verifyBooks } from '../../server/node/books/verify/verify.ts';
+import { verifyBooks } from '../../server/books/verify/verify.ts';
 import { startCluster, UNITS } from './support/cluster.ts';
 import { tempFolder } from './support/defer.ts';
 

@@ -9,12 +9,12 @@ import { EvenkeelClient, id, type Topology } from '../../client/index.ts';
 import { sealEverywhere } from '../../live/audit/seal-everywhere.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
-import { AuditCalls } from '../../server/node/audit/calls.ts';
-import type { Pair } from '../../server/node/tls/certificate.ts';
-import { issueCa, issueClient, type Validity, validFor } from '../../server/node/tls/issue.ts';
-import { RELOAD_MS } from '../../server/node/tls/limits.ts';
-import { pemOf } from '../../server/node/tls/pem.ts';
-import { TestPki } from '../../server/node/tls/testing/test-pki.ts';
+import { AuditCalls } from '../../server/audit/calls.ts';
+import type { Pair } from '../../server/system/tls/certificate.ts';
+import { issueCa, issueClient, type Validity, validFor } from '../../server/system/tls/issue.ts';
+import { RELOAD_MS } from '../../server/system/tls/limits.ts';
+import { pemOf } from '../../server/system/tls/pem.ts';
+import { TestPki } from '../../server/system/tls/testing/test-pki.ts';
 import { Command, run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { PutObjectCommand } from '@aws-sdk/client-s3';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import type { JsonReport } from '../../sim/report/json.ts';
 import { run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';

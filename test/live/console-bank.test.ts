@@ -15,7 +15,7 @@ import {
 import { block, blockAccount, formatId, id, liftOf, type Note } from '../../client/index.ts';
 import { changeLimit, openCurrentAccount } from '../../docs/recipes/overdraft.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
-import { GuardedCluster } from '../../server/node/access/testing/cluster.ts';
+import { GuardedCluster } from '../../server/api/access/testing/cluster.ts';
 import { newBank } from '../bank-setup.ts';
 import {
   barriersOf,

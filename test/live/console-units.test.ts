@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { consoleUrlOf } from '../../live/cluster/cluster-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import {
   barriersOf,
   openPage,

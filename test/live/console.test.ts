@@ -17,7 +17,7 @@ import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { consoleUrlOf } from '../../live/cluster/cluster-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { pageOf } from '../../sim/report/page/page.ts';
 import { reportOf } from '../../sim/report/report.ts';
 import { failover } from '../../sim/report/testing/failover.ts';

@@ -4,7 +4,7 @@ import { isOk } from '../../bench/failover/report.ts';
 import { benchFailover } from '../../bench/failover/run.ts';
 import { roundLine } from '../../bench/failover/text.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { tempFolder } from './support/defer.ts';
 import { serversIn } from './support/processes.ts';
 

@@ -9,7 +9,7 @@ import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { LocalCluster, type LocalClusterOptions } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { STREAMS_MAX } from '../../tools/feed/limits.ts';
 import { postgresTarget } from '../../tools/feed/postgres/target.ts';
 import { erasureAt, NOTE, notedAt, transferAt } from '../../tools/feed/testing/events.ts';

@@ -5,8 +5,8 @@ import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { certsFolderOf } from '../../live/cluster/certificates.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
-import { tlsFilesIn } from '../../server/node/tls/names.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
+import { tlsFilesIn } from '../../server/system/tls/names.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 

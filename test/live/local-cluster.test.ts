@@ -16,8 +16,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { LocalCluster, type LocalClusterOptions } from '../../live/cluster/local-cluster.ts';
-import { loadConfig } from '../../server/node/config/config.ts';
 import { startControl } from '../../server/node/process/control.ts';
+import { loadConfig } from '../../server/system/config/config.ts';
 
 const FAKE = fileURLToPath(new URL('./support/fake-server.ts', import.meta.url));
 const PARENT = fileURLToPath(new URL('./support/cluster-parent.ts', import.meta.url));

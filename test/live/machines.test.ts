@@ -6,7 +6,7 @@ import {
   ISSUER,
   TestProvider,
   writeKeys,
-} from '../../server/node/access/testing/provider.ts';
+} from '../../server/api/access/testing/provider.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { connectMachines, MACHINES, mayIsolate, on } from './support/networks.ts';

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { freePorts } from '../../live/cluster/free-ports.ts';
-import { checkConfig, type ServerConfig } from '../../server/node/config/config.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
+import { checkConfig, type ServerConfig } from '../../server/system/config/config.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-older-'));
 const running = new Set<ServerProcess>();

@@ -9,7 +9,7 @@ import { Institution, Loan, openInstitution, parseCharter, standingOf } from '..
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { checkoutFiles } from '../sources.ts';
 import { connect, UNITS } from './support/cluster.ts';
 import { forFile, tempFolder } from './support/defer.ts';

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { EvenkeelClient } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
 import { Log } from '../../server/core/log/log.ts';
-import { NodeDisk } from '../../server/node/files/disk.ts';
+import { NodeDisk } from '../../server/system/files/disk.ts';
 import { promote } from '../../tools/promote/promote.ts';
 import { booksFileOf, identityIn, metaOf } from '../../tools/promote/stopped-folder.ts';
 import { Command, run } from './support/command.ts';

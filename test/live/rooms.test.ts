@@ -12,7 +12,7 @@ import { clientsOf } from '../../live/cluster/clients.ts';
 import { FURTHER_ZONES } from '../../live/cluster/joiner-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 

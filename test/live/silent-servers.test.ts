@@ -7,7 +7,7 @@ import { hostAndPort } from '../../client/connection/address.ts';
 import { rawServer, swallowingServer } from '../../client/testing/bad-servers.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
-import { AuditCalls } from '../../server/node/audit/calls.ts';
+import { AuditCalls } from '../../server/audit/calls.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type ClientEvent, EvenkeelClient, type LedgerEvent } from '../../client/index.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
-import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
-import { noticeIn } from '../../server/node/files/data-folder.ts';
+import { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { NOT_SIGNED } from '../../server/node/promotion/herald.ts';
 import { makeNotice } from '../../server/node/promotion/notice.ts';
 import { tell } from '../../server/node/promotion/tell.ts';
+import { noticeIn } from '../../server/system/files/data-folder.ts';
 import { Command, run } from './support/command.ts';
 
 const PATIENCE = { timeout: 40_000, interval: 200 };

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { isFree } from '../../live/cluster/free-ports.ts';
-import { TOLERANT } from '../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { Command } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'v
 import { accountId, type EvenkeelClient, id } from '../../client/index.ts';
 import { isFree } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
-import { misfitsOf } from '../../server/node/http/testing/document.ts';
+import { misfitsOf } from '../../server/api/http/testing/document.ts';
 import { connect } from './support/cluster.ts';
 import { Command } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';

@@ -9,9 +9,9 @@ import {
   erasuresFile,
 } from '../../ledger/backup/cut.ts';
 import type { CrossingRows } from '../../ledger/state/channels.ts';
+import type { CutSettings } from '../../server/audit/export/cut-settings.ts';
 import type { ClusterHorizon } from '../../server/core/registry/horizon.ts';
-import type { CutSettings } from '../../server/node/audit/export/cut-settings.ts';
-import type { Files, Store } from '../../server/node/store/store.ts';
+import type { Files, Store } from '../../server/system/store/store.ts';
 import type { Base } from './base.ts';
 import { Cut, getFile } from './cut.ts';
 import { encodeIndex, INDEX_FILE, parseIndex } from './cut-index.ts';

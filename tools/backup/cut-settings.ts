@@ -1,9 +1,6 @@
 import { CutFile } from '../../ledger/backup/cut.ts';
+import { type CutSettings, cutSettingsSchema } from '../../server/audit/export/cut-settings.ts';
 import { parseJson } from '../../server/core/json-text.ts';
-import {
-  type CutSettings,
-  cutSettingsSchema,
-} from '../../server/node/audit/export/cut-settings.ts';
 import { changed } from './errors.ts';
 
 /** Throws `backup_changed` for nonsense. */

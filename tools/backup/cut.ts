@@ -11,11 +11,11 @@ import {
 import { epochEntry } from '../../ledger/audit/epochs.ts';
 import { leafHash } from '../../ledger/audit/hash.ts';
 import { BackupFormat, bytesMaxOf, CutFile } from '../../ledger/backup/cut.ts';
+import { type CutAbout, cutAboutSchema } from '../../server/audit/export/cut-about.ts';
+import { EPOCHS_LOG } from '../../server/audit/log/store.ts';
+import { bundleName, originOf } from '../../server/audit/signing/keys.ts';
 import { parseJson } from '../../server/core/json-text.ts';
-import { type CutAbout, cutAboutSchema } from '../../server/node/audit/export/cut-about.ts';
-import { EPOCHS_LOG } from '../../server/node/audit/log/store.ts';
-import { bundleName, originOf } from '../../server/node/audit/signing/keys.ts';
-import type { Files } from '../../server/node/store/store.ts';
+import type { Files } from '../../server/system/store/store.ts';
 import { type NamedCut, nameOf } from './cuts.ts';
 import { changed, cutShort, foreign, notByPolicy } from './errors.ts';
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { CutFile } from '../../ledger/backup/cut.ts';
-import type { CutAbout } from '../../server/node/audit/export/cut-about.ts';
+import type { CutAbout } from '../../server/audit/export/cut-about.ts';
 import { INDEX_FILE } from './cut-index.ts';
 
 /** The name of a cut's folder tells this, so that a listing is enough to choose among cuts. */

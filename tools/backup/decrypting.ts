@@ -1,4 +1,4 @@
-import type { Files, Store } from '../../server/node/store/store.ts';
+import type { Files, Store } from '../../server/system/store/store.ts';
 import { getFile } from './cut.ts';
 import { ENCRYPTED_ENDING, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { changed, cutShort, encrypted } from './errors.ts';

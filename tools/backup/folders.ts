@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../../server/core/error.ts';
-import type { Store } from '../../server/node/store/store.ts';
+import type { Store } from '../../server/system/store/store.ts';
 import { type CutPoint, cutsNamed, isUpTo, lastFileOf, type NamedCut } from './cuts.ts';
 import { cutShort, foreign, PUT_BACK } from './errors.ts';
 

@@ -1,4 +1,4 @@
-import type { Store } from '../../server/node/store/store.ts';
+import type { Store } from '../../server/system/store/store.ts';
 import { Cut, getFile } from './cut.ts';
 import { type CutEnd, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { lastFileOf, type NamedCut } from './cuts.ts';

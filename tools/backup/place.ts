@@ -1,4 +1,4 @@
-import type { Files, Store } from '../../server/node/store/store.ts';
+import type { Files, Store } from '../../server/system/store/store.ts';
 import { Base } from './base.ts';
 import { type Cut, getFile } from './cut.ts';
 import { INDEX_FILE, parseIndex } from './cut-index.ts';

@@ -8,7 +8,7 @@ import {
 } from '../../ledger/audit-layout.ts';
 import { readSafeU64 } from '../../ledger/words.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
-import type { Files } from '../../server/node/store/store.ts';
+import type { Files } from '../../server/system/store/store.ts';
 import { Cut, verifyRoots } from './cut.ts';
 import type { Place } from './place.ts';
 import { ChainCheck, partsOfCuts } from './unit-records.ts';

@@ -1,5 +1,5 @@
-import type { ServerConfig } from '../../server/node/config/config.ts';
 import type { Answer, Visit } from '../../server/node/process/visit.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
 
 /** Gives what the servers of this cluster have answered, once for each. */
 export function answersOf({ clusterId }: ServerConfig, visits: readonly Visit[]): Answer[] {

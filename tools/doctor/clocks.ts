@@ -1,6 +1,6 @@
 import { CLOCK_OFF_MS_MAX } from '../../server/core/limits.ts';
-import type { ServerConfig } from '../../server/node/config/config.ts';
 import type { Visit } from '../../server/node/process/visit.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
 import { answersOf } from './answers.ts';
 import { type Finding, fail, ok, orOk, warn } from './finding.ts';
 

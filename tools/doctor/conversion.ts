@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { booksFile } from '../../server/node/books/file/connection.ts';
-import { openUntouched } from '../../server/node/books/file/untouched.ts';
-import { replaceHint } from '../../server/node/books/upgrade/at-start.ts';
-import { lackOfSpace, planConversion } from '../../server/node/books/upgrade/plan.ts';
-import type { ServerConfig } from '../../server/node/config/config.ts';
+import { booksFile } from '../../server/books/file/connection.ts';
+import { openUntouched } from '../../server/books/file/untouched.ts';
+import { replaceHint } from '../../server/books/upgrade/at-start.ts';
+import { lackOfSpace, planConversion } from '../../server/books/upgrade/plan.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 import { bytesText, durationText } from './forecast.ts';
 

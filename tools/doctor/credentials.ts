@@ -1,14 +1,14 @@
 import { checkServerIdentity } from 'node:tls';
-import { Issuers } from '../../server/node/access/issuers.ts';
-import type { Tokens } from '../../server/node/access/tokens.ts';
-import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
-import type { ServerConfig } from '../../server/node/config/config.ts';
-import { certNameOf } from '../../server/node/config/servers.ts';
-import { hostAndPort } from '../../server/node/net/host-and-port.ts';
+import { Issuers } from '../../server/api/access/issuers.ts';
+import type { Tokens } from '../../server/api/access/tokens.ts';
+import { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { openTls } from '../../server/node/process/members.ts';
-import { timeText } from '../../server/node/tls/certificate.ts';
-import { endingSoon } from '../../server/node/tls/expiry.ts';
-import type { ServerTls } from '../../server/node/tls/server-tls.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
+import { certNameOf } from '../../server/system/config/servers.ts';
+import { hostAndPort } from '../../server/system/net/host-and-port.ts';
+import { timeText } from '../../server/system/tls/certificate.ts';
+import { endingSoon } from '../../server/system/tls/expiry.ts';
+import type { ServerTls } from '../../server/system/tls/server-tls.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 
 const RENEW =

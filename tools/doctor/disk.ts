@@ -1,14 +1,14 @@
 import { accessSync, constants, existsSync, readdirSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import type { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { LOG_FORMAT_VERSION } from '../../server/core/log/log.ts';
-import type { AuditKeys } from '../../server/node/audit/signing/keys.ts';
-import type { ServerConfig } from '../../server/node/config/config.ts';
+import { assertRestoredBooks } from '../../server/node/process/restored-books.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
 import {
   checkIdentity,
   isMemoryFileSystem,
   noticeIn,
-} from '../../server/node/files/data-folder.ts';
-import { assertRestoredBooks } from '../../server/node/process/restored-books.ts';
+} from '../../server/system/files/data-folder.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 
 const MIB = 1 << 20;

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { MOUNTED, mountOf } from '../../server/node/files/mounts.ts';
+import { MOUNTED, mountOf } from '../../server/system/files/mounts.ts';
 import { type Finding, ok, warn } from './finding.ts';
 
 /** cryptsetup begins the ids of its devices so. The kinds that are left out don't encrypt. */

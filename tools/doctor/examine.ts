@@ -1,6 +1,6 @@
-import { loadConfig, type ServerConfig } from '../../server/node/config/config.ts';
 import { membersOf } from '../../server/node/process/members.ts';
 import { visit } from '../../server/node/process/visit.ts';
+import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
 import { answersOf } from './answers.ts';
 import { clockFindings } from './clocks.ts';
 import { conversionFinding } from './conversion.ts';

@@ -1,6 +1,6 @@
-import { isLoopback } from '../../server/node/config/checks.ts';
-import { type ServerConfig, warningsOf } from '../../server/node/config/config.ts';
 import type { Visit } from '../../server/node/process/visit.ts';
+import { isLoopback } from '../../server/system/config/checks.ts';
+import { type ServerConfig, warningsOf } from '../../server/system/config/config.ts';
 import { answersOf } from './answers.ts';
 import { type Check, type Finding, ok, orOk, warn } from './finding.ts';
 

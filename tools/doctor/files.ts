@@ -1,7 +1,7 @@
 import { constants, existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { ServerConfig } from '../../server/node/config/config.ts';
-import { issuersOf } from '../../server/node/config/issuers.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
+import { issuersOf } from '../../server/system/config/issuers.ts';
 import { type Finding, fail, orOk, warn } from './finding.ts';
 
 const { S_IROTH, S_IWOTH, S_IXOTH } = constants;

@@ -1,6 +1,6 @@
-import type { ServerConfig } from '../../server/node/config/config.ts';
-import { ARRIVALS_MAX } from '../../server/node/net/limits.ts';
-import { CONNECTIONS_MAX } from '../../server/node/services/limits.ts';
+import { CONNECTIONS_MAX } from '../../server/api/services/limits.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
+import { ARRIVALS_MAX } from '../../server/system/net/limits.ts';
 import { type Finding, ok, warn } from './finding.ts';
 
 /** Each of the three ports holds connections that are silent, and as many that wait for TLS. */

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { createServer } from 'node:net';
-import type { ServerConfig } from '../../server/node/config/config.ts';
-import { hostAndPort } from '../../server/node/net/host-and-port.ts';
 import { ANSWER_MS_MAX, type Trouble, type Visit } from '../../server/node/process/visit.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
+import { hostAndPort } from '../../server/system/net/host-and-port.ts';
 import { type Finding, fail, ok, orOk, warn } from './finding.ts';
 
 /** Checks that the server's own ports are free, or that this very server has them. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { ServerConfig } from '../../server/node/config/config.ts';
 import type { Visit } from '../../server/node/process/visit.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
 import { serverFindings } from './servers.ts';
 
 it('names a server that fails to delete archived rows', () => {

@@ -1,7 +1,7 @@
-import type { AuditKeys } from '../../server/node/audit/signing/keys.ts';
-import type { ServerConfig } from '../../server/node/config/config.ts';
+import type { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { VERSION } from '../../server/node/process/version.ts';
 import type { Answer, Trouble, Visit } from '../../server/node/process/visit.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
 import { answersOf } from './answers.ts';
 import { type Finding, fail, ok, orOk, warn } from './finding.ts';
 

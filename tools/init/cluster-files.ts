@@ -1,11 +1,11 @@
 import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostAndPort } from '../../client/connection/address.ts';
-import type { ConfigInput } from '../../server/node/config/schema.ts';
-import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
-import { issueCa, issueClient, issueServer } from '../../server/node/tls/issue.ts';
-import { certNameOf, tlsFilesIn } from '../../server/node/tls/names.ts';
-import { writePair } from '../../server/node/tls/pem.ts';
+import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { writeWhole, writeWholeText } from '../../server/system/files/whole-file.ts';
+import { issueCa, issueClient, issueServer } from '../../server/system/tls/issue.ts';
+import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
+import { writePair } from '../../server/system/tls/pem.ts';
 import { isIssued, type LayoutFlags, SECRET_FILE, SERVER_PAIR } from './configs.ts';
 import { UNIT_FILE, unitFor } from './systemd-unit.ts';
 import { tokenFilesOf } from './tokens.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { isAddress, PORT_MAX } from '../../server/core/address.ts';
-import { checkConfig } from '../../server/node/config/config.ts';
-import type { ConfigInput } from '../../server/node/config/schema.ts';
-import { certNameOf, tlsFilesIn } from '../../server/node/tls/names.ts';
+import { checkConfig } from '../../server/system/config/config.ts';
+import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { type TokenFlags, tokenSettingsOf } from './tokens.ts';

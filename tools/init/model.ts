@@ -1,8 +1,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { checkConfig } from '../../server/node/config/config.ts';
-import type { ConfigInput } from '../../server/node/config/schema.ts';
-import { readJsonFile } from '../../server/node/text/text-file.ts';
+import { checkConfig } from '../../server/system/config/config.ts';
+import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { CERTS_FOLDER, CONFIG_FILE } from './cluster-files.ts';
 

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { parseJson } from '../../server/core/json-text.ts';
-import type { IssuerSettings } from '../../server/node/config/issuers.ts';
-import { readTextFile } from '../../server/node/text/text-file.ts';
+import type { IssuerSettings } from '../../server/system/config/issuers.ts';
+import { readTextFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../terminal/exit.ts';
 
 /** The flags are named as the settings are, but their files are on this machine. */

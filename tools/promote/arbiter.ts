@@ -1,3 +1,4 @@
+import { bucketOf } from '../../server/arbiter/objects.ts';
 import {
   claimPromotion,
   type Judged,
@@ -7,7 +8,6 @@ import {
 import type { Bucket } from '../../server/core/arbiter/records.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { Survivor } from '../../server/core/promotion/survivor.ts';
-import { bucketOf } from '../../server/node/arbiter/objects.ts';
 
 /** How far an operator overrides the arbiter: by accepting loss, or by not asking it at all. */
 export type Override = 'accept_loss' | 'ignore_arbiter';
@@ -46,7 +46,7 @@ async function judged(
   { topology }: Survivor,
   ask: (bucket: Bucket, done: Judged) => void,
 ): Promise<Verdict> {
-  const { S3Objects } = await import('../../server/node/arbiter/s3-objects.ts');
+  const { S3Objects } = await import('../../server/arbiter/s3-objects.ts');
   const objects = new S3Objects();
   try {
     return await new Promise((resolve, reject) =>

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { AuditStore, EPOCHS_LOG, storeFile } from '../../server/node/audit/log/store.ts';
+import { AuditStore, EPOCHS_LOG, storeFile } from '../../server/audit/log/store.ts';
 import { checkpointUpTo, handOverStore } from './audit-stores.ts';
 
 const HANDOVER = { formerClusterId: 'a'.repeat(32), firstKey: 'new key' };

@@ -3,12 +3,12 @@
 import { existsSync } from 'node:fs';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { formatVerifierKey } from '../../ledger/audit/key.ts';
+import { EPOCHS_LOG, removeStore, storeFile } from '../../server/audit/log/store.ts';
+import { TileStore } from '../../server/audit/log/tile-store.ts';
+import { type AuditKeys, originOf } from '../../server/audit/signing/keys.ts';
+import { takeInWal } from '../../server/books/file/leftover-wal.ts';
+import { openUntouched } from '../../server/books/file/untouched.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import { EPOCHS_LOG, removeStore, storeFile } from '../../server/node/audit/log/store.ts';
-import { TileStore } from '../../server/node/audit/log/tile-store.ts';
-import { type AuditKeys, originOf } from '../../server/node/audit/signing/keys.ts';
-import { takeInWal } from '../../server/node/books/file/leftover-wal.ts';
-import { openUntouched } from '../../server/node/books/file/untouched.ts';
 
 export function firstKeyOf(keys: AuditKeys, clusterId: string, log: number): string {
   return formatVerifierKey(keys.logKey(originOf(clusterId, log), 0));

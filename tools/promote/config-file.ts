@@ -14,10 +14,10 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { EvenkeelError } from '../../server/core/error.ts';
-import type { ServerConfig } from '../../server/node/config/config.ts';
-import type { ConfigInput } from '../../server/node/config/schema.ts';
-import { syncPath } from '../../server/node/files/sync-path.ts';
-import { readJsonFile } from '../../server/node/text/text-file.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
+import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { syncPath } from '../../server/system/files/sync-path.ts';
+import { readJsonFile } from '../../server/system/text/text-file.ts';
 import type { Plan } from './plan.ts';
 import type { Report } from './report.ts';
 

@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { AuditKeys } from '../../server/audit/signing/keys.ts';
+import { BooksDamage } from '../../server/books/file/checked-file.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { findCut } from '../../server/core/promotion/cut.ts';
 import { loadSurvivor, type Survivor } from '../../server/core/promotion/survivor.ts';
 import { zoneOfServer } from '../../server/core/topology.ts';
-import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
-import { BooksDamage } from '../../server/node/books/file/checked-file.ts';
-import type { ServerConfig } from '../../server/node/config/config.ts';
-import { isSilent, linkOf } from '../../server/node/peers/emulation.ts';
 import { membersOf, type NamedServer, openTls } from '../../server/node/process/members.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
+import { isSilent, linkOf } from '../../server/system/net/emulation.ts';
 import { askArbiter, type Override } from './arbiter.ts';
 import { assertSecret, checkpointUpTo } from './audit-stores.ts';
 import { cutOffLines } from './cut-off.ts';

@@ -1,6 +1,6 @@
 import type { NamedServer } from '../../server/node/process/members.ts';
 import { visit } from '../../server/node/process/visit.ts';
-import type { ServerTls } from '../../server/node/tls/server-tls.ts';
+import type { ServerTls } from '../../server/system/tls/server-tls.ts';
 
 /**
  * Gives the address at which a server of this cluster still answers, or null. A port that takes

@@ -22,29 +22,33 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { votersOnly } from '../../consensus/membership.ts';
 import type { Fold } from '../../ledger/fold.ts';
+import { AuditKeys } from '../../server/audit/signing/keys.ts';
+import { openToWrite } from '../../server/books/file/connection.ts';
+import { nextGeneration, removeGeneration } from '../../server/books/file/generation.ts';
+import { takeInWal } from '../../server/books/file/leftover-wal.ts';
+import { readMeta, writeMeta } from '../../server/books/file/schema.ts';
+import { convertInPlace } from '../../server/books/upgrade/in-place.ts';
+import { BooksWriter } from '../../server/books/write/writer.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { Log } from '../../server/core/log/log.ts';
 import { successorFold } from '../../server/core/promotion/successor.ts';
 import { StoppedUnit } from '../../server/core/promotion/survivor.ts';
 import { beginLog } from '../../server/core/registry/begin-log.ts';
 import { decodeRegistryEntry } from '../../server/core/registry/entry.ts';
-import { AuditKeys } from '../../server/node/audit/signing/keys.ts';
-import { openToWrite } from '../../server/node/books/file/connection.ts';
-import { nextGeneration, removeGeneration } from '../../server/node/books/file/generation.ts';
-import { takeInWal } from '../../server/node/books/file/leftover-wal.ts';
-import { readMeta, writeMeta } from '../../server/node/books/file/schema.ts';
-import { convertInPlace } from '../../server/node/books/upgrade/in-place.ts';
-import { BooksWriter } from '../../server/node/books/write/writer.ts';
-import type { ServerConfig } from '../../server/node/config/config.ts';
-import { changeCluster, type DataFolder, LOCK_FILE } from '../../server/node/files/data-folder.ts';
-import { NodeDisk } from '../../server/node/files/disk.ts';
+import type { ServerConfig } from '../../server/system/config/config.ts';
+import {
+  changeCluster,
+  type DataFolder,
+  LOCK_FILE,
+} from '../../server/system/files/data-folder.ts';
+import { NodeDisk } from '../../server/system/files/disk.ts';
 import {
   formerFolderOf,
   PROMOTION_FILE,
   SUCCESSOR_CONFIG,
-} from '../../server/node/files/promoted-folder.ts';
-import { syncPath } from '../../server/node/files/sync-path.ts';
-import { writeWhole, writeWholeText } from '../../server/node/files/whole-file.ts';
+} from '../../server/system/files/promoted-folder.ts';
+import { syncPath } from '../../server/system/files/sync-path.ts';
+import { writeWhole, writeWholeText } from '../../server/system/files/whole-file.ts';
 import { firstKeyOf, handOverStore } from './audit-stores.ts';
 import { rewriteConfig, secretNameOf, successorConfig, writeSecret } from './config-file.ts';
 import { cutOffLines } from './cut-off.ts';

@@ -3,14 +3,14 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { formatVerifierKey } from '../../ledger/audit/key.ts';
+import { AuditKeys, bundleName, originOf, saltLine } from '../../server/audit/signing/keys.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { successionEntry } from '../../server/core/promotion/successor.ts';
 import { encodeRegistryEntry } from '../../server/core/registry/entry.ts';
-import { AuditKeys, bundleName, originOf, saltLine } from '../../server/node/audit/signing/keys.ts';
-import { newClusterId } from '../../server/node/files/data-folder.ts';
-import { PROMOTION_FILE } from '../../server/node/files/promoted-folder.ts';
 import { makeNotice } from '../../server/node/promotion/notice.ts';
-import { readJsonFile } from '../../server/node/text/text-file.ts';
+import { newClusterId } from '../../server/system/files/data-folder.ts';
+import { PROMOTION_FILE } from '../../server/system/files/promoted-folder.ts';
+import { readJsonFile } from '../../server/system/text/text-file.ts';
 import type { Examined } from './examine.ts';
 import { confirmationOf, reportSchema, signReport } from './report.ts';
 

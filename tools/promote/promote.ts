@@ -5,25 +5,25 @@
  */
 import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { openUntouched } from '../../server/books/file/untouched.ts';
+import { assertFreeSpace, planConversion } from '../../server/books/upgrade/plan.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { LOG_FORMAT_VERSION, type LogIdentity } from '../../server/core/log/log.ts';
 import { successorFold } from '../../server/core/promotion/successor.ts';
 import { REGISTRY_UNIT } from '../../server/core/topology.ts';
-import { openUntouched } from '../../server/node/books/file/untouched.ts';
-import { assertFreeSpace, planConversion } from '../../server/node/books/upgrade/plan.ts';
-import { loadConfig, type ServerConfig } from '../../server/node/config/config.ts';
+import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
 import {
   checkIdentity,
   type DataFolder,
   noticeIn,
   openDataFolder,
-} from '../../server/node/files/data-folder.ts';
+} from '../../server/system/files/data-folder.ts';
 import {
   assertNotPromoted,
   FORMER_CLUSTER_PREFIX,
   formerFolderOf,
   PROMOTION_FILE,
-} from '../../server/node/files/promoted-folder.ts';
+} from '../../server/system/files/promoted-folder.ts';
 import { claimArbiter, type Override } from './arbiter.ts';
 import { assertRewritable, secretFileOf, secretNameOf } from './config-file.ts';
 import { asRefusal, examine } from './examine.ts';

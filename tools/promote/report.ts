@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { SignerKey, VerifierKey } from '../../ledger/audit/key.ts';
 import { parseSignature, signatureLine, signersOf, signText } from '../../ledger/audit/note.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import { readJsonFile } from '../../server/node/text/text-file.ts';
+import { readJsonFile } from '../../server/system/text/text-file.ts';
 
 const CONFIRMATION_DIGITS = 12;
 

@@ -1,19 +1,19 @@
 import { closeSync, existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import Sqlite from 'better-sqlite3';
+import { booksFile, isLocked } from '../../server/books/file/connection.ts';
+import { assertIdentity, hasSchema, type Meta } from '../../server/books/file/schema.ts';
+import { openUntouched } from '../../server/books/file/untouched.ts';
+import { BooksReader } from '../../server/books/read/reader.ts';
+import { SqliteBooks } from '../../server/books/storage/sqlite-books.ts';
+import { converting } from '../../server/books/upgrade/convert.ts';
+import { readAnyMeta } from '../../server/books/upgrade/old-schema.ts';
 import type { Books } from '../../server/core/books/books.ts';
 import { type Disk, DiskError } from '../../server/core/disk.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { Log, type LogIdentity } from '../../server/core/log/log.ts';
-import { booksFile, isLocked } from '../../server/node/books/file/connection.ts';
-import { assertIdentity, hasSchema, type Meta } from '../../server/node/books/file/schema.ts';
-import { openUntouched } from '../../server/node/books/file/untouched.ts';
-import { BooksReader } from '../../server/node/books/read/reader.ts';
-import { SqliteBooks } from '../../server/node/books/storage/sqlite-books.ts';
-import { converting } from '../../server/node/books/upgrade/convert.ts';
-import { readAnyMeta } from '../../server/node/books/upgrade/old-schema.ts';
-import { identityOf, LOCK_FILE } from '../../server/node/files/data-folder.ts';
-import { isDraft, OpenFile } from '../../server/node/files/open-file.ts';
+import { identityOf, LOCK_FILE } from '../../server/system/files/data-folder.ts';
+import { isDraft, OpenFile } from '../../server/system/files/open-file.ts';
 
 /** Nothing is flushed, so the size of new segments has no effect. */
 const LOG_OPTIONS = { segmentBytes: 64 << 20, cacheBytes: 4 << 20 };

@@ -1,4 +1,4 @@
-import { shortLine } from '../../server/node/text/plain-text.ts';
+import { shortLine } from '../../server/system/text/plain-text.ts';
 import { table, timeText } from '../terminal/show.ts';
 import type { Outcome, PromotionFiles } from './promote.ts';
 import type { Findings, Report } from './report.ts';

@@ -6,13 +6,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { MAIN } from '../../package/files.ts';
 import { Cluster, type GetTopologyResponse } from '../../proto/evenkeel/v1/cluster_pb.ts';
+import { requestStop } from '../../server/arbiter/stop-request.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
-import { requestStop } from '../../server/node/arbiter/stop-request.ts';
-import { loadConfig, type ServerConfig } from '../../server/node/config/config.ts';
-import { PROMOTION_FILE } from '../../server/node/files/promoted-folder.ts';
-import { ServerCalls } from '../../server/node/net/server-calls.ts';
 import { memberChannels, membersOf, openTls } from '../../server/node/process/members.ts';
+import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
+import { PROMOTION_FILE } from '../../server/system/files/promoted-folder.ts';
+import { ServerCalls } from '../../server/system/net/server-calls.ts';
 import { assertRewritable } from './config-file.ts';
 import { type Outcome, promote } from './promote.ts';
 

@@ -1,12 +1,12 @@
 import type { BundlePart, BundleRequest } from '../../ledger/audit/bundle/request.ts';
 import { parseCheckpoint } from '../../ledger/audit/checkpoint.ts';
 import { parseNote } from '../../ledger/audit/note.ts';
+import { exportBundle } from '../../server/audit/export/bundle.ts';
+import { type OpenLogs, openLogs } from '../../server/audit/export/open-logs.ts';
+import { newestEpoch } from '../../server/audit/export/period.ts';
+import { inPieces } from '../../server/audit/export/pieces.ts';
+import { openUntouched } from '../../server/books/file/untouched.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import { exportBundle } from '../../server/node/audit/export/bundle.ts';
-import { type OpenLogs, openLogs } from '../../server/node/audit/export/open-logs.ts';
-import { newestEpoch } from '../../server/node/audit/export/period.ts';
-import { inPieces } from '../../server/node/audit/export/pieces.ts';
-import { openUntouched } from '../../server/node/books/file/untouched.ts';
 import type { Report } from '../promote/report.ts';
 
 /** A bundle of all books of the former cluster, from `former-checkpoint` to its last signed epoch. */

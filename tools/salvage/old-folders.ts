@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { parseVerifierKey } from '../../ledger/audit/key.ts';
+import { bundleName } from '../../server/audit/signing/keys.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import { bundleName } from '../../server/node/audit/signing/keys.ts';
-import { identityOf } from '../../server/node/files/data-folder.ts';
+import { identityOf } from '../../server/system/files/data-folder.ts';
 import { confirmationOf, type Report, readReport, signersOfReport } from '../promote/report.ts';
 import { identityIn, StoppedFolder } from '../promote/stopped-folder.ts';
 import { MisuseError } from '../terminal/exit.ts';

@@ -7,7 +7,7 @@ import type {
 } from '../../../ledger/audit/bundle/request.ts';
 import { parseCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
-import { readTextFile } from '../../../server/node/text/text-file.ts';
+import { readTextFile } from '../../../server/system/text/text-file.ts';
 import { writeBundle } from '../../../tools/audit-reports/bundle/write-bundle.ts';
 import { MisuseError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';

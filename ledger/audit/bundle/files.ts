@@ -3,7 +3,7 @@
  * checkpoints for one scope and period, with a verifier that needs no server. This folder has the
  * forms that the server and the command share. request.ts says what can be asked for and how files
  * are streamed in parts, and this file writes those files that have a form of their own.
- * server/node/audit/export/ chooses the content.
+ * server/audit/export/ chooses the content.
  *
  * Two things vouch for a bundle. Proofs lead from its entries to signed checkpoints, and from
  * states and totals to the roots in a seal: they tie the content to the audit logs. The manifest

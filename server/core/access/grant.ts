@@ -12,7 +12,7 @@
  * units can leave rows out before they fill a page.
  *
  * Nothing is stored or enforced here. The registry keeps the grants (registry/access-state.ts), and
- * they must have passed `grantsProblem` before they go into its log. server/node/access/ finds out
+ * they must have passed `grantsProblem` before they go into its log. server/api/access/ finds out
  * who a caller is and checks its role for each call. gateway/scoped-gateway.ts and
  * feed/scoped-events.ts apply its scopes. Until rights are put in force every caller has
  * `ALL_RIGHTS`. docs/operate/security.md is the operator's manual.

@@ -2,7 +2,7 @@
  * The books are the durable state of one replica of a unit: accounts, transfers, and all else that
  * a machine needs to start, as of one index of the log. They are both the checkpoint that lets the
  * log be compacted and the store from which older transfers are read. This folder has their
- * contract and the checks of folds and snapshots. server/node/books/ implements it on SQLite, driven
+ * contract and the checks of folds and snapshots. server/books/ implements it on SQLite, driven
  * by threads in a server and by sim/books/ in the simulator. Both must pass the *.conformance.ts here.
  *
  * The books follow the machine, and no client waits for them. They take folds (ledger/fold.ts),

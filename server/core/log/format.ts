@@ -24,7 +24,7 @@
  * flags from bit 1. Whatever this version does not know, it refuses.
  *
  * Records are written plain. The disk may compress a segment once it is full, and still shows the
- * log these same bytes (server/node/files/compressed-segment.ts).
+ * log these same bytes (server/system/files/compressed-segment.ts).
  */
 
 /** A log carries the identity of its server, so that no other server can take it for its own. */

@@ -1,6 +1,6 @@
 // The messages of a lane are framed as gRPC frames them, whichever carrier they take.
 import { compressSync } from 'lz4-napi';
-import { decompress } from '../files/lz4.ts';
+import { decompress } from '../../system/files/lz4.ts';
 import { HELLO_BYTES_MAX } from './limits.ts';
 
 /** A message follows one byte that tells of compression, and four of its length. */

@@ -2,9 +2,9 @@ import protobuf, { type Reader } from 'protobufjs/minimal.js';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { Lane } from '../../core/peers/messages.ts';
 import type { VersionRange } from '../../core/release.ts';
-import { DETAILS_CHARS_MAX } from '../net/plain-statuses.ts';
-import { shortLine } from '../text/plain-text.ts';
-import type { Place } from './emulation.ts';
+import type { Place } from '../../system/net/emulation.ts';
+import { DETAILS_CHARS_MAX } from '../../system/net/plain-statuses.ts';
+import { shortLine } from '../../system/text/plain-text.ts';
 import type { LaneEnd } from './grpc-wire.ts';
 
 /** A stream begins with this frame. */

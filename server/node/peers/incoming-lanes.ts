@@ -3,8 +3,8 @@ import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { messageProblem } from '../../core/peers/message-problem.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
+import type { Place } from '../../system/net/emulation.ts';
 import { FrameDecoder, FrameError } from './decode-frame.ts';
-import type { Place } from './emulation.ts';
 import {
   commonVersion,
   decodeHello,

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { ServerId } from '../../../consensus/types.ts';
-import { writeWhole } from '../files/whole-file.ts';
+import { writeWhole } from '../../system/files/whole-file.ts';
 import { type HelloRefusal, otherDisk } from './handshake.ts';
 import { readPeerNotes } from './peer-notes.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Link, PLAIN_LINK } from './emulation.ts';
+import { type Link, PLAIN_LINK } from '../../system/net/emulation.ts';
 import { LinkQueue } from './link-queue.ts';
 
 const ALL = Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-import type { Link } from './emulation.ts';
+import type { Link } from '../../system/net/emulation.ts';
 
 interface Waiting<T> {
   readonly item: T;

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { status } from '@grpc/grpc-js';
-import { type Callee, secured, WrongCallee } from '../net/dial.ts';
-import type { ServerTls } from '../tls/server-tls.ts';
+import { type Callee, secured, WrongCallee } from '../../system/net/dial.ts';
+import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { callBare, isBare, LANE_PROTOCOLS } from './bare-carrier.ts';
 import type { CallingCarrier, CarrierEvents } from './carrier.ts';
 import { callByGrpc } from './grpc-carrier.ts';

@@ -1,11 +1,11 @@
 import type { Server, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { Acceptor } from '../net/acceptor.ts';
-import { listenOnAll } from '../net/bind.ts';
-import { holdToName } from '../net/dial.ts';
-import { addressOf } from '../net/line.ts';
-import { peersMaySpeakPlaintext, type ServerTls } from '../tls/server-tls.ts';
-import { ShownCertificate } from '../tls/shown-certificate.ts';
+import { Acceptor } from '../../system/net/acceptor.ts';
+import { listenOnAll } from '../../system/net/bind.ts';
+import { holdToName } from '../../system/net/dial.ts';
+import { addressOf } from '../../system/net/line.ts';
+import { peersMaySpeakPlaintext, type ServerTls } from '../../system/tls/server-tls.ts';
+import { ShownCertificate } from '../../system/tls/shown-certificate.ts';
 import { answerBare, isBare, LANE_PROTOCOLS } from './bare-carrier.ts';
 import type { AnsweringCarrier } from './carrier.ts';
 import { answerByGrpc } from './grpc-carrier.ts';

@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import { hostAndPort } from '../net/host-and-port.ts';
+import { hostAndPort } from '../../system/net/host-and-port.ts';
 import { CONNECT_MS_MAX } from './limits.ts';
 
 /**

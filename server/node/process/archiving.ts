@@ -1,5 +1,10 @@
 import { create } from '@bufbuild/protobuf';
 import { type ArchiveStatus, ArchiveStatusSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { refusal as denial } from '../../api/access/refusals.ts';
+import type { ReadAll } from '../../api/services/read-all.ts';
+import type { Audit } from '../../audit/audit.ts';
+import type { Archiver } from '../../books/storage/archiver.ts';
+import type { SqliteBooks } from '../../books/storage/sqlite-books.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { RequestHandle } from '../../core/gateway/api.ts';
 import { HORIZON_DAYS_MIN } from '../../core/limits.ts';
@@ -14,11 +19,6 @@ import {
 } from '../../core/registry/horizon.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
-import { refusal as denial } from '../access/refusals.ts';
-import type { Audit } from '../audit/audit.ts';
-import type { Archiver } from '../books/storage/archiver.ts';
-import type { SqliteBooks } from '../books/storage/sqlite-books.ts';
-import type { ReadAll } from '../services/read-all.ts';
 import { assertBooksAllow } from './horizon-books.ts';
 
 const DAY_MS = 86_400_000;

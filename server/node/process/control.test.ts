@@ -1,7 +1,7 @@
 import { connect, createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
-import type { LinkRule } from '../peers/emulation.ts';
+import type { LinkRule } from '../../system/net/emulation.ts';
 import { type ControlCommand, type ControlReply, startControl } from './control.ts';
 
 const closers: (() => void)[] = [];

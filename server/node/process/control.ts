@@ -1,10 +1,10 @@
 import { createServer, type Socket } from 'node:net';
 import { z } from 'zod';
 import { EvenkeelError } from '../../core/error.ts';
-import { linkRulesSchema } from '../config/schema.ts';
-import type { LinkRule } from '../peers/emulation.ts';
+import { linkRulesSchema } from '../../system/config/schema.ts';
+import type { LinkRule } from '../../system/net/emulation.ts';
+import { shortLine } from '../../system/text/plain-text.ts';
 import type { PeerStats } from '../peers/links.ts';
-import { shortLine } from '../text/plain-text.ts';
 
 /** A longer line ends its connection. */
 const LINE_BYTES_MAX = 256 << 10;

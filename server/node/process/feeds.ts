@@ -1,3 +1,4 @@
+import type { Feeds } from '../../api/services/watch.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { type LostEvents, lostEventsOf, positionAfter } from '../../core/feed/cursor.ts';
 import { Feed } from '../../core/feed/feed.ts';
@@ -5,10 +6,9 @@ import { HEARD_MS } from '../../core/limits.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
 import type { Server } from '../../core/server/server.ts';
 import { holdersOf, placementOf } from '../../core/topology.ts';
-import type { ServerConfig } from '../config/config.ts';
-import { serversOf } from '../config/servers.ts';
-import { ElsewhereError } from '../net/elsewhere.ts';
-import type { Feeds } from '../services/watch.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { serversOf } from '../../system/config/servers.ts';
+import { ElsewhereError } from '../../system/net/elsewhere.ts';
 
 /**
  * Clients get events directly from what this server has applied. An error there means that an

@@ -3,11 +3,11 @@ import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { create } from '@bufbuild/protobuf';
 import { type Forecast, ForecastSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import type { Audit } from '../../audit/audit.ts';
+import type { Pages } from '../../books/file/pages.ts';
+import { SqliteBooks } from '../../books/storage/sqlite-books.ts';
 import { accountsIn, accountsMaxOf } from '../../core/server/memory.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
-import type { Audit } from '../audit/audit.ts';
-import type { Pages } from '../books/file/pages.ts';
-import { SqliteBooks } from '../books/storage/sqlite-books.ts';
 import { Growth, type ReplicaSize } from './growth.ts';
 
 const FILE = 'growth.json';

@@ -5,10 +5,10 @@ import { KEPT_HISTORY } from '../../../bank/basics/kept.ts';
 import { endOfDate } from '../../../bank/institution/calendar.ts';
 import { REMOTE_NOTES } from '../../../ledger/horizon.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { type ReadAll, readInstitutions } from '../../api/services/read-all.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { ArchiveOperation } from '../../core/registry/access-change.ts';
 import { type ClusterHorizon, covers } from '../../core/registry/horizon.ts';
-import { type ReadAll, readInstitutions } from '../services/read-all.ts';
 
 /** A refusal names at most so many ledgers. */
 const NAMED_LEDGERS_MAX = 32;

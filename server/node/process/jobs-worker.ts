@@ -1,10 +1,10 @@
 // The thread of jobs/thread.ts begins here.
 
-import { serveJobs } from '../jobs/serve.ts';
-import { workInBackground } from '../priority.ts';
+import { serveJobs } from '../../api/jobs/serve.ts';
+import { workInBackground } from '../../system/priority.ts';
 
 workInBackground();
 serveJobs({
-  bank: async () => (await import('../bank/job.ts')).answerBank,
-  http: async () => (await import('../http/translate.ts')).translate,
+  bank: async () => (await import('../../api/bank/job.ts')).answerBank,
+  http: async () => (await import('../../api/http/translate.ts')).translate,
 });

@@ -1,11 +1,11 @@
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Topology } from '../../core/topology.ts';
-import type { ServerConfig } from '../config/config.ts';
-import { certNameOf, type ServerRow, serversOf } from '../config/servers.ts';
-import { serverChannel } from '../net/server-channel.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { certNameOf, type ServerRow, serversOf } from '../../system/config/servers.ts';
+import { serverChannel } from '../../system/net/server-channel.ts';
+import { ServerTls } from '../../system/tls/server-tls.ts';
 import type { PeerPlace } from '../peers/links.ts';
-import { ServerTls } from '../tls/server-tls.ts';
 
 /** The name that the server's certificate must bear is filled in here. */
 export type NamedServer = Required<ServerRow>;

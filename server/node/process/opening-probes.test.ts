@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts, isFree } from '../../../live/cluster/free-ports.ts';
-import type { ServerConfig } from '../config/config.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
 import { answerProbesWhileOpening } from './opening-probes.ts';
 
 /** This program asks until the port is open. */

@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import { OPENING_WORKER } from '../../../package/files.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import type { ServerConfig } from '../config/config.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
 
 /**
  * Reading a large log and books back holds the main thread for minutes, and a supervisor must not

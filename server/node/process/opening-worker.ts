@@ -1,7 +1,7 @@
 // This thread answers probes while the main thread reads log and books back.
 import { workerData } from 'node:worker_threads';
-import type { ServerConfig } from '../config/config.ts';
-import { notReady, serveEndpoint } from '../metrics/endpoint.ts';
+import { notReady, serveEndpoint } from '../../api/metrics/endpoint.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
 import { openTls } from './members.ts';
 
 const OPENING = 'the server opens its log and books';

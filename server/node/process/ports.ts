@@ -1,15 +1,15 @@
 // The optional ports of a server. Each function gives null if the configuration does not ask for it.
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { serveConsole } from '../../api/console/console.ts';
+import { type JsonPort, serveJson } from '../../api/http/port.ts';
+import { DayBacklog } from '../../api/metrics/day-backlog.ts';
+import { isGuarded, notReady, serveEndpoint } from '../../api/metrics/endpoint.ts';
+import type { Figures } from '../../api/metrics/metrics.ts';
+import { scrape } from '../../api/metrics/scrape.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { linkProblems } from '../config/checks.ts';
-import type { ServerConfig } from '../config/config.ts';
-import { serveConsole } from '../console/console.ts';
-import { type JsonPort, serveJson } from '../http/port.ts';
-import { DayBacklog } from '../metrics/day-backlog.ts';
-import { isGuarded, notReady, serveEndpoint } from '../metrics/endpoint.ts';
-import type { Figures } from '../metrics/metrics.ts';
-import { scrape } from '../metrics/scrape.ts';
-import { checkFree } from '../net/bind.ts';
+import { linkProblems } from '../../system/config/checks.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { checkFree } from '../../system/net/bind.ts';
 import { startControl } from './control.ts';
 import type { ProcessParts } from './parts.ts';
 import { figuresOf, topologyOf, viewOf, workOf } from './status.ts';

@@ -1,7 +1,7 @@
+import type { Authority } from '../../api/access/authority.ts';
 import type { Server } from '../../core/server/server.ts';
 import { placementOf, REGISTRY_UNIT, votersOfList } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
-import type { Authority } from '../access/authority.ts';
 
 /** A replica is level while it has applied all that its unit had committed this long ago. */
 export const LEVEL_MS_MAX = 5_000;

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { AuditKeys } from '../../audit/signing/keys.ts';
+import { booksFile } from '../../books/file/connection.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { AuditKeys } from '../audit/signing/keys.ts';
-import { booksFile } from '../books/file/connection.ts';
-import type { ServerConfig } from '../config/config.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
 
 /**
  * Throws `restored_books_missing` if a founder of a restored cluster has no books. Two such servers

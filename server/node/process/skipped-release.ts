@@ -2,9 +2,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
 import { CLUSTER_VERSION_MIN } from '../../core/release.ts';
-import type { ServerConfig } from '../config/config.ts';
-import { writeWhole } from '../files/whole-file.ts';
-import type { ServerTls } from '../tls/server-tls.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { writeWhole } from '../../system/files/whole-file.ts';
+import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { membersOf } from './members.ts';
 import { visit } from './visit.ts';
 

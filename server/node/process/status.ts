@@ -1,7 +1,7 @@
 // What a server says of itself: to clients, to metrics and the console, and to drills.
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import { troublesOf } from '../audit/troubles.ts';
-import type { Figures } from '../metrics/metrics.ts';
+import type { Figures } from '../../api/metrics/metrics.ts';
+import { troublesOf } from '../../audit/troubles.ts';
 import type { ServerWork } from './control.ts';
 import type { ProcessParts } from './parts.ts';
 import { topologyView } from './topology-view.ts';

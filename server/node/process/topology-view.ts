@@ -8,19 +8,19 @@ import {
   Role,
   Survives,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import type { Access } from '../../api/access/access.ts';
+import { consoleAddressOf } from '../../api/console/addresses.ts';
+import { arbiterStatusOf } from '../../arbiter/host.ts';
+import type { AuditTrouble } from '../../audit/troubles.ts';
 import type { Release } from '../../core/release.ts';
 import type { Group } from '../../core/replication/group.ts';
 import type { Server } from '../../core/server/server.ts';
 import { COPIES_BY_DEFAULT, type Placement, placementOf } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
-import type { Access } from '../access/access.ts';
-import { arbiterStatusOf } from '../arbiter/host.ts';
-import type { AuditTrouble } from '../audit/troubles.ts';
-import type { ServerConfig } from '../config/config.ts';
-import { certNameOf, serversOf } from '../config/servers.ts';
-import { consoleAddressOf } from '../console/addresses.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { certNameOf, serversOf } from '../../system/config/servers.ts';
+import type { TlsState } from '../../system/tls/server-tls.ts';
 import { promotionView } from '../promotion/view.ts';
-import type { TlsState } from '../tls/server-tls.ts';
 import { slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
 

@@ -1,10 +1,10 @@
 import { existsSync, realpathSync, statfsSync, statSync } from 'node:fs';
 import { create } from '@bufbuild/protobuf';
 import { type Unit, type Usage, UsageSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { storeFile } from '../../audit/log/store.ts';
+import { SqliteBooks } from '../../books/storage/sqlite-books.ts';
 import type { Server } from '../../core/server/server.ts';
-import { storeFile } from '../audit/log/store.ts';
-import { SqliteBooks } from '../books/storage/sqlite-books.ts';
-import { Cpu } from '../cpu.ts';
+import { Cpu } from '../../system/cpu.ts';
 
 let cpu: Cpu | undefined;
 

@@ -8,10 +8,10 @@ import { connect, type Socket } from 'node:net';
 import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import { secured, WrongCallee } from '../net/dial.ts';
-import { hostAndPort } from '../net/host-and-port.ts';
-import { type Method, pathOf } from '../net/server-calls.ts';
-import type { ServerTls } from '../tls/server-tls.ts';
+import { secured, WrongCallee } from '../../system/net/dial.ts';
+import { hostAndPort } from '../../system/net/host-and-port.ts';
+import { type Method, pathOf } from '../../system/net/server-calls.ts';
+import type { ServerTls } from '../../system/tls/server-tls.ts';
 import type { NamedServer } from './members.ts';
 
 /** A connection, and each answer over it, may take this long. */

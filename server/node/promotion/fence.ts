@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { AuditKeys } from '../../audit/signing/keys.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Former } from '../../core/registry/former.ts';
-import { AuditKeys } from '../audit/signing/keys.ts';
-import type { ServerConfig } from '../config/config.ts';
-import { type DataFolder, markSuperseded, noticeIn } from '../files/data-folder.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { type DataFolder, markSuperseded, noticeIn } from '../../system/files/data-folder.ts';
+import type { ServerTls } from '../../system/tls/server-tls.ts';
 import type { Hello } from '../peers/handshake.ts';
-import type { ServerTls } from '../tls/server-tls.ts';
 import { NOT_SIGNED, NOTED, OTHER } from './herald.ts';
 import { findNotice, isOwnNotice } from './notice.ts';
 import { tell } from './tell.ts';

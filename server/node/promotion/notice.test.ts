@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { AuditKeys } from '../audit/signing/keys.ts';
-import { DETAILS_CHARS_MAX } from '../net/plain-statuses.ts';
+import { AuditKeys } from '../../audit/signing/keys.ts';
+import { DETAILS_CHARS_MAX } from '../../system/net/plain-statuses.ts';
 import { findNotice, isOwnNotice, makeNotice } from './notice.ts';
 
 const [FORMER, SUCCESSOR, OTHER] = ['a'.repeat(32), 'b'.repeat(32), 'c'.repeat(32)];

@@ -1,5 +1,5 @@
 import { timingSafeEqual } from 'node:crypto';
-import type { AuditKeys } from '../audit/signing/keys.ts';
+import type { AuditKeys } from '../../audit/signing/keys.ts';
 
 /** What the servers of a former cluster are told. */
 export interface Notice {

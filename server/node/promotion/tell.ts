@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import { secured } from '../net/dial.ts';
+import { secured } from '../../system/net/dial.ts';
+import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { LANE_PROTOCOLS } from '../peers/bare-carrier.ts';
 import { encodeHello } from '../peers/handshake.ts';
 import { OutgoingCall } from '../peers/outgoing-call.ts';
 import { probe } from '../peers/probe.ts';
-import type { ServerTls } from '../tls/server-tls.ts';
 
 /** No server has this id, so a release that knows no notices refuses the hello. */
 const NOBODY = {

@@ -12,7 +12,7 @@ import { inParallel } from '../../../bank/basics/in-parallel.ts';
 import { errorJson } from '../../../cmd/exit-with.ts';
 import { createProgram } from '../../../cmd/program.ts';
 import { LOG_FORMAT_VERSION } from '../../../server/core/log/log.ts';
-import { openDataFolder } from '../../../server/node/files/data-folder.ts';
+import { openDataFolder } from '../../../server/system/files/data-folder.ts';
 import { confirmationOf, type Findings, signReport } from '../../../tools/promote/report.ts';
 import { EVENKEEL } from './command.ts';
 

@@ -15,7 +15,7 @@ import {
   id,
   type NewTransfer,
 } from '../../../client/index.ts';
-import { tlsFilesIn } from '../../../server/node/tls/names.ts';
+import { tlsFilesIn } from '../../../server/system/tls/names.ts';
 
 const UNITS = 4;
 const EUR = 978;

@@ -1,7 +1,7 @@
 import { EvenkeelClient } from '../../../client/index.ts';
 import { SERVER_COMMAND } from '../../../cmd/servers/server-command.ts';
 import { LocalCluster, type LocalClusterOptions } from '../../../live/cluster/local-cluster.ts';
-import { TOLERANT } from '../../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../../server/system/config/testing/stalls.ts';
 import type { Defer } from './defer.ts';
 
 export const UNITS = 4;

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { until } from '../../../live/until.ts';
-import { TOLERANT } from '../../../server/node/config/testing/stalls.ts';
+import { TOLERANT } from '../../../server/system/config/testing/stalls.ts';
 import type { Defer } from './defer.ts';
 import { guard } from './guard.ts';
 import { groupMembers } from './processes.ts';

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import type { ConfigInput } from '../../../server/node/config/schema.ts';
+import type { ConfigInput } from '../../../server/system/config/schema.ts';
 
 const { values } = parseArgs({
   options: {

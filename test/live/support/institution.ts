@@ -1,6 +1,6 @@
 import { openInstitution, parseCharter } from '../../../bank/index.ts';
 import { EvenkeelClient } from '../../../client/index.ts';
-import type { GuardedCluster } from '../../../server/node/access/testing/cluster.ts';
+import type { GuardedCluster } from '../../../server/api/access/testing/cluster.ts';
 
 export const BANK_LEDGER = 7_001;
 

@@ -14,8 +14,8 @@ import {
   ResourceTypes,
 } from '@platformatic/kafka';
 import { until } from '../../../live/until.ts';
-import { issueCa, issueClient, issueServer } from '../../../server/node/tls/issue.ts';
-import { pemOf } from '../../../server/node/tls/pem.ts';
+import { issueCa, issueClient, issueServer } from '../../../server/system/tls/issue.ts';
+import { pemOf } from '../../../server/system/tls/pem.ts';
 import { Command } from './command.ts';
 import { type Defer, tempFolder } from './defer.ts';
 import { freePortRange } from './ports.ts';

@@ -2,7 +2,7 @@ import type { Balances } from '../../../client/index.ts';
 import { STATE_WORDS, StateWord } from '../../../ledger/audit-layout.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { equal } from '../../../ledger/u128.ts';
-import { u128At } from '../../../server/node/books/verify/words.ts';
+import { u128At } from '../../../server/books/verify/words.ts';
 import { MisuseError } from '../../terminal/exit.ts';
 import type { Bundle, BundleUnit } from './bundle.ts';
 import { RowFile } from './row-file.ts';

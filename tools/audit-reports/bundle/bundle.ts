@@ -6,7 +6,7 @@ import type { Ledger } from '../../../client/index.ts';
 import { currencyCodesIn } from '../../../ledger/audit/bundle/files.ts';
 import { parseJson } from '../../../server/core/json-text.ts';
 import { ledgerProblem } from '../../../server/core/registry/ledger-definition.ts';
-import { readSmallFile } from '../../../server/node/text/text-file.ts';
+import { readSmallFile } from '../../../server/system/text/text-file.ts';
 import { MisuseError } from '../../terminal/exit.ts';
 
 const U32 = z.int().min(0).max(0xffff_ffff);

@@ -6,7 +6,7 @@ import type { EvenkeelClient } from '../../../client/index.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { isLimitId, limitAccountId } from '../../../proto/statement.ts';
-import { u128At } from '../../../server/node/books/verify/words.ts';
+import { u128At } from '../../../server/books/verify/words.ts';
 import { accountsOf } from '../bundle/accounts.ts';
 import type { Bundle } from '../bundle/bundle.ts';
 import { BundleNotes } from '../bundle/notes.ts';

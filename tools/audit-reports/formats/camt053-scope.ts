@@ -4,7 +4,7 @@ import { type Ledger, limitAccountId } from '../../../client/index.ts';
 import { Leg, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { isoScale } from '../../../proto/iso-4217.ts';
 import { isLimitId } from '../../../proto/statement.ts';
-import { u128At } from '../../../server/node/books/verify/words.ts';
+import { u128At } from '../../../server/books/verify/words.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { type Account, accountsOf } from '../bundle/accounts.ts';

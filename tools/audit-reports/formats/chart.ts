@@ -1,6 +1,6 @@
 import type { Ledger } from '../../../client/index.ts';
 import { currencyCodeOf } from '../../../proto/currency.ts';
-import { u128At } from '../../../server/node/books/verify/words.ts';
+import { u128At } from '../../../server/books/verify/words.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { AccountCodes } from '../bundle/account-codes.ts';
 import type { Account } from '../bundle/accounts.ts';

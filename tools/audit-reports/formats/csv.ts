@@ -1,7 +1,7 @@
 import { currencyOf, type Note } from '../../../client/index.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
-import { u128At } from '../../../server/node/books/verify/words.ts';
+import { u128At } from '../../../server/books/verify/words.ts';
 import { validText } from '../../terminal/text.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { BundleNotes } from '../bundle/notes.ts';

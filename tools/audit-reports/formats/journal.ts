@@ -1,7 +1,7 @@
 import type { Balances, Note } from '../../../client/index.ts';
 import { formatAmount } from '../../../client/index.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
-import { u128At } from '../../../server/node/books/verify/words.ts';
+import { u128At } from '../../../server/books/verify/words.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { validText } from '../../terminal/text.ts';
 import { accountsOf } from '../bundle/accounts.ts';

@@ -3,6 +3,7 @@ import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../../../ledge
 import { KEEP_RULES_MAX, type KeepRule, REMOTE_NOTES } from '../../../ledger/horizon.ts';
 import { AccountWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
+import { CopyReader } from '../../../server/books/copy/reader.ts';
 import { type BooksChunk, COPY_ROW_WORDS, CopyTable } from '../../../server/core/books/copy.ts';
 import { asciiText, encodeState } from '../../../server/core/catch-up/state-text.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
@@ -11,7 +12,6 @@ import {
   covers,
   horizonRefusal,
 } from '../../../server/core/registry/horizon.ts';
-import { CopyReader } from '../../../server/node/books/copy/reader.ts';
 import {
   BASE_FORMAT,
   Base,

@@ -1,8 +1,8 @@
 import { createHash, type Hash, hash } from 'node:crypto';
+import { CopyReader } from '../../../server/books/copy/reader.ts';
 import { KEPT_ID_WORDS } from '../../../server/core/books/base.ts';
 import { type BooksChunk, type BooksState, CopyTable } from '../../../server/core/books/copy.ts';
 import type { ClusterHorizon } from '../../../server/core/registry/horizon.ts';
-import { CopyReader } from '../../../server/node/books/copy/reader.ts';
 import { type Base, chunksIn, erasing } from '../base.ts';
 import { Chain } from '../chain.ts';
 import { baseDiffers, noBase } from '../errors.ts';

@@ -1,7 +1,7 @@
 import { zstdCompressSync } from 'node:zlib';
 import { CutFile } from '../../../ledger/backup/cut.ts';
 import type { BooksChunk } from '../../../server/core/books/copy.ts';
-import type { Files, Store } from '../../../server/node/store/store.ts';
+import type { Files, Store } from '../../../server/system/store/store.ts';
 import { chunksFile, encodeChunks } from '../base.ts';
 import type { Cut } from '../cut.ts';
 import { ENCRYPTED_ENDING, encodeIndex, INDEX_FILE } from '../cut-index.ts';

@@ -8,12 +8,12 @@ import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { frontierAt, rootAt } from '../../../ledger/audit/tree.ts';
 import { HASH_BYTES } from '../../../ledger/audit-layout.ts';
 import { PENDING_ROW_WORDS, PendingRowWord, PendingState } from '../../../ledger/layout.ts';
+import type { CutAbout } from '../../../server/audit/export/cut-about.ts';
+import { BaseReader } from '../../../server/books/file/base.ts';
+import type { CheckedFile } from '../../../server/books/file/checked-file.ts';
+import { RowReader } from '../../../server/books/read/row-reader.ts';
 import type { BooksState } from '../../../server/core/books/copy.ts';
 import { u64At } from '../../../server/core/words.ts';
-import type { CutAbout } from '../../../server/node/audit/export/cut-about.ts';
-import { BaseReader } from '../../../server/node/books/file/base.ts';
-import type { CheckedFile } from '../../../server/node/books/file/checked-file.ts';
-import { RowReader } from '../../../server/node/books/read/row-reader.ts';
 import { bytesOf64 } from '../cut.ts';
 
 /** What a base says of one unit. `end` is signed, and `horizon` has the words of its `Horizon`. */

@@ -1,9 +1,9 @@
+import type { CutAbout } from '../../../server/audit/export/cut-about.ts';
 import { ALL_LEDGERS, LOCAL } from '../../../server/core/access/grant.ts';
 import type { RightsChange } from '../../../server/core/registry/access-change.ts';
 import type { RegistryEntry } from '../../../server/core/registry/entry.ts';
 import type { Survives } from '../../../server/core/topology.ts';
-import type { CutAbout } from '../../../server/node/audit/export/cut-about.ts';
-import type { ServerConfig } from '../../../server/node/config/config.ts';
+import type { ServerConfig } from '../../../server/system/config/config.ts';
 
 /**
  * Gives the entries with which the registry of a restored cluster begins: zones and servers are the

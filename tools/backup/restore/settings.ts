@@ -1,9 +1,9 @@
+import { movedConsole } from '../../../server/api/console/addresses.ts';
+import type { CutAbout } from '../../../server/audit/export/cut-about.ts';
+import type { CutSettings } from '../../../server/audit/export/cut-settings.ts';
 import type { Survives } from '../../../server/core/topology.ts';
-import type { CutAbout } from '../../../server/node/audit/export/cut-about.ts';
-import type { CutSettings } from '../../../server/node/audit/export/cut-settings.ts';
-import { checkConfig, put } from '../../../server/node/config/config.ts';
-import type { ConfigInput } from '../../../server/node/config/schema.ts';
-import { movedConsole } from '../../../server/node/console/addresses.ts';
+import { checkConfig, put } from '../../../server/system/config/config.ts';
+import type { ConfigInput } from '../../../server/system/config/schema.ts';
 
 /** The new cluster lacks this of the former one. */
 export interface Dropped {

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { syncPath, syncPathInBackground } from '../../../server/node/files/sync-path.ts';
-import { type SharedStore, storeFailed, tooLarge } from '../../../server/node/store/store.ts';
+import { syncPath, syncPathInBackground } from '../../../server/system/files/sync-path.ts';
+import { type SharedStore, storeFailed, tooLarge } from '../../../server/system/store/store.ts';
 
 const ADVICE = 'check that the folder exists, has free space, and that this user may use it';
 

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { MOUNTED, mountOf } from '../../../server/node/files/mounts.ts';
+import { MOUNTED, mountOf } from '../../../server/system/files/mounts.ts';
 
 /** Scripts name folders after the time of day, and its colons name no host. */
 const TIME_OF_DAY = /(?<![\d.a-zA-SU-Z])\d\d(:\d\d)+(?!\d)/g;

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute } from 'node:path';
-import { badStore, type SharedStore } from '../../../server/node/store/store.ts';
+import { badStore, type SharedStore } from '../../../server/system/store/store.ts';
 import { FolderStore, type Readers } from './folder-store.ts';
 import { whyNotLocal } from './local-path.ts';
 
@@ -16,8 +16,8 @@ export async function openStore(
   const [, bucket, prefix = ''] = S3_URL.exec(place) ?? [];
   if (bucket !== undefined) {
     // The client is large, and no other command needs it.
-    const { S3Store } = await import('../../../server/node/store/s3-store.ts');
-    const { s3Settings } = await import('../../../server/node/store/s3-settings.ts');
+    const { S3Store } = await import('../../../server/system/store/s3-store.ts');
+    const { s3Settings } = await import('../../../server/system/store/s3-settings.ts');
     return new S3Store(bucket, prefix, await s3Settings(), signal);
   }
   const why = place === '' ? 'the place is empty; name a folder' : whyNotLocal(place);

@@ -7,11 +7,11 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { startProxy } from '../../../server/node/net/testing/proxy.ts';
-import type { SharedStore } from '../../../server/node/store/store.ts';
-import { issueServer } from '../../../server/node/tls/issue.ts';
-import { pemOf } from '../../../server/node/tls/pem.ts';
-import { TestPki } from '../../../server/node/tls/testing/test-pki.ts';
+import { startProxy } from '../../../server/system/net/testing/proxy.ts';
+import type { SharedStore } from '../../../server/system/store/store.ts';
+import { issueServer } from '../../../server/system/tls/issue.ts';
+import { pemOf } from '../../../server/system/tls/pem.ts';
+import { TestPki } from '../../../server/system/tls/testing/test-pki.ts';
 import { openStore } from './open-store.ts';
 
 type Env = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { ConnectionOptions, SASLOptions } from '@platformatic/kafka';
-import { readSmallFile } from '../../../server/node/text/text-file.ts';
+import { readSmallFile } from '../../../server/system/text/text-file.ts';
 import {
   type KafkaAddress,
   PASSWORD_ADVICE,

@@ -1,4 +1,4 @@
-import type { SharedStore } from '../../../server/node/store/store.ts';
+import type { SharedStore } from '../../../server/system/store/store.ts';
 import { FeedError } from '../error.ts';
 import { decodeRecord, encodeRecord, type JournalRecord } from './record.ts';
 

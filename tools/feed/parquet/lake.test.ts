@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { SharedStore } from '../../../server/node/store/store.ts';
+import type { SharedStore } from '../../../server/system/store/store.ts';
 import { FeedError } from '../error.ts';
 import { Lake } from './lake.ts';
 

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { SharedStore } from '../../../server/node/store/store.ts';
+import type { SharedStore } from '../../../server/system/store/store.ts';
 import { FeedError } from '../error.ts';
 import { checkNotes, continues, type Position, type Source } from '../target.ts';
 import { createOnce, Journal, numberText, OWN_FOLDER } from './journal.ts';

@@ -1,4 +1,4 @@
-import type { SharedStore } from '../../../server/node/store/store.ts';
+import type { SharedStore } from '../../../server/system/store/store.ts';
 import { assertParentExists, openStore } from '../../backup/store/open-store.ts';
 import { FeedError, type FeedErrorCode } from '../error.ts';
 import { endOf, type OpenTarget, type Run } from '../target.ts';

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { readSmallFile } from '../../../server/node/text/text-file.ts';
+import { readSmallFile } from '../../../server/system/text/text-file.ts';
 import type { Host, PostgresAddress } from './address.ts';
 
 const FIELD = String.raw`((?:\\.|[^\\:])*)`;

@@ -10,7 +10,7 @@ import {
   type PeerCertificate,
   type SecureVersion,
 } from 'node:tls';
-import { readSmallFile } from '../../../server/node/text/text-file.ts';
+import { readSmallFile } from '../../../server/system/text/text-file.ts';
 import { type Environment, type Options, oneOf, refuse } from './options.ts';
 
 const MODES = ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'] as const;

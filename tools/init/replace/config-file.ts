@@ -9,11 +9,11 @@ import {
 } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import type { Topology } from '../../../client/index.ts';
-import { checkConfig, type ServerConfig } from '../../../server/node/config/config.ts';
-import type { ServerRow } from '../../../server/node/config/servers.ts';
-import { syncPath } from '../../../server/node/files/sync-path.ts';
-import { writeWholeText } from '../../../server/node/files/whole-file.ts';
-import { readJsonFile } from '../../../server/node/text/text-file.ts';
+import { checkConfig, type ServerConfig } from '../../../server/system/config/config.ts';
+import type { ServerRow } from '../../../server/system/config/servers.ts';
+import { syncPath } from '../../../server/system/files/sync-path.ts';
+import { writeWholeText } from '../../../server/system/files/whole-file.ts';
+import { readJsonFile } from '../../../server/system/text/text-file.ts';
 import { MisuseError } from '../../terminal/exit.ts';
 
 type Members = Pick<Topology, 'servers' | 'zones' | 'roster'>;

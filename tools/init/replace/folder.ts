@@ -1,21 +1,21 @@
 import { existsSync, mkdtempSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { openToRead } from '../../../server/books/file/connection.ts';
+import { hasSchema } from '../../../server/books/file/schema.ts';
+import { readAnyMeta } from '../../../server/books/upgrade/old-schema.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
 import type { LogIdentity } from '../../../server/core/log/log.ts';
 import { recover } from '../../../server/core/log/recovery.ts';
-import { openToRead } from '../../../server/node/books/file/connection.ts';
-import { hasSchema } from '../../../server/node/books/file/schema.ts';
-import { readAnyMeta } from '../../../server/node/books/upgrade/old-schema.ts';
 import {
   FORMER_PREFIX,
   IDENTITY_FILE,
   identityOf,
   needsIdentity,
   openDataFolder,
-} from '../../../server/node/files/data-folder.ts';
-import { NodeDisk } from '../../../server/node/files/disk.ts';
-import { syncPath } from '../../../server/node/files/sync-path.ts';
+} from '../../../server/system/files/data-folder.ts';
+import { NodeDisk } from '../../../server/system/files/disk.ts';
+import { syncPath } from '../../../server/system/files/sync-path.ts';
 
 /** A server that its supervisor starts again and again holds the folder for a moment each time. */
 const LOCK_TRIES = 100;

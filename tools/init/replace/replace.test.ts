@@ -14,9 +14,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { ClientError, type ClusterServer, type Topology } from '../../../client/index.ts';
 import { LOG_FORMAT_VERSION, Log } from '../../../server/core/log/log.ts';
-import { loadConfig } from '../../../server/node/config/config.ts';
-import { identityOf, openDataFolder } from '../../../server/node/files/data-folder.ts';
-import { NodeDisk } from '../../../server/node/files/disk.ts';
+import { loadConfig } from '../../../server/system/config/config.ts';
+import { identityOf, openDataFolder } from '../../../server/system/files/data-folder.ts';
+import { NodeDisk } from '../../../server/system/files/disk.ts';
 import { configsOf } from '../configs.ts';
 import { type Replacing, replaceServer } from './replace.ts';
 

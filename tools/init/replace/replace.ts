@@ -9,8 +9,8 @@
  * so a run that was killed is repeated with the same words.
  */
 import type { Topology } from '../../../client/index.ts';
-import type { ServerConfig } from '../../../server/node/config/config.ts';
-import { identityOf } from '../../../server/node/files/data-folder.ts';
+import type { ServerConfig } from '../../../server/system/config/config.ts';
+import { identityOf } from '../../../server/system/files/data-folder.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
 import { assertRewritable, rewriteConfig } from './config-file.ts';
 import { assertBlank, setAside } from './folder.ts';

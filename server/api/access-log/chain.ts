@@ -1,0 +1,145 @@
+import { appendFile, mkdir, readFile, rm, stat, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { LogLine } from '../../core/log-line.ts';
+import { syncPathInBackground } from '../../system/files/sync-path.ts';
+import {
+  EMPTY_HEAD,
+  type Entry,
+  encodeLines,
+  type Head,
+  hashOf,
+  linkSchema,
+  parseLine,
+  splitLines,
+} from './format.ts';
+import type { Retention } from './limits.ts';
+import { listSegments, segmentPath, unlessMissing, wholeLines } from './segments.ts';
+
+/** The place after the last durable line. */
+interface End {
+  readonly head: Head;
+  readonly path: string;
+  readonly offset: number;
+}
+
+/** Writes lines of which each holds the hash of the one before. Calls must not overlap. */
+export class Chain {
+  readonly #folder: string;
+  readonly #retention: Retention;
+  readonly #log: LogLine;
+  #end: End | null = null;
+  /** A write that failed may have left bytes after this place. */
+  #tornAt: End | null = null;
+
+  constructor(folder: string, retention: Retention, log: LogLine) {
+    this.#folder = folder;
+    this.#retention = retention;
+    this.#log = log;
+  }
+
+  /** No crash takes this head back. If one did, an honest server would look like a forger. */
+  async head(): Promise<Head> {
+    this.#end ??= await this.#recover();
+    return this.#end.head;
+  }
+
+  /** Resolves once the lines are durable. After a failure it may be called again. */
+  async append(entries: readonly Entry[]): Promise<void> {
+    this.#end ??= await this.#recover();
+    await this.#cutTorn();
+    const at = (await this.#goesOn(this.#end)) ? this.#end : await this.#newSegment(this.#end.head);
+    const { bytes, head } = encodeLines(at.head, entries);
+    try {
+      await appendFile(at.path, bytes, { mode: 0o640, flush: true });
+      if (at.offset === 0) await this.#syncNames();
+    } catch (error) {
+      this.#tornAt = at;
+      // If the cut fails as well, the next write begins with it.
+      await this.#cutTorn().catch(() => {});
+      throw error;
+    }
+    this.#end = { head, path: at.path, offset: at.offset + bytes.length };
+  }
+
+  async bytes(): Promise<number> {
+    let bytes = 0;
+    for (const segment of await listSegments(this.#folder))
+      bytes += await sizeOf(segmentPath(this.#folder, segment));
+    return bytes;
+  }
+
+  async #recover(): Promise<End> {
+    for (const segment of (await listSegments(this.#folder)).reverse()) {
+      const path = segmentPath(this.#folder, segment);
+      const bytes = await readFile(path);
+      const whole = wholeLines(bytes);
+      const tornBytes = bytes.length - whole.length;
+      if (tornBytes > 0)
+        this.#log('warn', 'the access log discards a partly written line', { path, tornBytes });
+      if (tornBytes > 0 || whole.length === 0) await cut(path, whole.length);
+      if (whole.length === 0) continue;
+      // A process that was killed may have written lines that are not durable yet.
+      await syncPathInBackground(path);
+      await this.#syncNames();
+      return { head: headOf(segment, whole), path, offset: whole.length };
+    }
+    return { head: EMPTY_HEAD, path: segmentPath(this.#folder, 1), offset: 0 };
+  }
+
+  async #cutTorn(): Promise<void> {
+    if (this.#tornAt !== null) await cut(this.#tornAt.path, this.#tornAt.offset);
+    this.#tornAt = null;
+  }
+
+  /**
+   * A segment that somebody else has cut or removed is left as it is. The chain goes on from the
+   * head in memory, so that the gap shows.
+   */
+  async #goesOn({ path, offset }: End): Promise<boolean> {
+    if (offset === 0 || offset >= this.#retention.segmentBytes) return false;
+    return (await sizeOf(path)) === offset;
+  }
+
+  async #newSegment(head: Head): Promise<End> {
+    await mkdir(this.#folder, { recursive: true });
+    await this.#makeRoom();
+    const path = segmentPath(this.#folder, head.line + 1);
+    return { head, path, offset: await sizeOf(path) };
+  }
+
+  async #makeRoom(): Promise<void> {
+    const { keepBytes, fullBytes } = this.#retention;
+    const spare: string[] = [];
+    let bytes = 0;
+    for (const segment of (await listSegments(this.#folder)).reverse()) {
+      const path = segmentPath(this.#folder, segment);
+      if (bytes >= keepBytes) spare.unshift(path);
+      bytes += await sizeOf(path);
+    }
+    if (fullBytes === undefined) for (const path of spare) await rm(path, { force: true });
+    else if (bytes >= fullBytes)
+      throw new Error(`it is full: move its files up to ${spare.at(-1)} to an archive`);
+  }
+
+  /** Makes the names durable that lead from the data folder to a segment. */
+  async #syncNames(): Promise<void> {
+    for (const up of ['.', '..', '../..']) await syncPathInBackground(join(this.#folder, up));
+  }
+}
+
+/** Damage is for the verifier to find. It must not keep the server from writing further lines. */
+function headOf(segment: number, bytes: Buffer): Head {
+  const lines = [...splitLines(bytes)];
+  const last = lines.at(-1)!;
+  const line = Math.max(segment + lines.length - 1, parseLine(linkSchema, last)?.line ?? 0);
+  return { line, hash: hashOf(last) };
+}
+
+async function sizeOf(path: string): Promise<number> {
+  return (await unlessMissing(stat(path)))?.size ?? 0;
+}
+
+async function cut(path: string, length: number): Promise<void> {
+  if (length === 0) await rm(path, { force: true });
+  else if ((await sizeOf(path)) > length) await truncate(path, length);
+}

@@ -1,0 +1,61 @@
+import { join } from 'node:path';
+import { type ServiceError, status } from '@grpc/grpc-js';
+import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import type { Calls } from '../../system/net/server-calls.ts';
+import { ACCESS_LOG_FOLDER, type ChainName, splitLines } from './format.ts';
+import { PAGE_MS_MAX } from './limits.ts';
+import { type Page, readPage } from './segments.ts';
+
+/** The access log of one server, for readers: from the server itself, or from its data folder. */
+export interface Source {
+  readonly server: number;
+  /** Lines from before `fromMs` may be left out. */
+  page(chain: ChainName, pageToken: string, fromMs: number): Promise<Page>;
+}
+
+/** The server is of a release that has no access log. */
+export class NoAccessLog extends Error {
+  override readonly name = 'NoAccessLog';
+  override readonly message = 'its release keeps no access log';
+}
+
+export function serverSource(server: number, address: string, calls: Calls): Source {
+  const { readAccessLog, listNotedHeads } = AccessLog.method;
+  return {
+    server,
+    page: async (name, pageToken, fromMs) => {
+      const request = { chain: name.replace('noted-', ''), pageToken };
+      const timestampMin = BigInt(fromMs) * 1_000_000n;
+      try {
+        return name.startsWith('noted-')
+          ? await calls.call(address, listNotedHeads, request, PAGE_MS_MAX)
+          : await calls.call(address, readAccessLog, { ...request, timestampMin }, PAGE_MS_MAX);
+      } catch (error) {
+        const { code, details, message } = error as Error & Partial<ServiceError>;
+        if (code === status.UNIMPLEMENTED) throw new NoAccessLog();
+        throw new Error(details ?? message, { cause: error });
+      }
+    },
+  };
+}
+
+export function folderSource(server: number, dataFolder: string): Source {
+  return {
+    server,
+    page: (chain, pageToken, fromMs) =>
+      readPage(join(dataFolder, ACCESS_LOG_FOLDER, chain), pageToken, fromMs),
+  };
+}
+
+export async function* linesOf(
+  source: Source,
+  chain: ChainName,
+  fromMs = 0,
+): AsyncGenerator<Buffer> {
+  let pageToken = '';
+  do {
+    const { lines, nextPageToken } = await source.page(chain, pageToken, fromMs);
+    yield* splitLines(Buffer.from(lines.buffer, lines.byteOffset, lines.length));
+    pageToken = nextPageToken;
+  } while (pageToken !== '');
+}

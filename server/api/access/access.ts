@@ -1,0 +1,105 @@
+import { AccessLog as AccessLogService } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import { Access as AccessService } from '../../../proto/evenkeel/v1/access_pb.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import type { Server } from '../../core/server/server.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { serversOf } from '../../system/config/servers.ts';
+import type { ServerCalls } from '../../system/net/server-calls.ts';
+import { peersMaySpeakPlaintext, type ServerTls } from '../../system/tls/server-tls.ts';
+import { AccessLog } from '../access-log/access-log.ts';
+import { Witness } from '../access-log/witness.ts';
+import { Administration } from './administration.ts';
+import { Authority } from './authority.ts';
+import type { CallRecordDeps } from './call-record.ts';
+import type { CallerDeps } from './caller.ts';
+import type { Issuers } from './issuers.ts';
+import { heardFrom, type Readiness, readinessOf } from './readiness.ts';
+
+export interface AccessOptions {
+  readonly config: ServerConfig;
+  readonly dataFolder: string;
+  readonly core: Server;
+  readonly tls: ServerTls | null;
+  readonly issuers: Issuers | null;
+  readonly log: LogLine;
+  /** These calls reach the other servers in this one's name. `close` ends them. */
+  readonly calls: ServerCalls;
+}
+
+/** The services need this much to judge, record and change who may do what. */
+export interface AccessParts extends CallerDeps, CallRecordDeps {
+  readonly accessLog: AccessLog;
+  readonly administration: Administration;
+  readonly readiness: Readiness;
+}
+
+/** Names, rights and the access log of a running server. */
+export interface Access extends AccessParts {
+  /** Each line tells operators of something that they must mend. */
+  troubles(): string[];
+  close(): Promise<void>;
+}
+
+export function openAccess(options: AccessOptions): Access {
+  const { config, core, tls, issuers, calls, log } = options;
+  const { administrators } = config.access;
+  const authority = new Authority(core.registry, administrators, tls !== null);
+  const accessLog = new AccessLog(options.dataFolder, log);
+  const readiness = readinessOf(config);
+  const others = () =>
+    serversOf(config, core.registry.topology).filter(({ id }) => id !== config.server);
+  const witnessed = () =>
+    others().map(({ id, address }) => ({
+      id,
+      askHeads: () => calls.call(address, AccessLogService.method.getAccessLogHead, {}),
+    }));
+  const witness = new Witness(accessLog, witnessed, log);
+  const askServers = async () => {
+    const asked = others().map(({ id, address }) =>
+      heardFrom(id, calls.call(address, AccessService.method.getReadiness, {})),
+    );
+    return [readiness, ...(await Promise.all(asked))].sort((a, b) => a.serverId - b.serverId);
+  };
+  const keys = issuers?.all.map((one) => one.keys) ?? [];
+  for (const one of keys) one.watch();
+  return {
+    authority,
+    accessLog,
+    readiness,
+    administration: new Administration({
+      authority,
+      changes: core.changes,
+      askServers,
+      namedServers: () => (tls === null ? [] : serversOf(config, core.registry.topology)),
+    }),
+    issuers,
+    hasTls: tls !== null,
+    peersMaySpeakPlaintext: peersMaySpeakPlaintext(tls),
+    gateway: core.gateway,
+    isInside: core.isInside,
+    troubles: () =>
+      [
+        ...keys.map(({ problem }) => problem),
+        accessLog.problem,
+        gapOf(authority, readiness),
+      ].filter(Boolean),
+    close: () => {
+      for (const one of keys) one.close();
+      witness.close();
+      calls.close();
+      return accessLog.close();
+    },
+  };
+}
+
+/** Says where this server protects less than its operators may believe. */
+function gapOf({ state, isKnown }: Authority, readiness: Readiness): string {
+  if (state.isInForce) {
+    return readiness.speaksPlaintextBeyondLoopback
+      ? 'it accepts plaintext from anybody who claims to be a server: set tls, with plaintext off or loopback'
+      : '';
+  }
+  return isKnown && readiness.administrators.length > 0
+    ? "it names administrators, but rights are not in force until 'evenkeel access enable'"
+    : '';
+}

@@ -1,0 +1,175 @@
+import { randomUUID } from 'node:crypto';
+import { LOCAL } from '../../core/access/grant.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
+import {
+  type AccessChange,
+  describe,
+  isLayoutOperation,
+  type Operation,
+  type RightsChange,
+  roleFor,
+} from '../../core/registry/access-change.ts';
+import { type AccessOutcome, noSuchRequest, UNTOUCHED } from '../../core/registry/access-state.ts';
+import { changeProblem } from '../../core/registry/cluster-change.ts';
+import { isLoopback } from '../../system/config/checks.ts';
+import { certNameOf, type ServerRow } from '../../system/config/servers.ts';
+import type { Authority } from './authority.ts';
+import type { Caller } from './caller.ts';
+import { assertReady, type Readiness } from './readiness.ts';
+import { refusal } from './refusals.ts';
+
+export interface AdministrationDeps {
+  readonly authority: Authority;
+  readonly changes: Pick<ClusterChanges, 'changeAccess'>;
+  /** Asks all servers, and rejects unless each can read entries about rights. */
+  askServers(): Promise<readonly Readiness[]>;
+  /** Gives the servers of the cluster. Without TLS their names mean nothing, and it gives none. */
+  readonly namedServers: () => readonly ServerRow[];
+}
+
+/** Changes rights, and holds back what needs a second person. */
+export class Administration {
+  readonly #deps: AdministrationDeps;
+
+  constructor(deps: AdministrationDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Tells whether anything has changed. A caller who has `left` may have gone on at another server,
+   * and this try must not come after what they do next.
+   */
+  async changeRights(caller: Caller, change: RightsChange, left: AbortSignal): Promise<boolean> {
+    const { authority } = this.#deps;
+    await this.#judgeAnew(caller);
+    if (change.change === 'enable') await this.#assertMayEnable(change.fourEyes);
+    else if (authority.state === UNTOUCHED) await this.#deps.askServers();
+    if (change.change === 'revoke' && change.role === 'administrator') {
+      this.#assertNotConfigured(change.name);
+    }
+    const outcome = await this.#send(caller, change, left);
+    return outcome.outcome === 'done' && outcome.changed;
+  }
+
+  /** Resolves if the caller may do it alone. Else it is noted, and `approval_needed` tells so. */
+  async assertMayDoAlone(caller: Caller, operation: Operation): Promise<void> {
+    const { authority } = this.#deps;
+    if (authority.state.isInForce) await this.#judgeAnew(caller);
+    this.#assertOwnCertName(operation);
+    const { fourEyes, isStrict } = authority.state;
+    // Until four eyes are strict, a server may be there that can't read a request about the layout.
+    if (fourEyes && (isStrict || !isLayoutOperation(operation))) {
+      await this.#send(caller, { change: 'ask', operation });
+    }
+  }
+
+  /** Gives what was asked for. `carryOut` does what is no change of rights. */
+  async approve(
+    caller: Caller,
+    number: number,
+    carryOut: (operation: Operation) => Promise<unknown>,
+  ): Promise<RightsChange | Operation> {
+    const asked = await this.#toDecide(caller, number);
+    const outcome = await this.#send(caller, { change: 'approve', number });
+    if (outcome.outcome === 'approved') {
+      this.#assertOwnCertName(outcome.operation);
+      await carryOut(outcome.operation);
+      // The registry sees for itself when servers or the layout have changed.
+      if (['rotateKeys', 'eraseNotes'].includes(outcome.operation.change))
+        await this.#send(caller, { change: 'close', number });
+      // The approver is told the units' new goals, from this server's replica.
+      if (isLayoutOperation(outcome.operation)) await this.#deps.authority.catchUp();
+    }
+    return asked;
+  }
+
+  /** Gives what was asked for. */
+  async reject(caller: Caller, number: number): Promise<RightsChange | Operation> {
+    const asked = await this.#toDecide(caller, number);
+    await this.#send(caller, { change: 'reject', number });
+    return asked;
+  }
+
+  /** Somebody who has lost a role must not win it back through a server that lags. */
+  async #judgeAnew(caller: Caller): Promise<void> {
+    await this.#deps.authority.catchUp();
+    caller.rights();
+  }
+
+  /** Whoever decides on a request must be an administrator, or could have asked for it too. */
+  async #toDecide(caller: Caller, number: number): Promise<RightsChange | Operation> {
+    await this.#judgeAnew(caller);
+    const approval = this.#deps.authority.state.approvals.find((one) => one.number === number);
+    if (approval === undefined) {
+      throw new EvenkeelError('request_unknown', `request_unknown: ${noSuchRequest(number)}`);
+    }
+    const { roles, complies } = caller.rights();
+    const { asked } = approval;
+    const hasLedgers =
+      asked.change !== 'eraseNotes' || asked.ledgers.every((ledger) => complies.touches(ledger));
+    if (roles.has('administrator') || (roles.has(roleFor(asked)) && hasLedgers)) {
+      caller.subject = `request ${number} of ${approval.askedBy}: ${describe(approval.asked)}`;
+      return approval.asked;
+    }
+    const text = `${caller.name} may not decide on request ${number}: ask an administrator`;
+    throw refusal('permission_denied', text);
+  }
+
+  async #assertMayEnable(fourEyes: boolean): Promise<void> {
+    const servers = await this.#deps.askServers();
+    assertReady(servers);
+    const configured = servers.flatMap(({ administrators }) => administrators);
+    const all = new Set([...configured, ...this.#deps.authority.grantedAdministrators]);
+    all.delete(LOCAL);
+    if (!fourEyes || all.size >= 2) return;
+    const text = `nobody could approve what ${configured[0]} asks for: four eyes need two administrators other than ${LOCAL}, so grant the role first`;
+    throw new EvenkeelError('last_administrator', `last_administrator: ${text}`);
+  }
+
+  /**
+   * Servers of one name can speak for each other. The registry can't check this, for the names of
+   * the first servers are in their configurations alone.
+   */
+  #assertOwnCertName(operation: Operation): void {
+    if (operation.change !== 'addServer' || changeProblem(operation) !== null) return;
+    const { authority, namedServers } = this.#deps;
+    const added = operation.server as ServerRow;
+    // Scripts that know nothing of TLS add servers to the cluster of `up` in this way.
+    const isLocal = added.certName === undefined && isLoopback(added.peerAddress);
+    if (isLocal && !authority.state.isInForce) return;
+    const name = certNameOf(added).toLowerCase();
+    const holder = namedServers().find(
+      (row) => row.id !== added.id && certNameOf(row).toLowerCase() === name,
+    );
+    if (holder === undefined) return;
+    const text = `server ${holder.id} has the certName ${name} already: give server ${added.id} its own, by --cert-name`;
+    throw new EvenkeelError('member_exists', `member_exists: ${text}`);
+  }
+
+  #assertNotConfigured(name: string): void {
+    if (!this.#deps.authority.administrators.includes(name)) return;
+    const text = `${name} would stay administrator: take it out of access.administrators on each server first`;
+    throw new EvenkeelError('configured_administrator', `configured_administrator: ${text}`);
+  }
+
+  async #send(
+    { name: by }: Caller,
+    change: AccessChange,
+    left?: AbortSignal,
+  ): Promise<AccessOutcome> {
+    const request = { id: randomUUID(), by, atMs: Date.now(), change };
+    const outcome = await new Promise<AccessOutcome>((resolve, reject) => {
+      left?.throwIfAborted();
+      const handle = this.#deps.changes.changeAccess(request, (error, answer) =>
+        error === null ? resolve(answer!) : reject(error),
+      );
+      left?.addEventListener('abort', () => handle.cancel());
+    });
+    // The caller's next call should meet the change. It is made even if this server can't tell yet.
+    await this.#deps.authority.catchUp().catch(() => {});
+    if (outcome.outcome !== 'waits') return outcome;
+    const text = `request ${outcome.number} waits for up to a day for 'evenkeel access approve ${outcome.number}' by somebody else`;
+    throw new EvenkeelError('approval_needed', `approval_needed: ${text}`);
+  }
+}

@@ -1,0 +1,50 @@
+import { decodeJwt } from 'jose';
+import type { LogLine } from '../../core/log-line.ts';
+import { type IssuerSettings, issuersOf } from '../../system/config/issuers.ts';
+import type { ConfigFields } from '../../system/config/schema.ts';
+import { readCertificates } from '../../system/tls/pem.ts';
+import { keyUrl } from './key-source.ts';
+import { TokenKeys } from './token-keys.ts';
+import { Tokens } from './tokens.ts';
+
+/** The identity providers whose tokens a server takes. Each has its own keys and its own names. */
+export class Issuers {
+  readonly all: readonly Tokens[];
+
+  /**
+   * Gives null for a server that takes no tokens. Throws `bad_config` or `bad_certificate` for a
+   * file that can't be used. It asks no URL, so that a server starts while its provider is down.
+   */
+  static async open(access: ConfigFields['access'], log: LogLine): Promise<Issuers | null> {
+    const all: Tokens[] = [];
+    for (const one of issuersOf(access)) {
+      all.push(new Tokens(await keysOf(one, log), one.tokenIssuer!, one.tokenAudience!, one));
+    }
+    return all.length === 0 ? null : new Issuers(all);
+  }
+
+  private constructor(all: readonly Tokens[]) {
+    this.all = all;
+  }
+
+  /** Gives the issuer that a token claims, unchecked. The first one refuses all that claim none. */
+  of(text: string): Tokens {
+    const claimed = this.all.length > 1 ? claimedIssuer(text) : undefined;
+    return this.all.find(({ issuer }) => issuer === claimed) ?? this.all[0]!;
+  }
+}
+
+async function keysOf(settings: IssuerSettings, log: LogLine): Promise<TokenKeys> {
+  const { tokenKeysFile, tokenKeysUrl, tokenKeysCaFile } = settings;
+  if (tokenKeysUrl === undefined) return TokenKeys.open(tokenKeysFile!, log);
+  if (tokenKeysCaFile !== undefined) await readCertificates(tokenKeysCaFile);
+  return new TokenKeys(keyUrl(tokenKeysUrl, tokenKeysCaFile), log);
+}
+
+function claimedIssuer(text: string): string | undefined {
+  try {
+    return decodeJwt(text).iss;
+  } catch {
+    return undefined;
+  }
+}

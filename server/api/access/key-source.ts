@@ -1,0 +1,67 @@
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { Agent, get } from 'node:https';
+import { proxyEnv } from '../../system/net/proxy.ts';
+import { loadSmallFile, plainText } from '../../system/text/text-file.ts';
+import { Authorities } from '../../system/tls/authorities.ts';
+import { readCertificates } from '../../system/tls/pem.ts';
+import { KEYS_BYTES_MAX, KEYS_FETCH_TIMEOUT_MS } from './limits.ts';
+
+/** The place where an identity provider's JWK set is kept. */
+export interface KeySource {
+  /** Names the setting and its value in messages. */
+  readonly name: string;
+  readonly isRemote: boolean;
+  read(signal: AbortSignal): Promise<string>;
+}
+
+export function keyFile(file: string): KeySource {
+  return {
+    name: `tokenKeysFile ${file}`,
+    isRemote: false,
+    read: async () => plainText(await loadSmallFile(file)).toString(),
+  };
+}
+
+/** `caFile` is read for each fetch. Without it the CAs that Node trusts count. */
+export function keyUrl(url: string, caFile?: string): KeySource {
+  const read = async (closed: AbortSignal): Promise<string> => {
+    const ca = caFile === undefined ? undefined : await readCertificates(caFile);
+    const timeout = AbortSignal.timeout(KEYS_FETCH_TIMEOUT_MS);
+    const signal = AbortSignal.any([closed, timeout]);
+    const request = get(url, {
+      // A request that waits for a proxy's tunnel ignores the signal, hence the agent's timeout.
+      agent: new Agent({ proxyEnv: proxyEnv(), timeout: KEYS_FETCH_TIMEOUT_MS }),
+      ...(ca && { ca: new Authorities(ca).pems }),
+      // NODE_TLS_REJECT_UNAUTHORIZED must not let anybody on the way choose the keys.
+      rejectUnauthorized: true,
+      headers: { accept: 'application/jwk-set+json, application/json', 'user-agent': 'evenkeel' },
+      signal,
+    });
+    // An error after the headers ends the response too, and is reported there.
+    request.on('error', () => {});
+    try {
+      const [response] = (await once(request, 'response', { signal })) as [IncomingMessage];
+      if (response.statusCode === 200) return await textOf(response);
+      const moved = response.headers.location === undefined ? '' : ', and no redirect is followed';
+      throw new Error(`the answer is HTTP ${response.statusCode}${moved}`);
+    } catch (cause) {
+      if (!timeout.aborted) throw cause;
+      throw new Error(`no whole answer within ${KEYS_FETCH_TIMEOUT_MS / 1_000} s`, { cause });
+    } finally {
+      request.destroy();
+    }
+  };
+  return { name: `tokenKeysUrl ${url}`, isRemote: true, read };
+}
+
+async function textOf(stream: AsyncIterable<Buffer>): Promise<string> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of stream) {
+    length += chunk.length;
+    if (length > KEYS_BYTES_MAX) throw new Error(`it has more than ${KEYS_BYTES_MAX} bytes`);
+    chunks.push(chunk);
+  }
+  return plainText(Buffer.concat(chunks)).toString();
+}

@@ -1,0 +1,52 @@
+import { EvenkeelError } from '../../core/error.ts';
+import { addressesOf, isLoopback } from '../../system/config/checks.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+
+/** What a server says of itself before rights are written, or put in force. */
+export interface Readiness {
+  readonly serverId: number;
+  readonly speaksPlaintextBeyondLoopback: boolean;
+  readonly administrators: string[];
+}
+
+export function readinessOf(config: ServerConfig): Readiness {
+  const { server, tls, access } = config;
+  const isReached = addressesOf(config).some(
+    ({ field, address }) => field !== 'metricsListen' && !isLoopback(address),
+  );
+  return {
+    serverId: server,
+    speaksPlaintextBeyondLoopback: tls === undefined ? isReached : tls.plaintext === 'all',
+    administrators: access.administrators,
+  };
+}
+
+/** Rejects unless this very server has answered. */
+export async function heardFrom(id: number, asked: Promise<Readiness>): Promise<Readiness> {
+  const readiness = await asked.catch((error: Error) => {
+    throw notReady(`server ${id} doesn't answer (${error.message}): start it, or remove it`);
+  });
+  if (readiness.serverId === id) return readiness;
+  throw notReady(
+    `server ${readiness.serverId} answers at the address of server ${id}: give each its own`,
+  );
+}
+
+/** Throws `servers_not_ready` if rights could be got round, or could lock everybody out. */
+export function assertReady(servers: readonly Readiness[]): void {
+  const reasons = servers.flatMap(({ serverId, speaksPlaintextBeyondLoopback, administrators }) => [
+    ...(speaksPlaintextBeyondLoopback
+      ? [
+          `server ${serverId} speaks plaintext beyond loopback: set tls, with plaintext off or loopback`,
+        ]
+      : []),
+    ...(administrators.length === 0
+      ? [`server ${serverId} names no administrator: set access.administrators`]
+      : []),
+  ]);
+  if (reasons.length > 0) throw notReady(reasons.join('; '));
+}
+
+function notReady(text: string): EvenkeelError {
+  return new EvenkeelError('servers_not_ready', `servers_not_ready: ${text}`);
+}

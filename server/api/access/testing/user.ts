@@ -1,0 +1,66 @@
+import {
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+} from '@bufbuild/protobuf';
+import {
+  type ChannelCredentials,
+  Client,
+  Metadata,
+  type StatusObject,
+  status,
+} from '@grpc/grpc-js';
+import { encodeMessage } from '../../../core/codec/messages.ts';
+import { type Method, pathOf } from '../../../system/net/server-calls.ts';
+
+const pass = (bytes: Buffer) => bytes;
+
+/** Calls one server by grpc-js, which repeats nothing and hides nothing. */
+export class TestUser {
+  readonly #client: Client;
+  readonly #headers = new Metadata();
+
+  constructor(address: string, credentials: ChannelCredentials, token?: string) {
+    this.#client = new Client(address, credentials, {
+      'grpc.ssl_target_name_override': 'localhost',
+    });
+    if (token !== undefined) this.#headers.set('authorization', `Bearer ${token}`);
+  }
+
+  /** On the wire every kind of call is a stream in both directions. */
+  open<Input extends DescMessage, Output extends DescMessage>(method: Method<Input, Output>) {
+    const call = this.#client.makeBidiStreamRequest(
+      pathOf(method),
+      pass,
+      pass,
+      this.#headers.clone(),
+    );
+    const answers: MessageShape<Output>[] = [];
+    call.on('data', (bytes: Buffer) => answers.push(fromBinary(method.output, bytes)));
+    call.on('error', () => {});
+    const ended = new Promise<StatusObject>((resolve) => {
+      call.on('status', (end) => setImmediate(resolve, end));
+    });
+    const send = (request: MessageInitShape<Input>) =>
+      call.write(encodeMessage(method.input, request));
+    return { call, answers, ended, send };
+  }
+
+  /** Rejects with the name of the status, and its text. */
+  async call<Input extends DescMessage, Output extends DescMessage>(
+    method: Method<Input, Output>,
+    request: MessageInitShape<Input>,
+  ): Promise<MessageShape<Output>> {
+    const { call, answers, ended, send } = this.open(method);
+    send(request);
+    call.end();
+    const { code, details } = await ended;
+    if (code !== status.OK) throw new Error(`${status[code]} ${details}`);
+    return answers[0]!;
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}

@@ -1,0 +1,31 @@
+import type { JWTVerifyResult } from 'jose';
+import type { IssuerSettings } from '../../system/config/issuers.ts';
+
+/** Most providers don't mark access tokens as RFC 9068 asks. SPIFFE allows `JOSE`. */
+const USUAL_TYPES = ['at+jwt', 'jwt', 'jose'];
+
+/**
+ * A provider signs other JWTs than access tokens with the same key, issuer and audience. Gives null
+ * unless this is one of them, and else continues a sentence that begins with "the token".
+ */
+export function kindProblem(
+  { protectedHeader: { typ }, payload }: JWTVerifyResult,
+  { tokenType, allowIdTokens }: IssuerSettings,
+): string | null {
+  const types = tokenType === undefined ? USUAL_TYPES : [mediaType(tokenType)];
+  if (typ === undefined ? tokenType !== undefined : !types.includes(mediaType(typ))) {
+    return `is not an access token, because its header's typ is not ${tokenType ?? 'at+jwt or JWT'}`;
+  }
+  if ('events' in payload) return 'is a logout or security event token, not an access token';
+  // Keycloak says the kind in the claim `typ`, and Amazon Cognito in `token_use`.
+  const said = payload.typ ?? payload.token_use;
+  const kind = typeof said === 'string' ? said.toLowerCase() : '';
+  if (kind === 'refresh' || kind === 'offline') return 'is a refresh token, not an access token';
+  const isId = kind === 'id' || 'at_hash' in payload || 'c_hash' in payload;
+  return isId && allowIdTokens !== true ? 'is an ID token, not an access token' : null;
+}
+
+/** RFC 7515, section 4.1.9: case doesn't count, and `application/` may be left out. */
+function mediaType(typ: unknown): string {
+  return typeof typ === 'string' ? typ.toLowerCase().replace(/^application\//, '') : '';
+}

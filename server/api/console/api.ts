@@ -1,0 +1,87 @@
+import type { IncomingMessage } from 'node:http';
+import { status } from '@grpc/grpc-js';
+import type { Answer } from '../../system/net/http-port.ts';
+import type { Line } from '../../system/net/line.ts';
+import type { Gate } from '../services/gate.ts';
+import { type CallStatus, HTTP_STATUSES } from '../services/status.ts';
+import type { ConsoleCall } from './calls.ts';
+import { REQUEST_BYTES_MAX } from './limits.ts';
+
+/** No form of another site can send this type, and no script without asking first. */
+const PROTOBUF = 'application/protobuf';
+const JSON_TYPE = 'application/json';
+
+/** After these only another connection can help: with another certificate, or within a limit. */
+const CLOSING = [status.UNAUTHENTICATED, status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
+
+/** Takes a browser's calls through the gate of the users' port, with the browser's own credential. */
+export class Api {
+  readonly #gate: Gate;
+  readonly #calls: ReadonlyMap<string, ConsoleCall>;
+  /** The access log has each of these polls of a line, made with this header `authorization`. */
+  readonly #logged = new WeakMap<Line, Map<ConsoleCall, string>>();
+
+  constructor(gate: Gate, calls: ReadonlyMap<string, ConsoleCall>) {
+    this.#gate = gate;
+    this.#calls = calls;
+  }
+
+  async answer(name: string, request: IncomingMessage, line: Line): Promise<Answer> {
+    const call = this.#calls.get(name);
+    if (call === undefined) {
+      return refusal(404, 'unimplemented', 'the console only reads, and has no such call');
+    }
+    const { authorization, 'content-type': type, 'content-length': length } = request.headers;
+    if (request.method !== 'POST') return refusal(405, INVALID, 'POST only', { allow: 'POST' });
+    if (type !== PROTOBUF) return refusal(415, INVALID, `the content-type must be ${PROTOBUF}`);
+    if (!(Number(length) <= REQUEST_BYTES_MAX)) {
+      return refusal(413, INVALID, `give a content-length of at most ${REQUEST_BYTES_MAX}`);
+    }
+    const { socket } = request;
+    const chunks = await request.toArray().catch(() => null);
+    if (chunks === null || socket.destroyed) return refusal(400, INVALID, 'the request broke off');
+
+    const logged = this.#logged.get(line) ?? new Map<ConsoleCall, string>();
+    const isRepeat = logged.get(call) === (authorization ?? '');
+    const rule = isRepeat ? { ...call.rule, isRepeat } : call.rule;
+    const leaving = new AbortController();
+    const leave = () => leaving.abort();
+    socket.once('close', leave);
+    const whole = {
+      line,
+      rule,
+      authorization,
+      request: async () => Buffer.concat(chunks),
+      left: leaving.signal,
+    };
+    const outcome = await this.#gate.serve(whole, call.handler);
+    socket.off('close', leave);
+    if (!Buffer.isBuffer(outcome)) return failure(outcome);
+    if (call.isPolled) this.#logged.set(line, logged.set(call, authorization ?? ''));
+    const headers = { 'content-type': call.isPolled ? JSON_TYPE : PROTOBUF };
+    return { status: 200, body: outcome, headers };
+  }
+}
+
+const INVALID = 'invalid_argument';
+
+/** Refuses a request whose body is not read, so its connection ends. */
+export function refusal(
+  httpStatus: number,
+  code: string,
+  message: string,
+  headers: Answer['headers'] = {},
+): Answer {
+  return {
+    status: httpStatus,
+    body: JSON.stringify({ code, message }),
+    headers: { 'content-type': JSON_TYPE, connection: 'close', ...headers },
+  };
+}
+
+function failure({ code, details }: CallStatus): Answer {
+  return refusal(HTTP_STATUSES[code] ?? 500, status[code].toLowerCase(), details, {
+    connection: CLOSING.includes(code) ? 'close' : 'keep-alive',
+    ...(code === status.UNAUTHENTICATED && { 'www-authenticate': 'Bearer' }),
+  });
+}

@@ -1,0 +1,155 @@
+import type { handleUnaryCall } from '@grpc/grpc-js';
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import type { Audit } from '../../audit/audit.ts';
+import type { CheckpointsAnswer, Figures, Viewer } from '../../console/wire/figures.ts';
+import { decodeRequest } from '../../core/codec/messages.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { pathOf } from '../../system/net/server-calls.ts';
+import type { Caller } from '../access/caller.ts';
+import {
+  CHECKPOINTS_RULE,
+  FIGURES_RULE,
+  HISTORY_RULE,
+  type Rule,
+  ruleOf,
+} from '../access/rules.ts';
+import { callerOf } from '../services/gate.ts';
+import type { ServicesHandle } from '../services/register.ts';
+import { type Report, toReportedStatus } from '../services/unary.ts';
+import { CHECKPOINTS_KEPT_MS, FIGURES_KEPT_MS } from './limits.ts';
+import type { Recorder } from './recorder.ts';
+
+/** A browser can make these calls of the API, and no others. All of them only read. */
+const READS = [
+  Ledger.method.lookupAccounts,
+  Ledger.method.lookupTransfers,
+  Ledger.method.getAccountTransfers,
+  Ledger.method.getAccountBalance,
+  Ledger.method.queryAccounts,
+  Ledger.method.queryTransfers,
+  Cluster.method.listLedgers,
+  Cluster.method.listOpenCrossings,
+  Cluster.method.getTrialBalance,
+  Bank.method.listInstitutions,
+  Bank.method.getInstitution,
+  Bank.method.listDays,
+  Bank.method.getReport,
+  Bank.method.getLoan,
+  Bank.method.listLoans,
+  Bank.method.getLoanBook,
+  Bank.method.resolveNames,
+];
+
+type Handler = handleUnaryCall<Buffer, Buffer>;
+
+export interface ConsoleCall {
+  readonly rule: Rule;
+  readonly handler: Handler;
+  /** A page repeats this call for as long as it is open. The answer is JSON, and not protobuf. */
+  readonly isPolled: boolean;
+}
+
+export interface CallsDeps {
+  readonly services: Pick<ServicesHandle, 'handlerOf'>;
+  readonly audit: Audit | null;
+  readonly figures: () => Figures;
+  readonly recorder: Recorder;
+  readonly onDefect: Report;
+}
+
+/** Gives all calls of the console by their names, such as Ledger/LookupAccounts. */
+export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> {
+  const reads = READS.map((method): ConsoleCall => {
+    const handler = deps.services.handlerOf(method);
+    const isTrialBalance = method === Cluster.method.getTrialBalance;
+    return {
+      rule: ruleOf(pathOf(method)),
+      handler: isTrialBalance ? withoutNewEpoch(handler, deps.onDefect) : handler,
+      isPolled: false,
+    };
+  });
+  const figures = kept(FIGURES_KEPT_MS, async () => JSON.stringify(deps.figures()));
+  const checkpoints = kept(CHECKPOINTS_KEPT_MS, async () =>
+    JSON.stringify(await checkpointsOf(deps.audit)),
+  );
+  const polled = (
+    rule: Rule,
+    json: (caller: Caller, request: Buffer) => Promise<string>,
+  ): ConsoleCall => ({
+    rule,
+    isPolled: true,
+    handler: (call, reply) =>
+      void json(callerOf(call), call.request).then(
+        (text) => reply(null, Buffer.from(text)),
+        (error: unknown) => reply(toReportedStatus(error, deps.onDefect)),
+      ),
+  });
+  const all = [
+    ...reads,
+    polled(
+      FIGURES_RULE,
+      async (caller) =>
+        `{"viewer":${JSON.stringify(viewerOf(caller))},"figures":${await figures()}}`,
+    ),
+    polled(HISTORY_RULE, async (_, request) => deps.recorder.answer(timeOf(request))),
+    polled(CHECKPOINTS_RULE, checkpoints),
+  ];
+  return new Map(all.map((call) => [call.rule.call, call]));
+}
+
+/** A trial balance without an epoch seals a new one, and each unit then forgets its oldest. */
+function withoutNewEpoch(handler: Handler, report: Report): Handler {
+  return (call, reply) => {
+    try {
+      if (decodeRequest(Cluster.method.getTrialBalance.input, call.request).epoch === 0) {
+        throw invalid("epoch: the console takes no new one; run 'evenkeel trial-balance'");
+      }
+    } catch (error) {
+      reply(toReportedStatus(error, report));
+      return;
+    }
+    handler(call, reply);
+  };
+}
+
+function timeOf(request: Buffer): number {
+  const text = request.toString('latin1');
+  if (/^\d{0,15}$/.test(text)) return Number(text);
+  throw invalid('the request must be empty, or the untilMs of the previous answer in decimal');
+}
+
+function viewerOf(caller: Caller): Viewer {
+  const { roles, grants } = caller.rights();
+  const reads = grants.filter(({ role }) => role === 'reader');
+  return {
+    name: caller.name,
+    roles: [...roles],
+    reads: reads.map(({ ledger, codes }) => ({ ledger, codes })),
+  };
+}
+
+/** Asks for one log at a time, so that the audit log's own work never waits behind hundreds. */
+async function checkpointsOf(audit: Audit | null): Promise<CheckpointsAnswer> {
+  const found: CheckpointsAnswer[number][] = [];
+  for (const { log } of audit?.progress ?? []) {
+    const note = await audit!.checkpoint(log);
+    if (note !== null) found.push({ log, note });
+  }
+  return found;
+}
+
+/** Gives all callers the same text while it is being made, and for `keptMs` afterwards. */
+function kept(keptMs: number, make: () => Promise<string>): () => Promise<string> {
+  let text: Promise<string>;
+  let untilMs = 0;
+  return () => {
+    if (performance.now() < untilMs) return text;
+    untilMs = Number.POSITIVE_INFINITY;
+    text = make().finally(() => {
+      untilMs = performance.now() + keptMs;
+    });
+    return text;
+  };
+}

@@ -1,0 +1,169 @@
+import type { IncomingMessage } from 'node:http';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { type Answer, serveHttp } from '../../system/net/http-port.ts';
+import type { Line, Member } from '../../system/net/line.ts';
+import type { ServerTls } from '../../system/tls/server-tls.ts';
+import type { Gate } from '../services/gate.ts';
+import type { AskTopology } from '../services/room.ts';
+import { consoleAddressOf, isOwnHost, originsOf } from './addresses.ts';
+import { Api, refusal } from './api.ts';
+import { type CallsDeps, consoleCalls } from './calls.ts';
+import { Directory } from './directory.ts';
+import { figuresOf, type Sources } from './figures.ts';
+import { PageFiles } from './files.ts';
+import { CONNECTIONS_MAX, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
+import { pageAnswer } from './page.ts';
+import { keepSampling, Recorder } from './recorder.ts';
+
+export interface ConsoleDeps extends Omit<CallsDeps, 'figures' | 'recorder'> {
+  readonly config: ServerConfig;
+  readonly tls: ServerTls | null;
+  readonly members: () => readonly (Member & { readonly address: string })[];
+  /** The server asks in its own name for nothing but the addresses of the other consoles. */
+  readonly askTopology: AskTopology;
+  readonly gate: Gate;
+  readonly sources: () => Sources;
+}
+
+const API = '/api/';
+
+const USUAL_HEADERS = {
+  'cache-control': 'no-store',
+  'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
+  'cross-origin-resource-policy': 'same-origin',
+  'referrer-policy': 'same-origin',
+  'x-content-type-options': 'nosniff',
+};
+
+const PREFLIGHT: Answer = {
+  status: 204,
+  body: '',
+  headers: {
+    'access-control-allow-methods': 'POST',
+    'access-control-allow-headers': 'authorization, content-type',
+    'access-control-max-age': '600',
+  },
+};
+
+/** Serves the page and its calls. Throws `port_in_use`. */
+export async function serveConsole(address: string, deps: ConsoleDeps): Promise<{ close(): void }> {
+  const { config, tls, members, onDefect } = deps;
+  const directory = new Directory(
+    config.server,
+    consoleAddressOf(config),
+    members,
+    deps.askTopology,
+  );
+  const recorder = new Recorder();
+  const figures = () => ({
+    ...figuresOf(deps.sources(), (id) => directory.addressOf(id)),
+    historyMs: recorder.untilMs,
+  });
+  const api = new Api(deps.gate, consoleCalls({ ...deps, figures, recorder }));
+  const site = new Site(deps, directory, api);
+  const port = await serveHttp(address, {
+    tls,
+    connectionsMax: CONNECTIONS_MAX,
+    silenceMsMax: SILENCE_MS_MAX,
+    unansweredMax: UNANSWERED_MAX,
+    answer: async (request) => withHeaders(await site.answer(request), USUAL_HEADERS),
+    onDefect,
+  }).catch((error: unknown) => {
+    directory.close();
+    throw error;
+  });
+  const sampling = keepSampling((nowMs) => {
+    try {
+      recorder.sample(figures(), nowMs);
+    } catch (error) {
+      onDefect(error);
+    }
+  });
+  return {
+    close: () => {
+      sampling.close();
+      directory.close();
+      port.close();
+    },
+  };
+}
+
+/** Decides whose requests count, and what answers them. */
+class Site {
+  readonly #deps: ConsoleDeps;
+  readonly #directory: Directory;
+  readonly #api: Api;
+  readonly #files = new PageFiles();
+
+  constructor(deps: ConsoleDeps, directory: Directory, api: Api) {
+    this.#deps = deps;
+    this.#directory = directory;
+    this.#api = api;
+  }
+
+  async answer(request: IncomingMessage): Promise<Answer> {
+    const { tls, members, gate } = this.#deps;
+    const line = gate.otherLineOf(request.socket, tls === null ? null : { tls, members });
+    const { host = '' } = request.headers;
+    if (!line.isEncrypted && !isOwnHost(host, this.#deps.config)) {
+      return text(
+        421,
+        "this is not the console's host name: open it by the address of consoleListen",
+      );
+    }
+    const [path] = request.url!.split('?') as [string];
+    if (path.startsWith(API)) return this.#call(path.slice(API.length), request, line);
+    if (request.method !== 'GET' && request.method !== 'HEAD') {
+      return withHeaders(text(405, 'GET and HEAD only'), { allow: 'GET, HEAD' });
+    }
+    const proof = line.proof();
+    // A page that came in plaintext could have been changed on its way.
+    if (proof.kind === 'refused' && !line.isEncrypted) return text(403, `${proof.why} (https://)`);
+    if (path !== '/') return this.#file(path, request);
+    await this.#directory.settled();
+    return pageAnswer(schemeOf(line), this.#directory.addresses);
+  }
+
+  /** A browser shows its certificate, or is `local`, for any site that makes it call. */
+  async #call(name: string, request: IncomingMessage, line: Line): Promise<Answer> {
+    const { origin, host } = request.headers;
+    const scheme = schemeOf(line);
+    if (origin === undefined || origin === `${scheme}://${host}`) {
+      return this.#api.answer(name, request, line);
+    }
+    const isKnown = () =>
+      this.#directory.addresses.some((one) => originsOf(scheme, one).includes(origin));
+    // A server that has just started may not have asked the others yet.
+    if (!isKnown()) await this.#directory.settled();
+    if (!isKnown()) {
+      return refusal(403, 'foreign_origin', 'only the consoles of this cluster may call this one');
+    }
+    const isPreflight = request.method === 'OPTIONS';
+    return withHeaders(isPreflight ? PREFLIGHT : await this.#api.answer(name, request, line), {
+      'access-control-allow-origin': origin,
+      'access-control-allow-credentials': 'true',
+      vary: 'origin',
+    });
+  }
+
+  async #file(path: string, request: IncomingMessage): Promise<Answer> {
+    const file = await this.#files.get(path);
+    if (file === null) return text(404, 'the console has no such file');
+    const headers = { 'content-type': file.type, 'cache-control': 'no-cache', etag: file.etag };
+    const isKnown = request.headers['if-none-match'] === file.etag;
+    return isKnown ? { status: 304, body: '', headers } : { status: 200, body: file.text, headers };
+  }
+}
+
+function schemeOf({ isEncrypted }: Line): string {
+  return isEncrypted ? 'https' : 'http';
+}
+
+function text(status: number, sentence: string): Answer {
+  return { status, body: `${sentence}\n`, headers: { connection: 'close' } };
+}
+
+/** The answer's own headers go before these. */
+function withHeaders(answer: Answer, headers: Answer['headers']): Answer {
+  return { ...answer, headers: { ...headers, ...answer.headers } };
+}

@@ -1,0 +1,244 @@
+import type { IncomingMessage } from 'node:http';
+import { type handleUnaryCall, status } from '@grpc/grpc-js';
+import { JOBS_WORKER } from '../../../package/files.ts';
+import { ClusterHeader, Trailer } from '../../../proto/trailers.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { type Answer, serveHttp } from '../../system/net/http-port.ts';
+import type { Line, LineRules } from '../../system/net/line.ts';
+import { pathOf } from '../../system/net/server-calls.ts';
+import type { Caller } from '../access/caller.ts';
+import { OPENAPI_RULE, type Rule, ruleOf } from '../access/rules.ts';
+import { isOwnHost } from '../console/addresses.ts';
+import { JobThread } from '../jobs/thread.ts';
+import { judgeCluster, type Lineage } from '../services/cluster-check.ts';
+import { askerOf } from '../services/doors.ts';
+import type { Gate } from '../services/gate.ts';
+import { CONNECTIONS_MAX } from '../services/limits.ts';
+import type { ServicesHandle } from '../services/register.ts';
+import { type CallStatus, HTTP_STATUSES } from '../services/status.ts';
+import { type Report, toReportedStatus } from '../services/unary.ts';
+import { Bodies, discard, refused } from './body.ts';
+import { CALLS } from './calls.ts';
+import { RETRY_AFTER_S, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
+import type { Translation } from './translate.ts';
+
+export interface JsonPortDeps {
+  readonly config: ServerConfig;
+  readonly version: string;
+  readonly lineRules: LineRules | null;
+  readonly gate: Gate;
+  readonly lineage: Lineage;
+  readonly services: Pick<ServicesHandle, 'handlerOf'>;
+  readonly onDefect: Report;
+}
+
+export interface JsonPort {
+  /** Sends new calls to other servers from now on, and tells whether all earlier ones are answered. */
+  drain(): boolean;
+  close(): void;
+}
+
+type Headers = Record<string, string>;
+
+const OPENAPI_PATHS = ['/openapi.json', '/v1/openapi.json'];
+const JSON_TYPE = /^application\/json *(; *charset="?utf-8"? *)?$/i;
+
+const USUAL_HEADERS: Headers = {
+  'content-type': 'application/json',
+  'cache-control': 'no-store',
+  'x-content-type-options': 'nosniff',
+};
+
+/** gRPC has no statuses for these refusals. */
+const OWN_STATUSES: Readonly<Record<string, number>> = {
+  foreign_origin: 403,
+  unknown_call: 404,
+  wrong_method: 405,
+  request_incomplete: 408,
+  message_too_large: 413,
+  wrong_content_type: 415,
+  foreign_host: 421,
+};
+
+/** This is the answer when the worker thread can't write one. */
+const NO_WORKER =
+  '{"code":"unavailable","message":"this server cannot answer in JSON now, and the outcome is unknown; send the same request to any server","nothingDone":false}\n';
+
+/** Serves the unary calls as JSON, through the gate of the users' port. Throws `port_in_use`. */
+export async function serveJson(address: string, deps: JsonPortDeps): Promise<JsonPort> {
+  // In a thread of its own, no payment waits for a step of the service Bank.
+  const jobs = new JobThread(JOBS_WORKER, deps.onDefect);
+  const api = new JsonApi(address, deps, jobs);
+  const port = await serveHttp(address, {
+    tls: deps.lineRules?.tls ?? null,
+    connectionsMax: CONNECTIONS_MAX,
+    silenceMsMax: SILENCE_MS_MAX,
+    unansweredMax: UNANSWERED_MAX,
+    answer: (request) => api.answer(request),
+    onDefect: deps.onDefect,
+  });
+  const close = () => {
+    port.close();
+    void jobs.close();
+  };
+  return { drain: () => api.drain(), close };
+}
+
+/** Moves bytes between sockets, the worker and the handlers, and never looks into them. */
+class JsonApi {
+  readonly #address: string;
+  readonly #deps: JsonPortDeps;
+  readonly #jobs: JobThread;
+  readonly #bodies = new Bodies();
+  #document: Uint8Array | null = null;
+  #unanswered = 0;
+  #isDraining = false;
+
+  constructor(address: string, deps: JsonPortDeps, jobs: JobThread) {
+    this.#jobs = jobs;
+    this.#address = address;
+    this.#deps = deps;
+  }
+
+  drain(): boolean {
+    this.#isDraining = true;
+    return this.#unanswered === 0;
+  }
+
+  async answer(request: IncomingMessage): Promise<Answer> {
+    const headers = { ...USUAL_HEADERS };
+    this.#unanswered += 1;
+    try {
+      const outcome = await this.#outcome(request, headers).catch((error) => this.#statusOf(error));
+      if (outcome instanceof Uint8Array) return { status: 200, body: outcome, headers };
+      return await this.#failure(outcome, request, headers);
+    } finally {
+      this.#unanswered -= 1;
+    }
+  }
+
+  /** Adds to `headers` what the caller is told whether the call succeeds or fails. */
+  async #outcome(request: IncomingMessage, headers: Headers): Promise<Uint8Array | CallStatus> {
+    const { gate, lineRules, lineage, services } = this.#deps;
+    const line = gate.otherLineOf(request.socket, lineRules);
+    this.#checkSource(request, line);
+    const [path] = request.url!.split('?') as [string];
+    const method = CALLS.get(path);
+    if (method === undefined && !OPENAPI_PATHS.includes(path)) {
+      throw refused('unknown_call', 'there is no such call; GET /openapi.json lists them');
+    }
+    const allowed = method === undefined ? ['GET', 'HEAD'] : ['POST'];
+    if (!allowed.includes(request.method!)) {
+      headers.allow = allowed.join(', ');
+      throw refused('wrong_method', `this path takes ${allowed.join(' and ')} only`);
+    }
+    if (this.#isDraining) throw refused('unavailable', 'this server is stopping; ask another one');
+    const told = judgeCluster(lineage, request.headers[ClusterHeader.cluster]);
+    if (told instanceof EvenkeelError) throw told;
+    Object.assign(headers, told);
+    if (method === undefined) return this.#describe(request, line);
+
+    if (!JSON_TYPE.test(request.headers['content-type'] ?? '')) {
+      throw refused('wrong_content_type', 'send the header "Content-Type: application/json"');
+    }
+    let name = '';
+    const read = async (caller: Caller) => {
+      name = askerOf(caller).caller;
+      const { buffer, byteOffset, byteLength } = await this.#bodies.read(name, request, (bytes) =>
+        this.#translate({ kind: 'request', path, bytes }, name),
+      );
+      return Buffer.from(buffer, byteOffset, byteLength);
+    };
+    const rule = ruleOf(pathOf(method));
+    const outcome = await this.#serve(request, line, rule, read, services.handlerOf(method));
+    if (!Buffer.isBuffer(outcome)) return outcome;
+    return this.#translate({ kind: 'response', path, bytes: outcome }, name).catch(
+      (cause: unknown) => {
+        // The call has been carried out, whatever the thread says of its own job.
+        if (!(cause instanceof EvenkeelError)) throw cause;
+        throw new EvenkeelError('outcome_unknown', cause.message, { cause });
+      },
+    );
+  }
+
+  /** Errors and the OpenAPI document, which anybody can cause, share the time of one caller. */
+  #translate(job: Translation, caller = ''): Promise<Uint8Array> {
+    // A view would take the whole of its buffer along.
+    const input = 'bytes' in job ? { ...job, bytes: new Uint8Array(job.bytes) } : job;
+    return this.#jobs.run('http', input, { caller });
+  }
+
+  /** A browser shows its certificate, or counts as `local`, for any site that makes it call. */
+  #checkSource({ headers }: IncomingMessage, line: Line): void {
+    if (headers.origin !== undefined) {
+      const text = 'the header Origin: web pages may not call this port; call it from your server';
+      throw refused('foreign_origin', text);
+    }
+    const isLocal = line.isLoopback && !line.isEncrypted;
+    if (isLocal && !isOwnHost(headers.host ?? '', this.#deps.config, this.#address)) {
+      const text =
+        "the header Host: not this server's name; use localhost or the address of httpListen";
+      throw refused('foreign_host', text);
+    }
+  }
+
+  async #describe(request: IncomingMessage, line: Line): Promise<Uint8Array | CallStatus> {
+    const nothing = Buffer.alloc(0);
+    const outcome = await this.#serve(
+      request,
+      line,
+      OPENAPI_RULE,
+      async () => nothing,
+      (_, reply) => reply(null, nothing),
+    );
+    if (!Buffer.isBuffer(outcome)) return outcome;
+    this.#document ??= await this.#translate({ kind: 'openapi', version: this.#deps.version });
+    return this.#document;
+  }
+
+  /** The body is read only once the gate has let its caller in. */
+  async #serve(
+    { socket, headers: { authorization } }: IncomingMessage,
+    line: Line,
+    rule: Rule,
+    read: (caller: Caller) => Promise<Buffer>,
+    handler: handleUnaryCall<Buffer, Buffer>,
+  ): Promise<Buffer | CallStatus> {
+    const leaving = new AbortController();
+    const leave = () => leaving.abort();
+    const request = (caller: Caller) => read(caller).catch((error) => this.#statusOf(error));
+    socket.once('close', leave);
+    const call = { line, rule, authorization, request, left: leaving.signal };
+    const outcome = await this.#deps.gate.serve(call, handler);
+    socket.off('close', leave);
+    return outcome;
+  }
+
+  #statusOf(error: unknown): CallStatus {
+    if (!(error instanceof EvenkeelError && Object.hasOwn(OWN_STATUSES, error.code))) {
+      return toReportedStatus(error, this.#deps.onDefect);
+    }
+    return { code: status.INVALID_ARGUMENT, details: error.message, errorCode: error.code };
+  }
+
+  async #failure(failed: CallStatus, request: IncomingMessage, headers: Headers): Promise<Answer> {
+    const code = failed.errorCode ?? status[failed.code].toLowerCase();
+    const nothingDone =
+      failed.code === status.INVALID_ARGUMENT ||
+      failed.metadata?.get(Trailer.nothingDone)[0] !== undefined;
+    const horizon = failed.metadata?.get(Trailer.horizon)[0]?.toString();
+    const problem = { code, message: failed.details, nothingDone, ...(horizon && { horizon }) };
+    const isWhole = code !== 'request_incomplete' && (await discard(request));
+    const body = await this.#translate({ kind: 'problem', problem }).catch(() => null);
+    const httpStatus =
+      body === null ? 503 : (OWN_STATUSES[code] ?? HTTP_STATUSES[failed.code] ?? 500);
+    if (httpStatus === 429 || httpStatus === 503) headers['retry-after'] = `${RETRY_AFTER_S}`;
+    if (httpStatus === 401) headers['www-authenticate'] = 'Bearer';
+    // Only a new connection can show another certificate.
+    if (!isWhole || this.#isDraining || httpStatus === 401 || code === 'certificate_lapsed') {
+      headers.connection = 'close';
+    }
+    return { status: httpStatus, body: body ?? NO_WORKER, headers };
+  }
+}

@@ -1,0 +1,61 @@
+import { Bank, type InstitutionInfo } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { ALL_RIGHTS, type Rights } from '../../core/access/rights.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import { pathOf } from '../../system/net/server-calls.ts';
+import { Caller, type CallerDeps } from '../access/caller.ts';
+import { ruleOf } from '../access/rules.ts';
+import { readAs, readInstitutions } from '../services/read-all.ts';
+import type { ServicesHandle } from '../services/register.ts';
+import { BACKLOG_READ_MS } from './limits.ts';
+
+const LIST = Bank.method.listInstitutions;
+
+type DaysBehind = Pick<InstitutionInfo, 'ledger' | 'overdueDays' | 'unworkedDays'>;
+
+export interface Backlog {
+  readonly institutions: readonly DaysBehind[];
+  /** Nobody knows how far these are behind. */
+  readonly unreadableLedgers: readonly number[];
+}
+
+/** The server as the caller of its own service Bank. */
+class OwnCaller extends Caller {
+  constructor(deps: CallerDeps, id: number) {
+    const line = { address: 'metrics', isLoopback: true, isEncrypted: true };
+    super(deps, { ...line, proof: () => ({ kind: 'server', id }) }, ruleOf(pathOf(LIST)));
+  }
+
+  override rights(): Rights {
+    return ALL_RIGHTS;
+  }
+}
+
+/** Reads from the books how far each institution's days are behind, so that no runner is needed. */
+export class DayBacklog {
+  readonly #caller: Caller;
+  readonly #services: Pick<ServicesHandle, 'handlerOf'>;
+  readonly #log: LogLine;
+  #known: Backlog | null = null;
+  #dueMs = 0;
+
+  constructor(access: CallerDeps, self: number, services: ServicesHandle, log: LogLine) {
+    this.#caller = new OwnCaller(access, self);
+    this.#services = services;
+    this.#log = log;
+  }
+
+  /** Gives the result of the last read, and starts the next if it is due. A scrape never waits. */
+  look(): Backlog | null {
+    if (performance.now() >= this.#dueMs) {
+      this.#dueMs = performance.now() + BACKLOG_READ_MS;
+      this.#read(AbortSignal.timeout(BACKLOG_READ_MS)).catch((error: Error) =>
+        this.#log('warn', `the metrics of days are out of date: ${error.message}`),
+      );
+    }
+    return this.#known;
+  }
+
+  async #read(late: AbortSignal): Promise<void> {
+    this.#known = await readInstitutions(readAs(this.#caller, this.#services.handlerOf, late));
+  }
+}

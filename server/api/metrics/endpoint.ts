@@ -1,0 +1,54 @@
+import type { IncomingMessage } from 'node:http';
+import { isLoopback } from '../../system/config/checks.ts';
+import { type Answer, serveHttp } from '../../system/net/http-port.ts';
+import type { ServerTls } from '../../system/tls/server-tls.ts';
+import { CONNECTIONS_MAX, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
+
+export interface Pages {
+  /** Says why the server is not ready, or gives null if it is. */
+  readonly whyNotReady: () => string | null;
+  /** Answers a request for `/metrics`. */
+  readonly scrape: (request: IncomingMessage) => Promise<Answer>;
+  /** This gets the errors that a caller sees only as status 500. */
+  readonly onDefect: (error: unknown) => void;
+}
+
+const OK: Answer = { status: 200, body: 'ok\n' };
+
+/** Tells whether a server with `tls` serves HTTPS at this address, and asks scrapers for a name. */
+export function isGuarded(address: string): boolean {
+  return !isLoopback(address);
+}
+
+/** Serves `/livez`, `/readyz` and `/metrics`, and nothing else. Throws `port_in_use`. */
+export function serveEndpoint(
+  address: string,
+  tls: ServerTls | null,
+  pages: Pages,
+): Promise<{ close(): void }> {
+  return serveHttp(address, {
+    tls: isGuarded(address) ? tls : null,
+    connectionsMax: CONNECTIONS_MAX,
+    silenceMsMax: SILENCE_MS_MAX,
+    unansweredMax: UNANSWERED_MAX,
+    answer: (request) => answerTo(request, pages),
+    onDefect: pages.onDefect,
+  });
+}
+
+async function answerTo(request: IncomingMessage, pages: Pages): Promise<Answer> {
+  const [path] = request.url!.split('?');
+  if (path !== '/livez' && path !== '/readyz' && path !== '/metrics') {
+    return { status: 404, body: 'there are /livez, /readyz and /metrics only\n' };
+  }
+  if (request.method !== 'GET' && request.method !== 'HEAD') {
+    return { status: 405, body: 'GET and HEAD only\n', headers: { allow: 'GET, HEAD' } };
+  }
+  if (path === '/metrics') return pages.scrape(request);
+  const why = path === '/readyz' ? pages.whyNotReady() : null;
+  return why === null ? OK : notReady(why);
+}
+
+export function notReady(why: string): Answer {
+  return { status: 503, body: `not ready: ${why}\n` };
+}

@@ -1,0 +1,347 @@
+import { Counter, Gauge, Registry } from '@prometheus-io/client';
+import {
+  type GetTopologyResponse,
+  Role,
+  type Unit,
+} from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import type { AuditView } from '../../audit/audit.ts';
+import type { RequestEnds } from '../../core/gateway/gateway.ts';
+import type { HealthView } from '../../core/leadership/health.ts';
+import { HEARD_MS } from '../../core/limits.ts';
+import { criticalTime, warningTime } from '../../system/tls/expiry.ts';
+import type { Backlog } from './day-backlog.ts';
+
+/** Everything that a scrape reads of a server. The server counts all of it anyway. */
+export interface Figures {
+  readonly topology: GetTopologyResponse;
+  readonly peers: HealthView['peers'];
+  /** The requests that the gateway holds, and their bytes. */
+  readonly load: { readonly requests: number; readonly bytes: number };
+  readonly requestEnds: RequestEnds;
+  readonly logFlushes: number;
+  readonly erasuresPending: number;
+  /** Only the registry's leader reads this. */
+  readonly backlog?: Backlog | null;
+  /** There are none without an audit log. */
+  readonly audit: readonly AuditView[];
+  readonly accessLog: { readonly problem: string; readonly usedRatio: number };
+  /** The identity providers whose tokens count. */
+  readonly issuers: readonly { readonly issuer: string; readonly keys: { problem: string } }[];
+}
+
+interface Metric {
+  readonly type: 'gauge' | 'counter';
+  readonly help: string;
+  /** The label that tells the samples apart. A metric without a label has one sample. */
+  readonly label?: string;
+  readonly samples: (
+    figures: Figures,
+  ) => readonly (readonly [value: number, of?: string | number])[];
+}
+
+/**
+ * The names follow the conventions of Prometheus: base units at the end, and counters with _total.
+ */
+export const METRICS = {
+  evenkeel_unit_leader: {
+    type: 'gauge',
+    help: '1 if this server leads the unit.',
+    ...ofUnits((unit) => Number(unit.role === Role.LEADER)),
+  },
+  evenkeel_unit_term: {
+    type: 'gauge',
+    help: "The unit's Raft term, which rises with each election.",
+    ...ofUnits(({ term }) => term),
+  },
+  evenkeel_unit_commit_index: {
+    type: 'gauge',
+    help: 'Index of the last log entry that this server knows to be committed.',
+    ...ofUnits(({ commitIndex }) => commitIndex),
+  },
+  evenkeel_unit_applied_index: {
+    type: 'gauge',
+    help: 'Index of the last log entry that this replica has applied.',
+    ...ofUnits(({ appliedIndex }) => appliedIndex),
+  },
+  evenkeel_unit_books_index: {
+    type: 'gauge',
+    help: "Index of the last log entry that is in this replica's books on disk.",
+    ...ofUnits(({ booksIndex }) => booksIndex),
+  },
+  evenkeel_unit_books_differ: {
+    type: 'gauge',
+    help: '1 if this replica has computed different results from its leader.',
+    ...ofUnits(({ differsIndex }) => Number(differsIndex !== 0n)),
+  },
+  evenkeel_unit_transfers_total: {
+    type: 'counter',
+    help: "Transfers that this server has applied as the unit's leader, including rejected ones.",
+    ...ofUnits(({ transfersLed }) => transfersLed),
+  },
+  evenkeel_unit_unanswered_requests: {
+    type: 'gauge',
+    help: "Requests that this server has sent to the unit's leader and that await an answer. Reported for all units.",
+    // Requests also go to units of which this server has no copy.
+    label: 'unit',
+    samples: ({ topology }) => topology.units.map((unit) => [unit.unansweredRequests, unit.id]),
+  },
+  evenkeel_unit_moving: {
+    type: 'gauge',
+    help: '1 while a replica of the unit is moving to another server.',
+    ...ofUnits(({ placement }) => Number((placement?.before.length ?? 0) > 0)),
+  },
+  evenkeel_unit_books_bytes: {
+    type: 'gauge',
+    help: "Size of this replica's books on disk, without their free pages.",
+    ...ofUnits(({ booksBytes }) => booksBytes),
+  },
+  evenkeel_unit_open_crossings: {
+    type: 'gauge',
+    help: 'Transfers in flight from this unit to another. Reported by the leader only.',
+    ...ofUnits((unit) => (unit.role === Role.LEADER ? unit.openCrossings : null)),
+  },
+  evenkeel_unit_oldest_crossing_age_seconds: {
+    type: 'gauge',
+    help: 'Age of the oldest transfer in flight from this unit to another, or 0 if there is none. Reported by the leader only.',
+    ...ofUnits((unit) =>
+      unit.role === Role.LEADER ? Number(unit.oldestCrossingAgeMs) / 1_000 : null,
+    ),
+  },
+  evenkeel_unit_standstill: {
+    type: 'gauge',
+    help: '1 if this server accepts no new entries for the unit, because its disk is full or its audit log is too far behind.',
+    ...ofUnits(({ standstill }) => Number(standstill !== '')),
+  },
+  evenkeel_unit_time_ahead_seconds: {
+    type: 'gauge',
+    help: "How far the unit's latest timestamp is ahead of this server's clock, or 0 if it is not.",
+    ...ofUnits(({ timeAheadMs }) => Number(timeAheadMs) / 1_000),
+  },
+  evenkeel_requests_total: {
+    type: 'counter',
+    help: 'Finished requests, by outcome: answered, refused (for their content), disk_full, sent_away (no leader was reachable, so the client must ask another server) or cancelled (by the client or its deadline).',
+    label: 'outcome',
+    samples: ({ requestEnds: ends }) => [
+      [ends.answered, 'answered'],
+      [ends.refused, 'refused'],
+      [ends.diskFull, 'disk_full'],
+      [ends.sentAway, 'sent_away'],
+      [ends.cancelled, 'cancelled'],
+    ],
+  },
+  evenkeel_gateway_requests: {
+    type: 'gauge',
+    help: 'Requests that this server has accepted and not yet answered.',
+    samples: ({ load }) => [[load.requests]],
+  },
+  evenkeel_gateway_bytes: {
+    type: 'gauge',
+    help: 'Size of the requests that this server has accepted and not yet answered.',
+    samples: ({ load }) => [[load.bytes]],
+  },
+  evenkeel_log_flushes_total: {
+    type: 'counter',
+    help: 'Completed syncs of the write-ahead log.',
+    samples: ({ logFlushes }) => [[logFlushes]],
+  },
+  evenkeel_erasures_pending: {
+    type: 'gauge',
+    help: "Units whose erased notes may still be in this server's files. It covers the erasures that the server has applied.",
+    samples: ({ erasuresPending }) => [[erasuresPending]],
+  },
+  evenkeel_days_overdue: {
+    type: 'gauge',
+    help: "Business days of the institution that have ended and are not closed. Read once a minute, and reported by the registry's leader only.",
+    label: 'ledger',
+    samples: ({ backlog }) =>
+      backlog?.institutions.map((one) => [one.overdueDays, one.ledger]) ?? [],
+  },
+  evenkeel_days_unworked: {
+    type: 'gauge',
+    help: "Closed days of the institution whose interest is not booked yet. Read once a minute, and reported by the registry's leader only.",
+    label: 'ledger',
+    samples: ({ backlog }) =>
+      backlog?.institutions.map((one) => [one.unworkedDays, one.ledger]) ?? [],
+  },
+  evenkeel_institution_unreadable: {
+    type: 'gauge',
+    help: "1 for a ledger whose control records can't be read, so that its days are not counted. Read once a minute, and reported by the registry's leader only.",
+    label: 'ledger',
+    samples: ({ backlog }) => backlog?.unreadableLedgers.map((ledger) => [1, ledger]) ?? [],
+  },
+  evenkeel_horizon_timestamp_seconds: {
+    type: 'gauge',
+    help: 'Rows up to this time are archived. It is 0 if none are.',
+    samples: ({ topology }) => [[Number(topology.archive?.timeMs ?? 0) / 1_000]],
+  },
+  evenkeel_archive_deleting_units: {
+    type: 'gauge',
+    help: "This server's replicas that still have archived rows to delete.",
+    samples: ({ topology }) => [[topology.archive?.deletingUnitIds.length ?? 0]],
+  },
+  evenkeel_audit_behind_transfers: {
+    type: 'gauge',
+    help: "Transfers that are in this server's books but not yet in its audit log.",
+    ...ofLogs(({ behind }) => behind),
+  },
+  evenkeel_audit_unsigned_seconds: {
+    type: 'gauge',
+    help: 'How long the newest records of the audit log have been waiting for a signed checkpoint.',
+    ...ofLogs(({ unsignedMs }) => unsignedMs / 1_000),
+  },
+  evenkeel_audit_differs: {
+    type: 'gauge',
+    help: '1 if this server and another have derived different audit logs.',
+    ...ofLogs(({ differs }) => Number(differs)),
+  },
+  evenkeel_audit_stopped: {
+    type: 'gauge',
+    help: "1 if the audit log has stopped on this server. The server's log says why.",
+    ...ofLogs(({ error }) => Number(error !== '')),
+  },
+  evenkeel_access_log_failing: {
+    type: 'gauge',
+    help: "1 while this server cannot write its access log. The server's log says why.",
+    samples: ({ accessLog }) => [[Number(accessLog.problem !== '')]],
+  },
+  evenkeel_access_log_used_ratio: {
+    type: 'gauge',
+    help: "Used share of the access log's space for calls, or of one caller's part of it if that is fuller. At 1, further such calls are refused.",
+    samples: ({ accessLog }) => [[accessLog.usedRatio]],
+  },
+  evenkeel_tls_certificate_expiry_timestamp_seconds: {
+    type: 'gauge',
+    help: "Earliest expiry in the chain of this server's certificate. Only with TLS.",
+    samples: ({ topology: { tls } }) => (tls ? [[Number(tls.expiresAtMs) / 1_000]] : []),
+  },
+  evenkeel_tls_certificate_warning_timestamp_seconds: {
+    type: 'gauge',
+    help: "Time from which this server's certificate, or one of its CAs, is overdue for renewal. Only with TLS.",
+    samples: ({ topology: { tls } }) => (tls ? [[warningTime(tls.chain) / 1_000]] : []),
+  },
+  evenkeel_tls_certificate_critical_timestamp_seconds: {
+    type: 'gauge',
+    help: "Time from which this server's certificate, or one of its CAs, is about to expire. Only with TLS.",
+    samples: ({ topology: { tls } }) => (tls ? [[criticalTime(tls.chain) / 1_000]] : []),
+  },
+  evenkeel_tls_files_refused: {
+    type: 'gauge',
+    help: '1 while this server cannot use the certificate files on its disk. The label gives the reason. Only with TLS.',
+    label: 'problem',
+    samples: ({ topology: { tls } }) =>
+      tls ? [[Number(tls.filesProblem !== ''), tls.filesProblem]] : [],
+  },
+  evenkeel_token_keys_failing: {
+    type: 'gauge',
+    help: "1 while this server cannot read the identity provider's keys. 'evenkeel status' says why.",
+    label: 'issuer',
+    samples: ({ issuers }) =>
+      issuers.map(({ issuer, keys }) => [Number(keys.problem !== ''), issuer]),
+  },
+  evenkeel_arbiter_silent: {
+    type: 'gauge',
+    help: "1 while this server cannot read or write the arbiter's bucket, or misses its newest record there. Reported only with an arbiter.",
+    samples: ({ topology: { arbiter } }) => (arbiter ? [[Number(arbiter.problem !== '')]] : []),
+  },
+  evenkeel_arbiter_both: {
+    type: 'gauge',
+    help: '1 if the newest record that this server has read says that the far server has every commit. Reported only with an arbiter.',
+    samples: ({ topology: { arbiter } }) => (arbiter ? [[Number(arbiter.state === 'both')]] : []),
+  },
+  evenkeel_ailing: {
+    type: 'gauge',
+    help: "1 while this server is unhealthy and hands its units to others. 'evenkeel status' says why.",
+    samples: ({ topology }) => [[Number(topology.ailment !== '')]],
+  },
+  evenkeel_clock_error_seconds: {
+    type: 'gauge',
+    help: "This server's clock minus the median clock of the servers that it can reach, itself included.",
+    samples: ({ topology }) => [[Number(topology.clockErrorMs) / 1_000]],
+  },
+  evenkeel_far_servers: {
+    type: 'gauge',
+    help: 'Servers that hold all units in a city that leads none, whether they are running or not.',
+    samples: ({ topology: { promotion } }) => (promotion ? [[promotion.farServerIds.length]] : []),
+  },
+  evenkeel_promotable: {
+    type: 'gauge',
+    help: '1 if this server could be promoted now. Reported by servers in a city that leads no unit.',
+    samples: ({ topology: { promotion } }) =>
+      promotion && promotion.state !== 'near' ? [[Number(promotion.state === 'promotable')]] : [],
+  },
+  evenkeel_promotion_loss_seconds: {
+    type: 'gauge',
+    help: 'The span of acknowledged writes that promoting this server now would lose. Reported by promotable servers, once they know it.',
+    samples: ({ topology: { promotion } }) =>
+      promotion && promotion.lossMs >= 0n ? [[Number(promotion.lossMs) / 1_000]] : [],
+  },
+  evenkeel_peer_heard: {
+    type: 'gauge',
+    help: '1 if this server has heard from the peer within the last second.',
+    label: 'peer',
+    samples: ({ topology, peers }) =>
+      topology.servers
+        .filter(({ id }) => id !== topology.serverId)
+        .map(({ id }) => {
+          const isHeard = peers.some((one) => one.server === id && one.heardMsAgo <= HEARD_MS);
+          return [Number(isHeard), id];
+        }),
+  },
+  evenkeel_time_until_full_seconds: {
+    type: 'gauge',
+    help: 'Time until the disk is full, or the memory takes no more accounts, at the measured growth. Absent while no growth is known.',
+    label: 'resource',
+    samples: ({ topology: { forecast } }) =>
+      (['disk', 'memory'] as const).flatMap((resource) => {
+        const days = forecast?.[`${resource}Days`] ?? -1;
+        return days < 0 ? [] : [[days * 86_400, resource] as const];
+      }),
+  },
+  process_resident_memory_bytes: {
+    type: 'gauge',
+    help: "Resident memory of the server's process.",
+    samples: () => [[process.memoryUsage.rss()]],
+  },
+  process_cpu_seconds_total: {
+    type: 'counter',
+    help: "CPU time of the server's process, over all threads.",
+    samples: () => {
+      const { user, system } = process.cpuUsage();
+      return [[(user + system) / 1e6]];
+    },
+  },
+} as const satisfies Readonly<Record<string, Metric>>;
+
+/** Gives all metrics in the text format of Prometheus. */
+export function metricsText(figures: Figures): Promise<string> {
+  const registry = new Registry();
+  for (const [name, metric] of Object.entries<Metric>(METRICS)) {
+    const { type, help, label, samples } = metric;
+    const labelNames = label === undefined ? [] : [label];
+    const options = { name, help, labelNames, registers: [registry] };
+    const gauge = type === 'gauge' ? new Gauge(options) : null;
+    const counter = type === 'counter' ? new Counter(options) : null;
+    for (const [value, of] of samples(figures)) {
+      const labels = label === undefined ? {} : { [label]: of };
+      gauge?.set(labels, value);
+      counter?.inc(labels, value);
+    }
+  }
+  return registry.metrics();
+}
+
+function ofLogs(value: (log: AuditView) => number): Pick<Metric, 'label' | 'samples'> {
+  return { label: 'log', samples: ({ audit }) => audit.map((one) => [value(one), one.log]) };
+}
+
+/** Only units with a copy here have a sample, and only if `value` does not give null. */
+function ofUnits(value: (unit: Unit) => number | bigint | null): Pick<Metric, 'label' | 'samples'> {
+  return {
+    label: 'unit',
+    samples: ({ topology }) =>
+      topology.units.flatMap((unit) => {
+        const found = unit.hasCopy ? value(unit) : null;
+        return found === null ? [] : [[Number(found), unit.id] as const];
+      }),
+  };
+}

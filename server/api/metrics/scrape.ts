@@ -1,0 +1,50 @@
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { status } from '@grpc/grpc-js';
+import { Registry } from '@prometheus-io/client';
+import type { Answer } from '../../system/net/http-port.ts';
+import { type Line, type LineRules, lineOf } from '../../system/net/line.ts';
+import type { AccessParts } from '../access/access.ts';
+import { CallRecord } from '../access/call-record.ts';
+import { Caller } from '../access/caller.ts';
+import { SCRAPE_RULE } from '../access/rules.ts';
+import { type Figures, metricsText } from './metrics.ts';
+
+/** Scrapers are judged by this, as callers of the users' port are. */
+export interface ScrapeGate extends LineRules {
+  readonly access: AccessParts;
+}
+
+/** A socket shows its certificate only once. */
+const lines = new WeakMap<Socket, Line>();
+
+/** Answers a request for `/metrics`. Without a gate anybody may read them. */
+export async function scrape(
+  request: IncomingMessage,
+  gate: ScrapeGate | null,
+  figures: () => Figures,
+): Promise<Answer> {
+  const refusal = gate === null ? null : await refusalOf(request, gate);
+  if (refusal !== null) return refusal;
+  const headers = { 'content-type': Registry.PROMETHEUS_CONTENT_TYPE };
+  return { status: 200, body: await metricsText(figures()), headers };
+}
+
+async function refusalOf(
+  { socket, headers: { authorization } }: IncomingMessage,
+  gate: ScrapeGate,
+): Promise<Answer | null> {
+  const line = lines.get(socket) ?? lineOf(socket, gate);
+  lines.set(socket, line);
+  const caller = new Caller(gate.access, line, SCRAPE_RULE);
+  if (authorization !== undefined) await caller.showToken(authorization);
+  const refusal = caller.judge();
+  if (refusal === null) return null;
+  // Only a new connection can show another certificate.
+  const answer = { body: `${refusal.message}\n`, headers: { connection: 'close' } };
+  if (refusal.code === 'overloaded' || refusal.code === 'certificate_lapsed') {
+    return { ...answer, status: 503 };
+  }
+  new CallRecord(gate.access, caller).end(status.UNAUTHENTICATED, refusal.message);
+  return { ...answer, status: 401, headers: { ...answer.headers, 'www-authenticate': 'Bearer' } };
+}

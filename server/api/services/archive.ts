@@ -1,0 +1,56 @@
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { horizonSchema } from '../../audit/export/cut-about.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { FEED_NAME_CHARS_MAX, FEEDS_MAX, LEDGERS_MAX } from '../../core/limits.ts';
+import { describe } from '../../core/registry/access-change.ts';
+import type { ClusterHorizon } from '../../core/registry/horizon.ts';
+import { asyncHandlers } from './method-handler.ts';
+import { type ReadAllDeps, readAllFor } from './read-all.ts';
+import type { ServiceDeps } from './register.ts';
+
+/** A horizon of the most units and rules fits. */
+const TEXT_BYTES_MAX = 64 << 10;
+const FEED_NAME = new RegExp(`^[^\\p{C}]{1,${FEED_NAME_CHARS_MAX}}$`, 'u');
+
+export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
+  const { archiving } = deps;
+  const answer = asyncHandlers(deps.onDefect, TEXT_BYTES_MAX);
+  return {
+    Archive: answer(Cluster.method.archive, async (request, caller, left) => {
+      const { ignoredFeeds, ignoredLedgers, dryRun } = request;
+      if (ignoredFeeds.length > FEEDS_MAX || ignoredFeeds.join().length > TEXT_BYTES_MAX)
+        throw invalid('ignored_feeds: too many');
+      if (ignoredLedgers.length > LEDGERS_MAX) throw invalid('ignored_ledgers: too many');
+      const operation = {
+        change: 'archive',
+        horizon: parse(request.horizon),
+        ignoredFeeds,
+        ...(ignoredLedgers.length > 0 && { ignoredLedgers }),
+      } as const;
+      const read = readAllFor(deps, caller, left);
+      if (!(await archiving.check(operation, read)) || dryRun) return {};
+      // The request's own line is cut within the horizon, so a request for approval needs this too.
+      await caller.writeLine(describe(operation), 'begun');
+      await deps.access.administration.assertMayDoAlone(caller, operation);
+      await archiving.store(operation, left);
+      return {};
+    }),
+    ReportFeed: answer(
+      Cluster.method.reportFeed,
+      async ({ name, beforeTimestamp }, caller, left) => {
+        if (!FEED_NAME.test(name))
+          throw invalid(`name: must be 1 to ${FEED_NAME_CHARS_MAX} printable characters`);
+        await archiving.reportFeed(caller.name, name, Number(beforeTimestamp / 1_000_000n), left);
+        return {};
+      },
+    ),
+  };
+}
+
+function parse(json: string): ClusterHorizon {
+  try {
+    return horizonSchema.parse(JSON.parse(json));
+  } catch {
+    throw invalid('horizon: must be the JSON that a base states');
+  }
+}

@@ -1,0 +1,68 @@
+import type { ServerWritableStream } from '@grpc/grpc-js';
+import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import type { Audit } from '../../audit/audit.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { ExportStreams } from './audit-export.ts';
+import { callerOf } from './gate.ts';
+import { EXPORTED_UNITS_MAX, NOTE_BYTES_MAX } from './limits.ts';
+import { asyncHandlers } from './method-handler.ts';
+import type { ServiceDeps } from './register.ts';
+
+export function auditHandlers(deps: ServiceDeps) {
+  const { method } = AuditService;
+  const answer = asyncHandlers(deps.onDefect, NOTE_BYTES_MAX);
+  const exports = new ExportStreams(deps.audit?.exports ?? null, deps.onDefect);
+  const units = new ExportStreams(deps.audit?.exports ?? null, deps.onDefect, EXPORTED_UNITS_MAX);
+  return {
+    ExportUnit: (call: ServerWritableStream<Buffer, Buffer>) =>
+      units.openUnit(call, callerOf(call)),
+    Export: (call: ServerWritableStream<Buffer, Buffer>) => exports.open(call, callerOf(call)),
+    Backup: (call: ServerWritableStream<Buffer, Buffer>) =>
+      exports.openBackup(call, callerOf(call)),
+    GetCheckpoint: answer(method.getCheckpoint, async ({ log }) => {
+      const note = await auditOf(deps).checkpoint(log);
+      if (note !== null) return { note };
+      throw new EvenkeelError('no_checkpoint', `no_checkpoint: log ${log} has none yet`);
+    }),
+    GetAuditKeys: answer(method.getAuditKeys, async () => {
+      const { thread, otherKeys } = auditOf(deps);
+      const { logKeys, ...keys } = await thread.ask('keys', null);
+      return { ...keys, logKeys: [...logKeys], otherCosignerKeys: [...otherKeys.keys] };
+    }),
+    Seal: answer(method.seal, async ({ epoch }) => ({ epoch: await auditOf(deps).seal(epoch) })),
+    RotateKeys: answer(method.rotateKeys, async (_, caller) => {
+      const audit = auditOf(deps);
+      await deps.access.administration.assertMayDoAlone(caller, { change: 'rotateKeys' });
+      return { generation: await audit.rotateKeys() };
+    }),
+    Cosign: answer(method.cosign, async ({ heads }) => {
+      const known = heads.map(({ log, size, root }) => ({
+        log,
+        size: Number(size),
+        // The root goes to another thread. As a view it would take all of its request along.
+        root: Uint8Array.from(root),
+      }));
+      const cosignatures = await auditOf(deps).cosign(known);
+      return {
+        cosignatures: cosignatures.map(({ signedSize, ...cosignature }) => ({
+          ...cosignature,
+          signedSize: BigInt(signedSize),
+        })),
+      };
+    }),
+    GetSealHeads: answer(method.getSealHeads, async ({ epochs }) => {
+      const { entries, generations, hasNews } = await auditOf(deps).sealHeads(epochs);
+      return { entries: [...entries], generations: [...generations], hasNews };
+    }),
+    KeepCheckpoints: answer(method.keepCheckpoints, async ({ notes }) => {
+      await auditOf(deps).thread.ask('keep', notes);
+      return {};
+    }),
+  };
+}
+
+export function auditOf({ audit }: ServiceDeps): Audit {
+  if (audit === null)
+    throw new EvenkeelError('audit_off', 'audit_off: this server has no audit log');
+  return audit;
+}

@@ -1,0 +1,262 @@
+import { EventEmitter, setMaxListeners } from 'node:events';
+import { type DescMethod, fromBinary } from '@bufbuild/protobuf';
+import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { type handleUnaryCall, type Metadata, type ServerUnaryCall, status } from '@grpc/grpc-js';
+import {
+  Bank,
+  BankStatus,
+  BankStatusSchema,
+  GetInstitutionRequestSchema,
+} from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { parseServers, Trailer } from '../../../proto/trailers.ts';
+import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { overloaded } from '../../core/gateway/admission.ts';
+import { Places } from '../../system/net/places.ts';
+import type { Calls } from '../../system/net/server-calls.ts';
+import type { Allowances } from '../access/allowance.ts';
+import type { Caller, CallerDeps } from '../access/caller.ts';
+import { detailOfBankCall } from '../access/loan-log.ts';
+import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
+import type { JobThread } from '../jobs/thread.ts';
+import { BankAgent, isWrite, RelayedAgent } from './bank-agent.ts';
+import { askerOf } from './doors.ts';
+import { callerOf, headersFor } from './gate.ts';
+import { BANK_CALLS_MAX, BANK_REQUEST_BYTES_MAX, CALLS_RESERVE } from './limits.ts';
+import { type CallStatus, toCallStatus, withTrailer } from './status.ts';
+import { type Report, toReportedStatus } from './unary.ts';
+
+type Handler = handleUnaryCall<Buffer, Buffer>;
+type Call = ServerUnaryCall<Buffer, Buffer>;
+
+export interface BankDeps {
+  readonly access: CallerDeps;
+  readonly allowances: Allowances;
+  readonly jobs: JobThread;
+  readonly handlerOf: (method: DescMethod) => Handler;
+  readonly calls: Pick<Calls, 'call'>;
+  readonly onDefect: Report;
+}
+
+/** Another server may read this long for the first event of a ledger. */
+const RELAY_MS_MAX = 60_000;
+
+const WRITES: readonly DescMethod[] = [Ledger.method.createAccounts, Ledger.method.createTransfers];
+/** The bank can make these calls, and no others. */
+const LEDGER_CALLS: ReadonlyMap<string, DescMethod> = new Map(
+  [
+    ...WRITES,
+    Ledger.method.lookupAccounts,
+    Ledger.method.lookupTransfers,
+    Ledger.method.getAccountTransfers,
+    Ledger.method.getStatements,
+    Ledger.method.getAccountBalance,
+    Ledger.method.queryAccounts,
+    Ledger.method.queryTransfers,
+    Ledger.method.watchEvents,
+    Cluster.method.getTopology,
+    Cluster.method.listLedgers,
+    Cluster.method.getTrialBalance,
+  ].map((method) => [`${method.parent.name}/${method.name}`, method]),
+);
+
+/** Serves the service Bank. This thread only judges the caller; the work is done in ../bank/. */
+export function bankHandlers(deps: BankDeps): Record<string, Handler> {
+  const places = new Places<Call>(BANK_CALLS_MAX, BANK_CALLS_MAX * CALLS_RESERVE);
+  const answer = async (method: DescMethod, call: Call, left: AbortSignal) => {
+    const caller = callerOf(call);
+    const agent = new BankAgent(deps.access, caller, ledgerOf(method, call.request));
+    if (isWrite(caller.rule)) deps.allowances.of(caller)?.check();
+    const name = askerOf(caller).caller;
+    if (!places.hasOneFor(name))
+      throw overloaded(`${name} has its share of this server's ${BANK_CALLS_MAX} calls of Bank`);
+    places.take(name, call);
+    try {
+      const run = () => runJob(deps, method, call, agent, left);
+      const detail = detailOfBankCall(method, call.request);
+      return await (detail === null ? run() : logged(caller, detail, run, left));
+    } finally {
+      places.giveBack(name, call);
+    }
+  };
+  const handlers = Bank.methods.map((method): [string, Handler] => [
+    method.name,
+    handlerWith((call, left) => answer(method, call, left), deps.onDefect),
+  ]);
+  return Object.fromEntries(handlers);
+}
+
+/** Writes the call to the access log before it begins, and again with its outcome. */
+async function logged(
+  caller: Caller,
+  detail: string,
+  run: () => Promise<Buffer | CallStatus>,
+  left: AbortSignal,
+): Promise<Buffer | CallStatus> {
+  await caller.writeLine(detail, 'begun');
+  // What was done can't be refused any more, and the log tells of its own failure.
+  const end = (outcome: string) => caller.writeLine(detail, outcome.toLowerCase()).catch(() => {});
+  const answer = await run().catch(async (error: unknown) => {
+    await end(status[left.aborted ? status.CANCELLED : toCallStatus(error).code]);
+    throw error;
+  });
+  await end(Buffer.isBuffer(answer) ? outcomeOf(answer) : status[answer.code]);
+  return answer;
+}
+
+/** All responses have their status in field 1. */
+function outcomeOf(response: Buffer): string {
+  const reader = new BinaryReader(response);
+  reader.tag();
+  const told = reader.int32() as BankStatus;
+  return told === BankStatus.CREATED ? 'ok' : BankStatusSchema.value[told]!.localName;
+}
+
+function handlerWith(
+  answer: (call: Call, left: AbortSignal) => Promise<Buffer | CallStatus>,
+  onDefect: Report,
+): Handler {
+  return (call, reply) => {
+    const leaving = new AbortController();
+    setMaxListeners(0, leaving.signal);
+    // grpc-js emits this when the client hangs up, when its deadline passes, and after the answer.
+    call.on('cancelled', () => leaving.abort());
+    answer(call, leaving.signal).then(
+      (outcome) => (Buffer.isBuffer(outcome) ? reply(null, outcome) : reply(outcome)),
+      (error: unknown) => leaving.signal.aborted || reply(toReportedStatus(error, onDefect)),
+    );
+  };
+}
+
+/**
+ * A request that names a ledger has it in field 1. The worker reads the rest. Null
+ * stands for all ledgers that the caller may use.
+ */
+function ledgerOf(method: DescMethod, request: Buffer): number | null {
+  if (request.length > BANK_REQUEST_BYTES_MAX)
+    throw invalid(
+      `the request: ${request.length} bytes, at most ${BANK_REQUEST_BYTES_MAX}; shorten its note or its lists`,
+    );
+  if (method.input.field.ledger === undefined) return null;
+  let ledger: number;
+  try {
+    ({ ledger } = fromBinary(GetInstitutionRequestSchema, request, { readUnknownFields: false }));
+  } catch {
+    throw invalid(`the request is no valid ${method.input.name}`);
+  }
+  if (ledger === 0 && method === Bank.method.resolveNames) return null;
+  if (ledger === 0) throw invalid("ledger: missing; give the number of the institution's ledger");
+  return ledger;
+}
+
+async function runJob(
+  { jobs, handlerOf, calls, onDefect }: BankDeps,
+  { name: method }: DescMethod,
+  call: Call,
+  agent: BankAgent,
+  left: AbortSignal,
+): Promise<Buffer | CallStatus> {
+  const metadata = headersFor(agent);
+  // The bank reads with Evenkeel's own client, which takes longer answers than others do.
+  metadata.set('user-agent', 'evenkeel-client');
+  const failures: CallStatus[] = [];
+  let hasWritten = false;
+  const answer = async (asked: LedgerCall): Promise<LedgerAnswer> => {
+    let outcome: Buffer | CallStatus;
+    try {
+      agent.rights();
+      const wanted = LEDGER_CALLS.get(asked.method);
+      if (wanted === undefined) throw new Error(`the bank may not call ${asked.method}`);
+      hasWritten ||= WRITES.includes(wanted);
+      const request = Buffer.from(asked.request.buffer);
+      const parts = { request, metadata, getDeadline: () => call.getDeadline() };
+      outcome = await firstAnswer(handlerOf(wanted), parts, left);
+      if (wanted === Ledger.method.watchEvents && !Buffer.isBuffer(outcome))
+        outcome = await eventsOfHolder(calls, outcome, { request, ledgers: [...agent.ledgers] });
+    } catch (error) {
+      outcome = toReportedStatus(error, onDefect);
+    }
+    // A view would be cloned with all of the buffer that it lies in.
+    if (Buffer.isBuffer(outcome)) return new Uint8Array(outcome);
+    const { code, details, metadata: trailers } = outcome;
+    const horizon = trailers?.get(Trailer.horizon)[0]?.toString();
+    const failure = { number: failures.push(outcome) - 1, code, details };
+    return horizon === undefined ? failure : { ...failure, horizon: BigInt(horizon) };
+  };
+  const job: BankJob = { method, request: new Uint8Array(call.request), ledgers: agent.ledgers };
+  const { caller } = askerOf(agent);
+  const result = await jobs.run<BankResult, LedgerCall>('bank', job, { caller, left, answer });
+  if (typeof result !== 'number')
+    return Buffer.from(result.buffer, result.byteOffset, result.byteLength);
+  return hasWritten ? withoutNothingDone(failures[result]!) : failures[result]!;
+}
+
+/**
+ * Asks the servers that a refusal names in turn. The refusal stands if none of them gives events, or
+ * says that they are archived.
+ */
+export async function eventsOfHolder(
+  calls: BankDeps['calls'],
+  refusal: CallStatus,
+  asked: { readonly request: Buffer; readonly ledgers: number[] },
+): Promise<Buffer | CallStatus> {
+  for (const address of parseServers(String(refusal.metadata?.get(Trailer.servers)[0]))) {
+    try {
+      const relayed = await calls.call(address, Cluster.method.relayEvents, asked, RELAY_MS_MAX);
+      return Buffer.from(relayed.response);
+    } catch (error) {
+      const { code, details, metadata } = error as CallStatus;
+      const [horizon] = metadata?.get(Trailer.horizon) ?? [];
+      if (horizon !== undefined)
+        return withTrailer({ code, details }, Trailer.horizon, horizon.toString());
+    }
+  }
+  return refusal;
+}
+
+/** Serves Cluster/RelayEvents, by which the bank of another server reads the events of a unit. */
+export function relayEventsHandler({ access, handlerOf, onDefect }: BankDeps): Handler {
+  const { input, output } = Cluster.method.relayEvents;
+  const answer = async (call: Call, left: AbortSignal): Promise<Buffer | CallStatus> => {
+    const { request, ledgers } = decodeRequest(input, call.request);
+    const metadata = headersFor(new RelayedAgent(access, callerOf(call), ledgers));
+    const parts = {
+      request: Buffer.from(request),
+      metadata,
+      getDeadline: () => call.getDeadline(),
+    };
+    const response = await firstAnswer(handlerOf(Ledger.method.watchEvents), parts, left);
+    return Buffer.isBuffer(response) ? encodeMessage(output, { response }) : response;
+  };
+  return handlerWith(answer, onDefect);
+}
+
+/** Calls a handler of this server. A stream is ended after its first message. */
+function firstAnswer(
+  handler: Handler,
+  parts: { request: Buffer; metadata: Metadata; getDeadline: Call['getDeadline'] },
+  left: AbortSignal,
+): Promise<Buffer | CallStatus> {
+  const { promise, resolve } = Promise.withResolvers<Buffer | CallStatus>();
+  const cancel = () => call.emit('cancelled');
+  const end = (outcome: Buffer | CallStatus) => {
+    left.removeEventListener('abort', cancel);
+    resolve(outcome);
+    cancel();
+  };
+  const call: EventEmitter = Object.assign(new EventEmitter(), parts, { write: end });
+  call.on('error', end);
+  left.addEventListener('abort', cancel);
+  handler(call as Call, (error, response) => end((error as CallStatus | null) ?? response!));
+  return promise;
+}
+
+/** That nothing of one step was done says nothing of the steps before it. */
+function withoutNothingDone(failure: CallStatus): CallStatus {
+  if (failure.metadata === undefined) return failure;
+  const metadata = failure.metadata.clone();
+  metadata.remove(Trailer.nothingDone);
+  return { ...failure, metadata };
+}

@@ -1,0 +1,358 @@
+import {
+  constants,
+  type Http2Server,
+  type Http2Stream,
+  type IncomingHttpHeaders,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from 'node:http2';
+import type { Socket } from 'node:net';
+import type {
+  ServerInterceptingCallInterface,
+  ServerInterceptor,
+  ServerOptions,
+} from '@grpc/grpc-js';
+import { EvenkeelError } from '../../core/error.ts';
+import { Acceptor } from '../../system/net/acceptor.ts';
+import { type Line, type LineRules, lineOf } from '../../system/net/line.ts';
+import { Places } from '../../system/net/places.ts';
+import {
+  CALLS_MAX,
+  CLOSING_LOOKS_MAX,
+  CONNECTIONS_MAX,
+  HEADER_BYTES_MAX,
+  REFUSED_LOOKS_MAX,
+  STANDSTILL_LOOKS_MAX,
+  STRANGERS_SHARE,
+  TRICKLE_LOOKS_MAX,
+  UNFINISHED_BYTES_MAX,
+  UNFINISHED_LOOK_MS,
+} from './limits.ts';
+import { toCallStatus } from './status.ts';
+import { type Excess, Unfinished, type UnfinishedLimits } from './unfinished.ts';
+
+export interface FrontLimits extends UnfinishedLimits {
+  readonly connections: number;
+  readonly calls: number;
+  readonly headerBytes: number;
+  readonly lookMs: number;
+}
+
+const LIMITS: FrontLimits = {
+  connections: CONNECTIONS_MAX,
+  calls: CALLS_MAX,
+  headerBytes: HEADER_BYTES_MAX,
+  unfinishedBytes: UNFINISHED_BYTES_MAX,
+  standstillLooks: STANDSTILL_LOOKS_MAX,
+  trickleLooks: TRICKLE_LOOKS_MAX,
+  lookMs: UNFINISHED_LOOK_MS,
+};
+
+const EXCESS_TEXTS: Record<Excess, string> = {
+  too_much:
+    'this server is buffering too many incomplete requests, most of them from this connection. Send fewer at once, or smaller ones',
+  standstill:
+    'the rest of an incomplete request did not arrive in time. End each call after its last message',
+};
+const TOO_MANY_CALLS =
+  'this server has the maximum number of calls open, and this connection more than its share. End some first';
+const LONG_HEADERS = 'the headers of the call are too long: send less metadata';
+
+/** HTTP/2 counts so many bytes for a header beside its name and value. */
+const HEADER_PAIR_BYTES = 32;
+
+interface Connection {
+  readonly session: ServerHttp2Session;
+  readonly socket: Socket;
+  readonly line: Line;
+  /** The gate has let the first call in under this name. */
+  name: string | null;
+  calls: number;
+  /** The server has looked so often since it refused the certificate. */
+  refusedLooks: number;
+  /** The server has looked so often since it ended the session. */
+  looks: number;
+}
+
+/** What HTTP/2 knows of a call, and grpc-js shows nobody. */
+export interface Arrival {
+  readonly line: Line;
+  readonly stream: Http2Stream;
+  readonly headers: IncomingHttpHeaders;
+}
+
+/** grpc-js and HTTP/2 each have an object for a call. This is that of grpc-js. */
+interface Taken {
+  readonly call: ServerInterceptingCallInterface;
+  readonly isStreaming: boolean;
+}
+
+/**
+ * Bounds what clients hold open before any handler hears of it. grpc-js has no limits for that, so
+ * this class watches the HTTP/2 server underneath, and brings both views of a call together by an
+ * interceptor.
+ */
+export class Front {
+  readonly #limits: FrontLimits;
+  readonly #rules: LineRules | null;
+  readonly #acceptor: Acceptor | null;
+  readonly #unfinished: Unfinished;
+  readonly #connections = new Map<ServerHttp2Session, Connection>();
+  /** Connections without a call are here, that which has been idle for longest first. */
+  readonly #idle = new Set<Connection>();
+  readonly #openLines = new Map<Line, Connection>();
+  readonly #named: Places<Connection>;
+  /**
+   * With TLS, connections are here until the gate lets a call of theirs in, the oldest first.
+   * Anybody can keep health checks open, so these give way when the server is full.
+   */
+  readonly #strangers = new Map<Line, Connection>();
+  #calls = 0;
+  /**
+   * grpc-js runs its interceptors while HTTP/2 tells it of a stream. This front is told of the same
+   * stream next.
+   */
+  #taken: Taken | null = null;
+  /** HTTP/2 tells of a socket, and next of its session, which shows nobody that socket. */
+  #accepted: Socket | null = null;
+  #arriving: Arrival | null = null;
+  #lookTimer: NodeJS.Timeout | undefined;
+
+  /** `rules` is null on a server without TLS. */
+  constructor(limits: Partial<FrontLimits> = {}, rules: LineRules | null = null) {
+    this.#rules = rules;
+    this.#acceptor = rules === null ? null : new Acceptor(rules.tls, 'users');
+    this.#limits = { ...LIMITS, ...limits };
+    this.#unfinished = new Unfinished(this.#limits);
+    this.#named = new Places(this.#limits.connections);
+  }
+
+  /** Gives the call that is being set up. Only an interceptor may ask, and at once. */
+  get arriving(): Arrival {
+    if (this.#arriving === null) throw new Error('no call is being set up');
+    return this.#arriving;
+  }
+
+  readonly isOpen = (line: Line): boolean => this.#openLines.has(line);
+
+  /** The caller at this line has proved who it is. */
+  readonly welcome = (line: Line, name: string): void => {
+    const connection = this.#openLines.get(line);
+    if (connection?.name !== null) return;
+    this.#strangers.delete(line);
+    connection.name = name;
+    this.#named.take(name, connection);
+  };
+
+  get connections(): number {
+    return this.#connections.size;
+  }
+
+  /** Requests that have not come whole hold so much memory. */
+  get unfinishedBytes(): number {
+    return this.#unfinished.bytes;
+  }
+
+  /** The gRPC server needs these options if its HTTP/2 servers are given to `guard`. */
+  options(options: ServerOptions): ServerOptions {
+    // The interceptor is the last one, so that it ends calls by way of all others.
+    return { ...options, interceptors: [...(options.interceptors ?? []), this.#intercept] };
+  }
+
+  /** Must be called before the server has a connection. */
+  readonly guard = (server: Http2Server): void => {
+    // HTTP/2 gets a connection only when it is known whether TLS lies between.
+    const [speak] = server.listeners('connection') as [(socket: Socket) => void];
+    const take = (socket: Socket) => {
+      this.#accepted = socket;
+      speak.call(server, socket);
+    };
+    server.off('connection', speak).on('connection', (socket: Socket) => {
+      if (this.#acceptor === null) take(socket);
+      else this.#acceptor.accept(socket, take);
+    });
+    server.on('session', (session) => this.#connected(session, this.#accepted!));
+    server.on('stream', (stream, headers) => this.#called(stream as ServerHttp2Stream, headers));
+    // One timer serves all addresses, for looks are counted.
+    this.#lookTimer ??= setInterval(() => this.look(), this.#limits.lookMs).unref();
+    server.once('close', () => clearInterval(this.#lookTimer));
+  };
+
+  /** Ends the connections that gRPC has not got yet. Call it when the server stops listening. */
+  close(): void {
+    this.#acceptor?.close();
+  }
+
+  /** Ends calls whose clients stand still, and connections that clients keep from ending. */
+  look(): void {
+    this.#unfinished.look();
+    for (const connection of this.#connections.values()) {
+      sendAwayIfRefused(connection);
+      if (!connection.session.destroyed) continue;
+      connection.looks += 1;
+      // Node itself waits for ever for a client to read what was sent before.
+      if (connection.looks > CLOSING_LOOKS_MAX) connection.socket.destroy();
+    }
+  }
+
+  readonly #intercept: ServerInterceptor = ({ requestStream }, call) => {
+    this.#taken = { call, isStreaming: requestStream };
+    return call as ReturnType<ServerInterceptor>;
+  };
+
+  #connected(session: ServerHttp2Session, socket: Socket): void {
+    const line = lineOf(socket, this.#rules);
+    const connection: Connection = {
+      session,
+      socket,
+      line,
+      name: null,
+      calls: 0,
+      refusedLooks: 0,
+      looks: 0,
+    };
+    session.prependListener('stream', (stream: Http2Stream, headers: IncomingHttpHeaders) => {
+      this.#arriving = { line, stream, headers };
+    });
+    this.#connections.set(session, connection);
+    this.#idle.add(connection);
+    this.#openLines.set(line, connection);
+    if (this.#rules !== null) this.#strangers.set(line, connection);
+    socket.once('close', () => {
+      this.#openLines.delete(line);
+      this.#named.giveBack(connection.name ?? '', connection);
+      this.#strangers.delete(line);
+      this.#connections.delete(session);
+      this.#idle.delete(connection);
+    });
+    if (this.#connections.size <= this.#limits.connections) return;
+    const hasManyStrangers = this.#strangers.size > this.#limits.connections * STRANGERS_SHARE;
+    if (hasManyStrangers && this.#dropStranger((one) => one !== connection)) return;
+    // The newcomer is the last of the idle ones, and goes only if all others are at work.
+    const [longest] = this.#idle;
+    if (longest === connection && this.#dropOverShare()) return;
+    // Other connections may come before this one is closed, and must not choose it again.
+    this.#idle.delete(longest!);
+    this.#strangers.delete(longest!.line);
+    // Node would give what a newcomer has sent already to its session, even if that has ended.
+    if (longest === connection && socket.readableLength > 0) socket.read();
+    longest!.session.destroy();
+  }
+
+  /** Closes the newest connection of a name that has more than half of all, and tells whether one has. */
+  #dropOverShare(): boolean {
+    const newest = this.#named.yieldingTo('');
+    if (newest === undefined || this.#named.heldBy(newest.name!) <= this.#limits.connections / 2)
+      return false;
+    this.#named.giveBack(newest.name!, newest);
+    newest.session.destroy();
+    return true;
+  }
+
+  /** Closes the oldest connection of a stranger that `mayGo`, and tells whether there was one. */
+  #dropStranger(mayGo: (one: Connection) => boolean): boolean {
+    const stranger = this.#strangers.values().find(mayGo);
+    if (stranger === undefined) return false;
+    this.#strangers.delete(stranger.line);
+    this.#idle.delete(stranger);
+    stranger.session.destroy();
+    return true;
+  }
+
+  /** A stranger takes the place only of another that has as many calls. */
+  #makesRoomFor(connection: Connection): boolean {
+    const callsMin = this.#strangers.has(connection.line) ? connection.calls : 1;
+    return this.#dropStranger((one) => one !== connection && one.calls >= callsMin);
+  }
+
+  #called(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    const taken = this.#taken;
+    this.#taken = null;
+    this.#arriving = null;
+    const connection = this.#connections.get(stream.session as ServerHttp2Session);
+    if (connection === undefined || stream.destroyed) return;
+    if (hasLapsed(connection.line)) connection.session.close();
+    const left = this.#limits.calls - this.#calls;
+    this.#count(connection, stream);
+    if (connection.calls > left && !this.#makesRoomFor(connection)) {
+      end(stream, taken, unbegun(TOO_MANY_CALLS));
+    } else if (bytesOf(headers) > this.#limits.headerBytes) {
+      end(stream, taken, new EvenkeelError('invalid_request', LONG_HEADERS));
+    } else this.#follow(connection, stream, taken);
+  }
+
+  #count(connection: Connection, stream: ServerHttp2Stream): void {
+    this.#calls += 1;
+    connection.calls += 1;
+    this.#idle.delete(connection);
+    stream.once('close', () => {
+      this.#calls -= 1;
+      connection.calls -= 1;
+      if (connection.calls === 0 && !connection.session.destroyed) this.#idle.add(connection);
+    });
+  }
+
+  #follow(connection: Connection, stream: ServerHttp2Stream, taken: Taken | null): void {
+    const isStreaming = taken?.isStreaming ?? false;
+    const endFor = (excess: Excess) => {
+      const text = EXCESS_TEXTS[excess];
+      // A stream may have had other messages, of which something was begun.
+      end(stream, taken, isStreaming ? overloaded(`${text}, and ask again`) : unbegun(text));
+    };
+    const request = this.#unfinished.begin({ connection, isStreaming, stream, end: endFor });
+    const done = () => this.#unfinished.done(request);
+    stream.on('data', (chunk: Buffer) => this.#unfinished.receive(request, chunk));
+    stream.once('end', done);
+    stream.once('close', done);
+  }
+}
+
+/**
+ * Only a new handshake can show a new certificate, and clients keep a connection for as long as
+ * they may. One that never had a good certificate is given time to hear why.
+ */
+function sendAwayIfRefused(connection: Connection): void {
+  const { line, session } = connection;
+  if (!line.isEncrypted || line.proof().kind !== 'refused') return;
+  connection.refusedLooks += 1;
+  if (hasLapsed(line) || connection.refusedLooks > REFUSED_LOOKS_MAX) session.close();
+}
+
+function hasLapsed(line: Line): boolean {
+  const proof = line.proof();
+  return proof.kind === 'refused' && proof.hasLapsed === true;
+}
+
+/** Tells the client that it may ask again as if for the first time. */
+function unbegun(text: string): EvenkeelError {
+  return overloaded(`${text}; nothing of this request was begun: ask again`, true);
+}
+
+function overloaded(text: string, nothingDone = false): EvenkeelError {
+  const message = `overloaded: ${text} with the same ids`;
+  return new EvenkeelError('overloaded', message, { nothingDone });
+}
+
+/** Tells the client, and then resets the stream: the client might never end its side. */
+function end(stream: ServerHttp2Stream, taken: Taken | null, error: EvenkeelError): void {
+  const reset = () => stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  // A client that doesn't read its answers would never hear of the error, and the stream would
+  // wait.
+  if (stream.writableLength > 0) {
+    reset();
+    return;
+  }
+  const hasBegun = stream.headersSent && !stream.writableEnded;
+  taken?.call.sendStatus(toCallStatus(error));
+  // A reset would overtake trailers that have not been sent.
+  if (hasBegun) stream.once('wantTrailers', () => setImmediate(reset));
+  else setImmediate(reset);
+}
+
+function bytesOf(headers: IncomingHttpHeaders): number {
+  let bytes = 0;
+  for (const name in headers) {
+    bytes += name.length + String(headers[name]).length + HEADER_PAIR_BYTES;
+  }
+  return bytes;
+}

@@ -1,0 +1,188 @@
+import { EventEmitter } from 'node:events';
+import type { Socket } from 'node:net';
+import {
+  type handleUnaryCall,
+  Metadata,
+  ServerInterceptingCall,
+  type ServerInterceptingCallInterface,
+  type ServerInterceptor,
+  type ServerUnaryCall,
+  status,
+} from '@grpc/grpc-js';
+import { type Line, type LineRules, lineOf } from '../../system/net/line.ts';
+import { ConnectionLimits, Places } from '../../system/net/places.ts';
+import type { AccessParts } from '../access/access.ts';
+import { CallRecord } from '../access/call-record.ts';
+import { Caller } from '../access/caller.ts';
+import { RECHECK_MS } from '../access/limits.ts';
+import { type Rule, ruleOf } from '../access/rules.ts';
+import type { Front } from './front.ts';
+import { CALLS_MAX, CALLS_RESERVE } from './limits.ts';
+import { Passage, type Room } from './passage.ts';
+import { type CallStatus, toCallStatus } from './status.ts';
+
+/** An interceptor shares nothing with the handler of its call but the object of its headers. */
+const callers = new WeakMap<Metadata, Caller>();
+
+const LEFT: CallStatus = {
+  code: status.CANCELLED,
+  details: 'the caller disconnected; the call may have been carried out',
+};
+
+/** Gives a handler the caller whom the gate has let through. */
+export function callerOf({ metadata }: { readonly metadata: Metadata }): Caller {
+  const caller = callers.get(metadata);
+  if (caller === undefined) throw new Error('a call has gone past the gate');
+  return caller;
+}
+
+/** Gives the headers of calls that this server makes to its own handlers, for a caller it has let in. */
+export function headersFor(caller: Caller): Metadata {
+  const metadata = new Metadata();
+  callers.set(metadata, caller);
+  return metadata;
+}
+
+/** A unary call that has come by another port than gRPC's. */
+export interface WholeCall {
+  readonly line: Line;
+  readonly rule: Rule;
+  readonly authorization: string | undefined;
+  /** Gives the request, or why there is none. It is asked once the caller has been let in. */
+  readonly request: (caller: Caller) => Promise<Buffer | CallStatus>;
+  /** The port aborts this when the caller waits no longer. */
+  readonly left: AbortSignal;
+}
+
+/**
+ * Every call passes here before its handler. Its caller is judged when the headers come, again when
+ * the request is whole, for a client may hold that back, and regularly while a stream is open.
+ */
+export class Gate {
+  readonly front: Front;
+  /** The open connections of other ports count against a grant's limit too. */
+  readonly #otherLines = new Set<Line>();
+  /** A socket shows its certificate only once. */
+  readonly #lines = new WeakMap<Socket, Line>();
+  readonly #access: AccessParts;
+  readonly #room: Room;
+
+  constructor(front: Front, access: AccessParts) {
+    this.front = front;
+    this.#access = access;
+    // The front shares calls among connections. Names are known only here.
+    this.#room = {
+      calls: new Places(CALLS_MAX, CALLS_MAX * CALLS_RESERVE),
+      connections: new ConnectionLimits((line) => front.isOpen(line) || this.#otherLines.has(line)),
+    };
+  }
+
+  readonly intercept: ServerInterceptor = (method, call) => {
+    const rule = ruleOf(method.path);
+    if (rule.who.includes('anybody')) return call as ServerInterceptingCall;
+    const { arriving, welcome } = this.front;
+    const open: Open = (refuse) => this.#open(arriving.line, rule, refuse);
+    return gatedCall(method, call, open, welcome);
+  };
+
+  /** Gives the line of a connection to another port. `rules` is null on a server without TLS. */
+  otherLineOf(socket: Socket, rules: LineRules | null): Line {
+    const known = this.#lines.get(socket);
+    if (known !== undefined) return known;
+    const line = lineOf(socket, rules);
+    this.#lines.set(socket, line);
+    this.#otherLines.add(line);
+    socket.once('close', () => this.#otherLines.delete(line));
+    return line;
+  }
+
+  /** Has `handler` answer the call if its caller may make it. Gives the response, or why not. */
+  serve(call: WholeCall, handler: handleUnaryCall<Buffer, Buffer>): Promise<Buffer | CallStatus> {
+    const { promise, resolve } = Promise.withResolvers<Buffer | CallStatus>();
+    const metadata = new Metadata();
+    // Unary handlers use no more of a call than this.
+    const getDeadline = () => Number.POSITIVE_INFINITY;
+    const handled = Object.assign(new EventEmitter(), { metadata, getDeadline });
+    const end = (outcome: Buffer | CallStatus) => {
+      if (Buffer.isBuffer(outcome)) passage.end(status.OK, '');
+      else passage.end(outcome.code, outcome.details);
+      handled.emit('cancelled');
+      resolve(outcome);
+    };
+    const refuse = (error: unknown) => end(toCallStatus(error));
+    const passage = this.#open(call.line, call.rule, refuse);
+    callers.set(metadata, passage.caller);
+    call.left.addEventListener('abort', () => end(LEFT));
+    const handle = (request: Buffer) =>
+      handler(
+        Object.assign(handled, { request }) as unknown as ServerUnaryCall<Buffer, Buffer>,
+        (error, response) => end((error as CallStatus | null) ?? response!),
+      );
+    const begin = (request: Buffer | CallStatus) =>
+      Buffer.isBuffer(request) ? passage.begin(request, () => handle(request)) : end(request);
+    passage.enter(
+      call.authorization,
+      () => void call.request(passage.caller).then(begin).catch(refuse),
+    );
+    return promise;
+  }
+
+  #open(line: Line, rule: Rule, refuse: (error: unknown) => void): Passage {
+    const caller = new Caller(this.#access, line, rule);
+    return new Passage(caller, new CallRecord(this.#access, caller), this.#room, refuse);
+  }
+}
+
+type Open = (refuse: (error: unknown) => void) => Passage;
+
+/** Takes a call of gRPC through its passage, step by step as its parts come. */
+function gatedCall(
+  streams: { readonly requestStream: boolean; readonly responseStream: boolean },
+  call: ServerInterceptingCallInterface,
+  open: Open,
+  welcome: Front['welcome'],
+): ServerInterceptingCall {
+  const passage = open((error) => intercepting.sendStatus(toCallStatus(error)));
+  const { caller } = passage;
+  let request: Buffer | null = null;
+  let timer: NodeJS.Timeout | undefined;
+  const recheck = () => {
+    const refusal = passage.judge();
+    if (refusal === null) return;
+    clearInterval(timer);
+    caller.onRefused(refusal);
+  };
+  const onReceiveMetadata = (headers: Metadata, pass: (headers: Metadata) => void) => {
+    callers.set(headers, caller);
+    passage.enter(headers.get('authorization')[0]?.toString(), () => {
+      welcome(caller.line, caller.name);
+      if (streams.responseStream) timer = setInterval(recheck, RECHECK_MS).unref();
+      pass(headers);
+    });
+  };
+  const oneRequest = {
+    onReceiveMessage: (message: Buffer, pass: (message: Buffer) => void) => {
+      request = message;
+      pass(message);
+    },
+    onReceiveHalfClose: (pass: () => void) => passage.begin(request, pass),
+  };
+  const end = ({ code, details }: Pick<CallStatus, 'code' | 'details'>) => {
+    clearInterval(timer);
+    passage.end(code, details);
+  };
+  const intercepting = new ServerInterceptingCall(call, {
+    start: (begin) =>
+      begin({
+        onReceiveMetadata,
+        ...(!streams.requestStream && oneRequest),
+        // grpc-js tells of every end of a call in this way, also after its status.
+        onCancel: () => end(LEFT),
+      }),
+    sendStatus: (sent, send) => {
+      end(sent);
+      send(sent);
+    },
+  });
+  return intercepting;
+}

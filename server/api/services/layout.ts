@@ -1,0 +1,140 @@
+import { randomUUID } from 'node:crypto';
+import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
+import { Cluster, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { assertFit, PROBE_ID } from '../../arbiter/fitness.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { ARBITER_URL_CHARS_MAX } from '../../core/limits.ts';
+import {
+  arbiterProblem,
+  type LayoutChange,
+  type LayoutPlan,
+  type LayoutRequest,
+} from '../../core/placement/request.ts';
+import { isLayoutOperation } from '../../core/registry/access-change.ts';
+import type { Caller } from '../access/caller.ts';
+import { asyncHandlers } from './method-handler.ts';
+import type { ServiceDeps } from './register.ts';
+import { assertRoom } from './room.ts';
+
+/** These calls change the zones, where units live, and what commits rest on. */
+export function layoutHandlers(deps: ServiceDeps) {
+  const { method } = Cluster;
+  const answer = asyncHandlers(deps.onDefect);
+  const answerWithUrl = asyncHandlers(deps.onDefect, ARBITER_URL_CHARS_MAX);
+  const make = async (asked: LayoutChange, caller: Caller, left: AbortSignal) => {
+    if (isLayoutOperation(asked)) await deps.access.administration.assertMayDoAlone(caller, asked);
+    return changeLayout(deps, asked, randomUUID(), left);
+  };
+  const change = <Input extends DescMessage>(
+    changed: { readonly input: Input; readonly output: DescMessage },
+    changeOf: (request: MessageShape<Input>) => LayoutChange,
+  ) =>
+    answer(changed, async (request, caller, left) => {
+      await make(changeOf(request), caller, left);
+      return {};
+    });
+  return {
+    AddZone: change(method.addZone, ({ zone, city, leaderWeight }) => ({
+      change: 'addZone',
+      zone,
+      city,
+      leaderWeight,
+    })),
+    SetZone: change(method.setZone, ({ zone, newCity, newLeaderWeight }) => ({
+      change: 'setZone',
+      zone,
+      ...(newCity.case !== undefined && { city: newCity.value }),
+      ...(newLeaderWeight.case !== undefined && { leaderWeight: newLeaderWeight.value }),
+    })),
+    RemoveZone: change(method.removeZone, ({ zone }) => ({ change: 'removeZone', zone })),
+    MoveUnit: answer(
+      method.moveUnit,
+      async ({ unitId, fromServerId, toServerId }, caller, left) => {
+        const move = {
+          change: 'moveUnit',
+          unit: unitId,
+          from: fromServerId,
+          to: toServerId,
+        } as const;
+        return planMessage(await make(move, caller, left));
+      },
+    ),
+    PlaceUnit: answer(method.placeUnit, async ({ unitId: unit, zones }, caller, left) =>
+      planMessage(await make({ change: 'placeUnit', unit, zones }, caller, left)),
+    ),
+    BalanceUnits: answer(method.balanceUnits, async ({ apply, copies }, caller, left) => {
+      const change = { change: 'balance', ...(copies > 0 && { copies }) } as const;
+      if (apply) return planMessage(await make(change, caller, left));
+      return planMessage(await ask(deps, { id: randomUUID(), change, isTrial: true }, left));
+    }),
+    SetKeepers: answer(method.setKeepers, async ({ serverIds: keepers, none }, caller, left) => {
+      if (none !== (keepers.length === 0))
+        throw invalid('server_ids: name one or two servers, or else set none');
+      await make({ change: 'setKeepers', keepers }, caller, left);
+      return {};
+    }),
+    Survive: answerWithUrl(method.survive, async ({ survives, arbiter }, caller, left) => {
+      if (survives !== Survives.ZONE && survives !== Survives.CITY)
+        throw invalid('survives: must be zone or city');
+      const change: LayoutChange = {
+        change: 'survive',
+        survives: survives === Survives.CITY ? 'city' : 'zone',
+        ...(arbiter !== '' && { arbiter }),
+      };
+      await make(change, caller, left);
+      return {};
+    }),
+    ProbeArbiter: answerWithUrl(method.probeArbiter, async ({ url, probeId }) => {
+      const wrong = PROBE_ID.test(probeId) ? arbiterProblem(url) : 'probe_id: must be a UUID';
+      if (wrong !== null) throw invalid(wrong);
+      const { wins, problem } = await deps.probeArbiter(url, probeId);
+      return { wins: [...wins], problem };
+    }),
+  };
+}
+
+/** Makes the change, unless one with this id was made before. */
+export async function changeLayout(
+  deps: ServiceDeps,
+  change: LayoutChange,
+  id: string,
+  left: AbortSignal,
+): Promise<LayoutPlan> {
+  if (change.change === 'moveUnit') {
+    // The registry's own refusals come first, for they say more than a lack of room.
+    await ask(deps, { id, change, isTrial: true }, left);
+    await assertRoom(deps.topology(), deps.askTopology, change.unit, change.to);
+  }
+  if (change.change === 'survive' && change.arbiter !== undefined) {
+    const { arbiter } = change;
+    await ask(deps, { id, change, isTrial: true }, left);
+    await assertFit(arbiter, deps.topology().servers, (address, probeId) =>
+      deps.probeArbiter(arbiter, probeId, address),
+    );
+  }
+  return ask(deps, { id, change, isTrial: false }, left);
+}
+
+/** The registry is asked no longer once `left` is aborted. */
+function ask(
+  { changes }: ServiceDeps,
+  request: LayoutRequest,
+  left: AbortSignal,
+): Promise<LayoutPlan> {
+  return new Promise((resolve, reject) => {
+    left.throwIfAborted();
+    const handle = changes.changeLayout(request, (error, plan) =>
+      plan === null ? reject(error!) : resolve(plan),
+    );
+    left.addEventListener('abort', () => handle.cancel());
+  });
+}
+
+function planMessage({ moves, keepers }: LayoutPlan) {
+  const listed = moves.map(({ unit, from, to }) => ({
+    unitId: unit,
+    fromServerIds: [...from],
+    toServerIds: [...to],
+  }));
+  return { plan: { moves: listed, keepers: [...keepers] } };
+}

@@ -1,0 +1,85 @@
+import type { status } from '@grpc/grpc-js';
+import type { EvenkeelError } from '../../core/error.ts';
+import { overloaded } from '../../core/gateway/admission.ts';
+import type { ConnectionLimits, Places } from '../../system/net/places.ts';
+import type { CallRecord } from '../access/call-record.ts';
+import type { Caller } from '../access/caller.ts';
+import { CALLS_MAX } from './limits.ts';
+
+/** All calls of a server share this, whichever port they came by. */
+export interface Room {
+  readonly calls: Places<Passage>;
+  readonly connections: ConnectionLimits;
+}
+
+/**
+ * The way of one call through the gate. Each step calls `pass` if the call may go on, and else
+ * `refuse`, which must lead to `end`.
+ */
+export class Passage {
+  readonly caller: Caller;
+  readonly #record: CallRecord;
+  readonly #room: Room;
+  readonly #refuse: (error: unknown) => void;
+  #hasEnded = false;
+
+  constructor(caller: Caller, record: CallRecord, room: Room, refuse: (error: unknown) => void) {
+    this.caller = caller;
+    this.#record = record;
+    this.#room = room;
+    this.#refuse = (error) => {
+      if (!this.#hasEnded) refuse(error);
+    };
+    caller.onRefused = this.#refuse;
+    caller.writeLine = (detail, outcome) => record.writeLine(detail, outcome);
+  }
+
+  /** The headers have come. */
+  enter(authorization: string | undefined, pass: () => void): void {
+    const letIn = () => {
+      if (this.#admits() && this.#takesPlace()) pass();
+    };
+    if (authorization === undefined) letIn();
+    else void this.caller.showToken(authorization).then(letIn);
+  }
+
+  /** The request is whole. It is null if the caller has ended its side without one. */
+  begin(request: Buffer | null, pass: () => void): void {
+    if (!this.#admits()) return;
+    if (request === null || !this.#record.isAdministrative) pass();
+    else this.#record.begin(request).then(() => this.#admits() && pass(), this.#refuse);
+  }
+
+  /** Gives the reason why the caller is refused by now, or null. */
+  judge(): EvenkeelError | null {
+    const { caller } = this;
+    const { connections } = this.#room;
+    return (
+      caller.judge() ?? connections.admit(caller.name, caller.line, caller.rights().connections)
+    );
+  }
+
+  /** Only the first end counts. */
+  end(code: status, details: string): void {
+    this.#hasEnded = true;
+    this.#room.calls.giveBack(this.caller.name, this);
+    this.#record.end(code, details);
+  }
+
+  #takesPlace(): boolean {
+    const { name } = this.caller;
+    const { calls } = this.#room;
+    if (calls.hasOneFor(name)) calls.take(name, this);
+    else {
+      const share = `its share of this server's ${CALLS_MAX} open calls`;
+      this.#refuse(overloaded(`${name || 'this caller'} has ${share}`));
+    }
+    return !this.#hasEnded;
+  }
+
+  #admits(): boolean {
+    const refusal = this.judge();
+    if (refusal !== null) this.#refuse(refusal);
+    return !this.#hasEnded;
+  }
+}

@@ -1,0 +1,184 @@
+import type { DescMethod, DescService } from '@bufbuild/protobuf';
+import {
+  type handleUnaryCall,
+  Server,
+  type ServerDuplexStream,
+  type ServerOptions,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
+import { ReflectionService } from '@grpc/reflection';
+import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
+import { JOBS_WORKER } from '../../../package/files.ts';
+import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
+import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import type { Probed } from '../../arbiter/fitness.ts';
+import type { Audit } from '../../audit/audit.ts';
+import type { Gateway } from '../../core/gateway/api.ts';
+import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
+import type { Ledgers } from '../../core/gateway/ledgers.ts';
+import { Slab } from '../../core/gateway/slab.ts';
+import type { ArchiveOperation } from '../../core/registry/access-change.ts';
+import { slotOwners } from '../../core/topology.ts';
+import { plainStatuses } from '../../system/net/plain-statuses.ts';
+import type { AccessParts } from '../access/access.ts';
+import { Allowances } from '../access/allowance.ts';
+import { JobThread } from '../jobs/thread.ts';
+import { accessHandlers } from './access.ts';
+import { accessLogHandlers } from './access-log.ts';
+import { archiveHandlers } from './archive.ts';
+import { auditHandlers } from './audit.ts';
+import { type BankDeps, bankHandlers, relayEventsHandler } from './bank.ts';
+import { clusterHandlers } from './cluster.ts';
+import { clusterCheck, type Lineage } from './cluster-check.ts';
+import { definitionOf } from './definitions.ts';
+import { openDoors } from './doors.ts';
+import { eraseNotesHandler } from './erase-notes.ts';
+import type { Gate } from './gate.ts';
+import { type HealthName, knownHealthNames } from './health-names.ts';
+import { layoutHandlers } from './layout.ts';
+import {
+  CALLS_PER_CONNECTION_MAX,
+  KEEPALIVE_MS,
+  KEEPALIVE_TIMEOUT_MS,
+  REQUEST_BYTES_MAX,
+  WINDOW_BYTES,
+} from './limits.ts';
+import type { ReadAll } from './read-all.ts';
+import { fileDescriptors } from './reflection.ts';
+import type { AskTopology } from './room.ts';
+import { takeSubmitBodies } from './stream-input.ts';
+import { SubmitStream } from './submit.ts';
+import { type Report, unaryHandlers } from './unary.ts';
+import { type Feeds, WatchStreams } from './watch.ts';
+
+export const SERVER_OPTIONS: ServerOptions = {
+  interceptors: [plainStatuses],
+  // Nobody can ask for its records, which cost each call and each message.
+  'grpc.enable_channelz': 0,
+  'grpc.max_receive_message_length': REQUEST_BYTES_MAX,
+  'grpc.max_concurrent_streams': CALLS_PER_CONNECTION_MAX,
+  'grpc-node.flow_control_window': WINDOW_BYTES,
+  'grpc.keepalive_time_ms': KEEPALIVE_MS,
+  'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
+};
+
+/** Makes the server of the users' port. It must be bound with `front.guard`. */
+export function createUserServer(gate: Gate, lineage: Lineage, options = SERVER_OPTIONS): Server {
+  const interceptors = [
+    ...(options.interceptors ?? []),
+    clusterCheck(gate.front, lineage),
+    gate.intercept,
+    knownHealthNames,
+    takeSubmitBodies(gate.front),
+  ];
+  return new Server(gate.front.options({ ...options, interceptors }));
+}
+
+export interface ServiceDeps {
+  readonly gateway: Gateway;
+  readonly access: AccessParts;
+  readonly ledgers: Ledgers;
+  readonly changes: Pick<ClusterChanges, 'make' | 'changeLayout'>;
+  readonly topology: () => GetTopologyResponse;
+  readonly askTopology: AskTopology;
+  /** Runs this server's part in a check of an arbiter, or asks the server at an address for its part. */
+  readonly probeArbiter: (url: string, probeId: string, address?: string) => Promise<Probed>;
+  readonly calls: BankDeps['calls'];
+  readonly feeds: Feeds;
+  /** A server without an audit log has null here. */
+  readonly audit: Audit | null;
+  readonly archiving: {
+    check(operation: ArchiveOperation, read: ReadAll): Promise<boolean>;
+    store(operation: ArchiveOperation, left: AbortSignal): Promise<void>;
+    reportFeed(caller: string, feed: string, beforeMs: number, left: AbortSignal): Promise<void>;
+  };
+  /** Takes errors that clients see only as INTERNAL. */
+  readonly onDefect: Report;
+  /** Is told how long each answered write has taken. */
+  readonly onWritten?: ((tookMs: number, messages: number) => void) | undefined;
+}
+
+export interface ServicesHandle {
+  /** Must be closed when the server stops. */
+  readonly jobs: JobThread;
+  /** Sets what health checks say of "", Ledger and Bank. They begin as not serving. */
+  setServing(serving: boolean): void;
+  /** Gives the handler of a unary method, for calls that come by another port than gRPC's. */
+  handlerOf(method: DescMethod): handleUnaryCall<Buffer, Buffer>;
+}
+
+export function registerServices(server: Server, deps: ServiceDeps): ServicesHandle {
+  const { gateway, feeds, onDefect } = deps;
+  const slab = new Slab();
+  const owners = slotOwners(feeds.units);
+  const doors = openDoors(gateway, deps.onWritten);
+  const allowances = new Allowances(deps.access.authority);
+  const watches = new WatchStreams(feeds, gateway, onDefect);
+  const jobs = new JobThread(JOBS_WORKER, onDefect);
+  const handlers = new Map<DescService, UntypedServiceImplementation>();
+  const serve = (service: DescService, byName: UntypedServiceImplementation) => {
+    handlers.set(service, byName);
+    server.addService(definitionOf(service), byName);
+  };
+  const handlerOf = ({ parent, name }: DescMethod) =>
+    handlers.get(parent)![name] as handleUnaryCall<Buffer, Buffer>;
+
+  serve(Ledger, {
+    ...unaryHandlers(doors, gateway, allowances, slab, onDefect),
+    SubmitTransfers: (call: ServerDuplexStream<Buffer, Buffer>) => {
+      new SubmitStream(call, {
+        lookups: gateway,
+        slab,
+        slotOwners: owners,
+        door: doors.writes,
+        allowances,
+        report: onDefect,
+      });
+    },
+    WatchEvents: watches.open,
+    EraseNotes: eraseNotesHandler(deps),
+  });
+  const bank = { access: deps.access, allowances, jobs, handlerOf, calls: deps.calls, onDefect };
+  serve(Bank, bankHandlers(bank));
+  const RelayEvents = relayEventsHandler(bank);
+  serve(Cluster, {
+    ...clusterHandlers(deps),
+    ...layoutHandlers(deps),
+    ...archiveHandlers({ ...deps, handlerOf }),
+    RelayEvents,
+  });
+  serve(AuditService, auditHandlers(deps));
+  serve(Access, accessHandlers({ ...deps, handlerOf }));
+  const { accessLog, readiness } = deps.access;
+  serve(AccessLog, accessLogHandlers(accessLog, readiness.serverId, onDefect));
+  new ReflectionService({
+    evenkeel: { fileDescriptorProtos: fileDescriptors() },
+  } as never).addToServer(server);
+
+  const health = new HealthImplementation({
+    '': 'NOT_SERVING',
+    'evenkeel.v1.Ledger': 'NOT_SERVING',
+    'evenkeel.v1.Bank': 'NOT_SERVING',
+    'evenkeel.v1.Cluster': 'SERVING',
+    'evenkeel.v1.Audit': deps.audit === null ? 'NOT_SERVING' : 'SERVING',
+  } satisfies Record<HealthName, ServingStatus>);
+  health.addToServer(server);
+  let isServing = false;
+  return {
+    jobs,
+    handlerOf,
+    setServing(serving) {
+      // The health service tells its watchers of each setStatus, changed or not.
+      if (serving === isServing) return;
+      isServing = serving;
+      const status = serving ? 'SERVING' : 'NOT_SERVING';
+      health.setStatus('', status);
+      health.setStatus('evenkeel.v1.Ledger', status);
+      health.setStatus('evenkeel.v1.Bank', status);
+    },
+  };
+}

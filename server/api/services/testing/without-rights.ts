@@ -1,0 +1,35 @@
+import type { Gateway } from '../../../core/gateway/api.ts';
+import { UNTOUCHED } from '../../../core/registry/access-state.ts';
+import { peersMaySpeakPlaintext, type ServerTls } from '../../../system/tls/server-tls.ts';
+import type { AccessParts } from '../../access/access.ts';
+import { Administration } from '../../access/administration.ts';
+import { Authority } from '../../access/authority.ts';
+
+/** Stands for a cluster in which nobody has touched rights. Rights are tested on real servers. */
+export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessParts {
+  const confirmCurrent = (confirmed: (isCurrent: boolean) => void) => confirmed(true);
+  const authority = new Authority(
+    { access: UNTOUCHED, topology: null, hadRights: false, isRemoved: false, confirmCurrent },
+    [],
+    false,
+  );
+  const absent = () => {
+    throw new Error('this harness has neither registry nor units');
+  };
+  return {
+    authority,
+    administration: new Administration({
+      authority,
+      changes: { changeAccess: absent },
+      askServers: absent,
+      namedServers: () => [],
+    }),
+    readiness: { serverId: 2, speaksPlaintextBeyondLoopback: false, administrators: [] },
+    accessLog: { note: () => {}, write: async () => {} } as unknown as AccessParts['accessLog'],
+    issuers: null,
+    hasTls: tls !== null,
+    peersMaySpeakPlaintext: peersMaySpeakPlaintext(tls),
+    gateway,
+    isInside: absent,
+  };
+}

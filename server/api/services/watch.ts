@@ -1,0 +1,292 @@
+import type { ServerWritableStream } from '@grpc/grpc-js';
+import { encodeEvents } from '../../core/codec/events.ts';
+import { type DecodedWatch, decodeWatch } from '../../core/codec/read-requests.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { decodeCursor, type FeedPosition } from '../../core/feed/cursor.ts';
+import type { FeedEvent } from '../../core/feed/event.ts';
+import { addNotes, dropHiddenErasures } from '../../core/feed/noted-events.ts';
+import { scopedEvents } from '../../core/feed/scoped-events.ts';
+import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
+import { Places } from '../../system/net/places.ts';
+import { callerOf } from './gate.ts';
+import { WATCH_CAUGHT_UP_MS, WATCH_CURSOR_MS, WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
+import { type Report, toReportedStatus } from './unary.ts';
+
+type Call = ServerWritableStream<Buffer, Buffer>;
+type NoteReader = Pick<Gateway, 'readNotes'>;
+
+export interface EventFeed {
+  readonly hasNews: boolean;
+  readonly cursor: Uint8Array;
+  next(): readonly FeedEvent[];
+  /**
+   * Asks the unit's leader how far the unit has come. `found` gets a test of whether the feed has
+   * passed that place, or null if no leader has answered.
+   */
+  findEnd(found: (isPassed: (() => boolean) | null) => void): void;
+}
+
+export interface Feeds {
+  /** The number of units, which are numbered from 1. */
+  readonly units: number;
+  /** This server hears of nothing new, and another one may. */
+  readonly isCutOff: boolean;
+  /** `cursor` is where `after` comes from, or else empty. */
+  open(unit: number, after: FeedPosition, cursor: Uint8Array, tellsErasures?: boolean): EventFeed;
+}
+
+/**
+ * Runs one thing in each round of the event loop, so that many streams take no longer at a time
+ * than one.
+ */
+class OneATurn {
+  readonly #waiting: (() => void)[] = [];
+
+  add(run: () => void): void {
+    this.#waiting.push(run);
+    if (this.#waiting.length === 1) setImmediate(this.#next);
+  }
+
+  readonly #next = (): void => {
+    const run = this.#waiting[0]!;
+    run();
+    this.#waiting.shift();
+    if (this.#waiting.length > 0) setImmediate(this.#next);
+  };
+}
+
+/**
+ * Serves all WatchEvents streams of this server. One timer looks for news for those that have
+ * caught up.
+ */
+export class WatchStreams {
+  readonly #feeds: Feeds;
+  readonly #gateway: NoteReader;
+  readonly #report: Report;
+  readonly #streams = new Set<WatchStream>();
+  readonly #places = new Places<WatchStream>(WATCH_STREAMS_MAX);
+  readonly #turns = new OneATurn();
+  #timer: NodeJS.Timeout | null = null;
+
+  constructor(feeds: Feeds, gateway: NoteReader, report: Report) {
+    this.#gateway = gateway;
+    this.#feeds = feeds;
+    this.#report = report;
+  }
+
+  readonly open = (call: Call): void => {
+    try {
+      const { name } = callerOf(call);
+      const request = decodeWatch(call.request);
+      const stream = new WatchStream(call, this.#openFeed(name, request), {
+        tellsCaughtUp: request.tellCaughtUp,
+        notes: request.notes ? this.#gateway : null,
+        onEnd: () => this.#ended(name, stream),
+        turns: this.#turns,
+        report: this.#report,
+      });
+      this.#streams.add(stream);
+      this.#places.take(name, stream);
+      this.#timer ??= setInterval(() => this.#lookAll(), WATCH_LOOK_MS);
+      stream.look();
+    } catch (error) {
+      call.emit('error', toReportedStatus(error, this.#report));
+    }
+  };
+
+  get count(): number {
+    return this.#streams.size;
+  }
+
+  #openFeed(name: string, { unit, afterTimestamp, cursor, notes }: DecodedWatch): EventFeed {
+    const { units } = this.#feeds;
+    if (unit > units) {
+      throw new EvenkeelError('invalid_request', `unit: ${unit}, there are ${units}`);
+    }
+    const after =
+      cursor.length === 0
+        ? { account: afterTimestamp, row: afterTimestamp }
+        : decodeCursor(unit, cursor);
+    if (!this.#places.hasOneFor(name)) this.#makeRoomFor(name);
+    return this.#feeds.open(unit, after, cursor, notes);
+  }
+
+  /** Streams never end by themselves, so one that took all while it was alone must give some up. */
+  #makeRoomFor(name: string): void {
+    const yielding = this.#places.yieldingTo(name);
+    if (yielding !== undefined) {
+      yielding.giveWay();
+      return;
+    }
+    const why =
+      this.count < WATCH_STREAMS_MAX
+        ? `${name || 'this caller'} has its share of this server's ${WATCH_STREAMS_MAX} event streams`
+        : `this server has ${WATCH_STREAMS_MAX} event streams open, which is the maximum`;
+    throw new EvenkeelError('overloaded', `${why}; ask another one`);
+  }
+
+  #lookAll(): void {
+    const { isCutOff } = this.#feeds;
+    for (const stream of this.#streams) {
+      stream.look();
+      if (isCutOff) stream.sendAway();
+    }
+  }
+
+  #ended(name: string, stream: WatchStream): void {
+    this.#places.giveBack(name, stream);
+    this.#streams.delete(stream);
+    if (this.#streams.size > 0 || this.#timer === null) return;
+    clearInterval(this.#timer);
+    this.#timer = null;
+  }
+}
+
+interface StreamDeps {
+  readonly tellsCaughtUp: boolean;
+  /** This is null unless the stream has asked for notes. */
+  readonly notes: NoteReader | null;
+  onEnd(): void;
+  readonly turns: OneATurn;
+  readonly report: Report;
+}
+
+/**
+ * Sends a message of events only once the one before has left. A reader that lags slows down its
+ * own stream alone, and costs the server one message.
+ */
+class WatchStream {
+  readonly #call: Call;
+  readonly #feed: EventFeed;
+  readonly #deps: StreamDeps;
+  /**
+   * An idle stream waits for news, a scheduled one for its turn, and a sending one for its notes, and
+   * for its last message to leave.
+   */
+  #state: 'idle' | 'scheduled' | 'sending' | 'ended' = 'idle';
+  /** The unit's leader is asked for the end at this time, which is never while an answer is open. */
+  #askDueMs: number;
+  #isEndPassed: (() => boolean) | null = null;
+  #reads: (RequestHandle | null)[] = [];
+  /** The reader would resume with this. */
+  #cursor: Uint8Array;
+  #cursorDueMs = 0;
+
+  constructor(call: Call, feed: EventFeed, deps: StreamDeps) {
+    this.#call = call;
+    this.#feed = feed;
+    this.#cursor = feed.cursor;
+    this.#deps = deps;
+    this.#askDueMs = deps.tellsCaughtUp ? 0 : Infinity;
+    callerOf(call).onRefused = (error) => this.#fail(error);
+    call.on('cancelled', () => this.#end());
+    call.on('error', () => this.#end());
+    call.on('close', () => this.#end());
+  }
+
+  /** Goes on if the stream is idle and there is news. */
+  look(): void {
+    if (this.#state !== 'idle') return;
+    if (performance.now() >= this.#askDueMs) this.#askForEnd();
+    if (!this.#feed.hasNews && this.#isEndPassed === null) return;
+    this.#state = 'scheduled';
+    this.#deps.turns.add(() => this.#send());
+  }
+
+  /** The next look finds the answer. */
+  #askForEnd(): void {
+    this.#askDueMs = Infinity;
+    this.#feed.findEnd((isPassed) => {
+      this.#isEndPassed = isPassed;
+      if (isPassed === null) this.#askDueMs = performance.now() + WATCH_LOOK_MS;
+    });
+  }
+
+  #send(): void {
+    if (this.#state !== 'scheduled') return;
+    try {
+      const { reads } = callerOf(this.#call).rights();
+      const events = scopedEvents(this.#feed.next(), reads);
+      const isCaughtUp = this.#isEndPassed?.() === true;
+      if (isCaughtUp) {
+        this.#isEndPassed = null;
+        this.#askDueMs = performance.now() + WATCH_CAUGHT_UP_MS;
+      } else if (events.length === 0) {
+        this.#sent();
+        return;
+      }
+      this.#state = 'sending';
+      if (this.#deps.notes === null) this.#write(events, isCaughtUp);
+      else this.#writeWithNotes(this.#deps.notes, events, isCaughtUp);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #writeWithNotes(notes: NoteReader, events: readonly FeedEvent[], isCaughtUp: boolean): void {
+    const caller = callerOf(this.#call);
+    const step =
+      (next: (events: readonly FeedEvent[]) => void) =>
+      (error: EvenkeelError | null, left: readonly FeedEvent[]) => {
+        try {
+          if (error !== null) throw error;
+          next(left);
+        } catch (cause) {
+          this.#fail(cause);
+        }
+      };
+    const write = step((noted) => this.#write(noted, isCaughtUp));
+    const add = step((shown) => this.#reads.push(addNotes(notes, shown, write)));
+    this.#reads = [];
+    this.#reads.push(dropHiddenErasures(caller.gateway(), events, caller.rights().reads, add));
+  }
+
+  #write(events: readonly FeedEvent[], isCaughtUp: boolean): void {
+    this.#cursor = events.at(-1)?.cursor ?? this.#cursor;
+    const passed = isCaughtUp ? this.#newCursor() : null;
+    if (events.length === 0 && !isCaughtUp) this.#sent();
+    else this.#call.write(encodeEvents(events, isCaughtUp, passed), () => this.#sent());
+  }
+
+  /** Without these, a reader that gets no events for long would fall behind the horizon. */
+  #newCursor(): Uint8Array | null {
+    const { cursor } = this.#feed;
+    const isNew = cursor.some((byte, i) => byte !== this.#cursor[i]);
+    if (!isNew || performance.now() < this.#cursorDueMs) return null;
+    this.#cursorDueMs = performance.now() + WATCH_CURSOR_MS;
+    this.#cursor = cursor;
+    return cursor;
+  }
+
+  /** Ends the stream if it has sent all that this server knows. */
+  sendAway(): void {
+    if (this.#state !== 'idle') return;
+    const text = 'this server reaches no other zone; resume on another server after the last event';
+    this.#fail(new EvenkeelError('unavailable', text));
+  }
+
+  giveWay(): void {
+    const name = callerOf(this.#call).name || 'this caller';
+    const text = `${name} has more than its share of this server's ${WATCH_STREAMS_MAX} event streams; resume on another server after the last event`;
+    this.#fail(new EvenkeelError('overloaded', text));
+  }
+
+  #fail(error: unknown): void {
+    if (this.#state === 'ended') return;
+    this.#end();
+    this.#call.emit('error', toReportedStatus(error, this.#deps.report));
+  }
+
+  #sent(): void {
+    if (this.#state === 'ended') return;
+    this.#state = 'idle';
+    this.look();
+  }
+
+  #end(): void {
+    if (this.#state === 'ended') return;
+    this.#state = 'ended';
+    for (const read of this.#reads) read?.cancel();
+    this.#deps.onEnd();
+  }
+}

@@ -1,0 +1,78 @@
+import type { ArbiterView } from '../core/arbiter/arbiter.ts';
+import { type ArbiterRecord, Records } from '../core/arbiter/records.ts';
+import type { LogLine } from '../core/log-line.ts';
+import type { ArbiterSetting } from '../core/topology.ts';
+import { UNCONDITIONAL } from './fitness.ts';
+import { bucketOf, type Objects } from './objects.ts';
+
+export const CHECK_MS = 30_000;
+export const RECHECK_MS = 5_000;
+
+/**
+ * While both cities are up, the protocol only looks for the next record, which is absent. That works
+ * just as well in a bucket that refuses writes or was emptied, so each server checks the rest here.
+ * The result is only reported: a server that needs a record tries to create it in any case.
+ */
+export class ArbiterCheck {
+  /** Says why the last check failed; null if it did not. */
+  problem: string | null = null;
+  readonly #objects: Objects;
+  readonly #clusterId: string;
+  readonly #self: number;
+  readonly #log: LogLine;
+  #setting: ArbiterSetting | undefined;
+  #dueMs = 0;
+
+  constructor(objects: Objects, clusterId: string, self: number, log: LogLine) {
+    this.#objects = objects;
+    this.#clusterId = clusterId;
+    this.#self = self;
+    this.#log = log;
+  }
+
+  /** Call this regularly. It checks the bucket if that is due, and never rejects. */
+  async look(view: Pick<ArbiterView, 'setting' | 'newest'> | null): Promise<void> {
+    // A promotion that is recorded needs nothing more of the bucket.
+    const setting = view?.newest?.says === 'promoted' ? undefined : view?.setting;
+    if (setting !== this.#setting) [this.#setting, this.problem, this.#dueMs] = [setting, null, 0];
+    if (setting === undefined || performance.now() < this.#dueMs) return;
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    let problem: string | null = null;
+    try {
+      if (view?.newest) await this.#assertKept(setting, view.newest);
+      await this.#assertWritable(setting.url);
+    } catch (error) {
+      problem = (error as Error).message;
+    }
+    if (setting !== this.#setting) return;
+    const fields = { arbiter: setting.url };
+    if (problem !== null && this.problem === null)
+      this.#log('warn', `arbiter_silent: the arbiter has failed its check: ${problem}`, fields);
+    if (problem === null && this.problem !== null)
+      this.#log('info', 'the arbiter passes its check again', fields);
+    this.problem = problem;
+    this.#dueMs = performance.now() + (problem === null ? CHECK_MS : RECHECK_MS);
+  }
+
+  async #assertKept(setting: ArbiterSetting, { number, says }: ArbiterRecord): Promise<void> {
+    const records = new Records(bucketOf(this.#objects), this.#clusterId, setting);
+    const found = await new Promise<ArbiterRecord | null>((resolve, reject) =>
+      records.read(number, (error, record) => (error === null ? resolve(record) : reject(error))),
+    );
+    if (found?.says === says) return;
+    throw new Error(
+      `it has lost record ${number}; give another bucket or prefix to 'evenkeel survive city --arbiter'`,
+    );
+  }
+
+  /**
+   * A store checks the right to write before it finds that a name is taken, but may check its quota
+   * only for a new object. One new name an hour finds both faults, and leaves few objects.
+   */
+  async #assertWritable(url: string): Promise<void> {
+    const hour = new Date().toISOString().slice(0, 'YYYY-MM-DDTHH'.length);
+    const name = `${this.#clusterId}/probes/${hour}-server-${this.#self}`;
+    const create = (): Promise<boolean> => this.#objects.create(url, name, 'check\n');
+    if ((await create()) && (await create())) throw new Error(UNCONDITIONAL);
+  }
+}

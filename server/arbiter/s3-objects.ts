@@ -1,0 +1,79 @@
+import { s3Settings } from '../system/store/s3-settings.ts';
+import { S3Store } from '../system/store/s3-store.ts';
+import { shortLine } from '../system/text/plain-text.ts';
+import type { Objects } from './objects.ts';
+
+const READ_MS_MAX = 3_000;
+/** Some stores let creates of one name wait for a lock, which they try only every few seconds. */
+const CREATE_MS_MAX = 15_000;
+const RECORD_BYTES_MAX = 4_096;
+const PROBLEM_CHARS_MAX = 500;
+/** Operators may have other buckets checked while one is the arbiter. */
+const STORES_MAX = 4;
+
+/**
+ * Reaches an arbiter with the endpoint and the credentials of this process's environment. The client
+ * is large, so this file is imported only where there is an arbiter.
+ */
+export class S3Objects implements Objects {
+  readonly #stores = new Map<string, Promise<S3Store>>();
+
+  async read(url: string, name: string): Promise<string | null> {
+    const bytes = await this.#ask(url, READ_MS_MAX, (store) => store.get(name, RECORD_BYTES_MAX));
+    return bytes?.toString() ?? null;
+  }
+
+  create(url: string, name: string, text: string): Promise<boolean> {
+    return this.#ask(url, CREATE_MS_MAX, (store) => store.create(name, Buffer.from(text)));
+  }
+
+  /** Ends the requests that are under way. The next request connects anew. */
+  close(urls: Iterable<string> = this.#stores.keys()): void {
+    for (const url of urls) {
+      this.#stores
+        .get(url)
+        ?.then((store) => store.close())
+        .catch(() => {});
+      this.#stores.delete(url);
+    }
+  }
+
+  /** A connection that was idle may just have been closed, so a failed request is repeated once. */
+  async #ask<T>(url: string, msMax: number, request: (store: S3Store) => Promise<T>): Promise<T> {
+    const attempt = async (): Promise<T> => request(await this.#storeAt(url));
+    const late = Promise.withResolvers<never>();
+    let isLate = false;
+    const timer = setTimeout(() => {
+      isLate = true;
+      late.reject(new Error(`${url} has not answered within ${msMax} ms`));
+      this.close([url]);
+    }, msMax);
+    try {
+      return await Promise.race([
+        attempt().catch(() => (isLate ? late.promise : attempt())),
+        late.promise,
+      ]);
+    } catch (cause) {
+      const text = (cause as Error).message.replace(
+        /^(store_failed|bad_store|backup_changed): /,
+        '',
+      );
+      throw new Error(shortLine(text, PROBLEM_CHARS_MAX), { cause });
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #storeAt(url: string): Promise<S3Store> {
+    const known = this.#stores.get(url);
+    if (known !== undefined) return known;
+    if (this.#stores.size >= STORES_MAX) this.close([...this.#stores.keys()].slice(-1));
+    const [bucket, ...prefix] = url.slice('s3://'.length).split('/');
+    const store = s3Settings().then(({ client, put }) => {
+      const settings = { client: { ...client, maxAttempts: 1 }, put };
+      return new S3Store(bucket!, prefix.join('/'), settings, new AbortController().signal);
+    });
+    this.#stores.set(url, store);
+    return store;
+  }
+}

@@ -1,0 +1,73 @@
+import { Worker } from 'node:worker_threads';
+import { ARBITER_WORKER } from '../../package/files.ts';
+import type { Objects } from './objects.ts';
+
+/** The thread ends after this long without a request, as when the arbiter was dropped. */
+const IDLE_MS_MAX = 60_000;
+
+/** A request without a text is a read. */
+export interface Request {
+  readonly id: number;
+  readonly url: string;
+  readonly name: string;
+  readonly text?: string;
+}
+
+export type Answer =
+  | { readonly id: number; readonly result: string | boolean | null }
+  | { readonly id: number; readonly problem: string };
+
+/**
+ * Talks to the arbiter from a thread that starts with the first request. Loading the S3 client would
+ * hold up a server's own thread for long enough to cost it its leaderships.
+ */
+export class ArbiterThread implements Objects {
+  readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
+  #running: { readonly worker: Worker; readonly idle: NodeJS.Timeout } | null = null;
+  #lastId = 0;
+
+  read(url: string, name: string): Promise<string | null> {
+    return this.#ask({ url, name }) as Promise<string | null>;
+  }
+
+  create(url: string, name: string, text: string): Promise<boolean> {
+    return this.#ask({ url, name, text }) as Promise<boolean>;
+  }
+
+  /** Fails the requests that are under way. The next request starts another thread. */
+  close(cause = new Error('the thread of the arbiter has ended')): void {
+    clearTimeout(this.#running?.idle);
+    void this.#running?.worker.terminate();
+    this.#running = null;
+    for (const { reject } of this.#waiting.values()) reject(cause);
+    this.#waiting.clear();
+  }
+
+  #ask(request: Omit<Request, 'id'>): Promise<unknown> {
+    this.#running ??= {
+      worker: this.#start(),
+      idle: setTimeout(() => this.close(), IDLE_MS_MAX).unref(),
+    };
+    this.#running.idle.refresh();
+    this.#lastId += 1;
+    const waiting = Promise.withResolvers<unknown>();
+    this.#waiting.set(this.#lastId, waiting);
+    this.#running.worker.postMessage({ id: this.#lastId, ...request } satisfies Request);
+    return waiting.promise;
+  }
+
+  #start(): Worker {
+    const worker = new Worker(ARBITER_WORKER, { name: 'arbiter' });
+    worker.on('message', (answer: Answer) => {
+      const waiting = this.#waiting.get(answer.id);
+      this.#waiting.delete(answer.id);
+      if ('problem' in answer) waiting?.reject(new Error(answer.problem));
+      else waiting?.resolve(answer.result);
+    });
+    worker.on('error', (error: Error) => {
+      if (this.#running?.worker === worker) this.close(error);
+    });
+    worker.unref();
+    return worker;
+  }
+}

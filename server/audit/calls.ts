@@ -1,0 +1,145 @@
+import { type ServiceError, status } from '@grpc/grpc-js';
+import type { BundlePart, BundleRequest } from '../../ledger/audit/bundle/request.ts';
+import type { BackupRequest } from '../../ledger/backup/cut.ts';
+import { Audit } from '../../proto/evenkeel/v1/audit_pb.ts';
+import { parseServers, Trailer } from '../../proto/trailers.ts';
+import { type Calls, ServerCalls } from '../system/net/server-calls.ts';
+import { messageOf } from './export/request.ts';
+import type { Cosignature, LogHead } from './signing/cosignature.ts';
+import type { ServerKeys } from './signing/signatures.ts';
+import type { KnownHeads } from './thread/messages.ts';
+
+const { method } = Audit;
+const PASSING = [status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
+
+/**
+ * Gives the addresses of the servers to which a refusal sends its caller, or null for any other
+ * error. Nothing of such a call was done.
+ */
+function sentTo(error: unknown): readonly string[] | null {
+  const { metadata, servers } = error as Partial<ServiceError & { servers: readonly string[] }>;
+  const [value] = metadata?.get(Trailer.servers) ?? [];
+  return value === undefined ? (servers ?? null) : parseServers(value.toString());
+}
+
+/** Asks a server, and while none can serve the call just now each server that a refusal has named. */
+export async function atKeeper<T>(
+  address: string,
+  ask: (address: string) => Promise<T>,
+): Promise<T> {
+  const tried = new Set([address]);
+  let last: unknown;
+  // A set's loop also takes what is added on the way.
+  for (const next of tried) {
+    try {
+      return await ask(next);
+    } catch (error) {
+      if (!PASSING.includes((error as ServiceError).code)) throw error;
+      for (const other of sentTo(error) ?? []) tried.add(other);
+      last = error;
+    }
+  }
+  throw last;
+}
+
+/** Calls the Audit service of other servers. */
+export class AuditCalls {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls = new ServerCalls()) {
+    this.#calls = calls;
+  }
+
+  close(): void {
+    this.#calls.close();
+  }
+
+  async cosign(
+    address: string,
+    heads: readonly LogHead[],
+    withinMs?: number,
+  ): Promise<readonly Cosignature[]> {
+    const asked = heads.map(({ size, ...head }) => ({ ...head, size: BigInt(size) }));
+    const { cosignatures } = await this.#calls.call(
+      address,
+      method.cosign,
+      { heads: asked },
+      withinMs,
+    );
+    return cosignatures.map(({ line, key, differs, signedSize }) => ({
+      line,
+      key,
+      differs,
+      signedSize: Number(signedSize),
+    }));
+  }
+
+  sealHeads(
+    address: string,
+    epochs: readonly number[],
+  ): Promise<KnownHeads & { readonly hasNews: boolean }> {
+    return this.#calls.call(address, method.getSealHeads, { epochs: [...epochs] });
+  }
+
+  async keep(address: string, notes: readonly string[]): Promise<void> {
+    await this.#calls.call(address, method.keepCheckpoints, { notes: [...notes] });
+  }
+
+  /** Gives the server's newest checkpoint of a log, or null if it has none. */
+  async checkpoint(address: string, log: number): Promise<string | null> {
+    try {
+      return (await this.#calls.call(address, method.getCheckpoint, { log })).note;
+    } catch (error) {
+      if ((error as ServiceError).code === status.NOT_FOUND) return null;
+      throw error;
+    }
+  }
+
+  /** Seals the epoch `epoch`, or a new one if that is 0, and gives its number. */
+  async seal(address: string, epoch: number, withinMs: number): Promise<number> {
+    return (await this.#calls.call(address, method.seal, { epoch }, withinMs)).epoch;
+  }
+
+  /** Gives the generation of the new keys. */
+  async rotateKeys(address: string, withinMs: number): Promise<number> {
+    return (await this.#calls.call(address, method.rotateKeys, {}, withinMs)).generation;
+  }
+
+  keys(address: string, withinMs?: number): Promise<ServerKeys> {
+    return this.#calls.call(address, method.getAuditKeys, {}, withinMs);
+  }
+
+  /**
+   * Yields the files of a bundle in pieces. The server makes a piece only when one is taken. Fails
+   * with the error of the call, or with the reason of `signal`.
+   */
+  async *export(
+    address: string,
+    request: BundleRequest,
+    signal: AbortSignal,
+  ): AsyncGenerator<BundlePart> {
+    const pieces = this.#calls.stream(address, method.export, messageOf(request), signal);
+    for await (const { path, content } of pieces) yield { path, bytes: content };
+  }
+
+  /** Yields the files of a backup's next cut in pieces, as `export` does. */
+  async *backup(
+    address: string,
+    request: BackupRequest,
+    signal: AbortSignal,
+  ): AsyncGenerator<BundlePart> {
+    const pieces = this.#calls.stream(address, method.backup, request, signal);
+    for await (const { path, content } of pieces) yield { path, bytes: content };
+  }
+
+  /** Yields what a holder sends of a unit for this server's export, as `export` does. */
+  async *exportUnit(
+    address: string,
+    unit: number,
+    question: Uint8Array,
+    signal: AbortSignal,
+  ): AsyncGenerator<BundlePart> {
+    const pieces = this.#calls.stream(address, method.exportUnit, { unit, question }, signal);
+    for await (const { path, content } of pieces) yield { path, bytes: content };
+  }
+}

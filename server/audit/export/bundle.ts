@@ -1,0 +1,165 @@
+import { readFileSync } from 'node:fs';
+import { toBase64 } from '../../../ledger/audit/base64.ts';
+import { currencyCodeLines, Manifest } from '../../../ledger/audit/bundle/files.ts';
+import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
+import type { SignerKey } from '../../../ledger/audit/key.ts';
+import { BUNDLE_README, VERIFIER } from '../../../package/files.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { archived, type Reach } from '../log/base.ts';
+import type { LoggedUnit } from '../log/entries.ts';
+import type { AuditStore } from '../log/store.ts';
+import { LogFolder } from './log-folder.ts';
+import { NotesExport } from './notes.ts';
+import { assertScope, entryOf, periodOf, sinceOf, sizeSince } from './period.ts';
+import { type Ask, looking, toJson } from './questions.ts';
+import { isSpread } from './scope.ts';
+
+/** Everything that a bundle is made of. */
+export interface ClusterLogs {
+  readonly clusterId: string;
+  /** The cluster was founded from a backup, so its logs begin with those of another one. */
+  readonly isRestored: boolean;
+  readonly epochs: AuditStore;
+  /** Gives the units that may have an account, in ascending order, or all units for null. */
+  readonly unitsOf: (account: bigint | null) => readonly number[];
+  readonly ask: Ask;
+  readonly ledgers: readonly {
+    ledger: number;
+    currency: string;
+    scale: number;
+    currencyCode?: string | undefined;
+  }[];
+  /** The keys that the bundle names itself, in the form of C2SP tlog-policy. */
+  readonly policy: string;
+  /** The key of the log `bundle` signs the manifest. */
+  readonly keyOf: (generation: number) => SignerKey;
+  /** The date is for people who read the files. */
+  readonly made: Date;
+}
+
+/** These logs have a replica of every unit at hand. The first one is unit 1. */
+export interface ExportedLogs extends ClusterLogs {
+  readonly units: readonly LoggedUnit[];
+}
+
+const VERSION = 1;
+
+/**
+ * An older verifier knows only one clearing account for each pair of units. With this version it
+ * says that it is too old, and not that the books are wrong.
+ */
+const VERSION_MORE_CLEARING = 2;
+/** Older verifiers refuse this version, so only a request for notes gets it. */
+const VERSION_NOTES = 3;
+
+/**
+ * Yields the parts of a bundle's files, where those of one file come in order. It reads as it goes,
+ * so memory stays bounded. It waits for replicas that have not reached the epoch `sealed`.
+ *
+ * Throws `EvenkeelError`: `no_checkpoint`, `no_seal` for a time that no seal covers, `bad_range`, `archived`,
+ * `account_not_found`, `transfer_not_found`, `ledger_not_found`, and `log_unknown` for a checkpoint
+ * of another log in `since`. Throws `AuditError` if a text in `since` is no checkpoint.
+ */
+export function* exportBundle(
+  logs: ClusterLogs,
+  request: BundleRequest,
+  sealed = 0,
+): Generator<BundlePart> {
+  const manifest = new Manifest();
+  const generation = yield* looking(partsOf(logs, request, sealed), (part) => manifest.add(part));
+  yield { path: 'MANIFEST', bytes: Buffer.from(manifest.sign(logs.keyOf(generation))) };
+}
+
+/** Returns the generation of the key that signs them. */
+function* partsOf(
+  logs: ClusterLogs,
+  request: BundleRequest,
+  sealed: number,
+): Generator<BundlePart, number> {
+  const { clusterId } = logs;
+  const { scope } = request;
+  assertScope(logs, scope);
+  const since = sinceOf(logs, request.since);
+  const older = (since.get('epochs') ?? []).map((note) => sizeSince(logs.epochs, clusterId, note));
+  const asked = logs.unitsOf('account' in scope && !isSpread(scope) ? scope.account : null);
+  const {
+    from: fromEpoch,
+    to: toEpoch,
+    newest,
+    generation,
+  } = periodOf(logs, asked, request, sealed);
+
+  // The newest checkpoint is taken even for an old period: a policy of today does not name servers
+  // that have left since.
+  const epochs = new LogFolder('epochs', logs.epochs, Math.max(newest, ...older));
+  yield epochs.checkpoint();
+  const entry = (name: string, epoch: number) =>
+    epochs.entry(name, entryOf(logs, epoch), epoch - 1);
+  const bound = new Set([epochs.size, ...older]);
+  bound.delete(0);
+  for (const epoch of bound) {
+    yield* epochs.consistency(epoch);
+    yield entry(`epoch-${epoch}`, epoch);
+  }
+  const hasCut = scope.kind !== 'transfer' && scope.kind !== 'consistency';
+  if (fromEpoch > 0) yield entry('epoch-from', fromEpoch);
+  if (hasCut) yield entry('epoch-to', toEpoch);
+
+  const units = [];
+  const notes = request.notes === true ? new NotesExport() : null;
+  let version = VERSION;
+  let base: Reach | null = null;
+  const question = { epoch: newest, clusterId, scope, fromEpoch, toEpoch, bound: [...bound] };
+  for (const unit of asked) {
+    const given = request.archived?.find((one) => one.unit === unit);
+    const own = {
+      since: since.get(`unit-${unit}`) ?? [],
+      archived: given && {
+        leaf: given.leaf,
+        entry: toBase64(given.entry),
+        tile: toBase64(given.tile),
+      },
+    };
+    const folder = yield* looking(
+      logs.ask(unit, { kind: 'folder', ...question, ...own }),
+      ({ path, bytes }) => path.endsWith('/records.bin') && notes?.add(unit, bytes),
+    );
+    if (folder === null) continue;
+    if ('after' in folder) {
+      base = folder;
+      continue;
+    }
+    if (folder.hasMoreClearing) version = VERSION_MORE_CLEARING;
+    notes?.add(unit, Buffer.from(folder.transfer, 'latin1'));
+    units.push({ unit, fromTime: folder.fromTime, toTime: folder.toTime });
+  }
+  if (units.length < (isSpread(scope) ? asked.length : 1)) {
+    if (base !== null) throw archived(base, 'the transfer may be among them: give --backup PLACE');
+    const what = scope.kind === 'transfer' ? 'transfer' : 'account';
+    const code = `${what}_not_found`;
+    throw new EvenkeelError(code, `${code}: there was no such ${what} at epoch ${toEpoch}`);
+  }
+  const lastEpoch = hasCut ? toEpoch : epochs.size;
+  const about = { scope, fromEpoch, toEpoch: lastEpoch, units };
+  if (notes === null) yield* aboutIt(logs, version, about);
+  else {
+    const noted = yield* notes.parts(logs, epochs.size);
+    yield* aboutIt(logs, VERSION_NOTES, { ...about, notes: noted });
+  }
+  return generation;
+}
+
+/** Yields bundle.json and the files that people read. */
+function* aboutIt(logs: ClusterLogs, version: number, about: object): Generator<BundlePart> {
+  const { clusterId: cluster } = logs;
+  // Verifiers refuse fields that their version lacks.
+  const ledgers = logs.ledgers.map(({ ledger, currency, scale, currencyCode }) => {
+    return { ledger, currency, scale, ...(version === VERSION_NOTES && { currencyCode }) };
+  });
+  const info = { version, cluster, made: logs.made.toISOString(), ledgers, ...about };
+  yield { path: 'bundle.json', bytes: Buffer.from(`${toJson(info, 2)}\n`) };
+  yield { path: 'policy', bytes: Buffer.from(logs.policy) };
+  const codes = version === VERSION_NOTES ? '' : currencyCodeLines(logs.ledgers);
+  yield { path: 'README.txt', bytes: Buffer.from(readFileSync(BUNDLE_README, 'utf8') + codes) };
+  yield { path: 'verify.mjs', bytes: readFileSync(VERIFIER) };
+}

@@ -1,0 +1,65 @@
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import type { AccessState } from '../../core/registry/access-state.ts';
+import { COPIES_BY_DEFAULT, type Topology } from '../../core/topology.ts';
+import { configFields, type ServerConfig } from '../../system/config/config.ts';
+
+/**
+ * The file settings.json of a backup's cut. Fields that a later release adds are passed over, and
+ * only the manifest vouches for it.
+ */
+export const cutSettingsSchema = z.object({
+  survives: z.enum(['zone', 'city']),
+  arbiter: z.string().optional(),
+  copies: z.int(),
+  zones: z.array(z.object({ name: z.string(), leaderWeight: z.int() })),
+  unitLimits: z.array(z.object({ unit: z.int(), zones: z.array(z.string()).readonly() })),
+  rightsInForce: z.boolean(),
+  waitingRequests: z.int(),
+  /** The server that was asked has this address for users. */
+  address: z.string(),
+  /** These settings of that server are not at their defaults. The keys are such as `limits.logKeepBytes`. */
+  config: z.record(z.string().regex(/^[a-z]\w*(\.[a-z]\w*)*$/), z.unknown()),
+});
+
+export type CutSettings = z.output<typeof cutSettingsSchema>;
+
+/**
+ * These settings name a machine, a rehearsal, or what the registry holds. All others go into a cut,
+ * so that a restore never loses a new one in silence.
+ */
+const LEFT_OUT: readonly string[] = [
+  ...['clusterId', 'server', 'zone', 'join', 'dataDir', 'listen', 'peerListen', 'metricsListen'],
+  ...['allowNonLoopback', 'tls.certFile', 'tls.keyFile', 'tls.caFile', 'audit.secretFile'],
+  ...['drill', 'controlPort', 'links'],
+  ...['zones', 'servers', 'copies', 'units', 'ledgers'],
+];
+
+export function cutSettingsOf(
+  config: ServerConfig,
+  { zones, copies = COPIES_BY_DEFAULT, layout }: Topology,
+  { isInForce, approvals }: Pick<AccessState, 'isInForce' | 'approvals'>,
+  nowMs: number,
+): CutSettings {
+  const changed = configFields().flatMap(({ path, schema }): [string, unknown][] => {
+    const value = path
+      .split('.')
+      .reduce<unknown>((group, name) => (group as Record<string, unknown>)?.[name], config);
+    const isDefault =
+      value === undefined || isDeepStrictEqual(value, schema.safeParse(undefined).data);
+    return isDefault || LEFT_OUT.includes(path) ? [] : [[path, value]];
+  });
+  return {
+    survives: layout?.survives ?? 'zone',
+    ...(layout?.arbiter && { arbiter: layout.arbiter.url }),
+    copies,
+    zones: zones.map(({ name, leaderWeight }) => ({ name, leaderWeight })),
+    unitLimits: (layout?.placements ?? []).flatMap(({ unit, zones: limit }) =>
+      limit === undefined ? [] : [{ unit, zones: limit }],
+    ),
+    rightsInForce: isInForce,
+    waitingRequests: approvals.filter(({ isDone, untilMs }) => !isDone && untilMs > nowMs).length,
+    address: config.servers.find(({ id }) => id === config.server)!.address,
+    config: Object.fromEntries(changed),
+  };
+}

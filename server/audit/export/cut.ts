@@ -1,0 +1,92 @@
+import { toBase64 } from '../../../ledger/audit/base64.ts';
+import { Manifest } from '../../../ledger/audit/bundle/files.ts';
+import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
+import { inclusionProof } from '../../../ledger/audit/tree.ts';
+import { BackupFormat, CutFile } from '../../../ledger/backup/cut.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { ClusterLogs } from './bundle.ts';
+import type { CutAbout } from './cut-about.ts';
+import type { CutSettings } from './cut-settings.ts';
+import { looking, whole } from './questions.ts';
+
+/** What a running server adds to its logs for one cut of a backup. */
+export interface CutTask {
+  readonly fromEpoch: number;
+  /** The cut is that of the first checkpoint that covers this epoch. */
+  readonly epoch: number;
+  readonly registry: CutAbout['registry'];
+  readonly settings?: CutSettings | undefined;
+}
+
+/** A block ends once it has this many bytes. */
+const BLOCK_BYTES = 8 << 20;
+
+/**
+ * Yields the files of a cut, one after the other. Throws `bad_range` if the backup so far goes beyond
+ * these logs, and `unavailable`.
+ */
+export function* exportCut(
+  logs: ClusterLogs,
+  task: CutTask,
+  blockBytes = BLOCK_BYTES,
+): Generator<BundlePart> {
+  const manifest = new Manifest();
+  const generation = yield* looking(filesOf(logs, task, blockBytes), (part) => manifest.add(part));
+  yield text(CutFile.manifest, manifest.sign(logs.keyOf(generation)));
+}
+
+/** Returns the generation of keys that all units have reached. */
+function* filesOf(
+  logs: ClusterLogs,
+  task: CutTask,
+  blockBytes: number,
+): Generator<BundlePart, number> {
+  const { fromEpoch } = task;
+  // A checkpoint that ends with the cut is the beginning of a restored cluster's log as well.
+  const { size: epoch, note } = logs.epochs.checkpointOver(task.epoch)!;
+  if (fromEpoch >= epoch) {
+    const text = `bad_range: the backup ends with epoch ${fromEpoch}, and the cluster has only come to ${epoch}`;
+    throw new EvenkeelError('bad_range', text);
+  }
+  // Replicas know the crossings of their newest seals only, and a cut may take hours.
+  const units = logs.unitsOf(null).map((unit) => {
+    const [answer, crossings] = whole(logs.ask(unit, { kind: 'cutEnd', fromEpoch, epoch }));
+    return { unit, crossings, ...answer };
+  });
+  const about: CutAbout = {
+    format: formatOf(units, task),
+    cluster: logs.clusterId,
+    fromEpoch,
+    epoch,
+    time: new Date(Math.max(...units.map(({ timeMs }) => timeMs))).toISOString(),
+    proof: inclusionProof(logs.epochs.tiles, epoch - 1, epoch).map(toBase64),
+    units: units.map(({ end }) => end),
+    registry: task.registry,
+  };
+  yield text(CutFile.about, `${JSON.stringify(about, null, 2)}\n`);
+  yield text(CutFile.checkpoint, note);
+  yield text(CutFile.policy, logs.policy);
+  if (task.settings) yield text(CutFile.settings, `${JSON.stringify(task.settings, null, 2)}\n`);
+  for (const { unit, crossings } of units) {
+    yield* logs.ask(unit, { kind: 'blocks', fromEpoch, epoch, blockBytes });
+    yield { path: CutFile.crossings(unit), bytes: crossings };
+  }
+  return Math.min(...units.map(({ generation }) => generation));
+}
+
+/** A cut has the oldest format that holds it, so that older backup jobs go on for as long as they can. */
+function formatOf(
+  units: readonly { hasNotes: boolean }[],
+  { registry }: CutTask,
+): CutAbout['format'] {
+  if (registry.horizon !== undefined) return BackupFormat.horizon;
+  const isNewer =
+    units.some(({ hasNotes }) => hasNotes) ||
+    registry.ledgers.some(({ currencyCode }) => currencyCode !== undefined) ||
+    registry.grants.some(({ role }) => role === 'lender' || role === 'compliance');
+  return isNewer ? BackupFormat.notes : BackupFormat.first;
+}
+
+function text(path: string, content: string): BundlePart {
+  return { path, bytes: Buffer.from(content) };
+}

@@ -1,0 +1,164 @@
+import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
+import type { BackupRequest } from '../../../ledger/backup/cut.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { overloaded } from '../../core/gateway/admission.ts';
+import type { Server } from '../../core/server/server.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
+import { cutSettingsOf } from './cut-settings.ts';
+import { type ExportTask, ExportThread } from './export-thread.ts';
+import { hostOf } from './host.ts';
+import type { LogsPlace } from './open-logs.ts';
+import type { Answers } from './questions.ts';
+
+export interface ExportsOptions {
+  readonly config: ServerConfig;
+  readonly place: LogsPlace;
+  readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health'>;
+  readonly calls: {
+    exportUnit(
+      address: string,
+      unit: number,
+      question: Uint8Array,
+      signal: AbortSignal,
+    ): AsyncGenerator<BundlePart>;
+  };
+  /** Does what `Audit.seal` does. */
+  readonly seal: (epoch: number) => Promise<number>;
+  /** Throws `not_keeper` unless this server has the log of epochs. */
+  readonly assertEpochs: () => void;
+  /** Gives the size of this server's log of epochs. */
+  readonly epochs: () => number;
+}
+
+export type Pieces = Pick<ExportThread, 'next' | 'close'>;
+
+/** Questions come one after the other, so the thread of the last one is kept for this long. */
+const SPARE_MS = 5_000;
+
+/** Begins the exports of a running server. Whoever asks for one must close it. */
+export class Exports {
+  readonly #options: ExportsOptions;
+  readonly #own: Pick<ExportTask, 'place' | 'self'>;
+  /** An export has been promised this epoch, so each holder must have reached it. */
+  #sealed = 0;
+  #isAskingHeads = false;
+  /** A seal never changes, and the same horizon is checked several times. */
+  #heads: { readonly epoch: number; readonly all: Answers['head'][] } | null = null;
+  readonly #spares = new Map<ExportThread, NodeJS.Timeout>();
+
+  constructor(options: ExportsOptions) {
+    this.#options = options;
+    this.#own = { place: options.place, self: options.config.server };
+  }
+
+  async seal(asked: number): Promise<number> {
+    const epoch = await this.#options.seal(asked);
+    this.#sealed = Math.max(this.#sealed, epoch);
+    return epoch;
+  }
+
+  /** Tells whether the units have sealed this epoch, which the logs may not have reached yet. */
+  hasTaken(epoch: number): boolean {
+    const { core, epochs } = this.#options;
+    return epoch > 0 && epoch <= Math.max(epochs(), ...core.units.map((one) => one.machine.epoch));
+  }
+
+  /** Throws `not_keeper`. */
+  export(request: BundleRequest): Pieces {
+    this.#options.assertEpochs();
+    return this.#begin({ ...this.#own, request, sealed: this.#sealed });
+  }
+
+  /** Seals a new epoch, and exports its cut. Throws `backup_foreign`, `no_base`, and what `seal` does. */
+  async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<Pieces> {
+    const { place, core, config, assertEpochs } = this.#options;
+    // A place that has only a base names no cluster. Its job compares the roots of the logs.
+    if (fromEpoch > 0 && clusterId !== '' && clusterId !== place.clusterId) {
+      const isFormer = core.registry.formers.some((one) => one.clusterId === clusterId);
+      const text = isFormer
+        ? `backup_foreign: the backup is of cluster ${clusterId}, which this one, ${place.clusterId}, has succeeded by a promotion; keep that backup as it is, and begin a new one in an empty place now`
+        : `backup_foreign: the backup is of another cluster than this one, ${place.clusterId}; give each cluster a place of its own`;
+      throw new EvenkeelError('backup_foreign', text);
+    }
+    const epoch = await this.seal(0);
+    const { registry } = core;
+    // This replica must know every ledger in which anything was booked before the seal.
+    if (!(await new Promise((resolve) => registry.confirmCurrent(resolve)))) {
+      throw new EvenkeelError('unavailable', "this server does not reach the registry's leader");
+    }
+    assertEpochs();
+    const { fourEyes, grants } = registry.access;
+    const { ledgers } = registry.topology!;
+    const horizon = registry.horizon ?? undefined;
+    if (horizon !== undefined && fromEpoch < horizon.epoch) {
+      const text = `no_base: the cluster has archived its records up to epoch ${horizon.epoch}, and this place lacks them; begin a new place with the base from the backup that has it: evenkeel backup NEW --copy-base OLD --from ${horizon.epoch}`;
+      throw new EvenkeelError('no_base', text);
+    }
+    const cut = { fromEpoch, epoch, registry: { ledgers, fourEyes, grants, horizon } };
+    const settings = withSettings
+      ? cutSettingsOf(config, registry.topology!, registry.access, Date.now())
+      : undefined;
+    return this.#begin({ ...this.#own, cut: { ...cut, settings } });
+  }
+
+  /**
+   * Asks a replica of each unit about its seal of an epoch. Unit 1 comes first. Throws `unavailable`,
+   * and `overloaded` while it asks about another epoch.
+   */
+  async heads(epoch: number): Promise<Answers['head'][]> {
+    if (this.#heads?.epoch === epoch) return this.#heads.all;
+    if (this.#isAskingHeads) throw overloaded('this server is checking another horizon');
+    const pieces = this.#begin({ ...this.#own, headsAt: epoch });
+    this.#isAskingHeads = true;
+    try {
+      // The heads of the most units fit into one piece.
+      const all: Answers['head'][] = JSON.parse(
+        Buffer.from((await pieces.next())!.bytes).toString(),
+      );
+      // An older holder, which gives no time, may be upgraded before the next question.
+      if (all.every(({ time }) => time !== undefined)) this.#heads = { epoch, all };
+      return all;
+    } finally {
+      this.#isAskingHeads = false;
+      pieces.close();
+    }
+  }
+
+  /** Answers the question of another server about a unit. Throws `unavailable`. */
+  answer(unit: number, question: Uint8Array): Pieces {
+    const replica = this.#options.core.unit(unit);
+    if (replica === undefined)
+      throw new EvenkeelError('unavailable', `this server has no replica of unit ${unit}`);
+    // The audit log follows the books, which may not have the newest seal yet.
+    replica.foldNow();
+    const thread = this.#takeSpare() ?? new ExportThread(hostOf(this.#options));
+    thread.begin({ ...this.#own, unit, question: new Uint8Array(question) });
+    const close = () => {
+      if (thread.isBusy) return thread.close();
+      thread.begin(null);
+      const end = () => this.#spares.delete(thread) && thread.close();
+      this.#spares.set(thread, setTimeout(end, SPARE_MS).unref());
+    };
+    return { next: () => thread.next(), close };
+  }
+
+  #takeSpare(): ExportThread | null {
+    for (const [thread, timer] of this.#spares) {
+      clearTimeout(timer);
+      this.#spares.delete(thread);
+      if (!thread.hasEnded) return thread;
+    }
+    return null;
+  }
+
+  #begin(task: ExportTask): Pieces {
+    const host = hostOf(this.#options);
+    const thread = new ExportThread(host, 'headsAt' in task);
+    thread.begin(task);
+    const close = () => {
+      host.close();
+      thread.close();
+    };
+    return { next: () => thread.next(), close };
+  }
+}

@@ -1,0 +1,65 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
+import { holdersOf, placementOf, preferredLeader, zoneOfServer } from '../../core/topology.ts';
+import { serversOf } from '../../system/config/servers.ts';
+import type { ExportHost } from './export-thread.ts';
+import type { ExportsOptions } from './exports.ts';
+
+/** A holder that has not been heard for this long is asked last. */
+const SILENT_MS = 3_000;
+/** A holder may take this long for a piece. The command gives up soon after. */
+const PIECE_MS_MAX = 100_000;
+/** A silent one gets less, but enough that a stall of either server does not end a long backup. */
+const SILENT_PIECE_MS_MAX = 10_000;
+const LOOK_MS = 500;
+
+/** Connects the thread of one export to its server. `close` ends the call to a holder. */
+export function hostOf({ config, core, calls }: ExportsOptions): ExportHost & { close(): void } {
+  const self = config.server;
+  const isSilent = (id: number) =>
+    !core.health.peers.some(({ server, heardMsAgo }) => server === id && heardMsAgo < SILENT_MS);
+  let call: { server: number; ending: AbortController; pieces: AsyncGenerator<BundlePart> };
+  const close = () => call?.ending.abort();
+  return {
+    close,
+    pause: (ms) => sleep(ms, undefined, { ref: false }),
+    crossings: (unit, epoch) => core.unit(unit)?.machine.sealedCrossings.get(epoch),
+    /** The own replica comes first. The unit's preferred leader comes after the others, and near before far. */
+    holders(unit) {
+      const { topology } = core.registry;
+      const own = core.unit(unit) === undefined ? [] : [self];
+      if (topology === null) return own;
+      const cityOf = (id: number) => zoneOfServer(topology, id)?.city;
+      const leader = preferredLeader(topology, unit);
+      const cost = (id: number) =>
+        4 * +isSilent(id) + 2 * +(id === leader) + +(cityOf(id) !== cityOf(self));
+      const all = new Set(
+        holdersOf(topology, unit).concat(placementOf(topology, unit)?.before ?? []),
+      );
+      all.delete(self);
+      return [...own, ...[...all].sort((a, b) => cost(a) - cost(b))];
+    },
+    send(server, unit, question) {
+      close();
+      const row = serversOf(config, core.registry.topology).find(({ id }) => id === server);
+      if (row === undefined) throw new Error('it is no member any more');
+      const ending = new AbortController();
+      call = {
+        server,
+        ending,
+        pieces: calls.exportUnit(row.address, unit, question, ending.signal),
+      };
+    },
+    async receive() {
+      const { server, ending, pieces } = call;
+      const startMs = performance.now();
+      const timer = setInterval(() => {
+        const limitMs = isSilent(server) ? SILENT_PIECE_MS_MAX : PIECE_MS_MAX;
+        if (performance.now() - startMs > limitMs) ending.abort(new Error('it is silent'));
+      }, LOOK_MS).unref();
+      const { done, value } = await pieces.next().finally(() => clearInterval(timer));
+      // As a view, the bytes would take all of their buffer along to the thread.
+      return done === true ? null : { path: value.path, bytes: new Uint8Array(value.bytes) };
+    },
+  };
+}

@@ -1,0 +1,171 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Database } from 'better-sqlite3';
+import { formatVerifierKey } from '../../../ledger/audit/key.ts';
+import { TransferRowWord } from '../../../ledger/layout.ts';
+import { slotOf } from '../../../ledger/slot.ts';
+import { booksFile, openToRead } from '../../books/file/connection.ts';
+import { AuditReader } from '../../books/read/audit-reader.ts';
+import { BooksReader } from '../../books/read/reader.ts';
+import { converting } from '../../books/upgrade/convert.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { slotOwners } from '../../core/topology.ts';
+import { u64At } from '../../core/words.ts';
+import { attachBooks, type LoggedUnit } from '../log/entries.ts';
+import { AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
+import { AuditKeys, bundleName, originOf } from '../signing/keys.ts';
+import { askAtHand } from './answers.ts';
+import type { ClusterLogs, ExportedLogs } from './bundle.ts';
+import { readLedgers } from './ledgers-file.ts';
+import { wordsOfId } from './scope.ts';
+
+/** The folder of one server, and the cluster that it belongs to. */
+export interface LogsPlace {
+  readonly clusterId: string;
+  readonly units: number;
+  readonly dataDir: string;
+  readonly secretFile: string;
+}
+
+type Connect = (file: string) => Database;
+
+type Closing<Log> = Log & { close(): void };
+export type OpenLogs = Closing<ExportedLogs>;
+
+/**
+ * Opens all logs in the folders of servers that have stopped, each from the folder in which its
+ * checkpoints reach furthest. `connect` opens their files in another way than usual. Throws
+ * `no_audit_log` and `other_secret`.
+ */
+export function openLogs(places: readonly LogsPlace[], connect?: Connect): OpenLogs {
+  const logs = furthest(
+    places,
+    (place) => openEpochs(place, connect),
+    ({ epochs }) => epochs,
+  );
+  const units: Closing<LoggedUnit>[] = [];
+  const close = () => {
+    for (const one of [logs, ...units]) one.close();
+  };
+  try {
+    for (const unit of logs.unitsOf(null))
+      units.push(
+        furthest(
+          places,
+          (place) => openUnit(place, unit, connect, converting(connect ?? openToRead)),
+          ({ store }) => store,
+        ),
+      );
+    return { ...logs, units, ask: askAtHand(units), close };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+/** A server that lacks a log, or has lost a file, does not keep the others' from being read. */
+function furthest<Log extends Closing<object>>(
+  places: readonly LogsPlace[],
+  open: (place: LogsPlace) => Log,
+  storeOf: (log: Log) => AuditStore,
+): Log {
+  const found: Log[] = [];
+  const troubles: EvenkeelError[] = [];
+  for (const place of places) {
+    try {
+      found.push(open(place));
+    } catch (error) {
+      troubles.push(error as EvenkeelError);
+    }
+  }
+  const [best, ...others] = found.sort(
+    (a, b) => storeOf(b).checkpointSize - storeOf(a).checkpointSize,
+  );
+  for (const other of others) other.close();
+  if (best !== undefined) return best;
+  throw troubles.find(({ code }) => code !== 'no_audit_log') ?? troubles[0]!;
+}
+
+/** Opens a server's log of epochs to be read, whether the server runs or not. */
+export function openEpochs(place: LogsPlace, connect?: Connect): Closing<Omit<ClusterLogs, 'ask'>> {
+  const { clusterId, units } = place;
+  const keys = AuditKeys.read(place.secretFile);
+  const ledgers = readLedgers(place.dataDir);
+  const epochs = openStore(place, keys, EPOCHS_LOG, connect);
+  const all = Array.from({ length: units }, (_, i) => i + 1);
+  return {
+    clusterId,
+    isRestored: keys.isRestored,
+    epochs,
+    unitsOf: (id) => (id === null ? all : [slotOwners(units)[slotOf(wordsOfId(id), 0)]!]),
+    ledgers,
+    policy: ownPolicy(keys.verifierKeys(clusterId, units)),
+    keyOf: (generation) => keys.logKey(bundleName(clusterId), generation),
+    made: new Date(),
+    close: () => epochs.close(),
+  };
+}
+
+/** Opens a server's replica of a unit to be read, whether the server runs or not. */
+export function openUnit(
+  place: LogsPlace,
+  unit: number,
+  connect?: Connect,
+  connectBooks: Connect | undefined = connect,
+): Closing<LoggedUnit> {
+  const keys = AuditKeys.read(place.secretFile);
+  const saltKey = keys.saltKey(originOf(place.clusterId, unit));
+  const store = openStore(place, keys, unit, connect);
+  const file = booksFile(join(place.dataDir, 'books'), unit);
+  let source: AuditReader;
+  try {
+    source = new AuditReader(file, connectBooks);
+  } catch (error) {
+    store.close();
+    throw error;
+  }
+  attachBooks({ store, source, saltKey });
+  // Only some exports look anything up.
+  let reader: BooksReader | undefined;
+  const books = () => (reader ??= new BooksReader(file, connectBooks));
+  return {
+    unit,
+    store,
+    source,
+    saltKey,
+    rowOf: (id) => rowOf(books(), id),
+    handleOf: (id) => source.handleOf(id),
+    requestedAt: (timestamps) => books().requestedAt(timestamps),
+    notes: {
+      notesAt: (keys) => books().notes.at(keys),
+      notesBetween: (after, through, limit) => books().notes.between(after, through, limit),
+      erasuresAfter: (after, limit) => books().notes.erasuresAfter(after, limit),
+    },
+    transfersAfter: (row) => source.transfersAfter(row),
+    close: () => {
+      for (const one of [reader, source, store]) one?.close();
+    },
+  };
+}
+
+function openStore(place: LogsPlace, keys: AuditKeys, log: number, connect?: Connect): AuditStore {
+  const file = storeFile(place.dataDir, log);
+  if (!existsSync(file)) {
+    throw new EvenkeelError('no_audit_log', `no_audit_log: there is no audit log at ${file}`);
+  }
+  const firstKey = formatVerifierKey(keys.logKey(originOf(place.clusterId, log), 0));
+  return AuditStore.openToRead(file, firstKey, connect);
+}
+
+/** Whoever makes a bundle could name any witnesses, so the bundle's own policy names none. */
+function ownPolicy(keys: readonly string[]): string {
+  return `# The keys that this bundle names itself: they prove nothing of whose books it holds.
+${keys.map((key) => `log ${key}\n`).join('')}quorum none
+`;
+}
+
+function rowOf(books: BooksReader, transfer: bigint): bigint | null {
+  const [found] = books.lookUp(wordsOfId(transfer));
+  if (found === 'archived') return 0n;
+  return found instanceof Uint32Array ? u64At(found, TransferRowWord.rowTimestamp) : null;
+}

@@ -1,0 +1,168 @@
+import type { BundleRequest, BundleScope } from '../../../ledger/audit/bundle/request.ts';
+import { parseCheckpoint } from '../../../ledger/audit/checkpoint.ts';
+import { epochEntry } from '../../../ledger/audit/epochs.ts';
+import { parseNote } from '../../../ledger/audit/note.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { archived } from '../log/base.ts';
+import type { AuditStore, StoredSeal } from '../log/store.ts';
+import type { ClusterLogs, ExportedLogs } from './bundle.ts';
+import { whole } from './questions.ts';
+import { isClearing } from './scope.ts';
+
+export interface Period {
+  /** The books begin with epoch 0. */
+  readonly from: number;
+  readonly to: number;
+  /** Checkpoints of the epochs and of all the units cover this epoch. */
+  readonly newest: number;
+  /** All the units have reached this generation of keys. */
+  readonly generation: number;
+}
+
+/**
+ * Gives the epochs that a request means in these units, whose replicas must have reached `sealed`.
+ * Throws `no_checkpoint`, `no_seal`, `archived` and `bad_range`.
+ */
+export function periodOf(
+  { epochs, ask }: ClusterLogs,
+  units: readonly number[],
+  request: BundleRequest,
+  sealed: number,
+): Period {
+  const timeOf = (point: BundleRequest['to']) =>
+    point && 'timeNs' in point ? point.timeNs : undefined;
+  const isPeriod = ['all', 'ledger', 'account'].includes(request.scope.kind);
+  const times = { fromNs: timeOf(isPeriod ? request.from : null), toNs: timeOf(request.to) };
+  const epoch = sealed === 0 ? 0 : (epochs.checkpointOver(sealed)?.size ?? sealed);
+  const surveys = units.map((unit) => whole(ask(unit, { kind: 'survey', epoch, ...times }))[0]);
+  const newest = newestWithin(epochs, Math.min(...surveys.map(({ covered }) => covered)));
+  const at = (side: 'from' | 'to') => {
+    const around = surveys.map((survey) => survey[side] ?? newest + 1);
+    return epochOf(request[side], side, around, newest);
+  };
+  const to = at('to');
+  const [base] = surveys.flatMap(({ base }) => base ?? []).sort((a, b) => b.epoch - a.epoch);
+  let from = 0;
+  if (isPeriod && request.from !== null) from = at('from');
+  else if (isPeriod && base !== undefined) {
+    if (to <= base.epoch) throw archived(base, `ask with a --to after epoch ${base.epoch}`);
+    from = base.epoch;
+  }
+  const isAtSeal = ['balance', 'trial-balance'].includes(request.scope.kind);
+  if (base !== undefined && (isPeriod ? from : to) <= base.after && (isPeriod || isAtSeal))
+    throw archived(base, `ask with ${isPeriod ? '--from' : '--at'} ${base.epoch} or later`);
+  if (from > to) throw new EvenkeelError('bad_range', `bad_range: epoch ${from} is after ${to}`);
+  // An empty period would verify, and look as if nothing had been booked in a time that nothing
+  // covers.
+  if (from === to) {
+    throw new EvenkeelError(
+      'no_seal',
+      `no_seal: nothing is sealed between --from and --to: both are epoch ${to}`,
+    );
+  }
+  return { from, to, newest, generation: Math.min(...surveys.map((one) => one.generation)) };
+}
+
+/**
+ * Throws `ledger_not_found` for an unknown ledger, and `account_not_found` for an account that is
+ * another one in each unit.
+ */
+export function assertScope({ ledgers }: ClusterLogs, scope: BundleScope): void {
+  if (isClearing(scope)) {
+    const message =
+      'account_not_found: this is a clearing account, of which each unit has its own: export its ledger';
+    throw new EvenkeelError('account_not_found', message);
+  }
+  if (scope.kind !== 'ledger' || ledgers.some(({ ledger }) => ledger === scope.ledger)) return;
+  const known = ledgers.map(({ ledger, currency }) => `${ledger} (${currency})`).join(', ');
+  const message = `ledger_not_found: there is no ledger ${scope.ledger}; known are ${known}`;
+  throw new EvenkeelError('ledger_not_found', message);
+}
+
+/**
+ * Gives the older checkpoints by their logs' folders. A cluster that was restored from a backup goes
+ * on with the logs of the former one, under names of its own. Throws `log_unknown`.
+ */
+export function sinceOf(logs: ClusterLogs, notes: readonly string[]): Map<string, string[]> {
+  const folders = ['epochs', ...logs.unitsOf(null).map((unit) => `unit-${unit}`)];
+  return Map.groupBy(notes, (note) => {
+    const { origin } = parseCheckpoint(parseNote(note).text);
+    const [, cluster, folder = ''] = /^evenkeel\/([^/]+)\/(.+)$/.exec(origin) ?? [];
+    if (folders.includes(folder) && (cluster === logs.clusterId || logs.isRestored)) return folder;
+    throw unknownLog(origin);
+  });
+}
+
+/** Gives the size of a log at an older checkpoint. One of a former cluster must be its prefix. */
+export function sizeSince(store: AuditStore, clusterId: string, note: string): number {
+  const { origin, size, root } = parseCheckpoint(parseNote(note).text);
+  if (origin.split('/')[1] === clusterId) return size;
+  if (size > 0 && size <= store.checkpointSize && Buffer.compare(store.rootAt(size), root) === 0)
+    return size;
+  throw unknownLog(origin);
+}
+
+function unknownLog(origin: string): EvenkeelError {
+  const message = `log_unknown: the checkpoint is of ${origin}, which is neither a log of this cluster nor a prefix of one`;
+  return new EvenkeelError('log_unknown', message);
+}
+
+/** Gives the entry of an epoch. Older releases have stored none, and then all units are asked. */
+export function entryOf({ epochs, unitsOf, ask }: ClusterLogs, epoch: number): Uint8Array {
+  const headOf = (unit: number) => {
+    const [{ size, root }] = whole(ask(unit, { kind: 'head', epoch }));
+    return { size, root: Buffer.from(root, 'base64') };
+  };
+  return epochs.entries.of(epoch) ?? epochEntry(epoch, unitsOf(null).map(headOf));
+}
+
+export function sealAt(store: AuditStore, epoch: number): StoredSeal {
+  const seal = store.sealOf(epoch);
+  if (seal !== null) return seal;
+  throw new EvenkeelError('no_seal', `no_seal: epoch ${epoch} is not sealed in all units yet`);
+}
+
+/**
+ * A time `from` means the last epoch before it, and a time `to` the first epoch after it, so that
+ * the bundle has everything in between.
+ */
+function epochOf(
+  point: BundleRequest['to'],
+  side: 'from' | 'to',
+  around: readonly number[],
+  newest: number,
+): number {
+  if (newest === 0) {
+    const message =
+      'no_checkpoint: no checkpoint covers a seal of all units yet: a running cluster makes one when you export up to the present';
+    throw new EvenkeelError('no_checkpoint', message);
+  }
+  if (point === null) return newest;
+  const epochs = 'epoch' in point ? [point.epoch] : around;
+  const epoch = side === 'from' ? Math.min(...epochs) : Math.max(...epochs);
+  if (epoch >= (side === 'from' ? 0 : 1) && epoch <= newest) return epoch;
+  const what =
+    'epoch' in point ? `epoch ${point.epoch} is not sealed` : 'nothing is sealed after that time';
+  const last = `the newest epoch that has checkpoints is ${newest}`;
+  throw new EvenkeelError('no_seal', `no_seal: ${what} yet; ${last}`);
+}
+
+/** Gives the newest epoch that checkpoints of all logs cover, or 0 if there is none. */
+export function newestEpoch({ epochs, units }: Pick<ExportedLogs, 'epochs' | 'units'>): number {
+  return newestWithin(epochs, Math.min(...units.map(({ store }) => coveredEpoch(store))));
+}
+
+/** A checkpoint binds all epochs in it, so the units' checkpoints must cover the last of these. */
+function newestWithin(epochs: AuditStore, covered: number): number {
+  let epoch = Math.min(covered, epochs.checkpointSize);
+  while (epoch > 0 && epochs.checkpointOver(epoch)!.size > covered) epoch -= 1;
+  return epoch;
+}
+
+/** Gives the newest epoch whose seal a checkpoint of a unit's log covers, or 0 if there is none. */
+export function coveredEpoch(store: AuditStore): number {
+  if (store.checkpointSize <= (store.base()?.seal.leaf ?? 0)) return 0;
+  let epoch = store.newestSeal()?.epoch ?? 0;
+  while (epoch > 0 && store.sealOf(epoch)!.leaf >= store.checkpointSize) epoch -= 1;
+  return epoch;
+}

@@ -1,0 +1,36 @@
+import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
+
+/** A message, or a write, carries at most this much. */
+const PIECE_BYTES_MAX = 512 * 1_024;
+/** A reader gives up a server that sends nothing. So a piece leaves after this time, even if empty. */
+const PIECE_MS_MAX = 5_000;
+
+/**
+ * Puts the parts of files together to pieces that are worth sending: joins small ones of a file,
+ * and cuts large ones.
+ */
+export function* inPieces(parts: Iterable<BundlePart>): Generator<BundlePart> {
+  const piece = Buffer.allocUnsafe(PIECE_BYTES_MAX);
+  let path: string | null = null;
+  let length = 0;
+  let takenMs = performance.now();
+  const take = (): BundlePart => {
+    const bytes = Uint8Array.from(piece.subarray(0, length));
+    length = 0;
+    takenMs = performance.now();
+    return { path: path!, bytes };
+  };
+  for (const part of parts) {
+    if (path !== null && path !== part.path) yield take();
+    path = part.path;
+    for (let at = 0; at < part.bytes.length; ) {
+      const count = Math.min(part.bytes.length - at, PIECE_BYTES_MAX - length);
+      piece.set(part.bytes.subarray(at, at + count), length);
+      length += count;
+      at += count;
+      if (length === PIECE_BYTES_MAX) yield take();
+    }
+    if (performance.now() - takenMs > PIECE_MS_MAX) yield take();
+  }
+  if (path !== null) yield take();
+}

@@ -1,0 +1,116 @@
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import type {
+  ArchivedEntry,
+  BundlePoint,
+  BundleRequest,
+  BundleScope,
+} from '../../../ledger/audit/bundle/request.ts';
+import { TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
+import { ENTRY_BYTES, HASH_BYTES } from '../../../ledger/audit-layout.ts';
+import type {
+  ExportPoint,
+  ExportPointSchema,
+  ExportRequest,
+  ExportRequestSchema,
+} from '../../../proto/evenkeel/v1/audit_pb.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { bytesOf, u128Of } from '../../core/codec/values.ts';
+
+const TIME_END_NS = 2n ** 63n;
+
+/** Puts a request for a bundle into an ExportRequest. */
+export function messageOf({
+  scope,
+  from,
+  to,
+  since,
+  notes = false,
+  archived = [],
+}: BundleRequest): MessageInitShape<typeof ExportRequestSchema> {
+  return {
+    scope: scopeMessage(scope),
+    ...(from !== null && { from: pointMessage(from) }),
+    ...(to !== null && { to: pointMessage(to) }),
+    since: [...since],
+    notes,
+    archived: archived.map(({ unit, leaf, entry, tile }) => ({
+      unit,
+      leaf: BigInt(leaf),
+      entry,
+      tile,
+    })),
+  };
+}
+
+function scopeMessage(scope: BundleScope): ExportRequest['scope'] {
+  switch (scope.kind) {
+    case 'trial-balance':
+      return { case: 'trialBalance', value: true };
+    case 'ledger':
+      return { case: 'ledger', value: scope.ledger };
+    case 'account':
+    case 'balance':
+      return { case: scope.kind, value: bytesOf(scope.account) };
+    case 'transfer':
+      return { case: 'transfer', value: bytesOf(scope.transfer) };
+    default:
+      return { case: scope.kind, value: true };
+  }
+}
+
+function pointMessage(point: BundlePoint): MessageInitShape<typeof ExportPointSchema> {
+  return 'epoch' in point
+    ? { point: { case: 'epoch', value: point.epoch } }
+    : { point: { case: 'timestamp', value: point.timeNs } };
+}
+
+/** Throws `invalid_request` if the message asks for nothing. */
+export function requestOf(message: ExportRequest): BundleRequest {
+  const { scope, from, to, since, notes, archived } = message;
+  const asked = scopeOf(scope);
+  if (notes && !['all', 'ledger', 'account', 'transfer'].includes(asked.kind)) {
+    throw invalid(`notes: a bundle of the scope ${asked.kind} has no transfers; leave it out`);
+  }
+  if (archived.length > (asked.kind === 'transfer' ? 2 : 0))
+    throw invalid('archived: only the scope transfer takes entries, and at most 2');
+  return {
+    scope: asked,
+    from: pointOf('from', from),
+    to: pointOf('to', to),
+    since,
+    ...(notes && { notes }),
+    ...(archived.length > 0 && { archived: archived.map(archivedOf) }),
+  };
+}
+
+function archivedOf({ unit, leaf, entry, tile }: ExportRequest['archived'][number]): ArchivedEntry {
+  if (entry.length !== ENTRY_BYTES || ![0, TILE_HASHES * HASH_BYTES].includes(tile.length))
+    throw invalid(`archived: an entry has ${ENTRY_BYTES} bytes, and a tile ${TILE_HASHES} hashes`);
+  return { unit, leaf: Number(leaf), entry, tile };
+}
+
+function scopeOf(scope: ExportRequest['scope']): BundleScope {
+  // A flag that is false asks for nothing. It must never give everything.
+  if (scope.case === undefined || scope.value === false) throw invalid('scope: there is none');
+  switch (scope.case) {
+    case 'trialBalance':
+      return { kind: 'trial-balance' };
+    case 'ledger':
+      return { kind: 'ledger', ledger: scope.value };
+    case 'account':
+    case 'balance':
+      return { kind: scope.case, account: u128Of(scope.value, scope.case) };
+    case 'transfer':
+      return { kind: 'transfer', transfer: u128Of(scope.value, 'transfer') };
+    default:
+      return { kind: scope.case };
+  }
+}
+
+function pointOf(name: string, message: ExportPoint | undefined): BundlePoint | null {
+  if (message === undefined) return null;
+  const { point } = message;
+  if (point.case === 'epoch') return { epoch: point.value };
+  if (point.case === 'timestamp' && point.value < TIME_END_NS) return { timeNs: point.value };
+  throw invalid(`${name}: neither an epoch nor a time below 2^63 ns`);
+}

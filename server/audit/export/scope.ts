@@ -1,0 +1,64 @@
+import type { BundleScope } from '../../../ledger/audit/bundle/request.ts';
+import { Effect, effectOf } from '../../../ledger/audit/effect.ts';
+import { kindAt } from '../../../ledger/audit/log.ts';
+import {
+  AUDIT_RECORD_WORDS,
+  AuditRecordWord,
+  RECORD_KIND,
+  StateWord,
+} from '../../../ledger/audit-layout.ts';
+import { AccountWord, TransferWord } from '../../../ledger/layout.ts';
+import { readU64 } from '../../../ledger/words.ts';
+
+const { body } = AuditRecordWord;
+/** The ids of clearing accounts have this high half. */
+const CLEARING = 2n ** 64n - 1n;
+/** The ids of spread accounts have this high half. A spread account has a part in every unit. */
+const SPREAD = 2n ** 64n - 2n;
+
+/** Tells whether the state at `at`, which has STATE_WORDS, belongs to an account in the scope. */
+export function includesState(scope: BundleScope, states: Uint32Array, at: number): boolean {
+  if (scope.kind === 'ledger') return states[at + StateWord.ledger] === scope.ledger;
+  if (scope.kind !== 'account' && scope.kind !== 'balance') return true;
+  return idAt(states, at + StateWord.id) === scope.account;
+}
+
+/** Yields the positions of the records that create accounts in the scope, or move their money. */
+export function* includedRecords(scope: BundleScope, records: Uint32Array): Generator<number> {
+  for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+    if (includesRecord(scope, records, at)) yield at / AUDIT_RECORD_WORDS;
+  }
+}
+
+function includesRecord(scope: BundleScope, records: Uint32Array, at: number): boolean {
+  const isCreation = kindAt(records, at) === RECORD_KIND.account;
+  const effect = effectOf(records, at);
+  if (effect === 0 && !isCreation) return false;
+  if (scope.kind === 'ledger') return records[at + body + TransferWord.ledger] === scope.ledger;
+  if (scope.kind !== 'account') return true;
+  if (isCreation) return idAt(records, at + body + AccountWord.id) === scope.account;
+  const sides = [
+    [Effect.clearsDebit, TransferWord.debitAccountId],
+    [Effect.clearsCredit, TransferWord.creditAccountId],
+  ] as const;
+  // No scope is about a clearing account, so that side of a transfer doesn't count.
+  return sides.some(
+    ([clears, id]) => (effect & clears) === 0 && idAt(records, at + body + id) === scope.account,
+  );
+}
+
+export function isSpread(scope: BundleScope): boolean {
+  return 'account' in scope && scope.account >> 64n === SPREAD;
+}
+
+export function isClearing(scope: BundleScope): boolean {
+  return 'account' in scope && scope.account >> 64n === CLEARING;
+}
+
+export function idAt(words: Uint32Array, at: number): bigint {
+  return readU64(words, at) | (readU64(words, at + 2) << 64n);
+}
+
+export function wordsOfId(id: bigint): Uint32Array {
+  return Uint32Array.from([0n, 32n, 64n, 96n], (bits) => Number((id >> bits) & 0xffff_ffffn));
+}

@@ -1,0 +1,164 @@
+import type { BundlePart, BundleScope } from '../../../ledger/audit/bundle/request.ts';
+import { kindAt } from '../../../ledger/audit/log.ts';
+import { bytesOf } from '../../../ledger/audit/sum-node.ts';
+import { frontierAt } from '../../../ledger/audit/tree.ts';
+import { AUDIT_RECORD_WORDS, RECORD_KIND } from '../../../ledger/audit-layout.ts';
+import { TOTAL_ROW_WORDS, TotalRowWord } from '../../../ledger/layout.ts';
+import { readSeal } from '../../../ledger/state/seals.ts';
+import { entriesOf, type LoggedEntries, type LoggedUnit, saltedEntries } from '../log/entries.ts';
+import { SealStates } from '../log/seal-states.ts';
+import type { StoredSeal } from '../log/store.ts';
+import { LogFolder } from './log-folder.ts';
+import { sealAt, sizeSince } from './period.ts';
+import type { Answering, Asked } from './questions.ts';
+import { includedRecords } from './scope.ts';
+import { exportStates, exportTotals } from './states.ts';
+import { checkedTransfer, findTransfer } from './transfer.ts';
+
+/** Yields the folder of one unit in a bundle. */
+export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answering<'folder'> {
+  const { unit, store } = logged;
+  const { scope, fromEpoch } = asked;
+  const to = sealAt(store, asked.toEpoch);
+  const from = fromEpoch === 0 ? null : sealAt(store, fromEpoch);
+  if (!hasAccount(logged, to, scope)) return null;
+  const sizes = asked.bound.map((epoch) => sealAt(store, epoch).leaf + 1);
+  sizes.push(...asked.since.map((note) => sizeSince(store, asked.clusterId, note)));
+  const base = store.base();
+  for (const size of sizes) base?.assertProves(size);
+  const log = new LogFolder(`unit-${unit}`, store, Math.max(...sizes));
+  let transfer = '';
+  if (scope.kind === 'transfer') {
+    const found = asked.archived
+      ? checkedTransfer(logged, log.size, scope.transfer, asked.archived)
+      : findTransfer(logged, log.size, scope.transfer);
+    if (found === null || 'after' in found) return found;
+    transfer = Buffer.from(found.entry).toString('latin1');
+    yield log.entry('transfer-0', found.entry, found.leaf, found.tiles);
+  }
+  yield log.checkpoint();
+  for (const one of sizes) yield* log.consistency(one);
+  const hasCut = scope.kind !== 'transfer' && scope.kind !== 'consistency';
+  if (hasCut) yield* exportUnit(logged, log, scope, from, to);
+  const [fromTime, toTime] = hasCut ? [`${from?.timestamp ?? 0}`, `${to.timestamp}`] : ['0', '0'];
+  return { fromTime, toTime, hasMoreClearing: hasMoreClearing(to, scope), transfer };
+}
+
+/** Yields the files of one unit between two seals. `from` is null at the beginning of the books. */
+function* exportUnit(
+  logged: LoggedUnit,
+  log: LogFolder,
+  scope: BundleScope,
+  from: StoredSeal | null,
+  to: StoredSeal,
+): Generator<BundlePart> {
+  const { store } = logged;
+  const { folder } = log;
+  const isWhole = scope.kind === 'all';
+  yield* seal(logged, log, 'seal-to', to);
+  if (from !== null) yield* seal(logged, log, 'seal-from', from);
+
+  const isTrial = scope.kind === 'trial-balance';
+  if (isWhole || isTrial || scope.kind === 'ledger') yield* slots(logged, log);
+  if (isTrial || (isWhole && from?.leaf === to.leaf)) yield content(folder, to.content);
+  // A thinned seal takes the memory of a whole log, so the first is let go before the second is read.
+  let states = new SealStates(logged, to);
+  if (isTrial || scope.kind === 'ledger') {
+    yield* exportTotals(states, scope, `${folder}/totals`);
+  }
+  if (isTrial) return;
+  yield* exportStates(logged, states, scope, `${folder}/states-to`);
+  if (scope.kind === 'balance') return;
+  if (from !== null) {
+    states = new SealStates(logged, from);
+    yield* exportStates(logged, states, scope, `${folder}/states-from`);
+  }
+
+  const first = from === null ? 0 : from.leaf + 1;
+  if (isWhole) {
+    const frontier = Buffer.concat(frontierAt(store.tiles, first));
+    yield { path: `${folder}/frontier.bin`, bytes: frontier };
+  }
+  yield { path: `${folder}/records.bin`, bytes: new Uint8Array(0) };
+  for (const entries of entriesOf(logged, first, to.leaf + 1)) {
+    yield* records(logged, folder, scope, entries);
+  }
+}
+
+/**
+ * Tells whether the unit has any account in the scope. An account lives in one unit, but a spread
+ * account has a part in each.
+ */
+function hasAccount(logged: LoggedUnit, to: StoredSeal, scope: BundleScope): boolean {
+  return !('account' in scope) || (logged.handleOf(scope.account) ?? to.accounts) < to.accounts;
+}
+
+/**
+ * Tells whether postings in the scope may be on a further clearing account, as
+ * ledger/transfers/clearing.ts makes them.
+ */
+function hasMoreClearing({ content }: StoredSeal, scope: BundleScope): boolean {
+  if (scope.kind !== 'all' && scope.kind !== 'ledger') return false;
+  const ledger = 'ledger' in scope ? scope.ledger : null;
+  const { totals } = readSeal(content);
+  for (let at = 0; at < totals.length; at += TOTAL_ROW_WORDS) {
+    const isClearing = totals[at + TotalRowWord.codeAndUnit]! >>> 16 !== 0;
+    const isInScope = ledger === null || totals[at + TotalRowWord.ledger] === ledger;
+    if (isClearing && isInScope && totals[at + TotalRowWord.accounts]! > 1) return true;
+  }
+  return false;
+}
+
+function* seal(logged: LoggedUnit, log: LogFolder, name: string, { leaf, record }: StoredSeal) {
+  yield log.entry(name, saltedEntries(logged, leaf, record), leaf);
+  yield* log.consistency(leaf + 1);
+}
+
+/**
+ * The slot map tells where accounts live. It has no fixed place in the log: a new unit may change
+ * its rules several times while it waits for the registry.
+ */
+function* slots(logged: LoggedUnit, log: LogFolder): Generator<BundlePart> {
+  const ofBase = logged.store.base()?.slots();
+  for (const { first, records, contents } of ofBase ? [ofBase] : entriesOf(logged, 0, log.size)) {
+    for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+      if (kindAt(records, at) !== RECORD_KIND.slots) continue;
+      const leaf = first + at / AUDIT_RECORD_WORDS;
+      const record = records.slice(at, at + AUDIT_RECORD_WORDS);
+      yield log.entry('slots', saltedEntries(logged, leaf, record), leaf);
+      // All units have the same slot map, so one of them is enough.
+      if (logged.unit === 1)
+        yield { path: `${log.folder}/slots.bin`, bytes: bytesOf(contents[0]!) };
+      return;
+    }
+  }
+  throw new Error('a unit begins without slots');
+}
+
+function* records(
+  logged: LoggedUnit,
+  folder: string,
+  scope: BundleScope,
+  { first, records, contents }: LoggedEntries,
+): Generator<BundlePart> {
+  const path = `${folder}/records.bin`;
+  if (scope.kind === 'all') {
+    yield { path, bytes: saltedEntries(logged, first, records) };
+    for (const one of contents) yield content(folder, one);
+    return;
+  }
+  for (const i of includedRecords(scope, records)) {
+    const record = records.slice(i * AUDIT_RECORD_WORDS, (i + 1) * AUDIT_RECORD_WORDS);
+    yield { path, bytes: saltedEntries(logged, first + i, record) };
+  }
+  // A long search may find nothing. This lets `inPieces` show that it goes on.
+  yield { path, bytes: new Uint8Array(0) };
+}
+
+function content(folder: string, words: Uint32Array): BundlePart {
+  const length = Uint32Array.of(words.byteLength);
+  return {
+    path: `${folder}/contents.bin`,
+    bytes: Buffer.concat([bytesOf(length), bytesOf(words)]),
+  };
+}

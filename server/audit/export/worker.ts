@@ -1,0 +1,115 @@
+import { setPriority } from 'node:os';
+import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
+import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type {
+  ExportFlags,
+  ExportHost,
+  ExportTask,
+  FromExport,
+  HostReply,
+  ToExport,
+} from './export-thread.ts';
+
+/** Makes one export at a time, a piece each time it is asked for one. */
+const port = parentPort!;
+const { replied, unwanted, isBrief } = workerData as ExportFlags;
+
+/**
+ * Linux gives threads priorities from -20 to 19, where 19 is the lowest. An export takes only the
+ * processor time that transfers leave.
+ */
+const NICENESS = 15;
+
+if (process.platform === 'linux' && !isBrief) setPriority(NICENESS);
+
+// Loading these takes longer than a small export does, so it comes after the priority is lowered.
+const { exportBundle } = await import('./bundle.ts');
+const { exportCut } = await import('./cut.ts');
+const { answerOfOther, askHolders, partsOfAnswer } = await import('./holders.ts');
+const { openEpochs } = await import('./open-logs.ts');
+const { answerOfOwn } = await import('./own-replica.ts');
+const { inPieces } = await import('./pieces.ts');
+const { decodeQuestion, looking, toJson, whole } = await import('./questions.ts');
+
+const isWanted = (): boolean => Atomics.load(unwanted, 0) === 0;
+
+/** Terminating a thread within a call of SQLite can abort the process, so the work checks this as it goes. */
+function assertWanted(): void {
+  if (!isWanted()) throw new Error('the caller has left');
+}
+
+/** This thread has nothing else to do, so it waits for the main thread as it does for the disk. */
+function host<Name extends keyof ExportHost>(name: Name, ...values: Parameters<ExportHost[Name]>) {
+  assertWanted();
+  Atomics.store(replied, 0, 0);
+  post({ name, values });
+  Atomics.wait(replied, 0, 0);
+  const reply = receiveMessageOnPort(port)!.message as HostReply;
+  if ('trouble' in reply) throw new EvenkeelError('unavailable', reply.trouble);
+  return reply.value as Awaited<ReturnType<ExportHost[Name]>>;
+}
+
+const server = {
+  assertWanted,
+  pause: (ms: number) => host('pause', ms),
+  crossings: (unit: number, epoch: number) => host('crossings', unit, epoch),
+};
+
+function* piecesFrom(holder: number, unit: number, question: Uint8Array): Generator<BundlePart> {
+  host('send', holder, unit, question);
+  for (let piece = host('receive'); piece !== null; piece = host('receive')) yield piece;
+}
+
+function* partsOf(task: ExportTask): Generator<BundlePart> {
+  const { place } = task;
+  if ('question' in task) {
+    const question = decodeQuestion(task.question);
+    return yield* partsOfAnswer(answerOfOwn(place, task.unit, question, server));
+  }
+  const ask = askHolders({
+    of: (unit) => host('holders', unit),
+    answer: (holder, unit, question) =>
+      holder === task.self
+        ? answerOfOwn(place, unit, question, server)
+        : answerOfOther(question, (bytes) => piecesFrom(holder, unit, bytes)),
+    pause: server.pause,
+  });
+  if ('headsAt' in task) {
+    const question = { kind: 'head', epoch: task.headsAt } as const;
+    const heads = Array.from({ length: place.units }, (_, i) => whole(ask(i + 1, question))[0]);
+    return yield { path: 'heads', bytes: Buffer.from(toJson(heads)) };
+  }
+  const logs = { ...openEpochs(place), ask };
+  try {
+    yield* 'cut' in task
+      ? exportCut(logs, task.cut)
+      : exportBundle(logs, task.request, task.sealed);
+  } finally {
+    logs.close();
+  }
+}
+
+let pieces: Generator<BundlePart> | null = null;
+
+port.on('message', (message: ToExport) => {
+  if (message === 'close') process.exit(0);
+  if (message === 'next') return post(next());
+  pieces?.return(undefined);
+  pieces = message && inPieces(looking(partsOf(message), assertWanted));
+});
+
+function next(): FromExport {
+  try {
+    const { value, done } = pieces!.next();
+    return { piece: done === true ? null : value };
+  } catch (error) {
+    if (!isWanted()) return { piece: null };
+    const { code = 'export_failed', message } = error as Error & { code?: string };
+    return { code, message };
+  }
+}
+
+function post(message: FromExport): void {
+  port.postMessage(message);
+}

@@ -1,0 +1,131 @@
+import {
+  contentOf,
+  PART_STATES,
+  PartKind,
+  readBaseSeal,
+  type StoredBase,
+} from '../../../ledger/audit/base.ts';
+import { TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
+import type { AuditSource } from '../../../ledger/audit/source.ts';
+import { bytesOf } from '../../../ledger/audit/sum-node.ts';
+import {
+  AUDIT_RECORD_WORDS,
+  AuditRecordWord,
+  HASH_BYTES,
+  SealBodyWord,
+} from '../../../ledger/audit-layout.ts';
+import type { Horizon } from '../../../ledger/horizon.ts';
+import { readSafeU64, readU64 } from '../../../ledger/words.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { concat } from '../../core/words.ts';
+import type { LoggedEntries } from './entries.ts';
+import type { StoredSeal } from './store.ts';
+
+export type HorizonBase = StoredBase & { readonly horizon: Horizon };
+
+/** The books of a unit, as its audit log reads them. `read` throws `archived` behind their base. */
+export interface BooksSource extends AuditSource {
+  /** Gives the base that is in force now, or null if nothing is archived. */
+  base(): HorizonBase | null;
+}
+
+/** The horizon has this epoch and time. The unit's seals up to the epoch `after` are behind it. */
+export type Reach = Readonly<Record<'after' | 'epoch' | 'timeMs', number>>;
+
+const { body } = AuditRecordWord;
+
+/**
+ * What the books keep of a unit's audit log up to their horizon. The store reads all of that from
+ * here, and holds only what follows. So an empty store starts at the base without copying anything.
+ */
+export class Base {
+  /** This is the seal at the horizon. */
+  readonly seal: StoredSeal;
+  readonly #stored: HorizonBase;
+
+  static of(books: BooksSource): Base | null {
+    const stored = books.base();
+    return stored && new Base(stored);
+  }
+
+  private constructor(stored: HorizonBase) {
+    this.#stored = stored;
+    this.seal = this.#sealFrom(this.#need(PartKind.seal, 0, stored.sealEpoch));
+  }
+
+  get horizon(): Horizon {
+    return this.#stored.horizon;
+  }
+
+  /** Gives the seal of an epoch up to the base's. Only the base's own seal has its content. */
+  sealOf(epoch: number): StoredSeal {
+    const { read, sealEpoch } = this.#stored;
+    for (let own = epoch; own < sealEpoch; own += 1) {
+      const words = read(PartKind.seal, 0, own);
+      if (words !== null) return this.#sealFrom(words);
+    }
+    const { seal } = this;
+    return { ...seal, content: contentOf(this.#stored, { ...seal, accountCount: seal.accounts }) };
+  }
+
+  /** Gives the states of those of `count` accounts that the base has. PART_STATES divides `first`. */
+  states(first: number, count: number): Uint32Array {
+    const parts: Uint32Array[] = [];
+    for (let at = first; at < Math.min(first + count, this.seal.accounts); at += PART_STATES)
+      parts.push(this.#need(PartKind.states, this.#stored.epoch, at / PART_STATES));
+    return concat(parts);
+  }
+
+  tile(level: number, number: number): Uint8Array | null {
+    const words = this.#stored.read(PartKind.tile + level, 0, number);
+    return words && bytesOf(words);
+  }
+
+  slots(): LoggedEntries {
+    const words = this.#need(PartKind.slots, 0, 0);
+    const end = 2 + AUDIT_RECORD_WORDS;
+    const [records, content] = [words.slice(2, end), words.slice(end)];
+    return { first: readSafeU64(words, 0), records, contents: [content] };
+  }
+
+  get reach(): Reach {
+    const { epoch, time } = this.horizon;
+    return { after: this.seal.after, epoch, timeMs: Number((time + 999_999n) / 1_000_000n) };
+  }
+
+  /** Throws `archived` unless the books have the seal of this epoch and all that follows it. */
+  assertKeeps(epoch: number, advice?: string): void {
+    if (epoch <= this.seal.after) throw archived(this.reach, advice);
+  }
+
+  /** Throws `archived` unless the log's root at this size can still be proved. */
+  assertProves(size: number): void {
+    const known = (this.tile(0, Math.floor(size / TILE_HASHES))?.length ?? 0) / HASH_BYTES;
+    if (size > this.seal.leaf || size % TILE_HASHES <= known) return;
+    throw archived(this.reach, "give --since a bundle's epochs/checkpoint, and not that of a unit");
+  }
+
+  #sealFrom(words: Uint32Array): StoredSeal {
+    const { accountCount, ...seal } = readBaseSeal(words);
+    return {
+      ...seal,
+      after: seal.record[body + SealBodyWord.after]!,
+      timestamp: readU64(seal.record, body + SealBodyWord.timestamp),
+      accounts: accountCount,
+      content: new Uint32Array(0),
+    };
+  }
+
+  #need(kind: number, epoch: number, number: number): Uint32Array {
+    const words = this.#stored.read(kind, epoch, number);
+    if (words !== null) return words;
+    const text = `the books lack part ${kind}/${epoch}/${number} of their base, as when a newer base has just replaced it; try again, and run verify-books if it stays so`;
+    throw new EvenkeelError('unavailable', text);
+  }
+}
+
+/** `advice` says what can be done without the backup. */
+export function archived({ epoch, timeMs }: Reach, advice?: string): EvenkeelError {
+  const text = `archived: the records up to ${new Date(timeMs).toISOString()} (epoch ${epoch}) are in the backup only; ${advice === undefined ? '' : `${advice}, or `}restore the backup to an older cut and ask that cluster`;
+  return new EvenkeelError('archived', text);
+}

@@ -1,0 +1,141 @@
+import { leafHash } from '../../../ledger/audit/hash.ts';
+import { kindAt } from '../../../ledger/audit/log.ts';
+import { saltsFrom } from '../../../ledger/audit/salts.ts';
+import {
+  AUDIT_RECORD_WORDS,
+  AuditRecordWord,
+  ENTRY_BYTES,
+  RECORD_KIND,
+  SALT_BYTES,
+  SealBodyWord,
+} from '../../../ledger/audit-layout.ts';
+import type { Books } from '../../core/books/books.ts';
+import { Base, type BooksSource } from './base.ts';
+import type { AuditStore } from './store.ts';
+
+/**
+ * The audit log of one unit as it is read: the store has the hashes, and the books have what was
+ * hashed.
+ */
+export interface LogWithBooks {
+  readonly store: AuditStore;
+  readonly source: BooksSource;
+  readonly saltKey: Uint8Array;
+}
+
+/** An export also looks rows up in the books. */
+export interface LoggedUnit extends LogWithBooks {
+  readonly unit: number;
+  /**
+   * Gives the timestamp of the row that books the transfer in this unit, or null if there is none.
+   * A row that is archived may give 0, or null if its id is retired.
+   */
+  rowOf(transfer: bigint): bigint | null;
+  /** Gives the account's handle in the books, which is its number in the log too, or null. */
+  handleOf(account: bigint): number | null;
+  /** Gives the requested amounts of rows, as `Books.requestedAt` does. */
+  requestedAt(timestamps: Uint32Array): (Uint32Array | null)[];
+  /** Counts the transfers that the unit has booked after the row with this timestamp. */
+  readonly transfersAfter: (row: bigint) => number;
+  readonly notes: UnitNotes;
+}
+
+/** The books give notes as they are now, whatever the log had of them at a seal. */
+export type UnitNotes = Pick<Books, 'notesAt' | 'notesBetween' | 'erasuresAfter'>;
+
+/** A run of leaves of a log. */
+export interface LoggedEntries {
+  /** The index of the first leaf. */
+  readonly first: number;
+  /** The complete records, of AUDIT_RECORD_WORDS each. */
+  readonly records: Uint32Array;
+  /** The contents of each seal and slot map among the records, in their order. */
+  readonly contents: readonly Uint32Array[];
+}
+
+export const RECORDS_AT_ONCE = 4_096;
+const { body } = AuditRecordWord;
+
+/** Lets a store take from the books what it does not keep itself. */
+export function attachBooks(log: LogWithBooks): void {
+  const { store, source } = log;
+  store.base = () => Base.of(source);
+  store.tiles.baseTile = (level, number) => store.base()?.tile(level, number) ?? null;
+  store.tiles.hashLeaves = (from, to) => hashLeaves(log, from, to);
+}
+
+/** Reads the leaves [from, to) of a log from the books. Throws `archived` behind their base. */
+export function* entriesOf(
+  { store, source }: LogWithBooks,
+  from: number,
+  to: number,
+): Generator<LoggedEntries> {
+  let { leaf, cursor } = store.markBefore(from);
+  while (leaf < to) {
+    const batch = source.read(cursor, Math.min(RECORDS_AT_ONCE, to - leaf));
+    const count = batch.records.length / AUDIT_RECORD_WORDS;
+    if (count === 0) throw new Error(`the books end at leaf ${leaf}, the audit log does not`);
+    cursor = batch.cursor;
+    const skipped = Math.max(0, from - leaf);
+    if (skipped < count) {
+      const kept = Math.min(count, to - leaf);
+      const words = (records: number) => records * AUDIT_RECORD_WORDS;
+      const before = contentsIn(batch.records.subarray(0, words(Math.min(skipped, count))));
+      const records = batch.records.slice(words(skipped), words(kept));
+      complete(store, records);
+      const contents = batch.contents.slice(before, before + contentsIn(records));
+      yield { first: leaf + skipped, records, contents };
+    }
+    leaf += count;
+  }
+}
+
+/** Gives the entries as they were hashed: each record follows its salt, in ENTRY_BYTES. */
+export function saltedEntries(
+  { saltKey }: Pick<LogWithBooks, 'saltKey'>,
+  first: number,
+  records: Uint32Array,
+): Buffer {
+  const count = records.length / AUDIT_RECORD_WORDS;
+  const salts = saltsFrom(saltKey, first, count);
+  const bytes = new Uint8Array(records.buffer, records.byteOffset, records.byteLength);
+  const entries = Buffer.allocUnsafe(count * ENTRY_BYTES);
+  const recordBytes = ENTRY_BYTES - SALT_BYTES;
+  for (let i = 0; i < count; i += 1) {
+    entries.set(salts.subarray(i * SALT_BYTES, (i + 1) * SALT_BYTES), i * ENTRY_BYTES);
+    const record = bytes.subarray(i * recordBytes, (i + 1) * recordBytes);
+    entries.set(record, i * ENTRY_BYTES + SALT_BYTES);
+  }
+  return entries;
+}
+
+/** Makes the hashes of the leaves [from, to) again, for a store that has not kept them. */
+function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
+  const hashes: Uint8Array[] = [];
+  for (const { first, records } of entriesOf(log, from, to)) {
+    const entries = saltedEntries(log, first, records);
+    for (let at = 0; at < entries.length; at += ENTRY_BYTES)
+      hashes.push(leafHash(entries.subarray(at, at + ENTRY_BYTES)));
+  }
+  return Buffer.concat(hashes);
+}
+
+/**
+ * The log adds a hash to each seal which the books don't have. The stored record of the seal has
+ * it.
+ */
+function complete(store: AuditStore, records: Uint32Array): void {
+  for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+    if (kindAt(records, at) !== RECORD_KIND.seal) continue;
+    records.set(store.sealOf(records[at + body + SealBodyWord.epoch]!)!.record, at);
+  }
+}
+
+function contentsIn(records: Uint32Array): number {
+  let count = 0;
+  for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+    const kind = kindAt(records, at);
+    if (kind === RECORD_KIND.seal || kind === RECORD_KIND.slots) count += 1;
+  }
+  return count;
+}

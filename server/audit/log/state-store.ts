@@ -1,0 +1,303 @@
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import type { Database, Statement } from 'better-sqlite3';
+import { copyState } from '../../../ledger/audit/account-states.ts';
+import { AuditError } from '../../../ledger/audit/error.ts';
+import type { StateChunk } from '../../../ledger/audit/seal-fold.ts';
+import { bytesOf } from '../../../ledger/audit/sum-node.ts';
+import { STATE_WORDS } from '../../../ledger/audit-layout.ts';
+import { wordsOf } from '../../books/file/with-crc.ts';
+import type { Base } from './base.ts';
+
+/** Accounts form regions by their numbers. All states of a region take 1 MiB. */
+export const REGION_ACCOUNTS = 8_192;
+/** A row has all states of its region once so many times as many have changed since the last. */
+const DUE_TIMES = 2;
+/** Regions fall due together. A seal writes one of them whole, and others only when they are here. */
+const OVERDUE_TIMES = 3;
+const CHUNK_BYTES = 128 << 10;
+/** One step deletes at most this much, which takes some milliseconds. No row is larger. */
+const REMOVED_BYTES_MAX = 4 << 20;
+const PAGE_BYTES = 4_096;
+
+/**
+ * A row has those accounts of a region that changed with a seal: their numbers and their STATE_WORDS.
+ * Rows are appended, for a row of each account would rewrite a page for each change. `behind`
+ * counts the states since the region's last row with all of them, which ends a reader's way back.
+ * If `states` is shorter than its accounts need, it is a frame of Zstandard.
+ */
+export const STATES_TABLE = `CREATE TABLE states (
+    region INTEGER NOT NULL,
+    epoch INTEGER NOT NULL,
+    behind INTEGER NOT NULL,
+    accounts BLOB NOT NULL,
+    states BLOB NOT NULL,
+    PRIMARY KEY (region, epoch)
+  ) STRICT`;
+
+const NEWEST_FIRST = 'FROM states WHERE region = ? AND epoch <= ? ORDER BY epoch DESC';
+const ADD = 'INSERT OR REPLACE INTO states VALUES (?, ?, ?, ?, ?)';
+const HAS_TABLE = `SELECT 1 FROM sqlite_schema WHERE name = 'states'`;
+
+/**
+ * Reads what a file's first version stores. It gives one row for each account, which is null if the
+ * account has no state. A statement for each account would take seven times as long.
+ */
+const SINGLE_STATES = `
+  WITH RECURSIVE wanted (number) AS (
+    SELECT :from UNION ALL SELECT number + 1 FROM wanted WHERE number + 1 < :to
+  )
+  SELECT (SELECT state FROM state WHERE account = number AND epoch > :after AND epoch <= :epoch
+    ORDER BY epoch DESC LIMIT 1)
+  FROM wanted
+`;
+
+/** Keeps the states of a unit's accounts at each of its seals. */
+export class StateStore {
+  readonly #database: Database;
+  readonly #base: () => Base | null;
+  /** The table may come into being while the file is open, so these are prepared late. */
+  #writing: { readonly behind: Statement; readonly add: Statement } | null = null;
+
+  /** Rows up to the seal of the books' base are never read, for they may be stale or half deleted. */
+  constructor(database: Database, base: () => Base | null = () => null) {
+    this.#database = database;
+    this.#base = base;
+  }
+
+  /** The unit has `count` accounts at this seal. */
+  add(epoch: number, count: number, changed: Iterable<StateChunk>, compresses: boolean): void {
+    if (this.#hasTable()) this.#append(epoch, count, changed, compresses ? compressed : bytesOf);
+    else this.#addSingly(epoch, changed);
+  }
+
+  #hasTable(): boolean {
+    return this.#database.prepare(HAS_TABLE).get() !== undefined;
+  }
+
+  #addSingly(epoch: number, changed: Iterable<StateChunk>): void {
+    const add = this.#database.prepare('INSERT OR REPLACE INTO state VALUES (?, ?, ?)');
+    for (const { accounts, states } of changed) {
+      for (const [i, account] of accounts.entries())
+        add.run(account, epoch, bytesOf(states.subarray(i * STATE_WORDS, (i + 1) * STATE_WORDS)));
+    }
+  }
+
+  #append(
+    epoch: number,
+    count: number,
+    changed: Iterable<StateChunk>,
+    blobOf: (states: Uint32Array) => Uint8Array,
+  ): void {
+    this.#writing ??= {
+      behind: this.#database.prepare(`SELECT behind ${NEWEST_FIRST} LIMIT 1`).pluck(),
+      add: this.#database.prepare(ADD),
+    };
+    const { behind: behindOf, add } = this.#writing;
+    let dueTimes = DUE_TIMES;
+    for (const { accounts, states } of byRegion(changed)) {
+      const region = regionOf(accounts[0]!);
+      const size = sizeOf(region, count);
+      const before = (behindOf.get(region, epoch - 1) as number | undefined) ?? 0;
+      const behind = accounts.length === size ? 0 : before + accounts.length;
+      if (behind < size * dueTimes) {
+        add.run(region, epoch, behind, bytesOf(accounts), blobOf(states));
+        continue;
+      }
+      const all = new Region(region, size);
+      all.fill({ accounts, states });
+      this.#complete(all, epoch - 1);
+      const numbers = Uint32Array.from({ length: size }, (_, i) => all.first + i);
+      add.run(region, epoch, 0, bytesOf(numbers), blobOf(all.states));
+      dueTimes = OVERDUE_TIMES;
+    }
+  }
+
+  /** Gives the states of a region at the seal of an epoch, at which the unit has `count` accounts. */
+  at(epoch: number, count: number, number: number): Uint32Array {
+    const region = new Region(number, sizeOf(number, count));
+    this.#complete(region, epoch);
+    return region.states;
+  }
+
+  /**
+   * Merges a region's rows of the epochs (after, epoch] into one at `epoch`, and deletes some of the
+   * others. Gives true if it must be called again.
+   */
+  thin(number: number, after: number, epoch: number, count: number): boolean {
+    const sql = `SELECT epoch, behind ${NEWEST_FIRST} LIMIT 2`;
+    const rows = this.#database.prepare(sql).raw().all(number, epoch) as [number, number][];
+    if (rows.length === 0 || rows[0]![0] <= after) return false;
+    const [newest, behind] = rows[0]!;
+    // A merged row that is not whole is merged again in each step, with the same result.
+    if (newest < epoch || (behind > 0 && (rows[1]?.[0] ?? 0) > after)) {
+      const region = new Region(number, sizeOf(number, count));
+      this.#collect(region, after, epoch);
+      const { accounts, states } = region.filled();
+      this.#database
+        .prepare(ADD)
+        .run(
+          number,
+          epoch,
+          region.missing === 0 ? 0 : behind,
+          bytesOf(accounts),
+          compressed(states),
+        );
+    }
+    return this.remove(number, after, epoch);
+  }
+
+  /** Deletes the oldest rows of a region between two epochs. Gives true if there may be more. */
+  remove(number: number, after: number, before: number): boolean {
+    const which = 'FROM states WHERE region = ? AND epoch > ? AND epoch < ?';
+    const sizes = this.#database.prepare(`SELECT epoch, length(states) ${which} ORDER BY epoch`);
+    let [end, bytes] = [before, 0];
+    for (const row of sizes.raw().iterate(number, after, before) as Iterable<[number, number]>) {
+      bytes += Math.max(row[1], PAGE_BYTES);
+      if (bytes <= REMOVED_BYTES_MAX) continue;
+      end = row[0];
+      break;
+    }
+    this.#database.prepare(`DELETE ${which}`).run(number, after, end);
+    return end < before;
+  }
+
+  /** Fills the region from its rows of the epochs (after, epoch]. */
+  #collect(region: Region, after: number, epoch: number): void {
+    const sql = `SELECT accounts, states FROM states
+      WHERE region = ? AND epoch > ? AND epoch <= ? ORDER BY epoch DESC`;
+    const rows = this.#database.prepare(sql).raw().iterate(region.number, after, epoch);
+    for (const row of rows as Iterable<[Buffer, Buffer]>) {
+      const states = row[0].length % 4 === 0 ? expanded(row[1], row[0].length * STATE_WORDS) : null;
+      if (states === null) throw this.#damage(`has broken states from account ${region.first} on`);
+      region.fill({ accounts: wordsOf(row[0]), states: wordsOf(states) });
+      if (region.missing === 0) return;
+    }
+  }
+
+  #complete(region: Region, epoch: number): void {
+    const database = this.#database;
+    const base = this.#base();
+    base?.assertKeeps(epoch);
+    const after = base?.seal.epoch ?? 0;
+    if (this.#hasTable()) this.#collect(region, after, epoch);
+    if (region.missing === 0) return;
+    const range = { from: region.first, to: region.first + region.size, after, epoch };
+    const ofBase = base?.states(region.first, region.size) ?? new Uint32Array(0);
+    const single = database.prepare(SINGLE_STATES).pluck().all(range) as (Buffer | null)[];
+    for (const [i, state] of single.entries()) {
+      if (region.has(i)) continue;
+      const bytes = state ?? bytesOf(ofBase.subarray(i * STATE_WORDS, (i + 1) * STATE_WORDS));
+      if (bytes.length !== STATE_WORDS * 4) throw this.#damage(`lacks account ${region.first + i}`);
+      region.states.set(wordsOf(bytes), i * STATE_WORDS);
+    }
+  }
+
+  #damage(text: string): AuditError {
+    return new AuditError('audit_damaged', `${this.#database.name} ${text}`);
+  }
+}
+
+/** Collects the states of a region from the newest change back, so the first of each stays. */
+class Region {
+  readonly number: number;
+  readonly first: number;
+  readonly size: number;
+  readonly states: Uint32Array;
+  readonly #filled: Uint8Array;
+  missing: number;
+
+  constructor(number: number, size: number) {
+    this.number = number;
+    this.first = number * REGION_ACCOUNTS;
+    this.size = size;
+    this.states = new Uint32Array(size * STATE_WORDS);
+    this.#filled = new Uint8Array(size);
+    this.missing = size;
+  }
+
+  has(place: number): boolean {
+    return this.#filled[place] === 1;
+  }
+
+  /** Moves the states that were found to the front, after which the region is of no further use. */
+  filled(): StateChunk {
+    const accounts = new Uint32Array(this.size - this.missing);
+    for (let place = 0, i = 0; i < accounts.length; place += 1) {
+      if (!this.has(place)) continue;
+      copyState(this.states, place * STATE_WORDS, this.states, i * STATE_WORDS);
+      accounts[i] = this.first + place;
+      i += 1;
+    }
+    return { accounts, states: this.states.subarray(0, accounts.length * STATE_WORDS) };
+  }
+
+  fill({ accounts, states }: StateChunk): void {
+    for (let i = 0; i < accounts.length; i += 1) {
+      const place = accounts[i]! - this.first;
+      if (this.#filled[place] !== 0) continue;
+      copyState(states, i * STATE_WORDS, this.states, place * STATE_WORDS);
+      this.#filled[place] = 1;
+      this.missing -= 1;
+    }
+  }
+}
+
+/** Balances and ids are mostly zeros. */
+function compressed(states: Uint32Array): Uint8Array {
+  const params = { [constants.ZSTD_c_compressionLevel]: 1 };
+  const frame = zstdCompressSync(bytesOf(states), { params, chunkSize: CHUNK_BYTES });
+  return frame.length < states.byteLength ? frame : bytesOf(states);
+}
+
+/** Gives null unless the blob holds this many bytes. */
+function expanded(blob: Buffer, bytes: number): Buffer | null {
+  if (blob.length === bytes) return blob;
+  try {
+    const states = zstdDecompressSync(blob, { maxOutputLength: bytes, chunkSize: CHUNK_BYTES });
+    return states.length === bytes ? states : null;
+  } catch {
+    return null;
+  }
+}
+
+function regionOf(account: number): number {
+  return Math.floor(account / REGION_ACCOUNTS);
+}
+
+function sizeOf(region: number, count: number): number {
+  return Math.min(count - region * REGION_ACCOUNTS, REGION_ACCOUNTS);
+}
+
+/** Cuts chunks anew, so that each has all changes of one region. It is good until the next one. */
+function* byRegion(changed: Iterable<StateChunk>): Generator<StateChunk> {
+  let length = 0;
+  const taken = (): StateChunk => ({
+    accounts: ACCOUNTS.subarray(0, length),
+    states: STATES.subarray(0, length * STATE_WORDS),
+  });
+  for (const { accounts, states } of changed) {
+    for (let from = 0, end = 0; from < accounts.length; from = end) {
+      const region = regionOf(accounts[from]!);
+      if (length > 0 && region !== regionOf(ACCOUNTS[0]!)) {
+        yield taken();
+        length = 0;
+      }
+      end = endOfRegion(accounts, from);
+      ACCOUNTS.set(accounts.subarray(from, end), length);
+      STATES.set(states.subarray(from * STATE_WORDS, end * STATE_WORDS), length * STATE_WORDS);
+      length += end - from;
+    }
+  }
+  if (length > 0) yield taken();
+}
+
+function endOfRegion(accounts: Uint32Array, from: number): number {
+  const next = (regionOf(accounts[from]!) + 1) * REGION_ACCOUNTS;
+  let end = from;
+  while (end < accounts.length && accounts[end]! < next) end += 1;
+  return end;
+}
+
+/** All stores of a thread share these, for a seal is added without a pause. */
+const ACCOUNTS = new Uint32Array(REGION_ACCOUNTS);
+const STATES = new Uint32Array(REGION_ACCOUNTS * STATE_WORDS);

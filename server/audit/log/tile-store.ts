@@ -1,0 +1,176 @@
+import type { Database, Statement } from 'better-sqlite3';
+import { AuditError } from '../../../ledger/audit/error.ts';
+import { type HashStore, TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
+import { HASH_BYTES } from '../../../ledger/audit-layout.ts';
+
+const TILE_BYTES = TILE_HASHES * HASH_BYTES;
+/** At most this many tiles of leaves wait in memory for a checkpoint. They take 4 MiB. */
+export const RECENT_TILES_MAX = 512;
+
+/** The tile of a level that was used last. */
+interface OpenTile {
+  number: number;
+  readonly bytes: Uint8Array;
+  /** The number of bytes that the tile has. */
+  length: number;
+  isDirty: boolean;
+  /** The tile belongs in the file. */
+  isStored: boolean;
+  /** The file has no tile of the level from this number on, so none is looked for. */
+  absentFrom: number;
+}
+
+/**
+ * Stores hashes in the table `tile`. One tile of each level stays in memory, for a log grows at its
+ * end.
+ *
+ * Leaves are nearly all of a log's hashes, and follow from the books. Without `storesAllLeaves` the
+ * file gets only those of their tiles that `storeLeaf` names. The others stay in memory while
+ * checkpoints are made of them, and are hashed again if a proof needs them later.
+ */
+export class TileStore implements HashStore {
+  storesAllLeaves = true;
+  /** Gives the hashes of the leaves [from, to). Without it a missing leaf is damage. */
+  hashLeaves: ((from: number, to: number) => Uint8Array) | null = null;
+  /** Gives what the base of the books has of a tile, which may be more than the file has. */
+  baseTile: (level: number, number: number) => Uint8Array | null = () => null;
+  /** Tiles of leaves that are not in the file are found here by their numbers. */
+  readonly #recent = new Map<number, Uint8Array>();
+  /** A level has no tile until it is used. */
+  readonly #levels: (OpenTile | undefined)[] = [];
+  readonly #database: Database;
+  readonly #get: Statement;
+  readonly #put: Statement | null;
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.#get = database.prepare('SELECT hashes FROM tile WHERE level = ? AND number = ?').pluck();
+    const put = 'INSERT OR REPLACE INTO tile VALUES (?, ?, ?)';
+    this.#put = database.readonly ? null : database.prepare(put);
+  }
+
+  write(level: number, index: number, hashes: Uint8Array): void {
+    let at = index * HASH_BYTES;
+    for (let done = 0; done < hashes.length; ) {
+      const tile = this.#open(level, Math.floor(at / TILE_BYTES));
+      const from = at % TILE_BYTES;
+      this.#extend(level, tile, from);
+      const length = Math.min(TILE_BYTES - from, hashes.length - done);
+      tile.bytes.set(hashes.subarray(done, done + length), from);
+      tile.length = Math.max(tile.length, from + length);
+      tile.isDirty = true;
+      done += length;
+      at += length;
+    }
+  }
+
+  read(level: number, index: number, count: number): Uint8Array {
+    const tile = this.#open(level, Math.floor(index / TILE_HASHES));
+    const from = (index % TILE_HASHES) * HASH_BYTES;
+    const to = from + count * HASH_BYTES;
+    this.#extend(level, tile, to);
+    return tile.bytes.subarray(from, to);
+  }
+
+  /** The next flush stores the tile of this leaf, and the tile is kept up to date from then on. */
+  storeLeaf(index: number): void {
+    const tile = this.#open(0, Math.floor(index / TILE_HASHES));
+    tile.isDirty ||= !tile.isStored;
+    tile.isStored = true;
+  }
+
+  /** Frees the memory of the tiles before that of this leaf. */
+  forgetBefore(index: number): void {
+    for (const number of this.#recent.keys())
+      if ((number + 1) * TILE_HASHES <= index) this.#recent.delete(number);
+  }
+
+  /** Counts the leaves of a file that has all of them. */
+  leaves(): number {
+    const [last] = this.#database
+      .prepare(
+        'SELECT number, length(hashes) AS bytes FROM tile WHERE level = 0 ORDER BY number DESC LIMIT 1',
+      )
+      .all() as { readonly number: number; readonly bytes: number }[];
+    return last === undefined ? 0 : last.number * TILE_HASHES + last.bytes / HASH_BYTES;
+  }
+
+  /** Writes tiles that have changed. Full ones are in the file already, except for the last. */
+  flush(): void {
+    for (const [level, tile] of this.#levels.entries()) {
+      if (tile !== undefined) this.#keep(level, tile);
+    }
+  }
+
+  /**
+   * The file has lost what was written since the last commit, so all tiles in memory must be
+   * written again.
+   */
+  rolledBack(): void {
+    for (const tile of this.#levels) if (tile !== undefined) tile.isDirty = tile.length > 0;
+  }
+
+  #open(level: number, number: number): OpenTile {
+    const tile = this.#levels[level];
+    // While another process writes the file, a tile in it may have grown.
+    if (tile?.number === number && this.#put !== null) return tile;
+    if (tile !== undefined) this.#keep(level, tile);
+    const opened = tile ?? newTile(this.#absentFrom(level));
+    this.#levels[level] = opened;
+    const stored =
+      number < opened.absentFrom ? (this.#get.get(level, number) as Buffer | undefined) : undefined;
+    const recent = level === 0 ? this.#recent.get(number) : undefined;
+    const found = (recent?.length ?? 0) > (stored?.length ?? 0) ? recent : stored;
+    if (found !== undefined) opened.bytes.set(found);
+    opened.length = found?.length ?? 0;
+    opened.number = number;
+    opened.isStored =
+      this.#put !== null && (level > 0 || this.storesAllLeaves || stored !== undefined);
+    return opened;
+  }
+
+  /** Makes sure that the tile has this many bytes. */
+  #extend(level: number, tile: OpenTile, length: number): void {
+    if (length <= tile.length) return;
+    const ofBase = this.baseTile(level, tile.number);
+    if (ofBase !== null && ofBase.length > tile.length) {
+      tile.bytes.set(ofBase);
+      tile.length = ofBase.length;
+      if (length <= tile.length) return;
+    }
+    const indexAt = (byte: number): number => tile.number * TILE_HASHES + byte / HASH_BYTES;
+    if (level > 0 || this.hashLeaves === null) throw gap(level, indexAt(length));
+    tile.bytes.set(this.hashLeaves(indexAt(tile.length), indexAt(length)), tile.length);
+    tile.length = length;
+    tile.isDirty = true;
+  }
+
+  /** Only the writer knows where a level ends. */
+  #absentFrom(level: number): number {
+    if (this.#put === null) return Number.POSITIVE_INFINITY;
+    const sql = 'SELECT ifnull(max(number) + 1, 0) FROM tile WHERE level = ?';
+    return this.#database.prepare(sql).pluck().get(level) as number;
+  }
+
+  #keep(level: number, tile: OpenTile): void {
+    if (!tile.isDirty) return;
+    if (tile.isStored) {
+      this.#put!.run(level, tile.number, tile.bytes.subarray(0, tile.length));
+      tile.absentFrom = Math.max(tile.absentFrom, tile.number + 1);
+    } else {
+      this.#recent.set(tile.number, tile.bytes.slice(0, tile.length));
+      if (this.#recent.size > RECENT_TILES_MAX)
+        this.#recent.delete(this.#recent.keys().next().value!);
+    }
+    tile.isDirty = false;
+  }
+}
+
+function gap(level: number, index: number): AuditError {
+  return new AuditError('audit_damaged', `hashes of level ${level} are missing before ${index}`);
+}
+
+function newTile(absentFrom: number): OpenTile {
+  const bytes = new Uint8Array(TILE_BYTES);
+  return { number: -1, bytes, length: 0, isDirty: false, isStored: false, absentFrom };
+}

@@ -1,0 +1,55 @@
+import { EvenkeelError } from '../core/error.ts';
+import type { Server } from '../core/server/server.ts';
+import type { ServerRow } from '../system/config/servers.ts';
+import type { AuditCalls } from './calls.ts';
+import type { ServerKeys } from './signing/signatures.ts';
+import type { AuditThread } from './thread/audit-thread.ts';
+
+export interface RotationOptions {
+  readonly core: Pick<Server, 'units' | 'changes'>;
+  readonly thread: AuditThread;
+  readonly calls: AuditCalls;
+  /** These are all servers but this one. */
+  readonly others: readonly ServerRow[];
+}
+
+/**
+ * Gives all units the next key of the secret file, and returns its generation. The next call
+ * completes a rotation that broke off. Throws before anything changes if a server has other
+ * secrets, for it could not sign any more.
+ */
+export async function rotateKeys(options: RotationOptions): Promise<number> {
+  const { core, thread, calls, others } = options;
+  const own = await thread.ask('keys', null);
+  const { generation, changes } = await thread.ask('nextKeys', null);
+  for (const server of others) await assertSame(own, server, calls);
+  await Promise.all(
+    changes.map(
+      ({ unit, body }) =>
+        new Promise<void>((resolve, reject) => {
+          const done = (error: EvenkeelError | null) =>
+            error === null ? resolve() : reject(error);
+          core.changes.changeAuditKey(unit, body, done);
+        }),
+    ),
+  );
+  return generation;
+}
+
+async function assertSame(
+  own: ServerKeys,
+  { id, address }: ServerRow,
+  calls: AuditCalls,
+): Promise<void> {
+  const other = await calls.keys(address).catch((cause: unknown) => {
+    const text = `server ${id} can't be asked whether it has the next secret: ${(cause as Error).message}`;
+    throw new EvenkeelError('unavailable', text, { cause });
+  });
+  if (other.logKeys.join() === own.logKeys.join()) return;
+  const differs =
+    other.generations === own.generations
+      ? 'has other lines in its secret file than this one'
+      : `ends its secret file with line ${other.generations}, and this one with line ${own.generations}`;
+  const text = `server ${id} ${differs}: all servers need the same ones, in the same order`;
+  throw new EvenkeelError('other_secret', `other_secret: ${text}`);
+}

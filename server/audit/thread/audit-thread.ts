@@ -1,0 +1,126 @@
+import { Worker } from 'node:worker_threads';
+import { AUDIT_WORKER } from '../../../package/files.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import type { LogProgress } from '../log/progress.ts';
+import { EPOCHS_LOG } from '../log/store.ts';
+import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
+
+type Asked = PromiseWithResolvers<unknown>;
+
+const NOTHING_YET: LogProgress = {
+  log: EPOCHS_LOG,
+  size: 0,
+  sealedSize: 0,
+  checkpointSize: 0,
+  behind: 0,
+  lagMs: 0,
+  wasLevel: false,
+  differs: false,
+  error: '',
+};
+
+/**
+ * The thread that keeps a server's audit logs. The server continues without it, for everything in
+ * the logs follows from the books.
+ */
+export class AuditThread {
+  readonly #worker: Worker;
+  readonly #asked = new Map<number, Asked>();
+  readonly #exited: Promise<void>;
+  #lastId = 0;
+  #death: EvenkeelError | null = null;
+  #progress: readonly LogProgress[] = [];
+  readonly #onProgress: () => void;
+
+  constructor(task: AuditTask, log: LogLine, onProgress: () => void) {
+    this.#onProgress = onProgress;
+    this.#worker = new Worker(AUDIT_WORKER, {
+      name: 'audit',
+      workerData: task,
+      transferList: [task.feed.port],
+    });
+    this.#worker.on('message', (message: FromAudit) => this.#receive(message, log));
+    this.#worker.on('error', (error) => {
+      log('error', 'the audit log has stopped, until this server starts again', {
+        error: String(error),
+      });
+      this.#die(String(error));
+    });
+    this.#exited = new Promise((resolve) => {
+      this.#worker.on('exit', () => {
+        this.#die('its thread has ended');
+        resolve();
+      });
+    });
+  }
+
+  /** Gives the state of each log. There are none until the thread has begun. */
+  get progress(): readonly LogProgress[] {
+    return this.#progress;
+  }
+
+  /** Tells that the books of these units have new commits. */
+  news(units: readonly number[]): void {
+    this.#post({ kind: 'news', units });
+  }
+
+  /** Fails with the error of the thread, or with `audit_off` if the thread has ended. */
+  async ask<Name extends keyof Questions>(
+    name: Name,
+    about: Parameters<Questions[Name]>[0],
+  ): Promise<ReturnType<Questions[Name]>> {
+    if (this.#death !== null) throw this.#death;
+    const id = ++this.#lastId;
+    const asked = Promise.withResolvers<unknown>();
+    this.#asked.set(id, asked);
+    this.#post({ kind: 'ask', id, name, about });
+    return (await asked.promise) as ReturnType<Questions[Name]>;
+  }
+
+  async close(): Promise<void> {
+    this.#post({ kind: 'close' });
+    await this.#exited;
+  }
+
+  #receive(message: FromAudit, log: LogLine): void {
+    switch (message.kind) {
+      case 'progress':
+        this.#progress = message.logs;
+        this.#onProgress();
+        break;
+      case 'log':
+        log(message.level, message.text);
+        break;
+      case 'answer':
+        this.#take(message.id)?.resolve(message.answer);
+        break;
+      case 'failed':
+        this.#take(message.id)?.reject(new EvenkeelError(message.code, message.message));
+        break;
+    }
+  }
+
+  #take(id: number): Asked | undefined {
+    const asked = this.#asked.get(id);
+    this.#asked.delete(id);
+    return asked;
+  }
+
+  /** Nobody may wait for a dead thread, and everybody must see that it is dead. */
+  #die(error: string): void {
+    if (this.#death !== null) return;
+    const text = `audit_off: the audit log of this server has stopped: ${error}`;
+    this.#death = new EvenkeelError('audit_off', text);
+    this.#progress = (this.#progress.length === 0 ? [NOTHING_YET] : this.#progress).map(
+      (progress) => ({ ...progress, error }),
+    );
+    for (const { reject } of this.#asked.values()) reject(this.#death);
+    this.#asked.clear();
+    this.#onProgress();
+  }
+
+  #post(message: ToAudit): void {
+    if (this.#death === null) this.#worker.postMessage(message);
+  }
+}

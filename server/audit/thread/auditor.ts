@@ -1,0 +1,258 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { Hasher } from '../../../ledger/audit/hasher.ts';
+import { booksFile } from '../../books/file/connection.ts';
+import type { Pages } from '../../books/file/pages.ts';
+import { type Commit, release } from '../../books/storage/commit-feed.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { EpochsFollower, type HeardEntries } from '../log/epochs-follower.ts';
+import type { UnitStores } from '../log/epochs-heads.ts';
+import { type FollowedBooks, Follower } from '../log/follower.ts';
+import type { LogProgress } from '../log/progress.ts';
+import { type AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
+import { Notary, type OpenLog } from '../signing/notary.ts';
+import { Signatures } from '../signing/signatures.ts';
+import { SignedSizes } from '../signing/signed-sizes.ts';
+import { lanesWith } from './lanes.ts';
+import type { AuditTask, KnownHeads, NextKeys } from './messages.ts';
+
+export interface AuditorDeps {
+  readonly openBooks: (file: string) => FollowedBooks;
+  readonly nowMs: () => number;
+  readonly isCrowded: () => boolean;
+  readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
+}
+
+/** After each step of deleting from a store, the thread has this long for its other work. */
+const SHRINK_PAUSE_MS = 40;
+
+/**
+ * All audit logs of one server: the log of each unit follows the unit's books, and the log of
+ * epochs follows the seals of all units. There are none until `hold` names them.
+ */
+export class Auditor {
+  readonly notary: Notary;
+  readonly signatures: Signatures;
+  readonly #task: AuditTask;
+  readonly #deps: AuditorDeps;
+  readonly #hasher = new Hasher(lanesWith(process.execArgv));
+  readonly #signedSizes: SignedSizes;
+  /** Maps each unit that is held to its follower. */
+  readonly #byUnit = new Map<number, Follower>();
+  /** The followers ascend by their units. */
+  #followers: readonly Follower[] = [];
+  #epochs: EpochsFollower | null = null;
+  /** Counts the keys that each unit has had, from unit 1 on, as far as other servers have told. */
+  #heardGenerations: readonly number[] = [];
+  #turn = 0;
+  #shrunkMs = 0;
+  #sealsAreDue = true;
+
+  /** Throws `EvenkeelError` if the secret or the server's own key is not valid. */
+  constructor(task: AuditTask, deps: AuditorDeps) {
+    const { clusterId, dataDir, units } = task;
+    const { nowMs, log } = deps;
+    const folder = join(dataDir, 'audit');
+    mkdirSync(folder, { recursive: true });
+    const signatures = new Signatures(task, folder);
+    this.#task = task;
+    this.#deps = deps;
+    this.signatures = signatures;
+    const logs = units + 1;
+    this.#signedSizes = new SignedSizes(join(dataDir, 'signed-sizes'), logs);
+    const openLog = (number: number) => this.#openLog(number);
+    const signedSizes = this.#signedSizes;
+    this.notary = new Notary({ clusterId, logs, signatures, signedSizes, openLog, nowMs, log });
+  }
+
+  /**
+   * Keeps these logs from now on, which must ascend, and closes the files of all others. What this
+   * server has signed of them stays noted, so it signs no smaller tree if one comes back.
+   */
+  hold(logs: readonly number[]): null {
+    const units = logs.filter((log) => log !== EPOCHS_LOG);
+    for (const [unit, follower] of this.#byUnit) {
+      if (units.includes(unit)) continue;
+      follower.close();
+      this.#byUnit.delete(unit);
+    }
+    for (const unit of units)
+      if (!this.#byUnit.has(unit)) this.#byUnit.set(unit, this.#follow(unit));
+    this.#followers = units.map((unit) => this.#byUnit.get(unit)!);
+    if (logs.includes(EPOCHS_LOG)) {
+      this.#epochs ??= new EpochsFollower({
+        storeFile: storeFile(this.#task.dataDir, EPOCHS_LOG),
+        firstKey: this.signatures.firstKey(EPOCHS_LOG),
+        zone: this.#task.zone,
+        log: this.#deps.log,
+      });
+    } else {
+      this.#epochs?.close();
+      this.#epochs = null;
+    }
+    this.#turn = 0;
+    this.#sealsAreDue = true;
+    return null;
+  }
+
+  /** Tells that the books of these units have new commits. */
+  news(units: readonly number[]): void {
+    for (const unit of units) this.#byUnit.get(unit)?.news();
+  }
+
+  /** Takes rows that the storage thread has handed on. Their unit may have gone since. */
+  committed(commit: Commit): void {
+    const follower = this.#byUnit.get(commit.unit);
+    if (follower === undefined) release(this.#task.feed, commit);
+    else follower.committed(commit);
+  }
+
+  /**
+   * Follows the books of one unit for one more step, unit after unit. Gives false if there was
+   * nothing to do.
+   */
+  work(): boolean {
+    this.#followEpochs();
+    this.#shrink();
+    for (let tried = 0; tried < this.#followers.length; tried += 1) {
+      const follower = this.#followers[this.#turn]!;
+      this.#turn = (this.#turn + 1) % this.#followers.length;
+      const { sealedSize } = follower.progress;
+      const isMore = follower.work();
+      if (follower.progress.sealedSize !== sealedSize) this.#sealsAreDue = true;
+      if (isMore) return true;
+    }
+    this.notary.keepEarly();
+    if (this.#sealsAreDue) return true;
+    // What has failed is tried again with the next news, and not at once.
+    this.#sealsAreDue = this.#epochs?.open === null || this.#isOpening;
+    return false;
+  }
+
+  /** Gives the sizes of the units' stores, but for those that are still being made from the books. */
+  get pages(): Map<number, Pages> {
+    const pages = new Map<number, Pages>();
+    for (const [unit, { open, progress }] of this.#byUnit)
+      if (open !== null && progress.wasLevel) pages.set(unit, open.store.pages);
+    return pages;
+  }
+
+  get progress(): LogProgress[] {
+    const all = [this.#epochs, ...this.#followers].flatMap((log) => log?.progress ?? []);
+    return all.map((progress) => ({ ...progress, differs: this.notary.differs(progress.log) }));
+  }
+
+  /** A checkpoint binds all epochs in it, so those of the units must cover the last of these. */
+  covers(epoch: number, units: readonly number[]): boolean {
+    const last = this.#epochs?.open?.store.checkpointOver(epoch)?.size;
+    if (last === undefined) return false;
+    return units.every((unit) => {
+      const store = this.#byUnit.get(unit)?.open?.store;
+      return store !== undefined && store.checkpointSize > (store.sealOf(last)?.leaf ?? Infinity);
+    });
+  }
+
+  lackingEpochs(isBehind: boolean): number[] {
+    return (this.#isOpening ? null : this.#epochs)?.lacking(this.#stores, isBehind) ?? [];
+  }
+
+  knownHeads(epochs: readonly number[]): KnownHeads {
+    const entries = this.#epochs?.known(epochs, this.#stores) ?? [];
+    return { entries, generations: this.#generations };
+  }
+
+  takeHeads(heard: HeardEntries & KnownHeads): null {
+    this.#heardGenerations = this.#generations.map((own, i) =>
+      Math.max(own, heard.generations[i] ?? 0),
+    );
+    this.#epochs?.hear(heard);
+    this.#sealsAreDue = true;
+    return null;
+  }
+
+  /** Throws `unavailable` while nobody can read a log, for its generation is not known then. */
+  nextKeys(): NextKeys {
+    const logs = this.#generations.map((count, i) => {
+      if (count > 0) return { unit: i + 1, generation: count - 1 };
+      throw new EvenkeelError('unavailable', `the audit log of unit ${i + 1} is not open`);
+    });
+    const generation = Math.min(...logs.map((log) => log.generation)) + 1;
+    const changes = logs
+      .filter((log) => log.generation < generation)
+      .map(({ unit }) => ({ unit, body: this.signatures.keyChange(unit, generation) }));
+    return { generation, changes };
+  }
+
+  close(): void {
+    for (const follower of this.#followers) follower.close();
+    this.#epochs?.close();
+    this.#signedSizes.close();
+  }
+
+  #shrink(): void {
+    const { nowMs } = this.#deps;
+    if (Math.abs(nowMs() - this.#shrunkMs) < SHRINK_PAUSE_MS) return;
+    this.#followers.some((follower) => follower.shrink());
+    this.#shrunkMs = nowMs();
+  }
+
+  #follow(unit: number): Follower {
+    const { dataDir, feed, lagMax } = this.#task;
+    const { openBooks, nowMs, isCrowded, log } = this.#deps;
+    return new Follower({
+      unit,
+      storeFile: storeFile(dataDir, unit),
+      saltKey: this.signatures.saltKey(unit),
+      hasher: this.#hasher,
+      firstKey: this.signatures.firstKey(unit),
+      openBooks: () => openBooks(booksFile(join(dataDir, 'books'), unit)),
+      release: (commit) => release(feed, commit),
+      nowMs,
+      lagMax,
+      isCrowded,
+      log,
+    });
+  }
+
+  get #stores(): UnitStores {
+    const length = this.#task.units;
+    return Array.from({ length }, (_, i) => this.#byUnit.get(i + 1)?.open?.store ?? null);
+  }
+
+  /** A server that holds all units must not be taken for one that lacks some. */
+  get #isOpening(): boolean {
+    return this.#followers.length === this.#task.units && this.#stores.includes(null);
+  }
+
+  /** Counts the keys that each unit has had, from unit 1 on. Nothing is known of one with 0. */
+  get #generations(): number[] {
+    return Array.from({ length: this.#task.units }, (_, i) => {
+      const own = this.#byUnit.get(i + 1)?.open?.log.generation ?? -1;
+      return Math.max(own + 1, this.#heardGenerations[i] ?? 0);
+    });
+  }
+
+  #followEpochs(): void {
+    if (!this.#sealsAreDue) return;
+    this.#sealsAreDue = !this.#isOpening && this.#epochs?.follow(this.#stores) === true;
+  }
+
+  #openLog(number: number): OpenLog | null {
+    if (number !== EPOCHS_LOG) {
+      const open = this.#byUnit.get(number)?.open ?? null;
+      return open && openLog(open.store, open.log, open.log.generation);
+    }
+    // The log of epochs has no entries about keys. It takes the next key when the last unit does.
+    const known = this.#generations.filter((count) => count > 0);
+    const open = known.length === 0 ? null : (this.#epochs?.open ?? null);
+    return open && openLog(open.store, open.log, Math.min(...known) - 1);
+  }
+}
+
+function openLog(
+  store: AuditStore,
+  log: { readonly size: number; rootAt(size: number): Uint8Array },
+  generation: number,
+): OpenLog {
+  return { store, size: log.size, generation, rootAt: (size) => log.rootAt(size) };
+}

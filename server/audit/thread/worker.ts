@@ -1,0 +1,102 @@
+import { parentPort, workerData } from 'node:worker_threads';
+import { AuditReader } from '../../books/read/audit-reader.ts';
+import type { Commit } from '../../books/storage/commit-feed.ts';
+import { Cpu } from '../../system/cpu.ts';
+import { workInBackground } from '../../system/priority.ts';
+import { Auditor } from './auditor.ts';
+import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
+
+/** The audit thread of a server. It answers questions between two steps of its work. */
+const port = parentPort!;
+const PROGRESS_MS = 100;
+
+workInBackground();
+
+const cpu = new Cpu();
+const task = workerData as AuditTask;
+const auditor = new Auditor(task, {
+  openBooks: (file) => new AuditReader(file),
+  nowMs: () => Date.now(),
+  isCrowded: () => cpu.isCrowded(performance.now()),
+  log: (level, text) => post({ kind: 'log', level, text }),
+});
+const { notary } = auditor;
+
+const answers: { [Name in keyof Questions]: (about: never) => unknown } = {
+  hold: (logs: Parameters<Questions['hold']>[0]) => {
+    workOn();
+    return auditor.hold(logs);
+  },
+  heads: (logs: Parameters<Questions['heads']>[0]) => notary.heads(logs),
+  cosign: (heads: Parameters<Questions['cosign']>[0]) => notary.cosign(heads),
+  sign: (items: Parameters<Questions['sign']>[0]) => notary.sign(items),
+  keep: (notes: Parameters<Questions['keep']>[0]) => notary.keep(notes),
+  checkpoint: (log: number) => notary.checkpoint(log),
+  covers: ({ epoch, units }: Parameters<Questions['covers']>[0]) => auditor.covers(epoch, units),
+  lackingEpochs: (isBehind: boolean) => auditor.lackingEpochs(isBehind),
+  knownHeads: (epochs: readonly number[]) => auditor.knownHeads(epochs),
+  takeHeads: (heard: Parameters<Questions['takeHeads']>[0]) => {
+    workOn();
+    return auditor.takeHeads(heard);
+  },
+  pages: () => auditor.pages,
+  keys: () => auditor.signatures.view(),
+  nextKeys: () => auditor.nextKeys(),
+};
+
+let isWorking = false;
+let told = '';
+
+port.on('message', (message: ToAudit) => {
+  if (message.kind === 'news') {
+    auditor.news(message.units);
+    workOn();
+  } else if (message.kind === 'ask') {
+    void answer(message);
+  } else {
+    auditor.close();
+    process.exit(0);
+  }
+});
+task.feed.port.on('message', (commit: Commit) => {
+  auditor.committed(commit);
+  workOn();
+});
+setInterval(() => {
+  // A step that has failed is tried again, and a seal that is spread out goes on.
+  workOn();
+  tellProgress();
+}, PROGRESS_MS);
+workOn();
+
+function workOn(): void {
+  if (isWorking) return;
+  isWorking = true;
+  const slice = (): void => {
+    isWorking = auditor.work();
+    if (isWorking) setImmediate(slice);
+    else tellProgress();
+  };
+  setImmediate(slice);
+}
+
+function tellProgress(): void {
+  const logs = auditor.progress;
+  const text = JSON.stringify(logs);
+  if (text === told) return;
+  told = text;
+  post({ kind: 'progress', logs });
+}
+
+async function answer({ id, name, about }: ToAudit & { kind: 'ask' }): Promise<void> {
+  try {
+    post({ kind: 'answer', id, answer: await answers[name](about as never) });
+  } catch (error) {
+    const { code, message } = error as Error & { code?: unknown };
+    post({ kind: 'failed', id, code: String(code), message });
+  }
+}
+
+function post(message: FromAudit): void {
+  port.postMessage(message);
+}

@@ -1,0 +1,84 @@
+import type { BooksBuild, BooksChunk, BooksState } from '../../core/books/copy.ts';
+import { removeGeneration } from '../file/generation.ts';
+import type { CopyTask, FromCopy } from './messages.ts';
+import { CopyThread, errorOf } from './thread.ts';
+
+export interface BuildPlan {
+  readonly task: CopyTask & { readonly kind: 'build' };
+  /** Resolves when the last build has closed the file. */
+  readonly free: Promise<void>;
+  /** Puts the finished file in force. */
+  install(done: (error: Error | null) => void): void;
+}
+
+/** Builds a new generation of the books in a thread of its own. */
+export class SqliteBuild implements BooksBuild {
+  readonly #plan: BuildPlan;
+  /** The thread is null before `open`. */
+  #thread: CopyThread | null = null;
+  #isOver = false;
+  /** Resolves once nobody has the file open, after `pause` or `abandon`. */
+  closed: Promise<void>;
+
+  constructor(plan: BuildPlan) {
+    this.#plan = plan;
+    this.closed = plan.free;
+  }
+
+  open(done: (error: Error | null, has: BooksState | null) => void): void {
+    void this.#plan.free.then(() => {
+      if (this.#isOver) return;
+      this.#thread = new CopyThread(this.#plan.task);
+      this.#thread.ask({ kind: 'open' }, [], (answer) => tellHas(answer, done));
+    });
+  }
+
+  add(chunk: BooksChunk, done: (error: Error | null) => void): void {
+    const { table, rows } = chunk;
+    // A whole buffer moves to the thread, so a part of a buffer is copied first.
+    const whole = rows.byteLength === rows.buffer.byteLength ? rows : rows.slice();
+    const buffer = whole.buffer as ArrayBuffer;
+    this.#open.ask({ kind: 'add', chunk: { table, rows: whole } }, [buffer], ({ error }) =>
+      done(error && errorOf(error)),
+    );
+  }
+
+  keep(state: BooksState, done: (error: Error | null, has: BooksState | null) => void): void {
+    this.#open.ask({ kind: 'keep', state }, [], (answer) => tellHas(answer, done));
+  }
+
+  finish(state: BooksState, done: (error: Error | null) => void): void {
+    this.#open.ask({ kind: 'finish', state }, [], ({ error }) => done(error && errorOf(error)));
+  }
+
+  install(done: (error: Error | null) => void): void {
+    this.pause();
+    void this.closed.then(() => this.#plan.install(done));
+  }
+
+  pause(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    if (this.#thread !== null) this.closed = this.#thread.close();
+  }
+
+  abandon(): void {
+    if (this.#isOver) return;
+    this.pause();
+    const { file } = this.#plan.task;
+    this.closed = this.closed.then(() => removeGeneration(file));
+  }
+
+  get #open(): CopyThread {
+    if (this.#thread === null) throw new Error(`${this.#plan.task.file} is not open`);
+    return this.#thread;
+  }
+}
+
+function tellHas(
+  answer: FromCopy,
+  done: (error: Error | null, has: BooksState | null) => void,
+): void {
+  if (answer.error === null) done(null, answer.has ?? null);
+  else done(errorOf(answer.error), null);
+}

@@ -1,0 +1,38 @@
+import type { BooksChunk, BooksOffer, BooksState } from '../../core/books/copy.ts';
+
+/** Tells a thread which copy to make or to read. `file` is the one file that the thread opens. */
+export type CopyTask =
+  | {
+      readonly kind: 'read';
+      readonly file: string;
+      readonly have: BooksState | null;
+      readonly partRows: number | null;
+    }
+  /** Gives the chunks of `newBase`. */
+  | { readonly kind: 'base'; readonly file: string; readonly saltKey: Uint8Array }
+  | {
+      readonly kind: 'build';
+      /** The thread creates this generation, or continues with what is there of it. */
+      readonly file: string;
+      readonly unit: number;
+      readonly clusterId: string;
+      /** A new generation starts with the rows of these books, or empty if this is null. */
+      readonly own: string | null;
+    };
+
+/** The thread answers each message once, and in order. */
+export type ToCopy =
+  | { readonly kind: 'open' }
+  | { readonly kind: 'next' }
+  | { readonly kind: 'add'; readonly chunk: BooksChunk }
+  | { readonly kind: 'keep'; readonly state: BooksState }
+  | { readonly kind: 'finish'; readonly state: BooksState };
+
+export type FromCopy =
+  | {
+      readonly error: null;
+      readonly offer?: BooksOffer;
+      readonly has?: BooksState;
+      readonly chunk?: BooksChunk | null;
+    }
+  | { readonly error: { readonly code: string; readonly message: string } };

@@ -1,0 +1,197 @@
+import { type BasePart, partsOf } from '../../../ledger/audit/base.ts';
+import { invariant } from '../../../ledger/invariant.ts';
+import {
+  BURNT_ROW_WORDS,
+  BurntRowWord,
+  CHANNEL_ROW_WORDS,
+  DECISION_ROW_WORDS,
+  OPEN_ROW_WORDS,
+} from '../../../ledger/layout.ts';
+import { joinRows } from '../../../ledger/state/seals.ts';
+import { type BooksBase, encodeBase } from '../../core/books/base.ts';
+import {
+  type BooksChunk,
+  type BooksOffer,
+  type BooksState,
+  CopyTable,
+  chunksOf,
+  copyRowsMax,
+  isPartNext,
+} from '../../core/books/copy.ts';
+import { partChunks } from '../../core/books/new-base.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { BaseReader } from '../file/base.ts';
+import { CheckedFile } from '../file/checked-file.ts';
+import { idWords, u64Of } from '../file/columns.ts';
+import { readMeta } from '../file/schema.ts';
+import { burntCrc } from '../file/with-crc.ts';
+import {
+  readAccounts,
+  readLastRowTimestamp,
+  readSeals,
+  readSmallTable,
+} from '../read/image-reader.ts';
+import { Kept } from '../read/kept.ts';
+import { PendingReader } from '../read/pending-reader.ts';
+import { CopyRows } from './rows.ts';
+
+const BURNT = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id ORDER BY id`;
+
+const LAST = 2n ** 63n - 1n;
+
+type BurntColumns = [Uint8Array, number, number, number];
+
+/**
+ * Reads a unit's file for a copy while its writer continues: either a part of the rows that never
+ * change, or one whole state under one read transaction.
+ */
+export class CopyReader {
+  readonly offer: BooksOffer;
+  readonly #file: CheckedFile;
+  readonly #archive: BaseReader;
+  readonly #base: BooksBase | null;
+  readonly #isBaseNew: boolean;
+  /** Rows and events come from here on. */
+  readonly #after: bigint;
+  readonly #afterEvent: number;
+  readonly #partRows: number;
+
+  constructor(path: string, have: BooksState | null, partRows: number | null) {
+    const file = new CheckedFile(path);
+    this.#file = file;
+    this.#archive = new BaseReader(file.database);
+    file.database.exec('BEGIN');
+    const state = readState(file);
+    this.#base = this.#archive.base;
+    this.#isBaseNew = (state.baseEpoch ?? 0) > (have?.baseEpoch ?? 0);
+    const [row, baseRow] = [have?.lastRowTimestamp ?? 0n, this.#archive.row];
+    this.#after = row > baseRow ? row : baseRow;
+    this.#afterEvent = Math.max(have?.eventCount ?? 0, this.#base?.eventCount ?? 0);
+    const isPart = isPartNext(have, state, partRows);
+    if (isPart) file.database.exec('COMMIT');
+    this.offer = { state, isPart };
+    this.#partRows = partRows ?? 0;
+  }
+
+  *chunks(): Generator<BooksChunk> {
+    try {
+      if (this.#isBaseNew) yield* this.#baseChunks();
+      yield* this.offer.isPart ? this.#part() : this.#whole();
+    } catch (error) {
+      // What pruning has deleted meanwhile would pass for damage.
+      this.#assertSameBase();
+      throw error;
+    }
+    const isHeld = this.#file.database.inTransaction;
+    invariant(isHeld !== this.offer.isPart, 'only the last part of a copy is read from one state');
+    this.#assertSameBase();
+  }
+
+  /** A part is read in many transactions, and rows may have been deleted in between. */
+  #assertSameBase(): void {
+    if (this.#archive.base?.horizon.epoch === this.offer.state.baseEpoch) return;
+    const text = 'more rows were archived meanwhile; the replica will ask again';
+    throw new EvenkeelError('copy_failed', text);
+  }
+
+  close(): void {
+    this.#file.database.close();
+  }
+
+  *#baseChunks(): Generator<BooksChunk> {
+    const base = this.#base!;
+    yield { table: CopyTable.base, rows: encodeBase(base) };
+    yield* partChunks(partsOf(this.#archive.stored(base)).map((part): BasePart[] => [part]));
+    yield* new Kept(this.#file, base).chunks();
+  }
+
+  /**
+   * Gives rows that never change, up to the state in the offer: any other books at the same index
+   * have them too.
+   */
+  *#part(): Generator<BooksChunk> {
+    const { lastRowTimestamp, eventCount } = this.offer.state;
+    const [after, events] = [this.#after, this.#afterEvent];
+    const rows = new CopyRows(this.#file);
+    const upTo = yield* rows.transfers(after, lastRowTimestamp, this.#partRows);
+    yield* rows.requested(after, upTo);
+    yield* rows.history(after, upTo);
+    const end = Math.min(events + this.#partRows, eventCount);
+    yield* rows.events(BigInt(events), BigInt(end));
+  }
+
+  *#whole(): Generator<BooksChunk> {
+    const after = this.#after;
+    const file = this.#file;
+    const rows = new CopyRows(file);
+    for (const accounts of readAccounts(file, () => {})) {
+      yield* chunksOf(CopyTable.accounts, accounts);
+    }
+    yield* rows.transfers(after, LAST, Number.POSITIVE_INFINITY);
+    for (const pendings of new PendingReader(file).all(copyRowsMax(CopyTable.pendings))) {
+      yield { table: CopyTable.pendings, rows: pendings };
+    }
+    yield* rows.requested(after, LAST);
+    yield* rows.history(after, LAST);
+    yield* this.#burnt();
+    const small = [
+      [CopyTable.opened, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS],
+      [CopyTable.decisions, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS],
+      [CopyTable.channels, 'channel', 'other_unit', CHANNEL_ROW_WORDS],
+    ] as const;
+    for (const [table, name, key, words] of small) {
+      yield* chunksOf(table, readSmallTable(file, name, key, words));
+    }
+    yield* chunksOf(CopyTable.seals, readSeals(file));
+    yield* rows.events(BigInt(this.#afterEvent), LAST);
+  }
+
+  *#burnt(): Generator<BooksChunk> {
+    const table = CopyTable.burnt;
+    const max = copyRowsMax(table);
+    let rows: Uint32Array[] = [];
+    const found = this.#file.database.prepare(BURNT).raw().iterate();
+    for (const columns of found as IterableIterator<BurntColumns>) {
+      if (rows.push(this.#burntRow(columns)) < max) continue;
+      yield { table, rows: joinRows(rows) };
+      rows = [];
+    }
+    if (rows.length > 0) yield { table, rows: joinRows(rows) };
+  }
+
+  #burntRow([id, burnt, lo, hi]: BurntColumns): Uint32Array {
+    const row = new Uint32Array(BURNT_ROW_WORDS);
+    row.set(idWords(id), BurntRowWord.id);
+    row.set([lo, hi], BurntRowWord.timestamp);
+    if (burntCrc(row, 0) === burnt) return row;
+    throw this.#file.damage('transfer_id', `the burnt id of ${u64Of(lo, hi)} fails its CRC-32`);
+  }
+}
+
+/** The first read of a transaction decides which state all its reads see. */
+export function readState(file: Pick<CheckedFile, 'database' | 'reading'>): BooksState {
+  const meta = file.reading('meta', () => readMeta(file.database));
+  const { membership, slots } = meta;
+  const { horizon, base } = new BaseReader(file.database);
+  return {
+    unit: meta.unit,
+    index: meta.index,
+    term: meta.term,
+    lastTimestamp: meta.lastTimestamp,
+    digest: meta.digest,
+    ruleVersion: meta.ruleVersion,
+    lastRowTimestamp: readLastRowTimestamp(file),
+    transferCount: meta.transferCount,
+    requestedCount: meta.requestedCount,
+    burntCount: meta.burntCount,
+    decisionCount: meta.decisionCount,
+    eventCount: meta.eventCount,
+    keyGeneration: meta.keyGeneration,
+    rowSum: meta.rowSum,
+    burntSum: meta.burntSum,
+    membership: membership && new Uint8Array(membership),
+    slots: slots && new Uint16Array(new Uint8Array(slots).buffer),
+    horizon,
+    baseEpoch: base?.horizon.epoch,
+  };
+}

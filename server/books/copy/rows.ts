@@ -1,0 +1,121 @@
+import {
+  EVENT_ROW_WORDS,
+  EventRowWord,
+  REQUESTED_ROW_WORDS,
+  RequestedRowWord,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+} from '../../../ledger/layout.ts';
+import { joinRows } from '../../../ledger/state/seals.ts';
+import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../core/books/copy.ts';
+import { u64At } from '../../core/words.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { requestedBetween } from '../file/requested-rows.ts';
+import { stripCrc } from '../file/with-crc.ts';
+import { NoteReader } from '../read/note-reader.ts';
+import { StoredRows } from '../read/stored-rows.ts';
+import { HISTORY, historyRows, keyAfter, timestampOf } from '../runs/entries.ts';
+import { RunReader } from '../runs/reader.ts';
+
+const EVENTS = `SELECT sequence, row FROM event
+  WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ${copyRowsMax(CopyTable.events)}`;
+
+/**
+ * The other end waits while searches find nothing, so after this many it gets an empty piece as a
+ * sign of life.
+ */
+const QUIET_SEARCHES = 64;
+
+/**
+ * Reads rows that never change in pieces, each in a transaction of its own. No transaction stays
+ * open between two pieces, so the WAL can be cut back during a copy.
+ */
+export class CopyRows {
+  readonly #file: CheckedFile;
+
+  constructor(file: CheckedFile) {
+    this.#file = file;
+  }
+
+  /** Yields at most `rowsMax` rows, and gives the timestamp of the last one. */
+  *transfers(after: bigint, upTo: bigint, rowsMax: number): Generator<BooksChunk, bigint> {
+    const stored = new StoredRows(this.#file);
+    let last = after;
+    for (let count = 0; count < rowsMax; ) {
+      const limit = Math.min(copyRowsMax(CopyTable.transfers), rowsMax - count);
+      const rows = stored.within({ from: last + 1n, to: upTo, limit });
+      if (rows.length === 0) return last;
+      last = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
+      count += rows.length / TRANSFER_ROW_WORDS;
+      yield { table: CopyTable.transfers, rows };
+    }
+    return last;
+  }
+
+  *requested(after: bigint, upTo: bigint): Generator<BooksChunk> {
+    for (let last = after; ; ) {
+      const rows = requestedBetween(this.#file, last, upTo, copyRowsMax(CopyTable.requested));
+      if (rows.length === 0) return;
+      last = u64At(rows, rows.length - REQUESTED_ROW_WORDS + RequestedRowWord.timestamp);
+      yield { table: CopyTable.requested, rows };
+    }
+  }
+
+  /** Each chunk of events is followed by its notes, as they are by then. */
+  *events(after: bigint, upTo: bigint): Generator<BooksChunk> {
+    const notes = new NoteReader(this.#file);
+    const next = this.#file.database.prepare(EVENTS).raw();
+    for (let last = after; ; ) {
+      const rows = this.#read('event', eventRow, () => next.all(last, upTo));
+      if (rows.length === 0) return;
+      const before = Number(last);
+      last = u64At(rows, rows.length - EVENT_ROW_WORDS + EventRowWord.sequence);
+      yield { table: CopyTable.events, rows };
+      yield* chunksOf(CopyTable.notes, notes.between(before, Number(last), Number(last) - before));
+    }
+  }
+
+  /** The entries of each account come in time order, as the sorted runs of the copy need them. */
+  *history(after: bigint, upTo: bigint): Generator<BooksChunk> {
+    const runs = new RunReader(this.#file.database);
+    const { entryWords, keyWords } = HISTORY;
+    let start: Uint32Array = new Uint32Array(keyWords);
+    // Merges may move entries between two reads, but their order stays.
+    const read = () => runs.from(HISTORY, start, copyRowsMax(CopyTable.history), after, upTo);
+    for (let quiet = 0; ; ) {
+      const entries = this.#file.reading('history', () => runs.reading(read));
+      if (entries.length === 0) return;
+      start = keyAfter(entries.subarray(-entryWords, keyWords - entryWords));
+      let end = 0;
+      for (let at = 0; at < entries.length; at += entryWords) {
+        const timestamp = timestampOf(HISTORY, entries, at);
+        if (timestamp <= after || timestamp > upTo) continue;
+        entries.copyWithin(end, at, at + entryWords);
+        end += entryWords;
+      }
+      const rows = historyRows(entries.subarray(0, end));
+      quiet = end > 0 ? 0 : quiet + 1;
+      if (end > 0) yield* chunksOf(CopyTable.history, rows);
+      else if (quiet % QUIET_SEARCHES === 0) yield { table: CopyTable.history, rows };
+    }
+  }
+
+  /** `decode` turns the columns of a row into a packed row, or gives null if the row is damaged. */
+  #read<Columns extends unknown[]>(
+    table: string,
+    decode: (columns: Columns) => Uint32Array | null,
+    read: () => unknown[],
+  ): Uint32Array {
+    const rows = this.#file.reading(table, read).map((columns) => {
+      const row = decode(columns as Columns);
+      if (row !== null) return row;
+      const name = (columns as Columns).join(' ');
+      throw this.#file.damage(table, `row ${name} fails its CRC-32`);
+    });
+    return joinRows(rows);
+  }
+}
+
+function eventRow([, row]: [number, Uint8Array]): Uint32Array | null {
+  return stripCrc(row, EVENT_ROW_WORDS);
+}

@@ -1,0 +1,297 @@
+import type { Database } from 'better-sqlite3';
+import { invariant } from '../../../ledger/invariant.ts';
+import {
+  CHANNEL_ROW_WORDS,
+  ChannelRowWord,
+  SEAL_ROW_WORDS,
+  SealRowWord,
+  TRANSFER_ROW_WORDS,
+} from '../../../ledger/layout.ts';
+import { partsIn } from '../../core/books/base.ts';
+import { type BooksChunk, type BooksState, CopyTable } from '../../core/books/copy.ts';
+import { CopyTotals } from '../../core/books/copy-totals.ts';
+import { erasuresIn, hasAskedErasure } from '../../core/books/notes.ts';
+import { u64At } from '../../core/words.ts';
+import { syncPath } from '../../system/files/sync-path.ts';
+import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
+import { CheckedFile } from '../file/checked-file.ts';
+import { addNumbers, openToBuild } from '../file/connection.ts';
+import { insertRequested } from '../file/requested-rows.ts';
+import {
+  assertIdentity,
+  createSchema,
+  FORMAT_VERSION,
+  hasSchema,
+  readMeta,
+  writeMeta,
+} from '../file/schema.ts';
+import { appendCrc } from '../file/with-crc.ts';
+import { putErasedIndex, putNotes } from '../notes/writer.ts';
+import { readLastRowTimestamp } from '../read/image-reader.ts';
+import { WRITE_SIZES, type WriteSizes } from '../runs/sizes.ts';
+import { BulkTables } from '../write/bulk.ts';
+import { BulkCrossings } from '../write/bulk-crossings.ts';
+import { BulkIndexes } from '../write/bulk-indexes.ts';
+import { BulkPending } from '../write/bulk-pending.ts';
+import { BulkTransfers } from '../write/bulk-transfers.ts';
+import type { CopyTask } from './messages.ts';
+import { readState } from './reader.ts';
+
+/** A backup of the file in force copies this many pages at a time. */
+const BACKUP_PAGES = 8_192;
+
+/** Rows of these tables change, so a part of a copy has none of them. */
+const CHANGING = ['pending_row', 'opened', 'decision', 'channel', 'seal', 'transfer_id'];
+
+/** The source may have deleted the state of a lifted block whose row this replica still has. */
+const DROP_LIFTED_BLOCKS = `DELETE FROM blocking_row
+  WHERE timestamp <= ? AND timestamp NOT IN (SELECT timestamp FROM pending_row)`;
+
+const ACCOUNTS_ARE_DENSE = 'SELECT count(*) = coalesce(max(rowid), 0) FROM account_row';
+
+/**
+ * Writes a new generation of a unit's books with a rollback journal. If the copy breaks off, the
+ * file is as the last `keep` left it, and the next writer continues from there.
+ */
+export class CopyWriter {
+  readonly #file: string;
+  readonly #clusterId: string;
+  readonly #database: Database;
+  readonly #groupRows: number;
+  readonly #totals: CopyTotals;
+  readonly #bulk: BulkTables;
+  readonly #rows: BulkTransfers;
+  readonly #crossings: BulkCrossings;
+  readonly #pending: BulkPending;
+  readonly #indexes: BulkIndexes;
+  #transfers: Uint32Array[] = [];
+  #transferRows = 0;
+  #has: BooksState;
+  #hasErased = false;
+
+  static async begin({
+    file,
+    unit,
+    clusterId,
+    own,
+  }: CopyTask & { kind: 'build' }): Promise<CopyWriter> {
+    let database = openToBuild(file);
+    if (!hasSchema(database)) {
+      if (own === null) createSchema(database, unit, clusterId);
+      else {
+        database.close();
+        await backUp(own, file);
+        database = openToBuild(file);
+      }
+    }
+    return new CopyWriter(file, unit, clusterId, database);
+  }
+
+  constructor(
+    file: string,
+    unit: number,
+    clusterId: string,
+    database: Database,
+    sizes: WriteSizes = WRITE_SIZES,
+  ) {
+    this.#groupRows = sizes.snapshotRows;
+    this.#file = file;
+    this.#clusterId = clusterId;
+    this.#database = database;
+    assertIdentity(readMeta(database), file, unit, clusterId);
+    this.#has = readState({ database, reading: (_table, read) => read() });
+    this.#totals = new CopyTotals(this.#has);
+    addNumbers(database);
+    this.#bulk = new BulkTables(database);
+    this.#rows = new BulkTransfers(database);
+    this.#crossings = new BulkCrossings(database);
+    this.#pending = new BulkPending(database);
+    this.#indexes = new BulkIndexes(database, sizes);
+    database.exec('BEGIN');
+    this.#dropChanging();
+    this.keep(this.#has);
+  }
+
+  /** The file durably has those rows of this state that never change. */
+  get has(): BooksState {
+    return this.#has;
+  }
+
+  /** Makes all rows that have come durable. `state` must have all of them. */
+  keep(state: BooksState): BooksState {
+    this.#insertTransfers();
+    this.#has = {
+      ...state,
+      ...this.#totals.rows,
+      burntCount: 0,
+      burntSum: 0,
+      decisionCount: 0,
+      baseEpoch: new BaseReader(this.#database).base?.horizon.epoch,
+    };
+    const { transferCount, eventCount } = this.#has;
+    const isWithin = transferCount <= state.transferCount && eventCount <= state.eventCount;
+    invariant(isWithin, 'a copy has more rows than its source');
+    this.#writeMeta(this.#has);
+    this.#database.exec('COMMIT');
+    this.#database.exec('BEGIN');
+    return this.#has;
+  }
+
+  add(chunk: BooksChunk): void {
+    this.#totals.add(chunk);
+    const { table, rows } = chunk;
+    switch (table) {
+      case CopyTable.accounts:
+        this.#bulk.putAccounts(rows);
+        break;
+      case CopyTable.transfers:
+        this.#transfers.push(rows);
+        this.#transferRows += rows.length / TRANSFER_ROW_WORDS;
+        if (this.#transferRows >= this.#groupRows) this.#insertTransfers();
+        break;
+      case CopyTable.pendings:
+        this.#pending.insertPendings(rows);
+        break;
+      case CopyTable.requested:
+        insertRequested(this.#database, rows);
+        break;
+      case CopyTable.history:
+        this.#indexes.insertHistory(rows);
+        break;
+      case CopyTable.burnt:
+        this.#indexes.insertBurnt(rows);
+        break;
+      case CopyTable.opened:
+        this.#crossings.insertOpened(rows);
+        break;
+      case CopyTable.decisions:
+        this.#crossings.insertDecisions(rows);
+        break;
+      case CopyTable.channels:
+        this.#insertWithCrc('channel', rows, CHANNEL_ROW_WORDS, ChannelRowWord.otherUnit, null);
+        break;
+      case CopyTable.seals:
+        this.#insertWithCrc('seal', rows, SEAL_ROW_WORDS, SealRowWord.epoch, SealRowWord.part);
+        break;
+      case CopyTable.events:
+        this.#bulk.insertEvents(rows);
+        putNotes(this.#database, erasuresIn(rows));
+        this.#hasErased ||= hasAskedErasure(rows);
+        break;
+      case CopyTable.notes:
+        putNotes(this.#database, rows);
+        break;
+      default:
+        this.#addToBase(chunk);
+    }
+  }
+
+  /** A copy that has the rows up to the base needs only its parts, and the index of kept rows. */
+  #addToBase({ table, rows }: BooksChunk): void {
+    const database = this.#database;
+    const { base } = this.#totals;
+    invariant(base !== null, 'parts of a base come before it');
+    if (table === CopyTable.base) putBase(database, base);
+    if (table === CopyTable.baseParts) putParts(database, partsIn(rows));
+    if (table === CopyTable.keptTransfers) indexKeptRows(database, rows, base.horizon);
+    if (!base.isStart) return;
+    if (table === CopyTable.keptTransfers) {
+      this.#rows.insert(rows);
+      this.#indexes.insertKept(rows, base.horizon);
+    }
+    if (table === CopyTable.keptRequested) insertRequested(this.#database, rows);
+    if (table === CopyTable.keptIds) this.#indexes.insertKeptIds(rows);
+    if (table === CopyTable.keptNotes) putNotes(this.#database, rows);
+  }
+
+  finish(state: BooksState): void {
+    this.#insertTransfers();
+    this.#totals.finish(state);
+    this.#writeMeta(state);
+    const isDense = this.#database.prepare(ACCOUNTS_ARE_DENSE).pluck().get() === 1;
+    invariant(isDense, 'a copy lacks accounts between others');
+    const { row } = new BaseReader(this.#database);
+    if (row > 0n) this.#database.prepare(DROP_LIFTED_BLOCKS).run(row);
+    this.#database.exec('COMMIT');
+    this.#database.pragma('journal_mode = WAL');
+    this.#database.close();
+    syncPath(this.#file);
+  }
+
+  #writeMeta(state: BooksState): void {
+    const { lastRowTimestamp, baseEpoch: _, horizon, slots, ...meta } = state;
+    const written = readLastRowTimestamp({
+      database: this.#database,
+      reading: (_, read) => read(),
+    });
+    invariant(written === lastRowTimestamp, 'rows of a copy were counted and not written');
+    const epoch = this.#database.prepare('SELECT coalesce(max(epoch), 0) FROM seal').pluck();
+    this.#indexes.save(state.transferCount);
+    if (horizon !== undefined) {
+      putHorizon(this.#database, horizon);
+      // The source may not have deleted as much as this replica.
+      this.#database.exec('UPDATE archive SET pruned = 0');
+    }
+    if (this.#hasErased) putErasedIndex(this.#database, state.index);
+    writeMeta(this.#database, {
+      ...meta,
+      clusterId: this.#clusterId,
+      formatVersion: FORMAT_VERSION,
+      epoch: epoch.get() as number,
+      slots: slots && new Uint8Array(slots.buffer, slots.byteOffset, slots.byteLength),
+    });
+  }
+
+  /**
+   * Tables whose rows change come whole, so nothing of an earlier copy may stay. Accounts never go:
+   * each row is overwritten, and an entry of a block would hide it.
+   */
+  #dropChanging(): void {
+    for (const table of CHANGING) this.#database.exec(`DELETE FROM ${table}`);
+    this.#database.exec('DELETE FROM account_block; UPDATE account_span SET first = next');
+  }
+
+  #insertTransfers(): void {
+    const rows = new Uint32Array(this.#transferRows * TRANSFER_ROW_WORDS);
+    let at = 0;
+    for (const piece of this.#transfers) {
+      rows.set(piece, at);
+      at += piece.length;
+    }
+    this.#transfers = [];
+    this.#transferRows = 0;
+    this.#rows.insert(rows);
+    this.#indexes.insertTransfers(rows);
+  }
+
+  /** Inserts rows of a table whose key is one or two words of the row. */
+  #insertWithCrc(
+    table: string,
+    rows: Uint32Array,
+    rowWords: number,
+    unitWord: number,
+    sequenceWord: number | null,
+  ): void {
+    const marks = sequenceWord === null ? '?, ?' : '?, ?, ?';
+    const insert = this.#database.prepare(`INSERT INTO ${table} VALUES (${marks})`);
+    for (let at = 0; at < rows.length; at += rowWords) {
+      const key: (number | bigint)[] = [rows[at + unitWord]!];
+      if (sequenceWord !== null) key.push(u64At(rows, at + sequenceWord));
+      insert.run(...key, appendCrc(rows.subarray(at, at + rowWords), rowWords));
+    }
+  }
+}
+
+/** Copies all pages of the books in force as they are at one moment. */
+async function backUp(own: string, file: string): Promise<BooksState> {
+  const source = new CheckedFile(own);
+  try {
+    // The open transaction keeps commits that come meanwhile out of the copy.
+    source.database.exec('BEGIN');
+    const state = readState(source);
+    await source.database.backup(file, { progress: () => BACKUP_PAGES });
+    return state;
+  } finally {
+    source.database.close();
+  }
+}

@@ -1,0 +1,64 @@
+import { BalanceRowWord } from '../../../ledger/balance-row.ts';
+import { AccountFlag, AccountWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { BLOCK_ENTRIES_MAX, COLUMNS, FIXED_WORDS, FRAME_WORDS } from './account-block.ts';
+import { numbersBelow, ONCE } from './whole-rows.ts';
+
+// These queries give the view `account` each account's newest row. Like the views, the text must
+// never change. Beside max(), SQLite takes other columns from the row that has the maximum.
+
+/** account_change is empty (unused-tables.ts), but the text of the view is part of the format. */
+const WITH_CHANGES = `(
+      SELECT account_row.rowid AS rowid, coalesce(newest.row, account_row.row) AS row
+      FROM account_row LEFT JOIN
+        (SELECT account, row, max(place) FROM account_change GROUP BY account) AS newest
+        ON newest.account = account_row.rowid)`;
+
+const FIXED_BYTES = FIXED_WORDS * WORD_BYTES;
+const BALANCE_BYTES = 4 * WORD_BYTES;
+const FLAGS_BYTE = AccountWord.codeAndFlags * WORD_BYTES + 2;
+const AFTER_BALANCES = AccountWord.userData128 * WORD_BYTES;
+const CLOSED_BYTE = BalanceRowWord.latestTransfer * WORD_BYTES + 7;
+const EACH_COLUMN = Array.from({ length: COLUMNS }, (_, column) => column);
+
+/** `widths` has the four digits of a block as one decimal number. */
+const bytesOf = (column: number): string =>
+  `widths / ${10 ** (COLUMNS - 1 - column)} % 10 * ${WORD_BYTES}`;
+const startOf = (column: number): string =>
+  [FIXED_BYTES, ...EACH_COLUMN.slice(0, column).map(bytesOf)].join(' + ');
+
+const BLOCKS = `SELECT place, block, widths, ${startOf(COLUMNS)} AS size,
+          (length(block) - ${FRAME_WORDS * WORD_BYTES}) / (${startOf(COLUMNS)}) AS entries
+        FROM (SELECT *, CAST(substr(block, 1, ${COLUMNS}) AS INTEGER) AS widths FROM account_block)
+        ${ONCE}`;
+
+const HANDLE = [0, 1, 2, 3]
+  .map((byte) => `((instr(b, substr(entry, ${byte + 1}, 1)) - 1) << ${8 * byte})`)
+  .join(' + ');
+
+const ENTRIES = `SELECT place + i AS place, widths,
+          substr(block, ${WORD_BYTES + 1} + i * size, size) AS entry
+        FROM (${BLOCKS})
+        CROSS JOIN ${numbersBelow(BLOCK_ENTRIES_MAX)} WHERE i < entries ${ONCE}`;
+
+/** One sort gives every account in order, with its newest entry or with NULL. */
+const NEWEST_ENTRIES = `SELECT account, max(place), widths, entry FROM (
+      SELECT ${HANDLE} + 1 AS account, place, widths, entry FROM (${ENTRIES}) CROSS JOIN bytes
+      UNION ALL SELECT rowid, -1, NULL, NULL FROM account_row) GROUP BY account`;
+
+const BALANCES = EACH_COLUMN.map(
+  (column) => `substr(entry, 1 + ${startOf(column)}, ${bytesOf(column)})
+        || zeroblob(${BALANCE_BYTES} - ${bytesOf(column)})`,
+).join('\n        || ');
+
+const FLAGS = `substr(b, 1 + ((instr(b, substr(row, ${FLAGS_BYTE + 1}, 1)) - 1) & ~${AccountFlag.closed})
+        + ${AccountFlag.closed} * (substr(entry, ${CLOSED_BYTE + 1}, 1) >= x'80'), 1)`;
+
+/** This query gives `rowid` and `row`. The row is current up to its timestamp. */
+export const WITH_BLOCKS = `(
+    SELECT older.rowid AS rowid, CASE WHEN entry IS NULL THEN row
+      ELSE CAST(substr(row, 1, ${AccountWord.debitsPending * WORD_BYTES}) || ${BALANCES}
+        || substr(row, ${AFTER_BALANCES + 1}, ${FLAGS_BYTE - AFTER_BALANCES})
+        || ${FLAGS} || substr(row, ${FLAGS_BYTE + 2}) AS BLOB) END AS row
+    FROM (${NEWEST_ENTRIES}) AS entries
+    CROSS JOIN ${WITH_CHANGES} AS older ON older.rowid = entries.account
+    CROSS JOIN bytes ${ONCE})`;

@@ -1,0 +1,77 @@
+import { existsSync, lstatSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import Sqlite from 'better-sqlite3';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { FoldMaker } from '../../core/books/books.fixture.ts';
+import { verifyBooks } from '../verify/verify.ts';
+import { BooksWriter } from '../write/writer.ts';
+import { booksFile, prepareFile } from './connection.ts';
+import { dropOtherGenerations, nextGeneration, switchGeneration } from './generation.ts';
+
+const UNIT = 1;
+let folder: string;
+let file: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'evenkeel-generation-'));
+  file = booksFile(folder, UNIT);
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+/** Writes books that consist of this many folds. */
+function write(path: string, folds: number): void {
+  prepareFile(path, UNIT, 'c');
+  const writer = new BooksWriter(path, UNIT);
+  const maker = new FoldMaker(UNIT);
+  for (let fold = 0; fold < folds; fold++) {
+    writer.commit(maker.next({ accounts: 10, transfers: 100 }));
+  }
+  writer.close();
+}
+
+test('what is left of the former WAL, kept there by a reader, is never taken for part of the next file', () => {
+  write(file, 1);
+  // An open reader keeps the writer's close from removing the WAL.
+  const reader = new Sqlite(file, { readonly: true });
+  reader.exec('BEGIN');
+  reader.prepare('SELECT count(*) FROM transfer_row').get();
+  const writer = new BooksWriter(file, UNIT);
+  const maker = new FoldMaker(UNIT);
+  maker.next({ accounts: 10, transfers: 100 });
+  writer.commit(maker.next({ transfers: 500 }));
+  writer.close();
+  expect(existsSync(`${file}-wal`)).toBe(true);
+
+  const next = nextGeneration(file);
+  write(next, 5);
+  switchGeneration(file, next);
+  expect(verifyBooks(file, () => {})).toMatchObject({ index: 5, difference: null });
+  expect(reader.prepare('SELECT transfer_count FROM meta').pluck().get()).toBe(100);
+  reader.close();
+  dropOtherGenerations(file);
+  expect(verifyBooks(file, () => {})).toMatchObject({ index: 5, difference: null });
+});
+
+test('a start removes former generations and those that an older release has half built, and nothing else', () => {
+  write(file, 1);
+  for (const folds of [2, 3]) {
+    const next = nextGeneration(file);
+    write(next, folds);
+    switchGeneration(file, next);
+  }
+  const names = ['unit-1.generation-3.sqlite', 'unit-1.generation-30.sqlite'];
+  for (const name of names) writeFileSync(join(folder, name), 'x');
+  for (const suffix of ['', '-journal']) writeFileSync(nextGeneration(file) + suffix, 'x');
+  writeFileSync(`${file}-wal`, 'x');
+  write(booksFile(folder, 11), 1);
+  dropOtherGenerations(file);
+  expect(readdirSync(folder).sort()).toEqual([
+    'unit-1.generation-02.sqlite',
+    'unit-1.generation-03.sqlite',
+    'unit-1.generation-03.sqlite-journal',
+    'unit-1.sqlite',
+    'unit-11.sqlite',
+  ]);
+  expect(lstatSync(file).isSymbolicLink()).toBe(true);
+  expect(verifyBooks(file, () => {})).toMatchObject({ index: 3, difference: null });
+});

@@ -1,0 +1,108 @@
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  utimesSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { commit } from '../../core/books/books.conformance.ts';
+import { emptyFold, FoldMaker } from '../../core/books/books.fixture.ts';
+import { StorageThread } from '../storage/storage-thread.ts';
+import { booksFile, openToRead, openToWrite } from './connection.ts';
+import { takeInWal } from './leftover-wal.ts';
+import { waitForLocks } from './wait-for-locks.ts';
+
+const EARLIER = new Date('2020-01-01');
+let folder: string;
+let file: string;
+let wal: string;
+
+/** These are the books of a process that died: its last commits are in the WAL alone. */
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'evenkeel-wal-'));
+  const thread = new StorageThread();
+  const books = thread.open(1, folder, 'c');
+  await commit(books, new FoldMaker(1).next({ accounts: 3 }));
+  file = join(folder, 'left.sqlite');
+  wal = `${file}-wal`;
+  copyFileSync(booksFile(folder, 1), file);
+  copyFileSync(`${booksFile(folder, 1)}-wal`, wal);
+  await thread.close();
+  utimesSync(wal, EARLIER, EARLIER);
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+function accountsIn(path: string): unknown {
+  const database = openToRead(path);
+  const count = database.prepare('SELECT count(*) FROM account_row').pluck().get();
+  database.close();
+  return count;
+}
+
+test('what a process left in the WAL is in the file alone before anything else happens', () => {
+  takeInWal(file);
+  expect(existsSync(wal)).toBe(false);
+  expect(accountsIn(file)).toBe(3);
+});
+
+test('nothing comes into the file before the WAL was written anew', () => {
+  const before = readFileSync(file);
+  mkdirSync(`${wal}.tmp`);
+  expect(() => takeInWal(file)).toThrow('EISDIR');
+  expect(readFileSync(file)).toEqual(before);
+  expect(existsSync(wal)).toBe(true);
+});
+
+test('while somebody reads the books the WAL stays, written anew where it lies', () => {
+  const reader = openToRead(file);
+  reader.prepare('SELECT * FROM meta').get();
+  const before = readFileSync(wal);
+  takeInWal(file);
+  expect(readFileSync(wal)).toEqual(before);
+  expect(statSync(wal).mtime > EARLIER).toBe(true);
+  expect(reader.prepare('SELECT count(*) FROM account_row').pluck().get()).toBe(3);
+  reader.close();
+});
+
+test('a server waits for somebody who writes in the books, and says so', async () => {
+  const writer = openToWrite(file);
+  writer.exec('BEGIN IMMEDIATE');
+  expect(() => takeInWal(file)).toThrow('database is locked');
+  const log = vi.fn(() => writer.exec('ROLLBACK'));
+  await waitForLocks([file, join(folder, 'none.sqlite')], log);
+  expect(log.mock.calls).toEqual([['warn', expect.stringContaining(`locked ${file}`)]]);
+  writer.close();
+});
+
+test('who locks the books behind that wait does not keep them from being opened', async () => {
+  const opened = booksFile(folder, 1);
+  const other = openToWrite(opened);
+  other.prepare('SELECT * FROM meta').get();
+  const thread = new StorageThread();
+  await commit(thread.open(1, folder, 'c'), emptyFold(1, 1, 2));
+  await thread.close();
+  const takenIn = await waitForLocks([opened], () => {});
+  expect(existsSync(`${opened}-wal`)).toBe(true);
+  other.exec('BEGIN IMMEDIATE');
+  const next = new StorageThread({ takenIn });
+  try {
+    expect(next.open(1, folder, 'c').index()).toBe(2);
+  } finally {
+    await next.close();
+    other.close();
+  }
+});
+
+test('books whose WAL could not be written anew are not taken for taken in', async () => {
+  mkdirSync(`${wal}.tmp`);
+  expect(await waitForLocks([file], () => {})).toEqual(new Set());
+  rmdirSync(`${wal}.tmp`);
+  expect(await waitForLocks([file], () => {})).toEqual(new Set([file]));
+});

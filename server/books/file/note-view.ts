@@ -1,0 +1,51 @@
+import { NoteForm, NoteWord } from '../../../ledger/note.ts';
+import { CONTENT_BYTE } from './note-tables.ts';
+import { bigEndianHex, integer } from './views.ts';
+import { ONCE, WITH_BYTES } from './whole-rows.ts';
+
+// The content of a note is a protobuf message, whose fields are in order and shorter than 2^14
+// bytes. The view takes one field after the other off the front of the column `rest`. Like that of
+// all views, its text must never change.
+
+const TEXTS = ['reference', 'text', 'party_name', 'party_account'];
+
+const byteOf = (blob: string, at: number): string => `(instr(b, substr(${blob}, ${at}, 1)) - 1)`;
+const isLong = (blob: string): string => `(substr(${blob}, 2, 1) >= x'80')`;
+const lengthOf = (blob: string): string =>
+  `(${byteOf(blob, 2)} + iif(${isLong(blob)}, (${byteOf(blob, 3)} - 1) * 128, 0))`;
+/** These give the value of the field that a blob begins with, and all that follows the field. */
+const fieldOf = (blob: string): string => `substr(${blob}, 3 + ${isLong(blob)}, ${lengthOf(blob)})`;
+const after = (blob: string): string => `substr(${blob}, 3 + ${isLong(blob)} + ${lengthOf(blob)})`;
+
+function hasField(blob: string, number: number): string {
+  return `substr(${blob}, 1, 1) = x'${(number * 8 + 2).toString(16).padStart(2, '0')}'`;
+}
+
+const METADATA = `(WITH RECURSIVE pairs(more) AS (SELECT rest WHERE ${hasField('rest', 5)}
+        UNION ALL SELECT ${after('more')} FROM pairs WHERE length(${after('more')}) > 0)
+      SELECT nullif(json_group_object(CAST(${fieldOf('pair')} AS TEXT),
+          iif(length(value) > 0, CAST(${fieldOf('value')} AS TEXT), '')), '{}')
+      FROM (SELECT pair, ${after('pair')} AS value
+        FROM (SELECT ${fieldOf('more')} AS pair FROM pairs ${ONCE}) ${ONCE}))`;
+
+/** A text that a note lacks is NULL, and `metadata` is a JSON object. */
+export function noteView(): string {
+  const word = (at: number): string => integer(at, 4);
+  let rows = `SELECT sequence, timestamp, row, b,
+      substr(row, ${CONTENT_BYTE}, ${word(NoteWord.contentBytes)}) AS rest
+    FROM note_row CROSS JOIN bytes ${ONCE}`;
+  for (const [i, name] of TEXTS.entries()) {
+    const has = hasField('rest', i + 1);
+    rows = `SELECT ${['sequence, timestamp, row, b', ...TEXTS.slice(0, i)].join(', ')},
+      iif(${has}, CAST(${fieldOf('rest')} AS TEXT), NULL) AS ${name},
+      iif(${has}, ${after('rest')}, rest) AS rest
+    FROM (${rows}) ${ONCE}`;
+  }
+  return `CREATE VIEW note AS
+    ${WITH_BYTES}
+    SELECT ${bigEndianHex(NoteWord.id)} AS id, timestamp, ${TEXTS.join(', ')},
+      ${METADATA} AS metadata,
+      iif(day = 0, NULL, printf('%04d-%02d-%02d', day / 10000, day / 100 % 100, day % 100)) AS value_day,
+      ${word(NoteWord.form)} = ${NoteForm.erased} AS erased, sequence
+    FROM (SELECT *, ${word(NoteWord.valueDay)} AS day FROM (${rows}) ${ONCE})`;
+}

@@ -1,0 +1,96 @@
+import { crc32 } from 'node:zlib';
+import { TRANSFER_ROW_WORDS, TransferRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { wordsOf } from './with-crc.ts';
+
+// Transfers that are booked one after the other share most words of their rows. A block holds such
+// rows, and each shared word only once. It is not compressed any further, so that SQL alone finds
+// each word (views.ts).
+//
+//   40 bytes   for each word of a TRANSFER row its place among the words below, counted from 1
+//   1 byte     the count of rows
+//   1 byte     the width: so many words vary
+//   2 bytes    zeros
+//   words      those that are shared, then the varying ones row by row
+//   1 word     the CRC-32 of all before it
+//
+// A varying word has its place in the first row, and lies `width` words further on in each next one.
+
+export const COUNT_BYTE = TRANSFER_ROW_WORDS;
+export const WIDTH_BYTE = COUNT_BYTE + 1;
+export const HEADER_WORDS = TRANSFER_ROW_WORDS / WORD_BYTES + 1;
+/** SQL reads the bytes of the header as characters of ASCII, so none may pass 127. */
+export const BLOCK_ROWS_MAX = 120;
+
+/** Gives the length of a block, with its CRC-32. */
+export function blockWords(count: number, width: number): number {
+  return HEADER_WORDS + TRANSFER_ROW_WORDS + (count - 1) * width + 1;
+}
+
+const ALL_SHARED = Uint8Array.from({ length: TRANSFER_ROW_WORDS }, (_, word) => word + 1);
+const TIMESTAMP = TransferRowWord.rowTimestamp;
+const ROW_WORDS = TRANSFER_ROW_WORDS;
+
+/** Reads the rows of a block, which ascend by their timestamps. */
+export class RowBlock {
+  readonly count: number;
+  readonly #width: number;
+  readonly #places: Uint8Array;
+  readonly #words: Uint32Array;
+  /** The word with place 0 would lie here. */
+  readonly #origin: number;
+
+  /** Gives null if the block is damaged. */
+  static unpack(stored: Uint8Array): RowBlock | null {
+    const [count, width] = [stored[COUNT_BYTE]!, stored[WIDTH_BYTE]!];
+    if (stored.length !== blockWords(count, width) * WORD_BYTES) return null;
+    const words = wordsOf(stored);
+    if (crc32(stored.subarray(0, -WORD_BYTES)) !== words[words.length - 1]) return null;
+    return new RowBlock(stored, words, HEADER_WORDS - 1, count, width);
+  }
+
+  static ofOne(row: Uint32Array): RowBlock {
+    return new RowBlock(ALL_SHARED, row, -1, 1, 0);
+  }
+
+  private constructor(
+    places: Uint8Array,
+    words: Uint32Array,
+    origin: number,
+    count: number,
+    width: number,
+  ) {
+    this.#places = places;
+    this.#words = words;
+    this.#origin = origin;
+    this.count = count;
+    this.#width = width;
+  }
+
+  timestampOf(row: number): bigint {
+    return (BigInt(this.#word(row, TIMESTAMP + 1)) << 32n) | BigInt(this.#word(row, TIMESTAMP));
+  }
+
+  /** Counts the rows that were booked before this time. */
+  countBefore(timestamp: bigint): number {
+    if (timestamp <= 0n) return 0;
+    const [lo, hi] = [Number(timestamp & 0xffff_ffffn), Number(timestamp >> 32n)];
+    let from = 0;
+    for (let end = this.count; from < end; ) {
+      const middle = (from + end) >>> 1;
+      const rowHi = this.#word(middle, TIMESTAMP + 1);
+      if (rowHi < hi || (rowHi === hi && this.#word(middle, TIMESTAMP) < lo)) from = middle + 1;
+      else end = middle;
+    }
+    return from;
+  }
+
+  copyRow(row: number, to: Uint32Array, at: number): void {
+    for (let word = 0; word < ROW_WORDS; word += 1) to[at + word] = this.#word(row, word);
+  }
+
+  #word(row: number, word: number): number {
+    const place = this.#places[word]!;
+    const further = place > ROW_WORDS - this.#width ? row * this.#width : 0;
+    return this.#words[this.#origin + place + further]!;
+  }
+}

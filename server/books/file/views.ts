@@ -1,0 +1,148 @@
+import {
+  AccountWord,
+  Leg,
+  PendingState,
+  TransferRowWord,
+  TransferWord,
+  WORD_BYTES,
+} from '../../../ledger/layout.ts';
+import { WITH_BLOCKS } from './account-view.ts';
+import { ALL_ROWS, PENDING_ROWS, WITH_BYTES } from './whole-rows.ts';
+
+/**
+ * The views show plain columns over the packed little-endian rows. They use SQL alone, so that a
+ * sqlite3 shell reads the books without our code.
+ * `verify-books` compares their text, so it must not change within a format.
+ */
+export function views(): string[] {
+  return [
+    accountView(WITH_BLOCKS),
+    `CREATE VIEW transfer_whole AS ${ALL_ROWS}`,
+    transferView('transfer_whole'),
+    pendingView(`(${PENDING_ROWS}) AS pending_row`),
+    expiryView('transfer_whole'),
+  ];
+}
+
+/** Gives the SQL for bytes of a row, from this byte of this word on. SQL counts from 1. */
+function cut(word: number, byte: number, count = 1): string {
+  return `substr(row, ${word * WORD_BYTES + byte + 1}, ${count})`;
+}
+
+function accountView(rows: string): string {
+  const columns = [
+    `${bigEndianHex(AccountWord.id)} AS id`,
+    `${amount(AccountWord.debitsPending)} AS debits_pending`,
+    `${amount(AccountWord.debitsPosted)} AS debits_posted`,
+    `${amount(AccountWord.creditsPending)} AS credits_pending`,
+    `${amount(AccountWord.creditsPosted)} AS credits_posted`,
+    `${bigEndianHex(AccountWord.userData128)} AS user_data_128`,
+    `${u64(AccountWord.userData64)} AS user_data_64`,
+    `${integer(AccountWord.userData32, 4)} AS user_data_32`,
+    `${integer(AccountWord.ledger, 4)} AS ledger`,
+    `${integer(AccountWord.codeAndFlags, 2)} AS code`,
+    `${integer(AccountWord.codeAndFlags, 2, 2)} AS flags`,
+    `${u64(AccountWord.timestamp)} AS timestamp`,
+    'rowid - 1 AS handle',
+  ];
+  return view('account', columns, rows);
+}
+
+const legBytes = (leg: number): string => `x'0${leg}'`;
+
+/** Gives the word for a pending state, and NULL where there is none. */
+const STATE = `CASE pending_row.state ${Object.entries(PendingState)
+  .filter(([, state]) => state !== PendingState.none)
+  .map(([name, state]) => `WHEN ${state} THEN '${name}'`)
+  .join(' ')} END`;
+
+const transferColumns = (): string[] => [
+  `${bigEndianHex(TransferWord.id)} AS id`,
+  `${bigEndianHex(TransferWord.debitAccountId)} AS debit_account_id`,
+  `${bigEndianHex(TransferWord.creditAccountId)} AS credit_account_id`,
+  `${amount(TransferWord.amount)} AS amount`,
+];
+
+/** The view leaves out rows that only move pending amounts, so it has transfers alone. */
+function transferView(table: string): string {
+  const columns = [
+    ...transferColumns(),
+    `${bigEndianHex(TransferWord.pendingId)} AS pending_id`,
+    `${bigEndianHex(TransferWord.userData128)} AS user_data_128`,
+    `${u64(TransferWord.userData64)} AS user_data_64`,
+    `${integer(TransferWord.userData32, 4)} AS user_data_32`,
+    `${integer(TransferWord.timeout, 4)} AS timeout`,
+    `${integer(TransferWord.ledger, 4)} AS ledger`,
+    `${integer(TransferWord.codeAndFlags, 2)} AS code`,
+    `${integer(TransferWord.codeAndFlags, 2, 2)} AS flags`,
+    `${u64(TransferWord.timestamp)} AS timestamp`,
+    `${integer(TransferRowWord.leg, 1)} AS leg`,
+    `${integer(TransferRowWord.leg, 2, 2)} AS other_unit`,
+    `${STATE} AS pending_state`,
+    `${table}.timestamp AS row_timestamp`,
+  ];
+  const states = `LEFT JOIN pending_row ON pending_row.timestamp = ${table}.timestamp`;
+  const legs = [Leg.both, Leg.home, Leg.far].map(legBytes).join(', ');
+  return view(
+    'transfer',
+    columns,
+    table,
+    `${states} WHERE ${cut(TransferRowWord.leg, 0)} IN (${legs})`,
+  );
+}
+
+/** The view shows pending transfers, and what became of each. */
+function pendingView(table: string): string {
+  const columns = [
+    ...transferColumns(),
+    `${STATE} AS state`,
+    'pending_row.timestamp AS timestamp',
+    'nullif(deadline, 0) AS deadline',
+    'nullif(resolved, 0) AS resolved_timestamp',
+  ];
+  return view('pending', columns, table);
+}
+
+/** The view shows expiries of pending transfers. `id` is that of the pending transfer. */
+function expiryView(table: string): string {
+  const columns = [
+    `${table}.timestamp AS timestamp`,
+    ...transferColumns(),
+    `${u64(TransferWord.timestamp)} AS pending_timestamp`,
+  ];
+  const legs = [Leg.expiry, Leg.homeExpiry, Leg.farExpiry].map(legBytes).join(', ');
+  return view('expiry', columns, table, `WHERE ${cut(TransferRowWord.leg, 0)} IN (${legs})`);
+}
+
+function view(name: string, columns: string[], table: string, rest = ''): string {
+  return `CREATE VIEW ${name} AS
+    ${WITH_BYTES}
+    SELECT ${columns.join(',\n      ')}
+    FROM ${table} CROSS JOIN bytes ${rest}`;
+}
+
+export function bigEndianHex(word: number): string {
+  const bytes = Array.from({ length: 16 }, (_, byte) => `hex(${cut(word, 15 - byte)})`);
+  return `lower(${bytes.join(' || ')})`;
+}
+
+export function integer(word: number, byteCount: number, firstByte = 0): string {
+  const terms = Array.from({ length: byteCount }, (_, byte) => {
+    const value = `(instr(b, ${cut(word, firstByte + byte)}) - 1)`;
+    return byte === 0 ? value : `(${value} << ${8 * byte})`;
+  });
+  return `(${terms.join(' + ')})`;
+}
+
+/** Gives an integer below 2^63, which SQLite can hold, and '0x...' text for larger numbers. */
+function u64(word: number): string {
+  const hex = Array.from({ length: 8 }, (_, byte) => `hex(${cut(word, 7 - byte)})`);
+  return `CASE WHEN ${cut(word, 7)} < x'80' THEN ${integer(word, 8)}
+      ELSE lower('0x' || ${hex.join(' || ')}) END`;
+}
+
+function amount(word: number): string {
+  return `CASE WHEN ${cut(word + 2, 0, 8)} = x'0000000000000000'
+        AND ${cut(word, 7)} < x'80' THEN ${integer(word, 8)}
+      ELSE '0x' || ${bigEndianHex(word)} END`;
+}

@@ -1,0 +1,152 @@
+/**
+ * The index of references is cut into parts by the sequences of the notes. A part is written once,
+ * when the first note of a later part comes. The newest part has no index, and is scanned.
+ *
+ * A part has one word for each of its notes: the high bits of the reference's CRC-32, and in the low
+ * bits the note's place in the part. The words ascend, and are stored in pieces of about half a
+ * page. A note that is erased or has no reference has NO_ENTRY, which sorts last. So an index is a
+ * function of the notes as they are now, and neither an entry nor a gap tells of an erased one.
+ */
+import type { Database } from 'better-sqlite3';
+import { WORD_BYTES } from '../../../ledger/layout.ts';
+import { NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
+import { sequenceOfNote } from '../../core/books/notes.ts';
+import { concat } from '../../core/words.ts';
+import { BooksDamage } from '../file/checked-file.ts';
+import { u64Of } from '../file/columns.ts';
+import { crc32OfBytes } from '../file/crc32.ts';
+import { prepared } from '../file/prepared.ts';
+import { appendCrc, stripCrc } from '../file/with-crc.ts';
+import { readNotes } from './rows.ts';
+
+export const PART_SEQUENCES = 1 << 13;
+const PLACE_BITS = PART_SEQUENCES - 1;
+const PIECE_ENTRIES = 1_000;
+export const PART_PIECES = Math.ceil(PART_SEQUENCES / PIECE_ENTRIES);
+export const NO_ENTRY = 0xffff_ffff;
+
+const PIECES = 'SELECT entries FROM note_reference WHERE place BETWEEN ? AND ? ORDER BY place';
+
+export interface Part {
+  readonly firstTimestamp: bigint;
+  readonly lastTimestamp: bigint;
+  readonly entries: Uint32Array;
+}
+
+export function partOf(sequence: number): number {
+  return Math.floor(sequence / PART_SEQUENCES);
+}
+
+/** Computes the index of a part that has notes. */
+export function computePart(database: Database, number: number): Part {
+  const first = number * PART_SEQUENCES;
+  const notes = readNotes(database, first - 1, first + PLACE_BITS, PART_SEQUENCES);
+  const entries = new Uint32Array(PART_SEQUENCES);
+  let count = 0;
+  let [earliest, latest] = [0, 0];
+  for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+    entries[count++] = entryOf(notes, at);
+    if (isEarlier(notes, at, earliest)) earliest = at;
+    if (isEarlier(notes, latest, at)) latest = at;
+  }
+  const timeOf = (at: number) =>
+    u64Of(notes[at + NoteWord.timestamp]!, notes[at + NoteWord.timestamp + 1]!);
+  return {
+    firstTimestamp: timeOf(earliest),
+    lastTimestamp: timeOf(latest),
+    entries: entries.subarray(0, count).sort(),
+  };
+}
+
+/** Appends the index of a part that gets no more notes. */
+export function addPart(database: Database, number: number): void {
+  const { firstTimestamp, lastTimestamp, entries } = computePart(database, number);
+  const part = prepared(database, 'INSERT INTO note_part VALUES (?, ?, ?, ?)');
+  part.run(number, firstTimestamp, lastTimestamp, fencesOf(entries));
+  putPieces(database, number, entries, 'INSERT INTO note_reference (entries, place) VALUES (?, ?)');
+}
+
+/** Takes the notes with these sequences out of the index of their part, which must have one. */
+export function removeEntries(database: Database, number: number, sequences: number[]): void {
+  const places = new Set(sequences.map((sequence) => sequence % PART_SEQUENCES));
+  const before = readEntries(database, number);
+  const entries = new Uint32Array(before.length).fill(NO_ENTRY);
+  entries.set(before.filter((entry) => !places.has(entry & PLACE_BITS)));
+  const part = prepared(database, 'UPDATE note_part SET fences = ? WHERE number = ?');
+  part.run(fencesOf(entries), number);
+  putPieces(database, number, entries, 'UPDATE note_reference SET entries = ? WHERE place = ?');
+}
+
+/** Gives the sequences of a part's notes that may have the reference. */
+export function candidatesIn(
+  database: Database,
+  number: number,
+  storedFences: Uint8Array,
+  reference: Uint8Array,
+): number[] {
+  const lowest = hashOf(reference);
+  const highest = lowest + PLACE_BITS;
+  const fences = checkedWords(database, 'note_part', storedFences);
+  const from = fences.findLastIndex((fence) => fence < lowest);
+  const to = fences.findLastIndex((fence) => fence <= highest);
+  if (to < 0) return [];
+  const sequences: number[] = [];
+  for (const entry of readEntries(database, number, Math.max(from, 0), to)) {
+    if (entry < lowest || entry > highest) continue;
+    sequences.push(number * PART_SEQUENCES + (entry & PLACE_BITS));
+  }
+  return sequences;
+}
+
+/** Reads the pieces `from` to `to` of a part, or all that it has. */
+export function readEntries(
+  database: Database,
+  number: number,
+  from = 0,
+  to: number | null = null,
+): Uint32Array {
+  const first = number * PART_PIECES;
+  const pieces = prepared(database, PIECES)
+    .pluck()
+    .all(first + from, first + (to ?? PART_PIECES - 1)) as Uint8Array[];
+  if (to !== null && pieces.length !== to - from + 1) {
+    throw new BooksDamage(database.name, 'note_reference', `a piece of part ${number} is lost`);
+  }
+  return concat(pieces.map((piece) => checkedWords(database, 'note_reference', piece)));
+}
+
+/** Gives the value of note_part.fences: the first entry of each piece, and their CRC-32. */
+export function fencesOf(entries: Uint32Array): Uint32Array {
+  const length = Math.ceil(entries.length / PIECE_ENTRIES);
+  const fences = Uint32Array.from({ length }, (_, piece) => entries[piece * PIECE_ENTRIES]!);
+  return appendCrc(fences, length);
+}
+
+function putPieces(database: Database, number: number, entries: Uint32Array, sql: string): void {
+  for (let piece = 0; piece * PIECE_ENTRIES < entries.length; piece += 1) {
+    const words = entries.subarray(piece * PIECE_ENTRIES, (piece + 1) * PIECE_ENTRIES);
+    prepared(database, sql).run(appendCrc(words, words.length), number * PART_PIECES + piece);
+  }
+}
+
+function checkedWords(database: Database, table: string, blob: Uint8Array): Uint32Array {
+  const words = stripCrc(blob, Math.floor(blob.byteLength / WORD_BYTES) - 1);
+  if (words === null) throw new BooksDamage(database.name, table, 'a row fails its CRC-32');
+  return words;
+}
+
+function entryOf(notes: Uint32Array, at: number): number {
+  const reference = referenceOf(notes, at);
+  if (reference.length === 0) return NO_ENTRY;
+  return hashOf(reference) + (sequenceOfNote(notes, at) % PART_SEQUENCES);
+}
+
+function hashOf(reference: Uint8Array): number {
+  return (crc32OfBytes(reference) & ~PLACE_BITS) >>> 0;
+}
+
+function isEarlier(notes: Uint32Array, a: number, b: number): boolean {
+  const { timestamp } = NoteWord;
+  const high = notes[a + timestamp + 1]! - notes[b + timestamp + 1]!;
+  return high < 0 || (high === 0 && notes[a + timestamp]! < notes[b + timestamp]!);
+}

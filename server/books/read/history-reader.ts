@@ -1,0 +1,75 @@
+import type { Statement } from 'better-sqlite3';
+import { AccountFlag, AccountWord, HISTORY_EVERY, WORD_BYTES } from '../../../ledger/layout.ts';
+import type { HistoryBalances } from '../../core/books/books.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { putId } from '../file/columns.ts';
+import { HISTORY, timestampOf } from '../runs/entries.ts';
+import { keyOf, type RunReader } from '../runs/reader.ts';
+import { TIMESTAMP_MAX } from './stored-rows.ts';
+
+/** The lower byte of an account's flags lies here in its row. */
+const FLAGS_AT = AccountWord.codeAndFlags * WORD_BYTES + 2;
+
+/** Reads the balances that accounts had, of which only some are stored. */
+export class HistoryReader {
+  readonly #file: CheckedFile;
+  readonly #runs: RunReader;
+  readonly #account: Statement;
+
+  constructor(file: CheckedFile, runs: RunReader) {
+    this.#runs = runs;
+    this.#file = file;
+    const { database } = file;
+    this.#account = database
+      .prepare(`SELECT rowid, substr(row, ${FLAGS_AT} + 1, 1) FROM account_row WHERE id = ?`)
+      .raw();
+  }
+
+  /**
+   * Gives the timestamp of an entry of the account at or after `from`, with at least `rows` of the
+   * account's rows in between, or null if the history is too short.
+   */
+  timestampFrom(accountId: Uint32Array, from: bigint, rows: number): bigint | null {
+    if (from > TIMESTAMP_MAX) return null;
+    const id = new Uint32Array(4);
+    putId(id, 0, accountId, 0);
+    return this.#reading(() => {
+      const account = this.#account.get(id) as [rowid: number, flags: Uint8Array] | undefined;
+      if (account === undefined) return null;
+      const [rowid, flags] = account;
+      const everyRow = (flags[0]! & AccountFlag.history) !== 0;
+      const handle = rowid - 1;
+      const skip = everyRow ? rows : Math.ceil(rows / HISTORY_EVERY);
+      const entry = this.#find(handle, from, TIMESTAMP_MAX, skip, false);
+      return entry && timestampOf(HISTORY, entry, 0);
+    });
+  }
+
+  /** Gives the account's newest entry at or before `timestamp`, or null. */
+  balancesAt(handle: number, timestamp: bigint): HistoryBalances | null {
+    const until = timestamp < TIMESTAMP_MAX ? timestamp : TIMESTAMP_MAX;
+    return this.#reading(() => {
+      const entry = until < 0n ? null : this.#find(handle, 0n, until, 0, true);
+      if (entry === null) return null;
+      return {
+        rowTimestamp: timestampOf(HISTORY, entry, 0),
+        balances: entry.slice(HISTORY.keyWords),
+      };
+    });
+  }
+
+  #reading<T>(read: () => T): T {
+    return this.#file.reading('history', () => this.#runs.reading(read));
+  }
+
+  #find(
+    handle: number,
+    from: bigint,
+    to: bigint,
+    skip: number,
+    reversed: boolean,
+  ): Uint32Array | null {
+    const [low, high] = [keyOf([handle], from), keyOf([handle], to)];
+    return this.#runs.find(HISTORY, { low, high, skip, limit: 1, reversed })[0] ?? null;
+  }
+}

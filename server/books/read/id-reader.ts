@@ -1,0 +1,101 @@
+import type { Statement } from 'better-sqlite3';
+import { copy, greater } from '../../../ledger/u128.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { idColumn, idWords, keyOf } from '../file/columns.ts';
+import { wordsOf } from '../file/with-crc.ts';
+import { IDS, keyAfter, swapOrder } from '../runs/entries.ts';
+import { RunReader } from '../runs/reader.ts';
+
+/** With a bare variable as its limit, SQLite would compile the statement anew for each call. */
+const AFTER = `SELECT CAST(group_concat(id, '') AS BLOB) FROM
+  (SELECT id FROM transfer_id WHERE id > ? AND id <= ? ORDER BY id LIMIT +?)`;
+const GREATEST = 'SELECT max(id) FROM transfer_id';
+const ENTRIES_AT_ONCE = 4_096;
+const ID_WORDS = 4;
+const LAST_KEY = new Uint8Array(16).fill(0xff);
+
+/** Reads the ids that are taken, by transfers or burnt, in their order. */
+export class IdReader {
+  readonly #file: CheckedFile;
+  readonly #runs: RunReader;
+  readonly #after: Statement;
+
+  constructor(file: CheckedFile, runs: RunReader = new RunReader(file.database)) {
+    this.#file = file;
+    this.#runs = runs;
+    this.#after = file.database.prepare(AFTER).pluck();
+  }
+
+  /** Gives 0 if no id is taken. */
+  greatest(): Uint32Array {
+    const file = this.#file;
+    const stored = file.reading('transfer_id', () => file.database.prepare(GREATEST).pluck().get());
+    const burnt = stored === null ? new Uint32Array(ID_WORDS) : idWords(stored as Uint8Array);
+    const spans = file.reading('run_list', () => this.#runs.reading(() => this.#runs.spans(IDS)));
+    const lasts = spans.map(({ last }) => last.slice(0, ID_WORDS).reverse());
+    return lasts.reduce((max, id) => (greater(id, 0, max, 0) ? id : max), burnt);
+  }
+
+  /** Gives at most `limit` ids after this one, or from the first on for null. */
+  after(id: Uint32Array | null, limit: number): Uint32Array {
+    const read = (): Uint32Array => {
+      const inRuns = this.#inRunsAfter(id, limit);
+      // Burnt ids beyond a full page of the runs would be read for nothing, and again with each page.
+      const isFull = limit > 0 && inRuns.length === limit * ID_WORDS;
+      const last = isFull ? keyOf(inRuns, inRuns.length - ID_WORDS) : LAST_KEY;
+      return merged(inRuns, this.#burntAfter(id, last, limit), limit);
+    };
+    return this.#file.reading('transfer_id', () => this.#runs.reading(read));
+  }
+
+  /**
+   * Yields the id and the row timestamp of all transfers up to this timestamp, and of some later
+   * ones. No transaction stays open in between.
+   */
+  *entries(until: bigint): Generator<Uint32Array> {
+    for (let start: Uint32Array = new Uint32Array(IDS.keyWords); ; ) {
+      const read = () => this.#runs.from(IDS, start, ENTRIES_AT_ONCE, 0n, until);
+      const entries = this.#runs.reading(read);
+      if (entries.length === 0) return;
+      start = keyAfter(entries.subarray(-IDS.keyWords));
+      for (let at = 0; at < entries.length; at += IDS.entryWords) swapOrder(entries, at);
+      yield entries;
+    }
+  }
+
+  #inRunsAfter(id: Uint32Array | null, limit: number): Uint32Array {
+    const ids = new Uint32Array(limit * ID_WORDS);
+    // No timestamp is as high as this one.
+    let start: Uint32Array =
+      id === null ? new Uint32Array(IDS.keyWords) : Uint32Array.of(...id.toReversed(), 2 ** 31, 0);
+    let to = 0;
+    while (to < ids.length) {
+      const entries = this.#runs.from(IDS, start, (ids.length - to) / ID_WORDS);
+      if (entries.length === 0) break;
+      for (let at = 0; at < entries.length && to < ids.length; at += IDS.entryWords) {
+        for (let word = ID_WORDS - 1; word >= 0; word--) ids[to++] = entries[at + word]!;
+      }
+      start = keyAfter(entries.subarray(-IDS.keyWords));
+    }
+    return ids.subarray(0, to);
+  }
+
+  #burntAfter(id: Uint32Array | null, last: Uint8Array, limit: number): Uint32Array {
+    const bound = id === null ? new Uint8Array(0) : keyOf(id, 0);
+    const blob = this.#file.reading('transfer_id', () => this.#after.get(bound, last, limit));
+    // Turning all bytes of an id round is its own inverse.
+    return idColumn(wordsOf((blob ?? new Uint8Array(0)) as Uint8Array), ID_WORDS);
+  }
+}
+
+/** Gives the first `limit` ids of two ascending lists. */
+function merged(a: Uint32Array, b: Uint32Array, limit: number): Uint32Array {
+  const ids = new Uint32Array(Math.min(limit * ID_WORDS, a.length + b.length));
+  for (let inA = 0, inB = 0, to = 0; to < ids.length; to += ID_WORDS) {
+    const isB = inA === a.length || (inB < b.length && greater(a, inA, b, inB));
+    copy(isB ? b : a, isB ? inB : inA, ids, to);
+    if (isB) inB += ID_WORDS;
+    else inA += ID_WORDS;
+  }
+  return ids;
+}

@@ -1,0 +1,83 @@
+import { applyBalances, BALANCE_ROW_WORDS } from '../../../ledger/balance-row.ts';
+import { ACCOUNT_ROW_WORDS, AccountRowWord } from '../../../ledger/layout.ts';
+import { copyWords } from '../../../ledger/words.ts';
+import { type AccountBlock, entryWords, unpackEntry } from '../file/account-block.ts';
+import { BLOCKS_TABLE, newestFirst, readSpan } from '../file/account-blocks.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+
+const PIECE_SHIFT = 12;
+/** Accounts are read in pieces of this many, which fit in the cache and lie in one group. */
+export const PIECE_ROWS = 1 << PIECE_SHIFT;
+/** An entry with two balances below 2^32 takes this many words, with its widths. */
+const USUAL_WORDS = 7;
+
+/**
+ * Brings pieces of the table account_row up to date. It reads all blocks at once, and keeps the
+ * newest entry of each account packed until its piece is asked for. So a start needs little more
+ * memory than the accounts take in the end.
+ */
+export class NewestBalances {
+  readonly #file: CheckedFile;
+  /** Each piece has its entries one after the other, with the widths in front of each. */
+  readonly #pieces: (Uint32Array | null)[];
+  readonly #lengths: Uint32Array;
+
+  /** The caller must have a transaction open, in which account_row has `accounts` rows. */
+  constructor(file: CheckedFile, accounts: number) {
+    const { database } = file;
+    this.#file = file;
+    this.#lengths = new Uint32Array(Math.ceil(accounts / PIECE_ROWS));
+    this.#pieces = Array.from(this.#lengths, () => null);
+    const seen = new Int32Array(Math.ceil(accounts / 32));
+    file.reading(BLOCKS_TABLE, () => {
+      for (const block of newestFirst(database, readSpan(database))) {
+        this.#keepNew(block, seen, accounts);
+      }
+    });
+  }
+
+  /** `rows` are one piece and have their handles. Pieces must come once each, and in order. */
+  applyTo(rows: Uint32Array): void {
+    const firstHandle = rows[AccountRowWord.handle]!;
+    const piece = firstHandle >>> PIECE_SHIFT;
+    const words = this.#pieces[piece];
+    if (words == null) return;
+    this.#pieces[piece] = null;
+    const row = new Uint32Array(BALANCE_ROW_WORDS);
+    for (let at = 0, end = this.#lengths[piece]!; at < end; at += 1 + entryWords(words[at]!)) {
+      unpackEntry(words[at]!, words, at + 1, row, 0);
+      applyBalances(row, 0, rows, (words[at + 1]! - firstHandle) * ACCOUNT_ROW_WORDS);
+    }
+  }
+
+  /** Keeps the entries of accounts that have no bit in `seen` yet. */
+  #keepNew(block: AccountBlock, seen: Int32Array, accounts: number): void {
+    const { entries, stride, widths } = block;
+    for (let at = entries.length - stride; at >= 0; at -= stride) {
+      const handle = entries[at]!;
+      if (handle >= accounts) {
+        const text = `block ${block.place} names row ${handle + 1}, which account_row lacks`;
+        throw this.#file.damage(BLOCKS_TABLE, text);
+      }
+      const bit = 1 << (handle & 31);
+      if ((seen[handle >>> 5]! & bit) !== 0) continue;
+      seen[handle >>> 5]! |= bit;
+      const piece = handle >>> PIECE_SHIFT;
+      const to = this.#lengths[piece]!;
+      const end = to + 1 + stride;
+      let words = this.#pieces[piece];
+      if (words == null || end > words.length) words = this.#grow(piece);
+      words[to] = widths;
+      copyWords(entries, at, words, to + 1, stride);
+      this.#lengths[piece] = end;
+    }
+  }
+
+  #grow(piece: number): Uint32Array {
+    const words = this.#pieces[piece];
+    const grown = new Uint32Array((words?.length ?? 0) + PIECE_ROWS * USUAL_WORDS);
+    if (words != null) grown.set(words);
+    this.#pieces[piece] = grown;
+    return grown;
+  }
+}

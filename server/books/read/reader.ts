@@ -1,0 +1,137 @@
+import type { Statement } from 'better-sqlite3';
+import { PART_STATES, PartKind } from '../../../ledger/audit/base.ts';
+import { STATE_WORDS, StateWord } from '../../../ledger/audit-layout.ts';
+import type { BooksImage } from '../../../ledger/fold.ts';
+import { BALANCES_WORDS } from '../../../ledger/layout.ts';
+import type {
+  AccountTransfersQuery,
+  HistoryBalances,
+  LookUp,
+  ScanQuery,
+} from '../../core/books/books.ts';
+import type { BaseReader } from '../file/base.ts';
+import { CheckedFile } from '../file/checked-file.ts';
+import { idColumn } from '../file/columns.ts';
+import { openToRead } from '../file/connection.ts';
+import { type Pages, pagesOf } from '../file/pages.ts';
+import { prepared } from '../file/prepared.ts';
+import { HistoryReader } from './history-reader.ts';
+import { IdReader } from './id-reader.ts';
+import { readImage } from './image-reader.ts';
+import { NoteReader } from './note-reader.ts';
+import { RowReader } from './row-reader.ts';
+import { ScanReader } from './scan-reader.ts';
+import { walkTransfers } from './walk.ts';
+
+const KEPT = 'SELECT timestamp FROM kept_row WHERE account = ? AND timestamp BETWEEN ? AND ?';
+
+/** Reads one unit's file over a connection of its own, and checks everything that it reads. */
+export class BooksReader {
+  readonly notes: NoteReader;
+  readonly #file: CheckedFile;
+  readonly #rows: RowReader;
+  readonly #scans: ScanReader;
+  readonly #history: HistoryReader;
+  readonly #index: Statement;
+  readonly #ids: IdReader;
+
+  constructor(file: string, open = openToRead) {
+    this.#file = new CheckedFile(file, { open });
+    this.notes = new NoteReader(this.#file);
+    this.#rows = new RowReader(this.#file);
+    this.#scans = new ScanReader(this.#file, this.#rows);
+    this.#history = new HistoryReader(this.#file, this.#rows.runs);
+    const { database } = this.#file;
+    this.#index = database.prepare('SELECT applied_index FROM meta').pluck();
+    this.#ids = new IdReader(this.#file, this.#rows.runs);
+  }
+
+  get file(): string {
+    return this.#file.file;
+  }
+
+  get archive(): BaseReader {
+    return this.#rows.archive;
+  }
+
+  index(): number {
+    return this.#file.reading('meta', () => this.#index.get() as number);
+  }
+
+  transferCount(): number {
+    const count = () =>
+      this.#file.database.prepare('SELECT transfer_count FROM meta').pluck().get();
+    return this.#file.reading('meta', count) as number;
+  }
+
+  pages(): Pages {
+    return pagesOf(this.#file.database);
+  }
+
+  image(): BooksImage {
+    return readImage(this.#file, this.#rows, () => this.index());
+  }
+
+  lookUp(ids: Uint32Array): LookUp[] {
+    return this.#rows.lookUp(ids);
+  }
+
+  rowsAt(timestamps: Uint32Array): (Uint32Array | null)[] {
+    return this.#rows.rowsAt(timestamps);
+  }
+
+  requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
+    return this.#rows.requestedAt(timestamps);
+  }
+
+  scan(query: ScanQuery): Uint32Array[] {
+    return this.#scans.scan(query);
+  }
+
+  accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
+    const { accountId, fromTimestamp, toTimestamp, reversed, limit } = query;
+    const base = this.archive.row;
+    if (base === 0n || fromTimestamp > base) return walkTransfers(this, query);
+    const linked = (limit: number): Uint32Array[] =>
+      walkTransfers(this, { ...query, fromTimestamp: base + 1n, limit });
+    const kept = (limit: number): Uint32Array[] =>
+      prepared(this.#file.database, `${KEPT} ORDER BY 1 ${reversed ? 'DESC' : 'ASC'} LIMIT +?`)
+        .pluck()
+        .safeIntegers()
+        .all(idColumn(accountId, 4), fromTimestamp, toTimestamp < base ? toTimestamp : base, limit)
+        .map((timestamp) => this.transferAt(timestamp as bigint));
+    const first = (reversed ? linked : kept)(limit);
+    return first.concat((reversed ? kept : linked)(limit - first.length));
+  }
+
+  transferAt(timestamp: bigint): Uint32Array {
+    return this.#rows.transferAt(timestamp);
+  }
+
+  historyTimestamp(accountId: Uint32Array, from: bigint, rows: number): bigint | null {
+    return this.#history.timestampFrom(accountId, from, rows);
+  }
+
+  balancesAt(handle: number, timestamp: bigint): HistoryBalances | null {
+    const entry = this.#history.balancesAt(handle, timestamp);
+    const { base } = this.archive;
+    if (base === null || (entry?.rowTimestamp ?? 0n) > base.horizon.row) return entry;
+    const { epoch, row: rowTimestamp } = base.horizon;
+    if (timestamp < rowTimestamp) throw new Error(`balances of ${timestamp} are behind the base`);
+    if (handle >= base.accountCount)
+      return { rowTimestamp, balances: new Uint32Array(BALANCES_WORDS) };
+    const part = Math.floor(handle / PART_STATES);
+    const states = this.archive.stored(base).read(PartKind.states, epoch, part);
+    if (states === null) throw this.#file.damage('base_part', `account ${handle} is missing`);
+    const at = (handle % PART_STATES) * STATE_WORDS + StateWord.balances;
+    return { rowTimestamp, balances: states.slice(at, at + BALANCES_WORDS) };
+  }
+
+  idsAfter(id: Uint32Array | null, limit: number): Uint32Array {
+    return this.#ids.after(id, limit);
+  }
+
+  close(): void {
+    this.#file.database.close();
+  }
+}

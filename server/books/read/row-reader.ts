@@ -1,0 +1,152 @@
+import type { Statement } from 'better-sqlite3';
+import {
+  BURNT_ROW_WORDS,
+  BurntRowWord,
+  PendingRowWord,
+  PendingState,
+  RequestedRowWord,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+} from '../../../ledger/layout.ts';
+import type { LookUp } from '../../core/books/books.ts';
+import { hasOwnId, isPendingTransfer, sameId } from '../../core/books/row.ts';
+import { u64At } from '../../core/words.ts';
+import { BaseReader } from '../file/base.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { chunks, idAt, putId, slice, u64Of } from '../file/columns.ts';
+import { NUMBERS } from '../file/connection.ts';
+import { requestedAt } from '../file/requested-rows.ts';
+import { burntCrc } from '../file/with-crc.ts';
+import { IDS, timestampOf } from '../runs/entries.ts';
+import { RunReader } from '../runs/reader.ts';
+import { PendingReader } from './pending-reader.ts';
+import { type RowSpan, StoredRows } from './stored-rows.ts';
+
+/**
+ * The statement gives a row for each id that is burnt. A number of JavaScript has 53 bits, so
+ * timestamps come in halves.
+ */
+const LOOK_UP = `SELECT i, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM temp.numbers
+  CROSS JOIN transfer_id ON id = ${idAt('ids')} WHERE i < :count`;
+
+type Found = [i: number, burnt: number, lo: number, hi: number];
+
+/** Finds transfer rows by id or by row timestamp, and adds the pending state to each. */
+export class RowReader {
+  readonly pendings: PendingReader;
+  readonly runs: RunReader;
+  readonly archive: BaseReader;
+  readonly #file: CheckedFile;
+  readonly #lookUp: Statement;
+  readonly #stored: StoredRows;
+
+  constructor(file: CheckedFile) {
+    this.pendings = new PendingReader(file);
+    this.runs = new RunReader(file.database);
+    this.archive = new BaseReader(file.database);
+    this.#file = file;
+    const { database } = file;
+    this.#lookUp = database.prepare(LOOK_UP).raw();
+    this.#stored = new StoredRows(file);
+  }
+
+  lookUp(ids: Uint32Array): LookUp[] {
+    const results: LookUp[] = new Array(ids.length / 4).fill(null);
+    const read = (): void => {
+      this.#lookUpBurnt(ids, results);
+      this.#lookUpInRuns(ids, results);
+    };
+    this.#file.reading('transfer_id', () => this.runs.reading(read));
+    return results;
+  }
+
+  #lookUpInRuns(ids: Uint32Array, results: LookUp[]): void {
+    const low = new Uint32Array(IDS.keyWords);
+    const high = new Uint32Array(IDS.keyWords).fill(0xffff_ffff);
+    const search = { low, high, limit: 1, reversed: false };
+    for (let at = 0; at < ids.length; at += 4) {
+      if (results[at / 4] !== null) continue;
+      for (let word = 0; word < 4; word++) low[word] = high[word] = ids[at + 3 - word]!;
+      const [entry] = this.runs.find(IDS, search);
+      if (entry === undefined) continue;
+      results[at / 4] = this.#ofId(timestampOf(IDS, entry, 0), ids, at);
+    }
+  }
+
+  #lookUpBurnt(ids: Uint32Array, results: LookUp[]): void {
+    for (const [from, count] of chunks(results.length, NUMBERS)) {
+      const column = new Uint32Array(count * 4);
+      for (let i = 0; i < count; i++) putId(column, i, ids, (from + i) * 4);
+      const all = this.#file.reading('transfer_id', () => this.#lookUp.all({ ids: column, count }));
+      for (const found of all as Found[]) {
+        results[from + found[0]] = this.#burnt(found, ids, (from + found[0]) * 4);
+      }
+    }
+  }
+
+  /** Gives the row booked at this timestamp. A missing row is damage. */
+  transferAt(timestamp: bigint): Uint32Array {
+    const row = this.#stored.at(timestamp);
+    if (row === null) throw this.#file.damage('transfer_row', `row ${timestamp} is missing`);
+    return this.#withState(row);
+  }
+
+  /** Gives null in place of a row behind the base that is gone. */
+  unlessDeleted(timestamp: bigint): Uint32Array | null {
+    const row = this.#stored.at(timestamp);
+    if (row !== null) return this.#withState(row);
+    return timestamp <= this.archive.row ? null : this.transferAt(timestamp);
+  }
+
+  rowsAt(timestamps: Uint32Array): (Uint32Array | null)[] {
+    return Array.from({ length: timestamps.length / 2 }, (_, i) => {
+      const row = this.#stored.at(u64At(timestamps, 2 * i));
+      return row && this.#withState(row);
+    });
+  }
+
+  rowsWithin(span: RowSpan): Uint32Array[] {
+    const rows = this.#stored.within(span);
+    return Array.from({ length: rows.length / TRANSFER_ROW_WORDS }, (_, i) =>
+      this.#withState(slice(rows, TRANSFER_ROW_WORDS, i, 1).slice()),
+    );
+  }
+
+  requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
+    return requestedAt(this.#file, timestamps).map(
+      (row) => row?.slice(RequestedRowWord.amount) ?? null,
+    );
+  }
+
+  #withState(row: Uint32Array): Uint32Array {
+    const pending = isPendingTransfer(row);
+    row[TransferRowWord.pendingState] = pending ? this.#stateOf(row) : PendingState.none;
+    return row;
+  }
+
+  /** A missing state is damage, unless the row is about to be deleted too. */
+  #stateOf(row: Uint32Array): number {
+    const timestamp = u64At(row, TransferRowWord.rowTimestamp);
+    const pending = this.pendings.rowAt(timestamp);
+    if (pending !== null) return pending[PendingRowWord.state]!;
+    const horizon = this.archive.base?.horizon;
+    if (horizon?.archives(row, 0, PendingState.expired)) return PendingState.expired;
+    throw this.#file.damage('pending_row', `row ${timestamp} is missing`);
+  }
+
+  #burnt([, burnt, lo, hi]: Found, ids: Uint32Array, at: number): LookUp {
+    const withCrc = new Uint32Array(BURNT_ROW_WORDS);
+    withCrc.set(ids.subarray(at, at + 4), BurntRowWord.id);
+    withCrc.set([lo, hi], BurntRowWord.timestamp);
+    if (burntCrc(withCrc, 0) === burnt) return 'burnt';
+    throw this.#file.damage('transfer_id', `burnt id of ${u64Of(lo, hi)} fails its CRC-32`);
+  }
+
+  /** The index has led from the id to this row. */
+  #ofId(timestamp: bigint, ids: Uint32Array, at: number): LookUp {
+    const row = this.unlessDeleted(timestamp);
+    if (row === null) return 'archived';
+    if (sameId(row, 0, ids, at) && hasOwnId(row)) return row;
+    throw this.#file.damage('run_block', `its row ${timestamp} has another id`);
+  }
+}

@@ -1,0 +1,126 @@
+import type { Statement } from 'better-sqlite3';
+import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import type { RowBlock } from '../file/row-block.ts';
+import { ROW_COUNT, unpackStored, WHOLE_ROW_BYTES } from '../file/stored-row.ts';
+
+export const TIMESTAMP_MAX = 2n ** 63n - 1n;
+
+const TABLE = 'transfer_row';
+const FROM = `SELECT timestamp, row FROM ${TABLE} WHERE timestamp >= ? ORDER BY timestamp`;
+/** The block that reaches past `:to` may have rows before it too. */
+const BACK = `SELECT timestamp, row FROM ${TABLE} WHERE timestamp BETWEEN :from
+    AND coalesce((SELECT min(timestamp) FROM ${TABLE} WHERE timestamp >= :to), :to)
+  ORDER BY timestamp DESC`;
+const COUNT_AFTER = `SELECT coalesce(sum(${ROW_COUNT}), 0) FROM ${TABLE} WHERE timestamp > ?`;
+
+type Stored = [key: bigint, value: Uint8Array];
+
+/** A span has the rows from `from` to `to`, both included, up to `limit` of them. */
+export interface RowSpan {
+  readonly from: bigint;
+  readonly to: bigint;
+  readonly limit: number;
+  readonly reversed?: boolean;
+}
+
+/** Rows `begin` to `end` of the block are in a span. */
+interface Part {
+  readonly block: RowBlock;
+  readonly begin: number;
+  readonly end: number;
+}
+
+/**
+ * Reads TRANSFER rows by their timestamps, in whichever form they are stored. It throws
+ * `BooksDamage` for a value that fails its check.
+ */
+export class StoredRows {
+  readonly #file: CheckedFile;
+  readonly #from: Statement;
+  /** Rows that are asked for together mostly lie together, and no row ever changes. */
+  #last: { readonly from: bigint; readonly key: bigint; readonly block: RowBlock } | null = null;
+  #back: Statement | null = null;
+
+  constructor(file: CheckedFile) {
+    this.#file = file;
+    this.#from = file.database.prepare(FROM).raw().safeIntegers();
+  }
+
+  /** Gives null if no row was booked at this time. */
+  at(timestamp: bigint): Uint32Array | null {
+    const block = this.#reaching(timestamp);
+    if (block === null) return null;
+    const row = new Uint32Array(TRANSFER_ROW_WORDS);
+    block.copyRow(Math.min(block.countBefore(timestamp), block.count - 1), row, 0);
+    const isAtTime =
+      row[TransferRowWord.rowTimestamp] === Number(timestamp & 0xffff_ffffn) &&
+      row[TransferRowWord.rowTimestamp + 1] === Number(timestamp >> 32n);
+    return isAtTime ? row : null;
+  }
+
+  /** Gives the rows one after the other, in the order of the span. */
+  within(span: RowSpan): Uint32Array {
+    const parts = this.#file.reading(TABLE, () => this.#partsOf(span));
+    const count = parts.reduce((sum, { begin, end }) => sum + end - begin, 0);
+    const rows = new Uint32Array(Math.min(count, span.limit) * TRANSFER_ROW_WORDS);
+    let at = 0;
+    for (const { block, begin, end } of parts) {
+      for (let i = 0; i < end - begin && at < rows.length; i += 1, at += TRANSFER_ROW_WORDS) {
+        block.copyRow(span.reversed ? end - 1 - i : begin + i, rows, at);
+      }
+    }
+    return rows;
+  }
+
+  /** Counting looks at each block after the time. */
+  countAfter(timestamp: bigint): number {
+    const count = () => this.#file.database.prepare(COUNT_AFTER).pluck().get(timestamp) as number;
+    const earlier = this.#reaching(timestamp + 1n)?.countBefore(timestamp + 1n) ?? 0;
+    return this.#file.reading(TABLE, count) - earlier;
+  }
+
+  /** Gives the first block that ends at this time or later. */
+  #reaching(timestamp: bigint): RowBlock | null {
+    const last = this.#last;
+    if (last !== null && timestamp >= last.from && timestamp <= last.key) return last.block;
+    if (timestamp > TIMESTAMP_MAX) return null;
+    const stored = this.#file.reading(TABLE, () => this.#from.get(timestamp) as Stored | undefined);
+    if (stored === undefined) return null;
+    const block = this.#unpack(stored);
+    const first = block.timestampOf(0);
+    this.#last = { from: timestamp < first ? timestamp : first, key: stored[0], block };
+    return block;
+  }
+
+  #partsOf(span: RowSpan): Part[] {
+    const { from, to, limit, reversed } = span;
+    const parts: Part[] = [];
+    if (from > TIMESTAMP_MAX || from > to || limit <= 0) return parts;
+    let count = 0;
+    for (const stored of this.#values(span)) {
+      const [key] = stored;
+      const block = this.#unpack(stored);
+      const begin = count > 0 && !reversed ? 0 : block.countBefore(from);
+      const end = key <= to ? block.count : block.countBefore(to + 1n);
+      parts.push({ block, begin, end });
+      count += end - begin;
+      if (count >= limit || (key >= to && !reversed)) break;
+    }
+    return parts;
+  }
+
+  #values({ from, to, reversed }: RowSpan): Iterable<Stored> {
+    if (!reversed) return this.#from.iterate(from) as Iterable<Stored>;
+    this.#back ??= this.#file.database.prepare(BACK).raw().safeIntegers();
+    const bounds = { from, to: to < TIMESTAMP_MAX ? to : TIMESTAMP_MAX };
+    return this.#back.iterate(bounds) as Iterable<Stored>;
+  }
+
+  #unpack([key, value]: Stored): RowBlock {
+    const block = unpackStored(key, value);
+    if (block !== null) return block;
+    const what = value.length > WHOLE_ROW_BYTES ? 'the block up to row' : 'row';
+    throw this.#file.damage(TABLE, `${what} ${key} fails its CRC-32`);
+  }
+}

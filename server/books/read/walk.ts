@@ -1,0 +1,91 @@
+import { TransferRowWord } from '../../../ledger/layout.ts';
+import type { AccountTransfersQuery } from '../../core/books/books.ts';
+import { sideOf } from '../../core/books/row.ts';
+import { u64At } from '../../core/words.ts';
+
+/** Gives a walk along an account's rows what it reads. */
+export interface LinkedHistory {
+  transferAt(timestamp: bigint): Uint32Array;
+  /**
+   * Gives the timestamp of an entry in the account's history, as `HistoryReader.timestampFrom`
+   * says.
+   */
+  historyTimestamp(accountId: Uint32Array, from: bigint, rows: number): bigint | null;
+}
+
+/**
+ * Finds an account's rows by the links from each row back to the one before. The history of
+ * balances tells where to start, for it has an entry at least every HISTORY_EVERY rows. A query
+ * reads its `limit` rows and at most 2 * HISTORY_EVERY more, whatever the account's age and the
+ * direction, and never holds more than `limit` of them. Reading a row takes a few microseconds.
+ */
+export function walkTransfers(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
+  if (query.newestRowTimestamp === 0n || query.limit <= 0) return [];
+  const rows = query.reversed ? newestFirst(history, query) : oldestFirst(history, query);
+  return rows;
+}
+
+function newestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
+  const rows: Uint32Array[] = [];
+  for (const row of walkBack(
+    history,
+    query,
+    startAtOrAfter(history, query, 0, query.toTimestamp),
+  )) {
+    rows.push(row);
+    if (rows.length === query.limit) break;
+  }
+  return rows;
+}
+
+/**
+ * The links lead back only. The walk therefore starts late enough to pass `limit` rows on its way
+ * to `fromTimestamp`, and keeps the last ones that it saw.
+ */
+function oldestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
+  const enough = startAtOrAfter(history, query, query.limit, query.fromTimestamp);
+  const last = startAtOrAfter(history, query, 0, query.toTimestamp);
+  const ring: Uint32Array[] = [];
+  let seen = 0;
+  for (const row of walkBack(history, query, enough < last ? enough : last)) {
+    ring[seen % query.limit] = row;
+    seen += 1;
+  }
+  const oldest = seen % ring.length || 0;
+  return [...ring.slice(oldest), ...ring.slice(0, oldest)].reverse();
+}
+
+/**
+ * Gives a row of the account with at least `rows` of its rows between `timestamp` and itself, or
+ * else its newest row.
+ */
+function startAtOrAfter(
+  history: LinkedHistory,
+  query: AccountTransfersQuery,
+  rows: number,
+  timestamp: bigint,
+): bigint {
+  if (timestamp >= query.newestRowTimestamp) return query.newestRowTimestamp;
+  const entry = history.historyTimestamp(query.accountId, timestamp, rows);
+  return entry !== null && entry < query.newestRowTimestamp ? entry : query.newestRowTimestamp;
+}
+
+function* walkBack(
+  history: LinkedHistory,
+  query: AccountTransfersQuery,
+  start: bigint,
+): Generator<Uint32Array> {
+  let timestamp = start;
+  while (timestamp >= query.fromTimestamp && timestamp !== 0n) {
+    const row = history.transferAt(timestamp);
+    const side = sideOf(row, query.accountId);
+    if (side === null) {
+      throw new Error(`the history of an account leads to row ${timestamp}, which is not its own`);
+    }
+    if (timestamp <= query.toTimestamp) yield row;
+    const link = side === 'debit' ? TransferRowWord.previousDebit : TransferRowWord.previousCredit;
+    const previous = u64At(row, link);
+    if (previous >= timestamp) throw new Error(`row ${timestamp} links forward, to ${previous}`);
+    timestamp = previous;
+  }
+}

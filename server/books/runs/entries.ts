@@ -1,0 +1,165 @@
+import {
+  BALANCES_WORDS,
+  HISTORY_ROW_WORDS,
+  HistoryRowWord,
+  Leg,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { isZero } from '../../../ledger/u128.ts';
+import { hasOwnId, legOf } from '../../core/books/row.ts';
+
+/**
+ * An entry of an index has a value, the timestamp of a row, and perhaps more words. Value and
+ * timestamp are its key. Both have their most significant word first, so keys compare word by word.
+ */
+export interface Index {
+  readonly name: string;
+  readonly valueWords: number;
+  readonly keyWords: number;
+  readonly entryWords: number;
+  /** No two entries begin with the same words of this number. */
+  readonly uniqueWords: number;
+}
+
+export type Key = ArrayLike<number>;
+
+function indexOf(name: string, valueWords: number, moreWords = 0): Index {
+  const keyWords = valueWords + 2;
+  return { name, valueWords, keyWords, entryWords: keyWords + moreWords, uniqueWords: keyWords };
+}
+
+export const IDS: Index = { ...indexOf('transfer_id', 4), uniqueWords: 4 };
+/** The value is the handle of an account, and its balances follow the key. */
+export const HISTORY: Index = indexOf('history', 1, BALANCES_WORDS);
+export const USER_DATA = {
+  128: indexOf('user_data_128', 4),
+  64: indexOf('user_data_64', 2),
+  32: indexOf('user_data_32', 1),
+} as const;
+export const INDEXES: readonly Index[] = [IDS, HISTORY, ...Object.values(USER_DATA)];
+
+/** `word` is the place of the field in a transfer's record. */
+export const USER_DATA_FIELDS = [
+  { bits: 128, word: TransferWord.userData128 },
+  { bits: 64, word: TransferWord.userData64 },
+  { bits: 32, word: TransferWord.userData32 },
+] as const;
+
+export function compare(a: Key, aAt: number, b: Key, bAt: number, words: number): number {
+  for (let word = 0; word < words; word++) {
+    const x = a[aAt + word]!;
+    const y = b[bAt + word]!;
+    if (x !== y) return x < y ? -1 : 1;
+  }
+  return 0;
+}
+
+/** Gives the least key that is greater. Timestamps are below 2^63, so the value stays. */
+export function keyAfter(key: Key): Uint32Array {
+  const next = Uint32Array.from(key);
+  next[next.length - 1]! += 1;
+  if (next[next.length - 1] === 0) next[next.length - 2]! += 1;
+  return next;
+}
+
+export function timestampOf(index: Index, entries: Uint32Array, at: number): bigint {
+  const high = at + index.valueWords;
+  return (BigInt(entries[high]!) << 32n) | BigInt(entries[high + 1]!);
+}
+
+/** Writes the key of the row at `at`, whose value lies at `word` of the row. */
+export function putKey(
+  { valueWords }: Index,
+  rows: Uint32Array,
+  at: number,
+  word: number,
+  keys: Uint32Array,
+  to: number,
+): void {
+  for (let i = 0; i < valueWords; i++) keys[to + i] = rows[at + word + valueWords - 1 - i]!;
+  keys[to + valueWords] = rows[at + TransferRowWord.rowTimestamp + 1]!;
+  keys[to + valueWords + 1] = rows[at + TransferRowWord.rowTimestamp]!;
+}
+
+/** Collects the entries of one index. Its memory is used again, for fresh pages are costly. */
+class Entries {
+  readonly index: Index;
+  readonly #word: number;
+  #words = new Uint32Array(0);
+  #end = 0;
+
+  constructor(index: Index, word: number) {
+    this.index = index;
+    this.#word = word;
+  }
+
+  add(rows: Uint32Array, at: number): void {
+    if (this.#end === this.#words.length) {
+      const longer = new Uint32Array(2 * this.#end + this.index.entryWords);
+      longer.set(this.#words);
+      this.#words = longer;
+    }
+    putKey(this.index, rows, at, this.#word, this.#words, this.#end);
+    this.#end += this.index.entryWords;
+  }
+
+  take(): [Index, Uint32Array] {
+    const entries = this.#words.subarray(0, this.#end);
+    this.#end = 0;
+    return [this.index, entries];
+  }
+}
+
+const { userData128, userData64, userData32 } = TransferWord;
+const ids = new Entries(IDS, TransferWord.id);
+const wide = new Entries(USER_DATA[128], userData128);
+const middle = new Entries(USER_DATA[64], userData64);
+const narrow = new Entries(USER_DATA[32], userData32);
+
+/**
+ * Gives the entries of the rows for each index, which are valid until the next call. User data has
+ * none where it is zero, nor on the far side of a crossing, which queries list in its home unit.
+ */
+export function transferEntries(rows: Uint32Array): [Index, Uint32Array][] {
+  for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+    if (!hasOwnId(rows, at)) continue;
+    ids.add(rows, at);
+    if (legOf(rows, at) === Leg.far) continue;
+    if (!isZero(rows, at + userData128)) wide.add(rows, at);
+    if ((rows[at + userData64]! | rows[at + userData64 + 1]!) !== 0) middle.add(rows, at);
+    if (rows[at + userData32] !== 0) narrow.add(rows, at);
+  }
+  return [ids, wide, middle, narrow].map((entries) => entries.take());
+}
+
+/** Gives the word of a history row for each word of its entry. */
+const HISTORY_WORDS = Uint8Array.of(
+  HistoryRowWord.handle,
+  HistoryRowWord.rowTimestamp + 1,
+  HistoryRowWord.rowTimestamp,
+  ...Array.from({ length: BALANCES_WORDS }, (_, word) => HistoryRowWord.balances + word),
+);
+
+export function historyEntries(rows: Uint32Array): Uint32Array {
+  const entries = new Uint32Array((rows.length / HISTORY_ROW_WORDS) * HISTORY.entryWords);
+  for (let at = 0, to = 0; at < rows.length; at += HISTORY_ROW_WORDS) {
+    for (let i = 0; i < HISTORY_WORDS.length; i++) entries[to++] = rows[at + HISTORY_WORDS[i]!]!;
+  }
+  return entries;
+}
+
+export function historyRows(entries: Key): Uint32Array {
+  const rows = new Uint32Array((entries.length / HISTORY.entryWords) * HISTORY_ROW_WORDS);
+  for (let at = 0, from = 0; at < rows.length; at += HISTORY_ROW_WORDS) {
+    for (let i = 0; i < HISTORY_WORDS.length; i++) rows[at + HISTORY_WORDS[i]!] = entries[from++]!;
+  }
+  return rows;
+}
+
+/** Turns an entry of IDS into an id and a timestamp with their lowest words first, or back. */
+export function swapOrder(entries: Uint32Array, at: number): void {
+  entries.subarray(at, at + IDS.valueWords).reverse();
+  entries.subarray(at + IDS.valueWords, at + IDS.keyWords).reverse();
+}

@@ -1,0 +1,323 @@
+import type { Database, Statement } from 'better-sqlite3';
+import type { Horizon } from '../../../ledger/horizon.ts';
+import { invariant } from '../../../ledger/invariant.ts';
+import { pick } from '../../core/books/row.ts';
+import { chunks, slice } from '../file/columns.ts';
+import { prepared } from '../file/prepared.ts';
+import { BLOCK_ENTRIES, type Block, packBlock } from './block.ts';
+import { compare, HISTORY, IDS, type Index } from './entries.ts';
+import { inputSpans, type Run, type RunList, readList, spansOf, writeList } from './list.ts';
+import { type Fence, fenceOf, hashOf, packSegment, type Segment } from './segment.ts';
+import { WRITE_SIZES, type WriteSizes } from './sizes.ts';
+import { sortEntries } from './sort.ts';
+import { keyBytes, type Part, RunStore, type Slice } from './store.ts';
+
+/** New entries are compared with so many blocks of each run. Merges compare all others. */
+const CHECKED_BLOCKS = 8;
+const WORD_MAX = 0xffff_ffff;
+
+/**
+ * Adds entries to the indexes as sorted runs, and merges runs in slices. Its whole state is in the
+ * file, so a merge goes on after a crash. Call `save` before each commit, and take a new one after a
+ * rollback.
+ */
+export class RunWriter {
+  readonly #database: Database;
+  readonly #sizes: WriteSizes;
+  readonly #list: RunList;
+  readonly #store: RunStore;
+  readonly #putBlock: Statement;
+  readonly #putSegment: Statement;
+  readonly #dropBlock: Statement;
+  readonly #dropSegments: Statement;
+
+  constructor(database: Database, sizes: WriteSizes = WRITE_SIZES) {
+    this.#sizes = sizes;
+    this.#database = database;
+    this.#list = readList(database);
+    this.#store = new RunStore(database);
+    this.#putBlock = prepared(database, 'INSERT INTO run_block VALUES (?, ?)');
+    this.#putSegment = prepared(database, 'INSERT INTO run_segment VALUES (?, ?, ?)');
+    this.#dropBlock = prepared(database, 'DELETE FROM run_block WHERE place = ?');
+    this.#dropSegments = prepared(
+      database,
+      'DELETE FROM run_segment WHERE run = ? AND last_key <= ?',
+    );
+  }
+
+  /** The entries must be newer than all with the same value in the index. They are used up. */
+  add(index: Index, entries: Uint32Array): void {
+    if (entries.length === 0) return;
+    invariant(entries.length % index.entryWords === 0, 'the last entry is not whole');
+    const runs = this.#runsOf(index);
+    const added = this.#newRun(WORD_MAX, 0, []);
+    widenTimes(index, added, entries);
+    const sorted = sortEntries(index, entries);
+    // An entry of user data can come twice only with its row, whose timestamp is checked.
+    if (index === IDS || index === HISTORY) this.assertNew(index, sorted);
+    this.#extend(index, added, this.#writeBlocks(index, sorted));
+    invariant(added.count * index.entryWords === entries.length, 'a new run lacks entries');
+    runs.push(added);
+    this.#beginMerges(runs);
+    const { sliceBlocksMin, mergePace, blockEntries } = this.#sizes;
+    const blocks = Math.max(sliceBlocksMin, (mergePace * added.count) / blockEntries);
+    for (const run of runs) if (run.inputs.length > 1) this.#merge(index, run, blocks);
+  }
+
+  /**
+   * Gives a function that appends sorted entries to one new run. They must be older than all that
+   * the index has with the same value.
+   */
+  beginOldest(index: Index): (sorted: Uint32Array) => void {
+    const run = this.#newRun(WORD_MAX, 0, []);
+    return (sorted) => {
+      if (sorted.length === 0) return;
+      if (run.count === 0) this.#runsOf(index).unshift(run);
+      widenTimes(index, run, sorted);
+      this.#extend(index, run, this.#writeBlocks(index, sorted));
+    };
+  }
+
+  /**
+   * Writes one more slice of a run that reaches behind the horizon anew, with the entries that stay.
+   * Gives false if no such run is left.
+   */
+  prune(
+    index: Index,
+    { epoch, row }: Horizon,
+    stays: (entries: Uint32Array, at: number) => boolean,
+  ): boolean {
+    const runs = this.#list.runs[index.name] ?? [];
+    const isDue = ({ since, pruned, inputs }: Run): boolean =>
+      since <= Number(row >> 32n) && (pruned !== epoch || inputs.length > 0);
+    const at = runs.findIndex(isDue);
+    if (at < 0) return false;
+    const due = runs[at]!;
+    if (due.inputs.length > 1) this.#merge(index, due, this.#sizes.sliceBlocksMin);
+    else if (due.inputs.length === 0) {
+      runs[at] = { ...this.#newRun(due.since, due.until, [due]), pruned: epoch };
+    } else {
+      this.#pruneSlice(index, due, stays);
+      if (due.inputs.length === 0 && due.count === 0) runs.splice(at, 1);
+    }
+    return true;
+  }
+
+  #pruneSlice(index: Index, run: Run, stays: (entries: Uint32Array, at: number) => boolean): void {
+    const blocks = this.#sizes.sliceBlocksMin;
+    const { ending, last, isLast } = this.#store.slice(index, inputSpans(run), blocks)!;
+    const all = this.#store.entries(index, ending, last).slice();
+    const entries = pick(all, index.entryWords, (at) => stays(all, at));
+    let fences = ending.map(({ fence }) => fence);
+    if (entries.length < all.length) {
+      for (const { place } of fences) this.#drop(place);
+      fences = this.#writeBlocks(index, entries);
+    }
+    this.#dropSegments.run(run.inputs[0]!.number, keyBytes(last));
+    if (fences.length > 0) this.#extend(index, run, fences);
+    invariant(run.count <= run.inputs[0]!.count, 'pruning has added entries');
+    run.through = isLast ? undefined : [...last];
+    if (isLast) run.inputs = [];
+  }
+
+  /** Throws if it finds one of the entries in the index. It may overwrite them. */
+  assertNew(index: Index, entries: Uint32Array): void {
+    const { entryWords, keyWords, uniqueWords } = index;
+    const sorted = sortEntries(index, entries);
+    const key = new Uint32Array(keyWords);
+    const found = new Uint32Array(entryWords);
+    for (const { run, start, last } of spansOf(this.#list.runs[index.name] ?? [])) {
+      let segment: Segment | null = null;
+      let at = placeOf(index, sorted, start, 0, uniqueWords);
+      for (let blocks = 0; blocks < CHECKED_BLOCKS && at < sorted.length; blocks++) {
+        key.set(sorted.subarray(at, at + uniqueWords));
+        const from = compare(key, 0, start, 0, keyWords) < 0 ? start : key;
+        if (compare(from, 0, last, 0, keyWords) > 0) break;
+        if (!segment?.answersFor(from)) segment = this.#store.segment(index, run, from);
+        const fence = segment.fence(segment.reaching(from));
+        let block: Block | null = null;
+        at = Math.max(at, placeOf(index, sorted, fence.words, fence.firstAt, uniqueWords));
+        for (let left = BLOCK_ENTRIES; at < sorted.length && left > 0; at += entryWords, left--) {
+          if (compare(sorted, at, fence.words, fence.lastAt, uniqueWords) > 0) break;
+          if (!fence.mayHave(hashOf(index, sorted, at))) continue;
+          block ??= this.#store.block(index, fence);
+          key.set(sorted.subarray(at, at + uniqueWords));
+          const entry = block.countBelow(key, false);
+          block.unpack(entry, entry + 1, found, 0);
+          if (isSame(index, found, 0, sorted, at)) taken(index);
+        }
+      }
+    }
+  }
+
+  save(transferCount: number): void {
+    writeList(this.#database, this.#list, transferCount);
+  }
+
+  #runsOf({ name }: Index): Run[] {
+    this.#list.runs[name] ??= [];
+    return this.#list.runs[name];
+  }
+
+  #newRun(since: number, until: number, inputs: Run[]): Run {
+    return { number: this.#list.nextNumber++, count: 0, first: [], last: [], since, until, inputs };
+  }
+
+  /**
+   * Only neighbours are merged, which keeps the runs in time order. So that no small run is left
+   * between larger ones, a run is at least of the level of those after it.
+   */
+  #beginMerges(runs: Run[]): void {
+    for (let at = runs.length - 1, level = 0, count = 0; at >= 0; at--) {
+      const own = levelOf(runs[at]!, this.#sizes);
+      if (own > level) [level, count] = [own, 0];
+      count = runs[at]!.inputs.length > 0 ? 0 : count + 1;
+      if (count < this.#sizes.mergedRuns) continue;
+      const inputs = runs.slice(at, at + count);
+      const since = Math.min(...inputs.map((run) => run.since));
+      const until = Math.max(...inputs.map((run) => run.until));
+      runs.splice(at, count, this.#newRun(since, until, inputs));
+      count = 0;
+    }
+  }
+
+  /** Moves the next slice of the inputs into the run. */
+  #merge(index: Index, run: Run, blocks: number): void {
+    const next = this.#store.slice(index, inputSpans(run), blocks)!;
+    const { kept, entries } = this.#take(index, next);
+    // What is deleted first gives its pages to what is written, so that each is written once.
+    const keeps = new Set(kept);
+    const places = next.ending.filter((part) => !keeps.has(part)).map(({ fence }) => fence.place);
+    for (const place of places.sort((a, b) => a - b)) this.#drop(place);
+    for (const { number } of run.inputs) this.#dropSegments.run(number, keyBytes(next.last));
+    const fences: Fence[] = [];
+    let from = 0;
+    for (const { fence } of kept) {
+      const end = placeOf(index, entries, fence.words, fence.firstAt, index.keyWords);
+      if (end > from) fences.push(...this.#writeBlocks(index, entries.subarray(from, end)));
+      fences.push(fence);
+      from = end;
+    }
+    this.#extend(index, run, fences.concat(this.#writeBlocks(index, entries.subarray(from))));
+    const left = run.inputs.reduce((sum, { count }) => sum + count, 0) - run.count;
+    invariant(next.isLast ? left === 0 : left > 0, 'a merge has lost or repeated entries');
+    if (next.isLast) run.inputs = [];
+  }
+
+  #drop(place: number): void {
+    invariant(this.#dropBlock.run(place).changes === 1, 'a block of a run is dropped twice');
+  }
+
+  /**
+   * A block stays as it is if no other entry lies in its range, so ascending keys are written once.
+   * Gives those blocks, and the entries of all others.
+   */
+  #take(index: Index, { ending, crossing, last }: Slice): { kept: Part[]; entries: Uint32Array } {
+    const { keyWords } = index;
+    let kept: Part[] = [];
+    for (const part of ending) {
+      const { words, firstAt, count } = part.fence;
+      const before = kept.at(-1)?.fence;
+      if (
+        count < this.#sizes.blockEntries / 2 ||
+        compare(words, firstAt, part.start, 0, keyWords) < 0
+      )
+        continue;
+      if (before && compare(words, firstAt, before.words, before.lastAt, keyWords) < 0) continue;
+      kept.push(part);
+    }
+    if (kept.length < ending.length / 2) kept = [];
+    // The blocks in `kept` don't overlap, so the second round drops none of them.
+    for (;;) {
+      const keeps = new Set(kept);
+      const others = [...ending.filter((part) => !keeps.has(part)), ...crossing];
+      const entries = this.#store.entries(index, others, last);
+      kept = kept.filter(({ fence }) => {
+        const at = placeOf(index, entries, fence.words, fence.firstAt, keyWords);
+        return (
+          at === entries.length || compare(entries, at, fence.words, fence.lastAt, keyWords) > 0
+        );
+      });
+      if (kept.length === keeps.size) return { kept, entries };
+    }
+  }
+
+  #writeBlocks(index: Index, entries: Uint32Array): Fence[] {
+    const { entryWords } = index;
+    for (let at = entryWords; at < entries.length; at += entryWords) {
+      if (isSame(index, entries, at - entryWords, entries, at)) taken(index);
+    }
+    const blocks = chunks(entries.length / entryWords, this.#sizes.blockEntries);
+    return Array.from(blocks, ([from, count]) => {
+      const some = slice(entries, entryWords, from, count);
+      const place = this.#list.nextNumber++;
+      this.#putBlock.run(place, packBlock(index, some, place));
+      return fenceOf(index, some, place);
+    });
+  }
+
+  /** Appends these blocks to the run. */
+  #extend(index: Index, run: Run, fences: readonly Fence[]): void {
+    const { keyWords } = index;
+    let last: Uint32Array = Uint32Array.from(run.last);
+    for (const [from, count] of chunks(fences.length, this.#sizes.segmentBlocks)) {
+      const some = fences.slice(from, from + count);
+      const segment = packSegment(index, run.number, last, some);
+      for (const fence of some) {
+        if (run.count > 0 && isSame(index, last, 0, fence.words, fence.firstAt)) taken(index);
+        const order = run.count > 0 ? compare(last, 0, fence.words, fence.firstAt, keyWords) : -1;
+        invariant(order < 0, 'the blocks of a run overlap');
+        last = fence.last;
+        run.count += fence.count;
+      }
+      this.#putSegment.run(run.number, keyBytes(last), segment);
+    }
+    if (run.first.length === 0) run.first = [...fences[0]!.first];
+    run.last = [...last];
+  }
+}
+
+export function taken({ name }: Index): never {
+  throw new Error(`an entry of ${name} is in the books already`);
+}
+
+function widenTimes({ valueWords, entryWords }: Index, run: Run, entries: Uint32Array): void {
+  let { since, until } = run;
+  for (let at = valueWords; at < entries.length; at += entryWords) {
+    if (entries[at]! < since) since = entries[at]!;
+    if (entries[at]! > until) until = entries[at]!;
+  }
+  [run.since, run.until] = [since, until];
+}
+
+/** Neighbours differ in their last words soonest. */
+function isSame(index: Index, a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
+  for (let word = index.uniqueWords - 1; word >= 0; word--) {
+    if (a[aAt + word] !== b[bAt + word]) return false;
+  }
+  return true;
+}
+
+function levelOf({ count, inputs }: Run, { levelEntriesMin, mergedRuns }: WriteSizes): number {
+  let size = inputs.length > 0 ? Math.max(...inputs.map((input) => input.count)) : count;
+  let level = 0;
+  for (; size >= levelEntriesMin * mergedRuns; size /= mergedRuns) level += 1;
+  return level;
+}
+
+/** Gives the place of the first of the sorted entries whose first `words` are not below the key's. */
+function placeOf(
+  { entryWords }: Index,
+  entries: Uint32Array,
+  key: Uint32Array,
+  at: number,
+  words: number,
+): number {
+  let from = 0;
+  for (let end = entries.length / entryWords; from < end; ) {
+    const middle = (from + end) >>> 1;
+    if (compare(entries, middle * entryWords, key, at, words) < 0) from = middle + 1;
+    else end = middle;
+  }
+  return from * entryWords;
+}

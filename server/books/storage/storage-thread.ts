@@ -1,0 +1,326 @@
+import { Worker } from 'node:worker_threads';
+import type { Database } from 'better-sqlite3';
+import type { Fold } from '../../../ledger/fold.ts';
+import { STORAGE_WORKER } from '../../../package/files.ts';
+import type { BooksChunk } from '../../core/books/copy.ts';
+import { foldBytes } from '../../core/books/fold.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import { booksFile, lockToWrite, openingError, prepareFile } from '../file/connection.ts';
+import { dropOtherGenerations, removeAllGenerations } from '../file/generation.ts';
+import { takeInWal } from '../file/leftover-wal.ts';
+import { BooksReader } from '../read/reader.ts';
+import type { FeedEnd } from './commit-feed.ts';
+import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
+import { SharedRows } from './shared-rows.ts';
+import { SqliteBooks } from './sqlite-books.ts';
+import type { Throttle } from './throttle.ts';
+
+type Done = (error: Error | null, isPostponed?: true) => void;
+
+interface Outstanding {
+  readonly unit: number;
+  readonly bytes: number;
+  readonly done: Done;
+  /** This is called instead if the unit is closed first. */
+  readonly dropped?: (() => void) | undefined;
+}
+
+interface OpenUnit {
+  readonly books: SqliteBooks;
+  /** Gives the lock back. The storage thread must have closed the file, or be dead. */
+  readonly release: () => void;
+  /** This is set once the file can't be written any more. */
+  failure: Error | null;
+  /** This is set while another program has locked the file. The timer reports a lock that lasts. */
+  lock: { readonly timer: NodeJS.Timeout; isTold: boolean } | null;
+}
+
+export interface StorageThreadOptions {
+  readonly log?: LogLine;
+  /**
+   * `waitForLocks` has taken the WAL of these books in. Another program may have locked them since,
+   * which doesn't matter then.
+   */
+  readonly takenIn?: ReadonlySet<string>;
+  /** Committed rows are handed on to the audit thread here. */
+  readonly feed?: FeedEnd | null;
+  /** Tests give a worker here that dies. */
+  readonly script?: URL;
+  /** Tests make commits slower with this, as `makeThrottle` says. */
+  readonly throttle?: Throttle | null;
+}
+
+/**
+ * A lock of another program that lasts longer is reported in the log, and keeps the server from
+ * leading the unit.
+ */
+const LOCK_MS = 1_000;
+
+/** One thread writes the books of all units of a server. */
+export class StorageThread {
+  readonly #worker: Worker;
+  readonly #outstanding = new Map<number, Outstanding>();
+  readonly #units = new Map<number, OpenUnit>();
+  readonly #rows = new SharedRows();
+  readonly #exited: Promise<void>;
+  #lastId = 0;
+  #pendingBytes = 0;
+  #commits = 0;
+  #committedBytes = 0;
+  #state: 'running' | 'closing' | 'dead' = 'running';
+  #death: Error | null = null;
+  readonly #log: LogLine;
+  /** A file is among these only until it is opened or deleted. */
+  readonly #takenIn: Set<string>;
+
+  constructor({
+    log = () => {},
+    takenIn = new Set(),
+    feed = null,
+    script = STORAGE_WORKER,
+    throttle = null,
+  }: StorageThreadOptions = {}) {
+    this.#log = log;
+    this.#takenIn = new Set(takenIn);
+    this.#worker = new Worker(script, {
+      name: 'books',
+      workerData: { throttle, feed } satisfies StorageTask,
+      transferList: feed === null ? [] : [feed.port],
+    });
+    this.#worker.on('message', (message: FromStorage) => this.#receive(message));
+    this.#worker.on('messageerror', (error) => this.#die(`died: ${error.message}`, error));
+    this.#worker.on('error', (error) => this.#die(`died: ${(error as Error).message}`, error));
+    this.#exited = new Promise((resolve) => {
+      this.#worker.on('exit', (code) => {
+        this.#die(this.#state === 'closing' ? 'is closed' : `died: exit code ${code}`);
+        resolve();
+      });
+    });
+  }
+
+  get books(): SqliteBooks[] {
+    return [...this.#units.values()].map(({ books }) => books);
+  }
+
+  /** Counts the commits since the start, and the bytes that they held. */
+  get work(): { readonly commits: number; readonly committedBytes: number } {
+    return { commits: this.#commits, committedBytes: this.#committedBytes };
+  }
+
+  /** Counts the commits of all units that are posted and not done. */
+  get pendingFolds(): number {
+    return this.#outstanding.size;
+  }
+
+  /** Counts the bytes that unfinished commits hold in memory. */
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  /**
+   * Opens `unit-<n>.sqlite`, and makes it if there is none. Throws if the file has another writer,
+   * or is not the books of this unit in this cluster and format. Blocks for a few syncs, and for
+   * SQLite's recovery after a crash.
+   */
+  open(unit: number, folder: string, clusterId: string): SqliteBooks {
+    if (this.#state !== 'running') throw this.#death ?? new Error('the storage thread is closing');
+    const file = booksFile(folder, unit);
+    let lock: Database | null = null;
+    try {
+      const held = lockToWrite(file);
+      lock = held;
+      if (!this.#takenIn.delete(file)) takeInWal(file);
+      prepareFile(file, unit, clusterId);
+      const closed = Promise.withResolvers<void>();
+      const release = (): void => {
+        held.close();
+        closed.resolve();
+      };
+      dropOtherGenerations(file);
+      const books = new SqliteBooks(unit, clusterId, new BooksReader(file), {
+        roomForRows: (words) => this.#rows.take(words),
+        commit: (fold, done) => this.#commit(unit, fold, done),
+        sync: (done) => this.#sync(unit, file, done),
+        scrub: (done) => this.#scrub(unit, done),
+        archive: (chunk) => this.#archive(unit, chunk),
+        install: (generation, done) => this.#install(unit, file, generation, done),
+        isLocked: () => this.#units.get(unit)?.lock?.isTold === true,
+        close: () => this.#post({ kind: 'close', unit }),
+        closed: closed.promise,
+      });
+      this.#units.set(unit, { books, release, failure: null, lock: null });
+      this.#post({ kind: 'open', unit, file });
+      return books;
+    } catch (error) {
+      lock?.close();
+      throw openingError(file, error);
+    }
+  }
+
+  /** Deletes the files of the unit's books, which must have been closed if they were open. */
+  async remove(unit: number, folder: string): Promise<void> {
+    await this.#units.get(unit)?.books.closed;
+    this.#takenIn.delete(booksFile(folder, unit));
+    await removeAllGenerations(booksFile(folder, unit));
+  }
+
+  /**
+   * Waits for the commits under way, and then lets the process end. What another program's lock
+   * keeps from being written is not waited for: the log has it.
+   */
+  async close(): Promise<void> {
+    if (this.#state === 'running') {
+      this.#state = 'closing';
+      const all = this.books;
+      for (const books of all) books.close();
+      await Promise.all(all.map((books) => books.closed));
+      await this.#worker.terminate();
+    }
+    await this.#exited;
+  }
+
+  #commit(unit: number, fold: Fold, done: Done): void {
+    const bytes = foldBytes(fold);
+    this.#commits += 1;
+    this.#committedBytes += bytes;
+    const id = this.#begin(unit, bytes, done);
+    if (id !== null) this.#post({ kind: 'commit', id, unit, fold });
+  }
+
+  #sync(unit: number, file: string, done: Done): void {
+    const id = this.#begin(unit, 0, done);
+    if (id !== null) this.#post({ kind: 'sync', id, unit, file });
+  }
+
+  #scrub(unit: number, done: (error: Error | null, isDone: boolean) => void): void {
+    const id = this.#begin(unit, 0, (error, isPostponed) => done(error, !error && !isPostponed));
+    if (id !== null) this.#post({ kind: 'scrub', id, unit });
+  }
+
+  #archive(unit: number, chunk: BooksChunk | null): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      const done: Done = (error, isMore) => (error ? reject(error) : resolve(!isMore));
+      const id = this.#begin(unit, 0, done, () => resolve(false));
+      if (id !== null) this.#post({ kind: 'archive', id, unit, chunk });
+    });
+  }
+
+  #install(unit: number, file: string, generation: string, done: Done): void {
+    const id = this.#begin(unit, 0, done);
+    if (id !== null) this.#post({ kind: 'install', id, unit, file, generation });
+  }
+
+  /**
+   * Gives the number of a message that will be answered. Gives null if the unit has failed, and
+   * tells `done` so.
+   */
+  #begin(unit: number, bytes: number, done: Done, dropped?: () => void): number | null {
+    const failure = this.#death ?? this.#units.get(unit)?.failure ?? null;
+    if (failure !== null) {
+      process.nextTick(done, failure);
+      return null;
+    }
+    const id = ++this.#lastId;
+    this.#outstanding.set(id, { unit, bytes, done, dropped });
+    this.#pendingBytes += bytes;
+    return id;
+  }
+
+  #receive(message: FromStorage): void {
+    switch (message.kind) {
+      case 'done':
+        this.#finish(message.id, message.error);
+        break;
+      case 'postponed': {
+        const { done } = this.#outstanding.get(message.id)!;
+        this.#outstanding.delete(message.id);
+        done(message.error === undefined ? null : new Error(message.error), true);
+        break;
+      }
+      case 'failed':
+        this.#fail(message.unit, message.error);
+        break;
+      case 'locked':
+        this.#locked(message.unit);
+        break;
+      case 'unlocked':
+        this.#unlocked(message.unit);
+        break;
+      case 'closed':
+        this.#closed(message.unit);
+        break;
+    }
+  }
+
+  #locked(unit: number): void {
+    const open = this.#units.get(unit);
+    if (open === undefined) return;
+    const { file } = open.books;
+    const timer = setTimeout(() => {
+      if (open.lock !== null) open.lock.isTold = true;
+      const text = `another program has locked ${file}, so the books of unit ${unit} wait; end its transaction`;
+      this.#log('warn', text, { unit });
+    }, LOCK_MS);
+    open.lock = { timer: timer.unref(), isTold: false };
+  }
+
+  #unlocked(unit: number): void {
+    const open = this.#units.get(unit);
+    if (open === undefined || open.lock === null) return;
+    clearTimeout(open.lock.timer);
+    if (open.lock.isTold)
+      this.#log('info', `the books of unit ${unit} are being written again`, { unit });
+    open.lock = null;
+  }
+
+  /** Commits that still wait for another program's lock are never answered. */
+  #closed(unit: number): void {
+    clearTimeout(this.#units.get(unit)?.lock?.timer);
+    this.#units.get(unit)?.release();
+    this.#units.delete(unit);
+    for (const [id, waiting] of this.#outstanding) {
+      if (waiting.unit !== unit) continue;
+      this.#outstanding.delete(id);
+      this.#pendingBytes -= waiting.bytes;
+      waiting.dropped?.();
+    }
+  }
+
+  #finish(id: number, error: string | null): void {
+    const commit = this.#outstanding.get(id);
+    if (commit === undefined) throw new Error(`the storage thread answered commit ${id} twice`);
+    this.#outstanding.delete(id);
+    this.#pendingBytes -= commit.bytes;
+    if (error === null) {
+      commit.done(null);
+      return;
+    }
+    this.#fail(commit.unit, error);
+    commit.done(this.#units.get(commit.unit)?.failure ?? new Error(error));
+  }
+
+  /**
+   * Only the first failure of a unit counts: every later commit would follow on one that is
+   * missing.
+   */
+  #fail(unit: number, text: string): void {
+    const open = this.#units.get(unit);
+    if (open === undefined || open.failure !== null) return;
+    open.failure = new Error(`${open.books.file}: the books can't be written: ${text}`);
+  }
+
+  #die(text: string, cause?: unknown): void {
+    if (this.#state === 'dead') return;
+    this.#state = 'dead';
+    this.#death = new Error(`the storage thread ${text}`, { cause });
+    const commits = [...this.#outstanding.values()];
+    this.#outstanding.clear();
+    this.#pendingBytes = 0;
+    for (const { release } of this.#units.values()) release();
+    for (const { done } of commits) done(this.#death);
+  }
+
+  #post(message: ToStorage): void {
+    if (this.#state !== 'dead') this.#worker.postMessage(message);
+  }
+}

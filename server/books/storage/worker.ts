@@ -1,0 +1,203 @@
+import { parentPort, workerData } from 'node:worker_threads';
+import type { Fold } from '../../../ledger/fold.ts';
+import { workInBackground } from '../../system/priority.ts';
+import { switchGeneration, syncWal } from '../file/generation.ts';
+import { BooksLocked, BooksWriter } from '../write/writer.ts';
+import { handOn } from './commit-feed.ts';
+import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
+import { freeRows } from './shared-rows.ts';
+import { waitAsSlow } from './throttle.ts';
+
+/**
+ * The storage thread is the only writer of all books of a server. A commit blocks the thread until
+ * it is done, while further messages wait in the port.
+ */
+const port = parentPort!;
+const { throttle, feed } = workerData as StorageTask;
+const writers = new Map<number, BooksWriter>();
+/** A file that another program has locked is tried again after this time. */
+const LOCK_POLL_MS = 50;
+
+workInBackground();
+
+port.on('message', (message: ToStorage) => {
+  const { unit } = message;
+  const queue = queues.get(unit);
+  if (queue !== undefined && message.kind !== 'close') queue.push(message);
+  else work(unit, [message]);
+});
+
+/**
+ * Holds the messages for each unit whose file another program has locked. Other units continue
+ * meanwhile.
+ */
+const queues = new Map<number, ToStorage[]>();
+
+/**
+ * Handles messages up to the first that meets a lock. That message and those after it are tried
+ * again.
+ */
+function work(unit: number, messages: ToStorage[]): void {
+  const wasWaiting = queues.delete(unit);
+  for (const [i, message] of messages.entries()) {
+    try {
+      handle(message);
+    } catch (error) {
+      if (!(error instanceof BooksLocked)) throw error;
+      const queue = messages.slice(i);
+      queues.set(unit, queue);
+      if (!wasWaiting) post({ kind: 'locked', unit });
+      setTimeout(() => {
+        // The unit may have been closed in the meantime.
+        if (queues.get(unit) === queue) work(unit, queue);
+      }, LOCK_POLL_MS);
+      return;
+    }
+  }
+  if (wasWaiting) post({ kind: 'unlocked', unit });
+}
+
+/**
+ * Throws `BooksLocked` while another program holds a lock that the message needs. Nothing of it is
+ * done then.
+ */
+function handle(message: ToStorage): void {
+  switch (message.kind) {
+    case 'open':
+      open(message.unit, message.file);
+      break;
+    case 'commit':
+      commit(message.unit, message.id, message.fold);
+      break;
+    case 'sync':
+      sync(message.id, message.file);
+      break;
+    case 'scrub':
+      scrub(message.unit, message.id);
+      break;
+    case 'archive':
+      archive(message);
+      break;
+    case 'install':
+      install(message);
+      break;
+    case 'close':
+      close(message.unit);
+      break;
+  }
+}
+
+function open(unit: number, file: string): void {
+  try {
+    const writer = new BooksWriter(file, unit);
+    writers.set(unit, writer);
+    writer.shareCache(2 * writers.size);
+    // The shares change only when the number of writers has doubled, for telling every writer of
+    // every new one would take too long with hundreds of units.
+    if (Number.isInteger(Math.log2(writers.size))) {
+      for (const other of writers.values()) other.shareCache(2 * writers.size);
+    }
+  } catch (error) {
+    if (error instanceof BooksLocked) throw error;
+    post({ kind: 'failed', unit, error: describe(error) });
+  }
+}
+
+function commit(unit: number, id: number, fold: Fold): void {
+  const writer = writers.get(unit);
+  try {
+    if (writer === undefined) throw new Error('its file is not open');
+    const startMs = performance.now();
+    writer.commit(fold);
+    if (throttle !== null) waitAsSlow(throttle, performance.now() - startMs);
+  } catch (error) {
+    if (error instanceof BooksLocked) throw error;
+    post({ kind: 'done', id, error: describe(error) });
+    return;
+  }
+  freeRows(fold.balances);
+  if (feed === null || !handOn(feed, fold)) freeRows(fold.transfers);
+  post({ kind: 'done', id, error: null });
+  keepUpWal(unit, writer);
+}
+
+function archive({ id, unit, chunk }: ToStorage & { kind: 'archive' }): void {
+  const writer = writers.get(unit);
+  try {
+    if (writer === undefined) throw new Error('its file is not open');
+    if (chunk !== null) writer.addToBase(chunk);
+    const isDone = chunk !== null || writer.prune();
+    post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
+  } catch (error) {
+    if (error instanceof BooksLocked) throw error;
+    post({ kind: 'postponed', id, error: describe(error) });
+    return;
+  }
+  keepUpWal(unit, writer);
+}
+
+function keepUpWal(unit: number, writer: BooksWriter): void {
+  try {
+    writer.keepUpWal();
+  } catch (error) {
+    post({ kind: 'failed', unit, error: `checkpoint: ${describe(error)}` });
+  }
+}
+
+/**
+ * Commits are either in the file or in its WAL. A checkpoint would have to wait for readers, which
+ * a sync does not.
+ */
+function sync(id: number, file: string): void {
+  try {
+    syncWal(file);
+  } catch (error) {
+    post({ kind: 'done', id, error: describe(error) });
+    return;
+  }
+  post({ kind: 'done', id, error: null });
+}
+
+function scrub(unit: number, id: number): void {
+  try {
+    const isDone = writers.get(unit)?.emptyWal() === true;
+    post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
+  } catch (error) {
+    post({ kind: 'done', id, error: `checkpoint: ${describe(error)}` });
+  }
+}
+
+/**
+ * The commits in the WAL of the former generation go with it. This may be done twice, with the same
+ * result.
+ */
+function install({ id, unit, file, generation }: ToStorage & { kind: 'install' }): void {
+  try {
+    writers.get(unit)?.close();
+    writers.delete(unit);
+    switchGeneration(file, generation);
+    writers.set(unit, new BooksWriter(file, unit));
+  } catch (error) {
+    if (error instanceof BooksLocked) throw error;
+    post({ kind: 'done', id, error: describe(error) });
+    return;
+  }
+  post({ kind: 'done', id, error: null });
+}
+
+function close(unit: number): void {
+  writers.get(unit)?.close();
+  writers.delete(unit);
+  post({ kind: 'closed', unit });
+}
+
+function post(message: FromStorage): void {
+  port.postMessage(message);
+}
+
+/** SQLite's code tells a full disk from a broken one. */
+function describe(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const code = (error as NodeJS.ErrnoException).code;
+  return code === undefined ? error.message : `${code}: ${error.message}`;
+}

@@ -1,0 +1,93 @@
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import Sqlite from 'better-sqlite3';
+import { expect, onTestFinished } from 'vitest';
+import { FoldMaker } from '../../core/books/books.fixture.ts';
+import { concat } from '../../core/words.ts';
+import { CopyReader } from '../copy/reader.ts';
+import { CopyWriter } from '../copy/writer.ts';
+import { CheckedFile } from '../file/checked-file.ts';
+import { prepareFile } from '../file/connection.ts';
+import { readAccounts } from '../read/image-reader.ts';
+import { verifyBooks } from '../verify/verify.ts';
+import { BooksWriter } from '../write/writer.ts';
+
+export const UNIT = 2;
+
+/** Gives a path in a folder that is removed after the test. */
+export function newFile(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'evenkeel-made-books-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return join(folder, 'unit.sqlite');
+}
+
+/** Books on disk for one test. The same calls give the same books. */
+export class MadeBooks {
+  readonly file = newFile();
+  readonly maker: FoldMaker;
+  writer: BooksWriter;
+
+  constructor(accounts: number, mix: 'plain' | 'all' = 'plain') {
+    this.maker = new FoldMaker(UNIT, { seed: 5, mix });
+    prepareFile(this.file, UNIT, 'c');
+    this.writer = new BooksWriter(this.file, UNIT);
+    onTestFinished(() => this.writer.close());
+    this.book(0, accounts);
+  }
+
+  book(transfers: number, accounts: number = 0): void {
+    this.writer.commit(this.maker.next({ accounts, transfers }));
+  }
+
+  reopen(): void {
+    this.writer.close();
+    this.writer = new BooksWriter(this.file, UNIT);
+  }
+
+  /** Gives the path of a copy that this SQL has changed. */
+  damagedBy(sql: string): string {
+    this.writer.close();
+    const damaged = newFile();
+    copyFileSync(this.file, damaged);
+    new Sqlite(damaged).exec(sql).close();
+    return damaged;
+  }
+
+  /** Gives the path of a copy of these books that has begun from the file `own`. */
+  async copyOver(own: string): Promise<string> {
+    const file = newFile();
+    const copy = await CopyWriter.begin({ kind: 'build', file, unit: UNIT, clusterId: 'c', own });
+    const reader = new CopyReader(this.file, copy.has, null);
+    for (const chunk of reader.chunks()) copy.add(chunk);
+    copy.finish(reader.offer.state);
+    return file;
+  }
+
+  expectSound(file: string = this.file): void {
+    const [found, expected] = [accountsIn(file), this.maker.accountRows()];
+    expect(Buffer.from(found.buffer).equals(Buffer.from(expected.buffer))).toBe(true);
+    expect(verifyBooks(file, () => {}).difference).toBe(null);
+  }
+}
+
+function reading<T>(file: string, read: (opened: CheckedFile) => T): T {
+  const opened = new CheckedFile(file, { numbers: false });
+  try {
+    return read(opened);
+  } finally {
+    opened.database.close();
+  }
+}
+
+export function rowsIn(file: string, sql: string): unknown[][] {
+  return reading(
+    file,
+    ({ database }) => database.prepare(sql).raw().safeIntegers().all() as unknown[][],
+  );
+}
+
+/** Gives the ACCOUNT rows that a start would load. */
+export function accountsIn(file: string): Uint32Array {
+  return reading(file, (opened) => concat([...readAccounts(opened, () => {})]));
+}

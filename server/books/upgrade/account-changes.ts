@@ -1,0 +1,61 @@
+import { ACCOUNT_ROW_WORDS, AccountRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { sameId } from '../../core/books/row.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { crc32OfWords } from '../file/crc32.ts';
+import { wordsOf } from '../file/with-crc.ts';
+import { type Steps, walk } from './steps.ts';
+
+// Release 0.2.0 let changes of accounts wait in account_change, where the newest one hides the
+// account's row. A change is an ACCOUNT row and a CRC-32. Accounts form groups by their handles. The
+// upper half of `place` is the group, and the lower half numbers its changes, which account_group counts.
+
+const TABLE = 'account_change';
+const GROUP_ACCOUNTS = 65_536;
+const ROW_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
+
+const COUNTED = 'SELECT number, changes, changes FROM account_group ORDER BY 1';
+const FOUND = `SELECT place >> 32, count(*), (max(place) & 0xffffffff) + 1 FROM ${TABLE}
+  GROUP BY 1 ORDER BY 1`;
+
+type Change = [place: bigint, account: bigint, change: Buffer, stored: Buffer | null];
+
+/** Writes the waiting changes into account_row, the oldest first. */
+export function* applyAccountChanges(file: CheckedFile): Steps {
+  const { database } = file;
+  const listOf = (sql: string): string =>
+    database.prepare(sql).raw().safeIntegers().all().join(';');
+  if (listOf(COUNTED) !== listOf(FOUND)) {
+    throw file.damage(TABLE, 'it does not have the changes that account_group counts');
+  }
+  const put = database.prepare('UPDATE account_row SET row = ? WHERE rowid = ?');
+  yield* walk<Change>(database, {
+    table: TABLE,
+    key: 'place',
+    columns: 'account, row, (SELECT row FROM account_row WHERE rowid = old.account)',
+    take(changes) {
+      for (const change of changes) put.run(newRow(file, change), change[1]);
+    },
+  });
+}
+
+/** Gives the row as account_row stores it, with its CRC-32 in the word of the handle. */
+function newRow(file: CheckedFile, [place, account, change, stored]: Change): Uint32Array {
+  const handle = Number(account) - 1;
+  const row = change.length === ROW_BYTES + WORD_BYTES ? wordsOf(change) : null;
+  const crc = row && crc32OfWords(row, 0, ACCOUNT_ROW_WORDS);
+  const isSound =
+    row?.[AccountRowWord.handle] === handle &&
+    row[ACCOUNT_ROW_WORDS] === (crc! ^ Number(place & 0xffff_ffffn)) >>> 0 &&
+    Math.floor(handle / GROUP_ACCOUNTS) === Number(place >> 32n);
+  if (!isSound) throw file.damage(TABLE, `row ${place} fails its CRC-32`);
+  const former =
+    stored?.length === ROW_BYTES ? wordsOf(stored) : new Uint32Array(ACCOUNT_ROW_WORDS);
+  const formerCrc = former[AccountRowWord.handle];
+  former[AccountRowWord.handle] = handle;
+  if (formerCrc !== crc32OfWords(former, 0, ACCOUNT_ROW_WORDS)) {
+    throw file.damage('account_row', `row ${account} is lost, or fails its CRC-32`);
+  }
+  if (!sameId(row, 0, former, 0)) throw file.damage(TABLE, `row ${place} has another id`);
+  row[AccountRowWord.handle] = crc!;
+  return row.subarray(0, ACCOUNT_ROW_WORDS);
+}

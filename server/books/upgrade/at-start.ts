@@ -1,0 +1,90 @@
+import { existsSync } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import Sqlite, { type Database } from 'better-sqlite3';
+import { EvenkeelError } from '../../core/error.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import { BooksDamage } from '../file/checked-file.ts';
+import { nextGeneration, removeGeneration } from '../file/generation.ts';
+import { assertIdentity } from '../file/schema.ts';
+import { convertInPlace } from './in-place.ts';
+import { assertFreeSpace, planConversion } from './plan.ts';
+
+const PROGRESS_MS = 5_000;
+
+interface Owner {
+  readonly clusterId: string;
+  readonly server: number;
+}
+
+/**
+ * Converts a server's books before it opens them. Their WALs must have been taken in. Throws
+ * `books_foreign` or `disk_full` before it changes any.
+ */
+export async function convertAtStart(
+  files: readonly string[],
+  { clusterId, server }: Owner,
+  log: LogLine,
+): Promise<void> {
+  const plan = planConversion(files, openPlain);
+  for (const { file, meta } of plan.books) {
+    assertIdentity(meta, file, Number(/(\d+)\.sqlite$/.exec(file)![1]), clusterId);
+  }
+  assertFreeSpace(plan, `free some space, or ${replaceHint(server)}`);
+  for (const file of files) removeOldSnapshot(nextGeneration(file));
+  if (plan.books.length === 0) return;
+  const { books, seconds } = plan;
+  log('info', 'converting the books of an earlier release', { units: books.length, seconds });
+  const startMs = performance.now();
+  let toldMs = startMs;
+  const areLong = (seconds * 1_000) / books.length > PROGRESS_MS;
+  for (const [i, { file, meta }] of books.entries()) {
+    try {
+      for (const { step, done, total } of convertInPlace(file)) {
+        // This lets a signal stop the server.
+        await nextTurn();
+        // A step without a total reports only its beginning.
+        if (performance.now() - toldMs < PROGRESS_MS && !(areLong && total === 0)) continue;
+        toldMs = performance.now();
+        const share = total > 0 ? `, ${Math.floor((100 * done) / total)} %` : '';
+        const text = `converts the books of unit ${meta.unit} (${i + 1} of ${books.length}): ${step}${share}`;
+        log('warn', text, { unit: meta.unit });
+      }
+    } catch (error) {
+      throw failure(file, server, error);
+    }
+  }
+  log('info', 'the books are converted', { ms: Math.round(performance.now() - startMs) });
+}
+
+export function replaceHint(server: number): string {
+  return `move the data aside and run 'evenkeel member replace ${server}', which fetches the books from other servers`;
+}
+
+/** A connection that can only read would leave files of SQLite behind. */
+function openPlain(file: string): Database {
+  return new Sqlite(file);
+}
+
+/** A snapshot that an earlier release has begun to fetch is fetched anew. So is a damaged one. */
+function removeOldSnapshot(generation: string): void {
+  if (!existsSync(generation)) return;
+  try {
+    if (planConversion([generation], openPlain).books.length === 0) return;
+  } catch (error) {
+    if (!(error instanceof EvenkeelError)) throw error;
+  }
+  removeGeneration(generation);
+}
+
+function failure(file: string, server: number, error: unknown): EvenkeelError {
+  const { code, message } = error as { code?: unknown; message: string };
+  const isRot = error instanceof BooksDamage || /^SQLITE_(CORRUPT|NOTADB)/.test(String(code));
+  const [own, remedy] =
+    code === 'SQLITE_FULL'
+      ? ['disk_full', 'free some space, or ']
+      : isRot
+        ? ['books_rotten', '']
+        : ['disk_failed', 'check the disk and start again, or '];
+  const text = `${own}: ${file} can't be converted: ${message.replace(`${file}: `, '')}; ${remedy}${replaceHint(server)}`;
+  return new EvenkeelError(own, text, { cause: error });
+}

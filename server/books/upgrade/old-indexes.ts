@@ -1,0 +1,221 @@
+import { crc32 } from 'node:zlib';
+import {
+  HISTORY_ROW_WORDS,
+  HistoryRowWord,
+  Leg,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+  WORD_BYTES,
+} from '../../../ledger/layout.ts';
+import { writeU64 } from '../../../ledger/words.ts';
+import { isTransfer, legOf } from '../../core/books/row.ts';
+import { concat, u64At } from '../../core/words.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { keyOf } from '../file/columns.ts';
+import type { Meta } from '../file/schema.ts';
+import { stripCrc, wordsOf } from '../file/with-crc.ts';
+import { StoredRows, TIMESTAMP_MAX } from '../read/stored-rows.ts';
+import {
+  compare,
+  HISTORY,
+  historyEntries,
+  IDS,
+  type Index,
+  swapOrder,
+  USER_DATA,
+  USER_DATA_FIELDS,
+} from '../runs/entries.ts';
+import { RunWriter } from '../runs/writer.ts';
+import { type Steps, type Target, walk } from './steps.ts';
+
+// Before sorted runs, each index was a table. Its key has the order of the index, and its entries
+// are older than those of any run. So one pass makes each table the oldest run of its index.
+
+/** From this format on, new entries went into sorted runs. */
+const RUNS_FORMAT = 14;
+const SCANNED_ROWS = 65_536;
+
+type Entry = [value: Buffer, timestamp: bigint];
+
+export function* moveIndexes(file: CheckedFile, meta: Meta, target: Target): Steps {
+  const runs = new RunWriter(file.database);
+  yield* moveIds(file, runs);
+  yield* moveIdRuns(file, runs);
+  yield* moveHistory(file, runs);
+  yield* moveUserData(file, runs, meta, target);
+  runs.save(meta.transferCount);
+}
+
+/** transfer_id had the ids of transfers too, with 0 in `burnt`. */
+function moveIds(file: CheckedFile, runs: RunWriter): Steps {
+  const table = 'transfer_id';
+  const append = appender(file, table, runs, IDS);
+  return walk<[...Entry, burnt: bigint]>(file.database, {
+    table,
+    key: 'id',
+    columns: 'timestamp, burnt',
+    take: (rows) =>
+      append(
+        entriesOf(
+          file,
+          table,
+          IDS,
+          rows.filter(([, , burnt]) => burnt === 0n),
+        ),
+      ),
+  });
+}
+
+/** A row of transfer_id_run has ids and timestamps with their lowest words first, and a CRC-32. */
+function moveIdRuns(file: CheckedFile, runs: RunWriter): Steps {
+  const table = 'transfer_id_run';
+  const append = appender(file, table, runs, IDS);
+  const unpack = ([lastId, stored]: [Buffer, Buffer]): Uint32Array => {
+    const bytes = stored.subarray(0, -WORD_BYTES);
+    const isWhole = bytes.length > 0 && bytes.length % (IDS.entryWords * WORD_BYTES) === 0;
+    const entries = isWhole && crc32(bytes) === wordsOf(stored).at(-1) ? wordsOf(bytes) : null;
+    if (entries === null || !keyOf(entries, entries.length - IDS.entryWords).equals(lastId)) {
+      throw file.damage(table, `the run up to id ${lastId.toString('hex')} fails its CRC-32`);
+    }
+    for (let at = 0; at < entries.length; at += IDS.entryWords) swapOrder(entries, at);
+    return entries;
+  };
+  return walk<[Buffer, Buffer]>(file.database, {
+    table,
+    key: 'last_id',
+    columns: 'entries',
+    pageRows: 256,
+    take: (rows) => append(concat(rows.map(unpack))),
+  });
+}
+
+/** history.balances has the last words of a HISTORY row, and the CRC-32 of the whole row. */
+function moveHistory(file: CheckedFile, runs: RunWriter): Steps {
+  const table = 'history';
+  const append = appender(file, table, runs, HISTORY);
+  const withCrc = new Uint32Array(HISTORY_ROW_WORDS + 1);
+  const bytes = new Uint8Array(withCrc.buffer);
+  const tail = bytes.subarray(HistoryRowWord.balances * WORD_BYTES);
+  return walk<[account: bigint, timestamp: bigint, balances: Buffer]>(file.database, {
+    table,
+    key: 'account, timestamp',
+    columns: 'balances',
+    take(all) {
+      const rows = new Uint32Array(all.length * HISTORY_ROW_WORDS);
+      for (const [i, [account, timestamp, balances]] of all.entries()) {
+        writeU64(withCrc, HistoryRowWord.rowTimestamp, BigInt.asUintN(64, timestamp));
+        withCrc[HistoryRowWord.handle] = Number(account);
+        const fits = balances.length === tail.length && account === BigInt.asUintN(32, account);
+        if (fits) tail.set(balances);
+        const row = fits ? stripCrc(bytes, HISTORY_ROW_WORDS) : null;
+        if (row === null) {
+          throw file.damage(table, `entry of account ${account} at ${timestamp} fails its CRC-32`);
+        }
+        rows.set(row, i * HISTORY_ROW_WORDS);
+      }
+      append(historyEntries(rows));
+    },
+  });
+}
+
+/** user_data had entries for the far sides of crossings too, which the runs must not have. */
+function* moveUserData(file: CheckedFile, runs: RunWriter, meta: Meta, target: Target): Steps {
+  const { database } = file;
+  const table = 'user_data';
+  const hasAll = meta.formatVersion < RUNS_FORMAT;
+  const newest = database.prepare(`SELECT coalesce(max(timestamp), 0) FROM ${table}`).pluck();
+  database.exec(`CREATE TABLE ${target}.far_side (timestamp INTEGER, bits INTEGER, value BLOB,
+    PRIMARY KEY (timestamp, bits)) WITHOUT ROWID`);
+  yield* listFarSides(file, meta, hasAll ? TIMESTAMP_MAX : (newest.safeIntegers().get() as bigint));
+  let lacking = database.prepare('SELECT count(*) FROM far_side').pluck().get() as number;
+  const fields = USER_DATA_FIELDS.map(({ bits }) => {
+    const index = USER_DATA[bits];
+    return { bits: BigInt(bits), index, append: appender(file, table, runs, index) };
+  });
+  yield* walk<[bits: bigint, ...Entry, isFar: bigint]>(database, {
+    table,
+    key: 'bits, value, timestamp',
+    columns: `EXISTS (SELECT 1 FROM far_side
+      WHERE (timestamp, bits, value) = (old.timestamp, old.bits, old.value))`,
+    take(all) {
+      const rows = all.filter(([, , , isFar]) => isFar === 0n);
+      lacking -= all.length - rows.length;
+      for (const [bits, some] of Map.groupBy(rows, (row) => row[0])) {
+        const field = fields.find((one) => one.bits === bits);
+        if (field === undefined) throw file.damage(table, `no field has ${bits} bits`);
+        const entries = some.map(([, value, timestamp]): Entry => [value, timestamp]);
+        field.append(entriesOf(file, table, field.index, entries));
+      }
+    },
+  });
+  if (hasAll && lacking > 0) throw file.damage(table, `it lacks ${lacking} entries`);
+  database.exec('DROP TABLE far_side');
+}
+
+/** Fills the table far_side with the keys that such rows up to `last` have in user_data. */
+function* listFarSides(file: CheckedFile, { transferCount }: Meta, last: bigint): Steps {
+  const stored = new StoredRows(file);
+  const insert = file.database.prepare('INSERT INTO far_side VALUES (?, ?, ?)');
+  for (let from = 0n, done = 0; ; ) {
+    const rows = stored.within({ from, to: last, limit: SCANNED_ROWS });
+    if (rows.length === 0) return;
+    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      if (legOf(rows, at) !== Leg.far || !isTransfer(rows, at)) continue;
+      for (const { bits, word } of USER_DATA_FIELDS) {
+        const value = rows.slice(at + word, at + word + bits / 32);
+        if (!value.some(Boolean)) continue;
+        const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
+        insert.run(timestamp, bits, Buffer.from(value.buffer).reverse());
+      }
+    }
+    from = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp) + 1n;
+    done += rows.length / TRANSFER_ROW_WORDS;
+    yield { step: 'reading table transfer_row', done, total: transferCount };
+  }
+}
+
+/** The values are big-endian. No checksum covers them, so a wrong one stays wrong in the run. */
+function entriesOf(
+  file: CheckedFile,
+  table: string,
+  { valueWords, entryWords }: Index,
+  rows: readonly (readonly [...Entry, ...unknown[]])[],
+): Uint32Array {
+  const entries = new Uint32Array(rows.length * entryWords);
+  let at = 0;
+  for (const [value, timestamp] of rows) {
+    if (value.length !== valueWords * WORD_BYTES || timestamp <= 0n) {
+      throw file.damage(
+        table,
+        `no row can have the entry ${value.toString('hex')} at ${timestamp}`,
+      );
+    }
+    for (let byte = 0; byte < value.length; byte += WORD_BYTES) {
+      entries[at++] = value.readUInt32BE(byte);
+    }
+    entries[at++] = Number(timestamp >> 32n);
+    entries[at++] = Number(timestamp & 0xffff_ffffn);
+  }
+  return entries;
+}
+
+/** Gives a function that appends entries to a new oldest run, once it has checked their order. */
+function appender(
+  file: CheckedFile,
+  table: string,
+  runs: RunWriter,
+  index: Index,
+): (entries: Uint32Array) => void {
+  const { entryWords, uniqueWords } = index;
+  const append = runs.beginOldest(index);
+  let last: Uint32Array = new Uint32Array(0);
+  return (entries) => {
+    const all = concat([last, entries]);
+    for (let at = entryWords; at < all.length; at += entryWords) {
+      if (compare(all, at - entryWords, all, at, uniqueWords) < 0) continue;
+      throw file.damage(table, 'its entries are out of order');
+    }
+    last = all.slice(-entryWords);
+    append(entries);
+  };
+}

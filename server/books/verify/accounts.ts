@@ -1,0 +1,210 @@
+import { StateWord } from '../../../ledger/audit-layout.ts';
+import type { AccountHandle } from '../../../ledger/handle.ts';
+import {
+  AccountFlag,
+  AccountRowWord,
+  AccountWord,
+  BALANCES_WORDS,
+  HISTORY_EVERY,
+} from '../../../ledger/layout.ts';
+import { sameId } from '../../core/books/row.ts';
+import { u64At } from '../../core/words.ts';
+import { u64Of } from '../file/columns.ts';
+import { differ } from './difference.ts';
+import { firstUnequal, idText, u128At } from './words.ts';
+
+/** The state that is computed for each account from its transfer rows takes this many words. */
+const STATE_WORDS = 25;
+const Word = {
+  id: 0,
+  /** The balances have BALANCES_WORDS words, in the order of the account's record. */
+  balances: 4,
+  latest: 20,
+  count: 22,
+  flags: 23,
+  closing: 24,
+} as const;
+
+const TABLE = 'account_row';
+const Closing = { unknown: 0, closed: 1, open: 2 } as const;
+const NAMES = ['debits_pending', 'debits_posted', 'credits_pending', 'credits_posted'] as const;
+
+/** Gives the place of each balance within BALANCES_WORDS. */
+export const Column = {
+  debitsPending: 0,
+  debitsPosted: 4,
+  creditsPending: 8,
+  creditsPosted: 12,
+} as const;
+
+/**
+ * The computed states of all accounts of a unit by handle. Typed arrays keep them at 112 bytes
+ * each.
+ */
+export class VerifiedAccounts {
+  readonly #states: Uint32Array;
+  /**
+   * A hash table from ids to handles, at most half full. A cell holds the handle + 1, or 0 if it is
+   * free.
+   */
+  readonly #cells: Uint32Array;
+  #count = 0;
+  /** The first so many accounts may have rows up to this timestamp that are gone. */
+  #base = { accounts: 0, row: 0n };
+
+  constructor(countMax: number) {
+    this.#states = new Uint32Array(countMax * STATE_WORDS);
+    this.#cells = new Uint32Array(2 ** Math.ceil(Math.log2(countMax * 2 + 2)));
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Adds the account of this row with balances of zero. */
+  add(rows: Uint32Array, at: number): void {
+    const handle = this.#count;
+    const state = handle * STATE_WORDS;
+    const cell = this.#cellOf(rows, at);
+    if (this.#cells[cell] !== 0) {
+      differ(TABLE, `row ${handle + 1} id`, 'an id of its own', idText(rows, at));
+    }
+    this.#cells[cell] = handle + 1;
+    this.#states.set(rows.subarray(at, at + 4), state + Word.id);
+    this.#states[state + Word.flags] = rows[at + AccountWord.codeAndFlags]! >>> 16;
+    this.#count += 1;
+  }
+
+  /** Gives the next account the balances of its state at a base, which ends with that row. */
+  startFrom(handle: AccountHandle, states: Uint32Array, at: number, row: bigint): void {
+    const from = at + StateWord.balances;
+    this.balances(handle).set(states.subarray(from, from + BALANCES_WORDS));
+    this.#base = { accounts: handle + 1, row };
+  }
+
+  /** A base does not say how many rows an account had, so that is worked out backwards. */
+  addToCount(handle: AccountHandle, count: number): void {
+    if (handle < this.#base.accounts) this.#states[handle * STATE_WORDS + Word.count]! += count;
+  }
+
+  /** Gives the handle of the account with this id, or -1. */
+  find(words: Uint32Array, at: number): AccountHandle {
+    return (this.#cells[this.#cellOf(words, at)]! - 1) as AccountHandle;
+  }
+
+  name(handle: AccountHandle): string {
+    return `row ${handle + 1} (account ${idText(this.#states, handle * STATE_WORDS)})`;
+  }
+
+  /**
+   * Adds an amount to a balance, or subtracts it if `sign` is -1. Gives false if the balance would
+   * leave its range.
+   */
+  post(
+    handle: AccountHandle,
+    column: number,
+    sign: 1 | -1,
+    words: Uint32Array,
+    at: number,
+  ): boolean {
+    const from = handle * STATE_WORDS + Word.balances + column;
+    let carry = 0;
+    for (let word = 0; word < 4; word++) {
+      const sum = this.#states[from + word]! + sign * words[at + word]! + carry;
+      carry = Math.floor(sum / 2 ** 32);
+      this.#states[from + word] = sum - carry * 2 ** 32;
+    }
+    return carry === 0;
+  }
+
+  setClosed(handle: AccountHandle, closed: boolean): void {
+    const state = closed ? Closing.closed : Closing.open;
+    this.#states[handle * STATE_WORDS + Word.closing] = state;
+  }
+
+  latest(handle: AccountHandle): bigint {
+    return u64At(this.#states, handle * STATE_WORDS + Word.latest);
+  }
+
+  latestIs(handle: AccountHandle, timestampLo: number, timestampHi: number): boolean {
+    const at = handle * STATE_WORDS + Word.latest;
+    if (this.#states[at] === timestampLo && this.#states[at + 1] === timestampHi) return true;
+    const isUnknown = handle < this.#base.accounts && this.latest(handle) === 0n;
+    return isUnknown && u64Of(timestampLo, timestampHi) <= this.#base.row;
+  }
+
+  /** Counts one more row of the account. Gives true if the history must have an entry for it. */
+  advance(handle: AccountHandle, timestampLo: number, timestampHi: number): boolean {
+    const state = handle * STATE_WORDS;
+    this.#states[state + Word.latest] = timestampLo;
+    this.#states[state + Word.latest + 1] = timestampHi;
+    this.#states[state + Word.count]! += 1;
+    const everyRow = (this.#states[state + Word.flags]! & AccountFlag.history) !== 0;
+    return everyRow || this.#states[state + Word.count]! % HISTORY_EVERY === 0;
+  }
+
+  /** Gives a view of the four balances as they are now. */
+  balances(handle: AccountHandle): Uint32Array {
+    const from = handle * STATE_WORDS + Word.balances;
+    return this.#states.subarray(from, from + BALANCES_WORDS);
+  }
+
+  /** Compares the stored row of the account with the computed state. */
+  compare(handle: AccountHandle, rows: Uint32Array, at: number): void {
+    const { debitsPending } = AccountWord;
+    const state = handle * STATE_WORDS;
+    const balances = state + Word.balances;
+    if (firstUnequal(this.#states, balances, rows, at + debitsPending, BALANCES_WORDS) >= 0) {
+      const name = this.name(handle);
+      mustEqualBalances(TABLE, name, this.balances(handle), rows, at + debitsPending);
+    }
+    const latest = at + AccountRowWord.latestTransfer;
+    if (!this.latestIs(handle, rows[latest]!, rows[latest + 1]!)) {
+      const name = `${this.name(handle)} latestTransfer`;
+      differ(TABLE, name, this.latest(handle), u64At(rows, latest));
+    }
+    const count = rows[at + AccountRowWord.transferCount]!;
+    if (count !== this.#states[state + Word.count]) {
+      differ(TABLE, `${this.name(handle)} transferCount`, this.#states[state + Word.count]!, count);
+    }
+    const closing = this.#states[state + Word.closing]!;
+    if (closing === Closing.unknown) return;
+    const flags = rows[at + AccountWord.codeAndFlags]! >>> 16;
+    const found = (flags & AccountFlag.closed) === 0 ? Closing.open : Closing.closed;
+    if (found === closing) return;
+    const text = (is: number): string => (is === Closing.open ? 'open' : 'closed');
+    differ(TABLE, `${this.name(handle)} flags`, text(closing), text(found));
+  }
+
+  /** Gives the cell that has the id, or the free cell where it belongs. */
+  #cellOf(words: Uint32Array, at: number): number {
+    const mask = this.#cells.length - 1;
+    for (let cell = hash(words, at) & mask; ; cell = (cell + 1) & mask) {
+      const handle = this.#cells[cell]! - 1;
+      if (handle < 0 || sameId(this.#states, handle * STATE_WORDS, words, at)) return cell;
+    }
+  }
+}
+
+export function mustEqualBalances(
+  table: string,
+  row: string,
+  expected: Uint32Array,
+  found: Uint32Array,
+  foundAt: number,
+): void {
+  const word = firstUnequal(expected, 0, found, foundAt, BALANCES_WORDS);
+  if (word < 0) return;
+  const column = word - (word % 4);
+  const is = u128At(found, foundAt + column);
+  differ(table, `${row} ${NAMES[column / 4]}`, u128At(expected, column), is);
+}
+
+function hash(words: Uint32Array, at: number): number {
+  let value = 0;
+  for (let word = 0; word < 4; word++) {
+    value = Math.imul(value ^ words[at + word]!, 0x9e37_79b1);
+    value ^= value >>> 15;
+  }
+  return value;
+}

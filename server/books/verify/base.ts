@@ -1,0 +1,96 @@
+import { imageOf, partsOf } from '../../../ledger/audit/base.ts';
+import { AuditError } from '../../../ledger/audit/error.ts';
+import { STATE_WORDS } from '../../../ledger/audit-layout.ts';
+import type { AccountHandle } from '../../../ledger/handle.ts';
+import { Horizon } from '../../../ledger/horizon.ts';
+import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
+import { fitsHash, isErased, noteEnd } from '../../../ledger/note.ts';
+import { type BooksBase, KeptTotals } from '../../core/books/base.ts';
+import { COPY_ROW_WORDS, CopyTable } from '../../core/books/copy.ts';
+import { sequenceOfNote } from '../../core/books/notes.ts';
+import { hasOwnId, isPendingTransfer } from '../../core/books/row.ts';
+import { u64At } from '../../core/words.ts';
+import { type BaseReader, keptEntries } from '../file/base.ts';
+import { blockingRowsOf } from '../file/blocking-rows.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { Kept } from '../read/kept.ts';
+import { RowReader } from '../read/row-reader.ts';
+import type { VerifiedAccounts } from './accounts.ts';
+import { rowName } from './chunk.ts';
+import { differ, mustEqual } from './difference.ts';
+
+/**
+ * Checks the base and all that is kept behind it, and gives the accounts the balances that they had
+ * there. What waits to be deleted is not looked at.
+ */
+export function checkBase(
+  file: CheckedFile,
+  reader: BaseReader,
+  base: BooksBase,
+  accounts: VerifiedAccounts,
+): void {
+  const { horizon } = base;
+  const newest = reader.horizon ? new Horizon(reader.horizon).epoch : 0;
+  if (newest < horizon.epoch)
+    differ('archive', 'horizon', `epoch ${horizon.epoch} or later`, newest);
+  try {
+    for (const _ of partsOf(reader.stored(base)));
+    let handle = 0;
+    for (const states of imageOf(reader.stored(base)).states) {
+      for (let at = 0; at < states.length; at += STATE_WORDS, handle += 1) {
+        mustEqual('base_part', `account ${handle}`, handle, accounts.find(states, at));
+        accounts.startFrom(handle as AccountHandle, states, at, horizon.row);
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof AuditError)) throw error;
+    differ('base_part', '', 'all parts of the base', error.message);
+  }
+  const totals = new KeptTotals();
+  const reading = new RowReader(file);
+  let entries = 0;
+  for (const { table, rows } of new Kept(file, base).chunks()) {
+    totals.add(rows, COPY_ROW_WORDS[table]!);
+    if (table === CopyTable.keptNotes) checkNotes(rows);
+    if (table === CopyTable.keptTransfers) entries += checkRows(file, reading, rows, horizon);
+  }
+  mustEqual('archive', 'number of kept rows, ids and notes', base.keptCount, totals.keptCount);
+  mustEqual('archive', 'sum of kept rows, ids and notes', base.keptSum, totals.keptSum);
+  const count = file.database.prepare('SELECT count(*) FROM kept_row WHERE timestamp <= ?');
+  mustEqual('kept_row', 'number of rows', entries, count.pluck().get(horizon.row) as number);
+}
+
+/** Checks that each row is found as it must be, and counts their entries in kept_row. */
+function checkRows(
+  file: CheckedFile,
+  reader: RowReader,
+  rows: Uint32Array,
+  horizon: Horizon,
+): number {
+  for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+    const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
+    if (isPendingTransfer(rows, at) && reader.pendings.rowAt(timestamp) === null) {
+      differ('pending_row', rowName(rows, at), 'the state of a pending transfer', 'no row');
+    }
+    if (!hasOwnId(rows, at) || reader.lookUp(rows.subarray(at, at + 4))[0] instanceof Uint32Array)
+      continue;
+    differ('transfer_id', rowName(rows, at), 'an entry', 'none');
+  }
+  const isBlock = file.database.prepare('SELECT 1 FROM blocking_row WHERE timestamp = ?');
+  for (const timestamp of blockingRowsOf(rows)) {
+    if (!isBlock.get(timestamp)) differ('blocking_row', `row ${timestamp}`, 'an entry', 'none');
+  }
+  const find = file.database.prepare('SELECT 1 FROM kept_row WHERE account = ? AND timestamp = ?');
+  const entries = [...keptEntries(rows, horizon)];
+  for (const entry of entries) {
+    if (!find.get(...entry)) differ('kept_row', `row ${entry[1]}`, 'an entry', 'none');
+  }
+  return entries.length;
+}
+
+function checkNotes(notes: Uint32Array): void {
+  for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+    if (isErased(notes, at) || fitsHash(notes, at)) continue;
+    differ('note_row', `row ${sequenceOfNote(notes, at)}`, 'the content of its hash', 'another');
+  }
+}

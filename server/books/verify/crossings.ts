@@ -1,0 +1,215 @@
+import { isMember } from '../../../ledger/crossing-kind.ts';
+import {
+  CHANNEL_ROW_WORDS,
+  ChannelRowWord,
+  CrossingKind,
+  DECISION_ROW_WORDS,
+  DecisionRowWord,
+  Leg,
+  OPEN_ROW_WORDS,
+  OpenRowWord,
+  RECORD_WORDS,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { hadHold, isChained, otherUnitOf } from '../../../ledger/leg.ts';
+import { isTransfer, legOf, resolvesPending } from '../../core/books/row.ts';
+import { u64At } from '../../core/words.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { unpackDeltas } from '../file/delta-block.ts';
+import { RowReader } from '../read/row-reader.ts';
+import { checkedAfter, recordOf, rowName } from './chunk.ts';
+import { differ, mustEqual } from './difference.ts';
+import { firstUnequal } from './words.ts';
+
+/** A decision with this status has credited an account. */
+const CREATED = 0xffff_ffff;
+
+interface Hold {
+  readonly farUnit: number;
+  readonly record: Uint32Array;
+}
+
+/**
+ * Checks that the tables of crossings agree with the transfer rows:
+ * - Open crossings are the holds that nothing has settled, and ends of pending transfers that the
+ *   far unit may not know.
+ * - Each hold and each such end took one sequence of its channel. A channel also counts the
+ *   sequences that left no row.
+ */
+export class CrossingCheck {
+  readonly #file: CheckedFile;
+  readonly #rows: RowReader;
+  /** Rows up to here may be gone, and so can't be compared with anything. */
+  readonly #after: bigint;
+  /** Maps the row timestamp of each unsettled hold to the hold. */
+  readonly #open = new Map<bigint, Hold>();
+  /** Counts the crossings to each far unit. */
+  readonly #opened = new Map<number, number>();
+  /** Crossings have gone to these units, or come from them. */
+  readonly #otherUnits = new Set<number>();
+
+  constructor(file: CheckedFile) {
+    this.#file = file;
+    this.#after = checkedAfter(file);
+    this.#rows = new RowReader(file);
+  }
+
+  /** Takes one row of any leg. */
+  check(rows: Uint32Array, at: number): void {
+    const leg = legOf(rows, at);
+    const otherUnit = rows[at + TransferRowWord.leg]! >>> 16;
+    // A chain has a path of its own through the units, without a channel between each two of them.
+    if (otherUnit !== 0 && !isChained(rows, at)) this.#otherUnits.add(otherUnit);
+    const endsPending = leg === Leg.home && resolvesPending(rows, at) && !isChained(rows, at);
+    if (leg === Leg.hold || leg === Leg.homeExpiry || endsPending) {
+      this.#opened.set(otherUnit, (this.#opened.get(otherUnit) ?? 0) + 1);
+    }
+    if (leg === Leg.hold) {
+      const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
+      this.#open.set(timestamp, { farUnit: otherUnit, record: recordOf(rows, at).slice() });
+    }
+    if (hadHold(rows, at) || leg === Leg.release) this.#settle(rows, at, otherUnit);
+  }
+
+  finish(decisionCount: number): void {
+    const channels = this.#channels();
+    this.#checkOpened(channels);
+    this.#checkDecisions(channels, decisionCount);
+  }
+
+  #settle(rows: Uint32Array, at: number, farUnit: number): void {
+    const timestamp = u64At(rows, at + TransferWord.timestamp);
+    if (timestamp <= this.#after) return;
+    const hold = this.#open.get(timestamp);
+    const expected = `the record of the open hold of row ${timestamp}`;
+    const name = rowName(rows, at);
+    if (hold === undefined) differ('transfer_row', name, expected, 'no such hold');
+    if (hold.farUnit !== farUnit || firstUnequal(rows, at, hold.record, 0, RECORD_WORDS) >= 0) {
+      differ('transfer_row', name, expected, 'another record');
+    }
+    this.#open.delete(timestamp);
+  }
+
+  /** Checks the channels and gives them by the number of the other unit. */
+  #channels(): Map<number, Uint32Array> {
+    const channels = new Map<number, Uint32Array>();
+    for (const { key, row } of this.#rowsOf('channel', ['other_unit'], CHANNEL_ROW_WORDS)) {
+      const otherUnit = row[ChannelRowWord.otherUnit]!;
+      mustEqual('channel', `other_unit ${key} row`, key, String(otherUnit));
+      const last = u64At(row, ChannelRowWord.lastSequence);
+      const opened = BigInt(this.#opened.get(otherUnit) ?? 0) + u64At(row, ChannelRowWord.chained);
+      const hasBase = this.#after >= 0n;
+      if (!hasBase || opened > last)
+        mustEqual('channel', `other_unit ${key} lastSequence`, opened, last);
+      channels.set(otherUnit, row);
+    }
+    for (const unit of this.#otherUnits) {
+      if (!channels.has(unit)) differ('channel', `other_unit ${unit}`, 'a channel', 'no row');
+    }
+    return channels;
+  }
+
+  #checkOpened(channels: Map<number, Uint32Array>): void {
+    for (const { key, row } of this.#rowsOf('opened', ['far_unit', 'sequence'], OPEN_ROW_WORDS)) {
+      const farUnit = row[OpenRowWord.farUnit]!;
+      const sequence = u64At(row, OpenRowWord.sequence);
+      mustEqual('opened', `(far_unit, sequence) ${key} row`, key, `${farUnit}, ${sequence}`);
+      const name = `(far_unit, sequence) ${key}`;
+      const last = u64At(channels.get(farUnit)!, ChannelRowWord.lastSequence);
+      if (sequence > last) differ('opened', name, `a sequence up to ${last}`, sequence);
+      const kind = row[OpenRowWord.kindAndFlags]! & 0xffff;
+      // No row shows members of a chain and earmarked transfers before they are booked.
+      if (isMember(kind) || kind === CrossingKind.earmarked) continue;
+      const timestamp = u64At(row, OpenRowWord.record + TransferWord.timestamp);
+      if (timestamp <= this.#after) continue;
+      if (kind !== CrossingKind.transfer) {
+        this.#checkEnd(row, name);
+        continue;
+      }
+      const hold = this.#open.get(timestamp);
+      const expected = `an open hold, as of row ${timestamp}`;
+      if (hold?.farUnit !== farUnit) differ('opened', name, expected, 'none in the rows');
+      const word = firstUnequal(row, OpenRowWord.record, hold.record, 0, RECORD_WORDS);
+      if (word >= 0) differ('opened', name, expected, 'another record');
+      this.#open.delete(timestamp);
+    }
+    for (const [timestamp, { farUnit }] of this.#open) {
+      const expected = `the open hold of row ${timestamp}`;
+      differ('opened', `far_unit ${farUnit}`, expected, 'no row');
+    }
+  }
+
+  /**
+   * Checks that this unit has booked the end of a pending transfer that it reports to the far unit.
+   */
+  #checkEnd(opened: Uint32Array, name: string): void {
+    const record = opened.subarray(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
+    const isExpiry = (opened[OpenRowWord.kindAndFlags]! & 0xffff) === CrossingKind.expiry;
+    const { timestamp } = TransferWord;
+    const [row] = this.#rows.rowsAt(record.slice(timestamp, timestamp + 2));
+    const expected = `the end of a pending transfer in row ${u64At(record, timestamp)}`;
+    if (row === undefined || row === null) differ('opened', name, expected, 'no such row');
+    const leg = isExpiry ? Leg.homeExpiry : Leg.home;
+    const isSo = legOf(row) === leg && (isExpiry || resolvesPending(row));
+    const isSame = firstUnequal(record, 0, row, 0, timestamp) < 0;
+    if (isSo && isSame && otherUnitOf(row) === opened[OpenRowWord.farUnit]) return;
+    differ('opened', name, expected, 'another row');
+  }
+
+  #checkDecisions(channels: Map<number, Uint32Array>, decisionCount: number): void {
+    let count = 0;
+    const keys = ['home_unit', 'sequence'];
+    for (const { key, row } of this.#rowsOf('decision', keys, DECISION_ROW_WORDS)) {
+      const homeUnit = row[DecisionRowWord.homeUnit]!;
+      const sequence = u64At(row, DecisionRowWord.sequence);
+      const name = `(home_unit, sequence) ${key}`;
+      mustEqual('decision', `${name} row`, key, `${homeUnit}, ${sequence}`);
+      const channel = channels.get(homeUnit);
+      if (channel === undefined) differ('channel', `other_unit ${homeUnit}`, 'a channel', 'no row');
+      const forgotten = u64At(channel, ChannelRowWord.forgottenThrough);
+      if (sequence <= forgotten) differ('decision', name, `a sequence past ${forgotten}`, sequence);
+      const isChains = isMember(row[DecisionRowWord.kind]!);
+      const hasRow = !isChains && u64At(row, DecisionRowWord.timestamp) > this.#after;
+      if (row[DecisionRowWord.status] === CREATED && hasRow) checkCredit(this.#rows, row, name);
+      count += 1;
+    }
+    mustEqual('meta', 'decision_count', count, decisionCount);
+  }
+
+  /** Gives all rows of a small table in the order of its key, after checking each by itself. */
+  #rowsOf(
+    table: string,
+    keys: readonly string[],
+    rowWords: number,
+  ): { key: string; row: Uint32Array }[] {
+    const columns = keys.join(', ');
+    const sql = `SELECT ${columns}, row FROM ${table} ORDER BY ${columns}`;
+    const all = this.#file.database.prepare(sql).raw().safeIntegers();
+    const stored = this.#file.reading(table, () => all.all()) as (bigint | Uint8Array)[][];
+    return stored.flatMap((values) => {
+      const key = values.slice(0, -1) as bigint[];
+      const rows = unpackDeltas(values.at(-1) as Uint8Array, rowWords);
+      const name = `(${columns}) ${key.join(', ')}`;
+      if (rows === null) differ(table, name, 'a row that fits its CRC-32', 'one that fails it');
+      // A block has the key of its last row, and the sequences before that count up to it.
+      const count = rows.length / rowWords;
+      return Array.from({ length: count }, (_, i) => ({
+        key: key.with(-1, BigInt(key.at(-1)!) - BigInt(count - 1 - i)).join(', '),
+        row: rows.subarray(i * rowWords, (i + 1) * rowWords),
+      }));
+    });
+  }
+}
+
+/** A decision that credited an account must have a row of its home unit at its timestamp. */
+function checkCredit(rows: RowReader, decision: Uint32Array, name: string): void {
+  const { timestamp } = DecisionRowWord;
+  const [row] = rows.rowsAt(decision.slice(timestamp, timestamp + 2));
+  const isOfUnit = (found: Uint32Array) =>
+    otherUnitOf(found) === decision[DecisionRowWord.homeUnit] &&
+    (legOf(found) === Leg.farExpiry || (isTransfer(found) && !hadHold(found)));
+  if (row !== undefined && row !== null && isOfUnit(row)) return;
+  const time = u64At(decision, timestamp);
+  differ('decision', name, `a credit from that unit in row ${time}`, 'none');
+}

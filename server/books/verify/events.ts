@@ -1,0 +1,119 @@
+import { RECORD_KIND, SealBodyWord } from '../../../ledger/audit-layout.ts';
+import {
+  AccountWord,
+  BurntRowWord,
+  EVENT_ROW_WORDS,
+  EventRowWord,
+} from '../../../ledger/layout.ts';
+import type { BooksBase } from '../../core/books/base.ts';
+import { addSums, burntSum, eventsSum } from '../../core/books/sum.ts';
+import { u64At } from '../../core/words.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import type { Meta } from '../file/schema.ts';
+import { stripCrc } from '../file/with-crc.ts';
+import type { VerifiedAccounts } from './accounts.ts';
+import { differ, mustEqual } from './difference.ts';
+import { NoteCheck } from './notes.ts';
+
+const TABLE = 'event';
+const CHUNK_ROWS = 16_384;
+const SQL = `SELECT sequence, row FROM event WHERE sequence > ? ORDER BY sequence LIMIT ${CHUNK_ROWS}`;
+const BURNT_WORDS = BurntRowWord.timestamp + 4;
+
+/**
+ * Checks that events are whole, without a gap and in the order of the transfer rows, and that the
+ * books have every account, burnt id, seal, key and note of which they tell. Gives the sum of
+ * their checksums.
+ */
+export function checkEvents(
+  file: CheckedFile,
+  meta: Meta,
+  base: BooksBase | null,
+  accounts: VerifiedAccounts,
+): number {
+  let sum = 0;
+  let burnt = 0;
+  let {
+    accountCount = 0,
+    sealEpoch: epoch = 0,
+    keyGeneration = 0,
+    eventCount: count = 0,
+  } = base ?? {};
+  const notes = new NoteCheck(file, count);
+  for (const row of eventRows(file, count)) {
+    count += 1;
+    sum = addSums(sum, eventsSum(row));
+    if (row[EventRowWord.part] !== 0) continue;
+    notes.check(row);
+    const body = row.subarray(EventRowWord.body);
+    switch (row[EventRowWord.kind]) {
+      case RECORD_KIND.account: {
+        const handle = accounts.find(body, AccountWord.id);
+        mustEqual(TABLE, `row ${count} account`, accountCount, handle);
+        accountCount += 1;
+        break;
+      }
+      case RECORD_KIND.burnt:
+        burnt = addSums(burnt, burntSum(body.subarray(0, BURNT_WORDS)));
+        break;
+      case RECORD_KIND.seal:
+        mustEqual(TABLE, `row ${count} epoch before`, epoch, body[SealBodyWord.after]!);
+        epoch = body[SealBodyWord.epoch]!;
+        break;
+      case RECORD_KIND.keys:
+        keyGeneration += 1;
+        mustEqual(TABLE, `row ${count} generation`, keyGeneration, body[0]!);
+        break;
+    }
+  }
+  mustEqual('meta', 'event_count', count, meta.eventCount);
+  mustEqual(TABLE, 'accounts', accounts.count, accountCount);
+  // Some burnt ids outlive their events, and a retired one may go before its event.
+  if (base === null) mustEqual(TABLE, 'sum of burnt ids', meta.burntSum, burnt);
+  mustEqual('meta', 'epoch', epoch, meta.epoch);
+  mustEqual('meta', 'key_generation', keyGeneration, meta.keyGeneration);
+  notes.finish();
+  return sum;
+}
+
+/** Yields events after checking each by itself, and that it follows the one before. */
+function* eventRows(file: CheckedFile, after: number): Generator<Uint32Array> {
+  const next = file.database.prepare(SQL).raw().safeIntegers();
+  let before: Uint32Array = new Uint32Array(EVENT_ROW_WORDS);
+  let last = after === 0 ? -(2n ** 63n) : BigInt(after);
+  let expected = BigInt(after + 1);
+  for (;;) {
+    const all = file.reading(TABLE, () => next.all(last)) as [bigint, Uint8Array][];
+    if (all.length === 0) break;
+    for (const [sequence, blob] of all) {
+      mustEqual(TABLE, `row ${expected}`, expected, sequence);
+      const row = stripCrc(blob, EVENT_ROW_WORDS);
+      if (row === null) {
+        return differ(TABLE, `row ${sequence}`, 'a row that fits its CRC-32', 'one that fails it');
+      }
+      mustEqual(TABLE, `row ${sequence} sequence`, sequence, u64At(row, EventRowWord.sequence));
+      checkPlace(before, row, sequence);
+      yield row;
+      before = row;
+      expected += 1n;
+    }
+    last = expected - 1n;
+  }
+  checkEnd(before, expected - 1n);
+}
+
+function checkPlace(before: Uint32Array, row: Uint32Array, sequence: bigint): void {
+  const time = u64At(row, EventRowWord.rowTimestamp);
+  const earliest = u64At(before, EventRowWord.rowTimestamp);
+  if (time < earliest) differ(TABLE, `row ${sequence}`, `one at or after row ${earliest}`, time);
+  const part = row[EventRowWord.part]!;
+  if (part === 0) checkEnd(before, sequence - 1n);
+  else mustEqual(TABLE, `row ${sequence} part`, before[EventRowWord.part]! + 1, part);
+}
+
+/** Checks that an event ends with this row. */
+function checkEnd(row: Uint32Array, sequence: bigint): void {
+  if (u64At(row, EventRowWord.sequence) === 0n) return;
+  const last = row[EventRowWord.parts]! - 1;
+  mustEqual(TABLE, `row ${sequence} last part`, last, row[EventRowWord.part]!);
+}

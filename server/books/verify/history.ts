@@ -1,0 +1,45 @@
+import type { AccountHandle } from '../../../ledger/handle.ts';
+import { HistoryRowWord } from '../../../ledger/layout.ts';
+import { addSums, historySum } from '../../core/books/sum.ts';
+import { u64Of } from '../file/columns.ts';
+import { HISTORY, historyRows } from '../runs/entries.ts';
+import { mustEqualBalances, type VerifiedAccounts } from './accounts.ts';
+import { differ, mustEqual } from './difference.ts';
+import type { RunCheck } from './runs.ts';
+
+const TABLE = 'history';
+
+/**
+ * Checks that the history has an entry for exactly the rows that need one, with the balances after
+ * that row.
+ */
+export class HistoryCheck {
+  readonly #accounts: VerifiedAccounts;
+  readonly #runs: RunCheck;
+  #expected = 0;
+  /** The sum of the entries' checksums, to be compared with `meta`. */
+  sum = 0;
+
+  constructor(accounts: VerifiedAccounts, runs: RunCheck) {
+    this.#runs = runs;
+    this.#accounts = accounts;
+  }
+
+  /**
+   * Checks the entry for the row of this timestamp: its balances must be those that the account has
+   * now.
+   */
+  check(handle: AccountHandle, lo: number, hi: number): void {
+    const name = `account ${handle} at ${u64Of(lo, hi)}`;
+    const entry = this.#runs.find(HISTORY, Uint32Array.of(handle, hi, lo));
+    if (entry === undefined) differ(TABLE, name, 'an entry', 'none');
+    const row = historyRows(entry);
+    mustEqualBalances(TABLE, name, this.#accounts.balances(handle), row, HistoryRowWord.balances);
+    this.#expected += 1;
+    this.sum = addSums(this.sum, historySum(row));
+  }
+
+  finish(): void {
+    mustEqual(TABLE, 'number of entries', this.#expected, this.#runs.count(HISTORY));
+  }
+}

@@ -1,0 +1,86 @@
+import {
+  BURNT_ROW_WORDS,
+  BurntRowWord,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { hasOwnId } from '../../core/books/row.ts';
+import { addSums, burntSum } from '../../core/books/sum.ts';
+import { u64At } from '../../core/words.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { idWords } from '../file/columns.ts';
+import { NUMBERS } from '../file/connection.ts';
+import { burntCrc } from '../file/with-crc.ts';
+import { IDS, putKey } from '../runs/entries.ts';
+import type { RowChunk } from './chunk.ts';
+import { differ, mustEqual } from './difference.ts';
+import type { RunCheck } from './runs.ts';
+import { idText } from './words.ts';
+
+const TABLE = 'transfer_id';
+
+/** Burnt ids have no transfer. Sound books have few of them. */
+const BURNT = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id
+  WHERE id > ? ORDER BY id LIMIT ${NUMBERS}`;
+
+/** Checks that every transfer is found by its id, and that every other id is burnt. */
+export class IdCheck {
+  readonly #file: CheckedFile;
+  readonly #runs: RunCheck;
+  #expected = 0;
+  /** The sum of the burnt ids' checksums, known after `finish`. */
+  burntSum = 0;
+
+  constructor(file: CheckedFile, runs: RunCheck) {
+    this.#file = file;
+    this.#runs = runs;
+  }
+
+  check({ rows }: RowChunk): void {
+    const key = new Uint32Array(IDS.keyWords);
+    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      if (!hasOwnId(rows, at)) continue;
+      this.#expected += 1;
+      putKey(IDS, rows, at, TransferWord.id, key, 0);
+      if (this.#runs.find(IDS, key) !== undefined) continue;
+      const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
+      differ(TABLE, `id ${idText(rows, at)}`, `the transfer of row ${timestamp}`, 'no entry');
+    }
+  }
+
+  finish(burntCount: number): void {
+    mustEqual(TABLE, 'number of transfers', this.#expected, this.#runs.count(IDS));
+    this.#checkBurnt(burntCount);
+  }
+
+  #checkBurnt(burntCount: number): void {
+    const next = this.#file.database.prepare(BURNT).raw();
+    const withCrc = new Uint32Array(BURNT_ROW_WORDS);
+    let count = 0;
+    let last: Uint8Array = new Uint8Array(0);
+    for (;;) {
+      const all = this.#file.reading(TABLE, () => next.all(last)) as [
+        Uint8Array,
+        number,
+        number,
+        number,
+      ][];
+      if (all.length === 0) break;
+      for (const [id, burnt, lo, hi] of all) {
+        withCrc.set(idWords(id), BurntRowWord.id);
+        withCrc.set([lo, hi], BurntRowWord.timestamp);
+        mustEqual(
+          TABLE,
+          `burnt id ${Buffer.from(id).toString('hex')} CRC-32`,
+          burntCrc(withCrc, 0),
+          burnt,
+        );
+        this.burntSum = addSums(this.burntSum, burntSum(withCrc));
+        last = id;
+      }
+      count += all.length;
+    }
+    mustEqual('meta', 'burnt_count', count, burntCount);
+  }
+}

@@ -1,0 +1,53 @@
+import Sqlite from 'better-sqlite3';
+import { expect, test } from 'vitest';
+import { NoteWord } from '../../../ledger/note.ts';
+import { erasureOf, headOf, madeNote } from '../../core/books/notes.fixture.ts';
+import { PART_SEQUENCES } from '../notes/references.ts';
+import { MadeBooks } from '../testing/made-books.ts';
+import { verifyBooks } from './verify.ts';
+
+function booksWith(notes: Uint32Array[]): MadeBooks {
+  const books = new MadeBooks(0);
+  books.writer.commit(books.maker.next({ notes }));
+  return books;
+}
+
+function differenceIn(file: string): string | null {
+  const { difference } = verifyBooks(file, () => {});
+  return difference && `${difference.table}: ${difference.expected}`;
+}
+
+test('damage to notes or to the index of references is found', () => {
+  const notes = Array.from({ length: PART_SEQUENCES }, (_, i) => madeNote(i, BigInt(i), `R${i}`));
+  const books = booksWith(notes);
+  const before = new Sqlite(books.file, { readonly: true });
+  const hexOf = (sql: string) => `x'${before.prepare(sql).pluck().get() as string}'`;
+  const row = hexOf('SELECT hex(row) FROM note_row WHERE sequence = 8');
+  const piece = hexOf('SELECT hex(entries) FROM note_reference WHERE place = 8');
+  before.close();
+  books.writer.commit(books.maker.next({ notes: [erasureOf(notes[7]!)] }));
+  books.expectSound();
+  const cases = {
+    [`UPDATE note_row SET row = ${row} WHERE sequence = 8`]: 'note_row: an erased note',
+    [`UPDATE note_reference SET entries = ${piece} WHERE place = 8`]:
+      'note_reference: the index of its notes',
+    'DELETE FROM note_row WHERE sequence = 5': 'note_row: 5',
+    'UPDATE note_row SET timestamp = 0 WHERE sequence = 5': 'note_row: 5,4',
+    'UPDATE note_row SET row = zeroblob(length(row)) WHERE sequence = 5': 'note_row: sound rows',
+    'UPDATE note_part SET last_timestamp = 9': `note_part: ${PART_SEQUENCES - 2}`,
+  };
+  for (const [sql, expected] of Object.entries(cases)) {
+    expect(differenceIn(books.damagedBy(sql))).toBe(expected);
+  }
+});
+
+test('a content must fit its hash, and may be missing only after an erasure', () => {
+  const forged = madeNote(1, 1n, 'R');
+  forged[NoteWord.nonce]! += 1;
+  expect(differenceIn(booksWith([forged]).file)).toBe('note_row: the content of its hash');
+  const head = headOf(madeNote(1, 1n, 'R'));
+  expect(differenceIn(booksWith([erasureOf(head), head]).file)).toBe(
+    'note_row: its content or an erasure',
+  );
+  expect(differenceIn(booksWith([head, erasureOf(head)]).file)).toBe(null);
+});

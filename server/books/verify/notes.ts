@@ -1,0 +1,130 @@
+import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
+import { EventRowWord } from '../../../ledger/layout.ts';
+import { fitsHash, isErased, NOTE_BODY_WORDS, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { NOTE_KEY_WORDS, sequenceOfNote } from '../../core/books/notes.ts';
+import { sameId } from '../../core/books/row.ts';
+import { joinWords, safeIntegerAt, u64At } from '../../core/words.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import {
+  computePart,
+  fencesOf,
+  NO_ENTRY,
+  PART_SEQUENCES,
+  readEntries,
+} from '../notes/references.ts';
+import { readNotesAt } from '../notes/rows.ts';
+import { NoteReader } from '../read/note-reader.ts';
+import { differ, mustEqual } from './difference.ts';
+
+const TABLE = 'note_row';
+const CHUNK_NOTES = 4_096;
+const TIMES =
+  'SELECT sequence, timestamp FROM note_row WHERE sequence > ? ORDER BY sequence LIMIT ? + 0';
+
+/**
+ * Checks that the books have exactly the notes that the events tell of, that each has the content
+ * of its hash or else a later erasure, and that the index of references is that of the notes.
+ */
+export class NoteCheck {
+  readonly #file: CheckedFile;
+  readonly #notes: Generator<Uint32Array>;
+  /** These are the sequences of erased notes whose erasure has not come yet. */
+  readonly #owed = new Set<number>();
+  readonly #after: number;
+
+  /** Notes up to the event `after` lie behind the base, and only their index is checked. */
+  constructor(file: CheckedFile, after: number) {
+    this.#after = after;
+    this.#file = file;
+    this.#notes = allNotes(file, after);
+  }
+
+  /** Call this for each EVENT row, in order. */
+  check(event: Uint32Array): void {
+    const kind = event[EventRowWord.kind];
+    if (kind !== RECORD_KIND.note && kind !== RECORD_KIND.erasure) return;
+    const sequence = safeIntegerAt(event, EventRowWord.sequence);
+    const body = event.subarray(EventRowWord.body);
+    if (kind === RECORD_KIND.note) this.#checkNote(sequence, body);
+    else this.#checkErasure(sequence, body);
+  }
+
+  finish(): void {
+    for (const note of this.#notes) differ(TABLE, `row ${sequenceOfNote(note, 0)}`, 'none', 'one');
+    for (const sequence of this.#owed) {
+      differ(TABLE, `row ${sequence}`, 'its content or an erasure', 'neither');
+    }
+    const { database } = this.#file;
+    const all = `SELECT DISTINCT sequence / ${PART_SEQUENCES} FROM note_row ORDER BY 1`;
+    const numbers = database.prepare(all).pluck().all().slice(0, -1);
+    const read = database.prepare('SELECT * FROM note_part ORDER BY number').raw().safeIntegers();
+    const parts = read.all() as [bigint, bigint, bigint, Uint8Array][];
+    mustEqual('note_part', 'numbers', numbers.join(), parts.map(([number]) => number).join());
+    let pieces = 0;
+    for (const [number, first, last, fences] of parts) {
+      const part = computePart(database, Number(number));
+      const stored = readEntries(database, Number(number));
+      const row = `part ${number}`;
+      // A part keeps its size and its range of times when notes of it are deleted.
+      const isPruned = this.#after > 0 && Number(number) * PART_SEQUENCES <= this.#after;
+      const entries = new Uint32Array(Math.max(part.entries.length, isPruned ? stored.length : 0));
+      entries.fill(NO_ENTRY).set(part.entries);
+      if (!isPruned || first > part.firstTimestamp || last < part.lastTimestamp) {
+        mustEqual('note_part', `${row} first_timestamp`, part.firstTimestamp, first);
+        mustEqual('note_part', `${row} last_timestamp`, part.lastTimestamp, last);
+      }
+      const expected = fencesOf(entries);
+      mustMatch('note_part', row, expected, fences);
+      mustMatch('note_reference', row, entries, joinWords([stored]));
+      pieces += expected.length - 1;
+    }
+    const found = database.prepare('SELECT count(*) FROM note_reference').pluck().get();
+    mustEqual('note_reference', 'rows', pieces, found as number);
+  }
+
+  #checkNote(sequence: number, body: Uint32Array): void {
+    const row = `row ${sequence}`;
+    const next = this.#notes.next();
+    const note = next.done === true ? differ(TABLE, row, 'a note', 'none') : next.value;
+    mustEqual(TABLE, row, sequence, sequenceOfNote(note, 0));
+    if (body.some((word, at) => at < NOTE_BODY_WORDS && word !== note[at])) {
+      differ(TABLE, row, 'the head that its event has', 'another');
+    }
+    if (isErased(note, 0)) this.#owed.add(sequence);
+    else if (!fitsHash(note, 0)) differ(TABLE, row, 'the content of its hash', 'another');
+  }
+
+  #checkErasure(sequence: number, body: Uint32Array): void {
+    const key = body.subarray(0, NOTE_KEY_WORDS);
+    const notes = readNotesAt(this.#file.database, u64At(key, NoteWord.timestamp));
+    for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+      const hit = sequenceOfNote(notes, at);
+      if (hit > sequence || !sameId(notes, at, key, 0)) continue;
+      if (!isErased(notes, at)) differ(TABLE, `row ${hit}`, 'an erased note', 'its content');
+      this.#owed.delete(hit);
+    }
+  }
+}
+
+/** Yields all notes, after checking the columns by which each is found. */
+function* allNotes(file: CheckedFile, after: number): Generator<Uint32Array> {
+  const reader = new NoteReader(file);
+  const times = file.database.prepare(TIMES).raw().safeIntegers();
+  for (let last = after || -Number.MAX_VALUE; ; ) {
+    const notes = reader.between(last, Number.MAX_VALUE, CHUNK_NOTES);
+    if (notes.length === 0) return;
+    const columns = times.all(last, CHUNK_NOTES) as bigint[][];
+    for (let at = 0, i = 0; at < notes.length; at = noteEnd(notes, at), i += 1) {
+      last = sequenceOfNote(notes, at);
+      const expected = `${last},${u64At(notes, at + NoteWord.timestamp)}`;
+      mustEqual(TABLE, `row ${last} sequence and timestamp`, expected, String(columns[i]));
+      yield notes.subarray(at, noteEnd(notes, at));
+    }
+  }
+}
+
+/** The difference is not shown, since it would tell of references. */
+function mustMatch(table: string, row: string, expected: Uint32Array, found: Uint8Array): void {
+  if (Buffer.compare(joinWords([expected]), found) === 0) return;
+  differ(table, row, 'the index of its notes', 'another');
+}

@@ -1,0 +1,178 @@
+import {
+  Leg,
+  PendingRowWord,
+  PendingState,
+  RECORD_WORDS,
+  TRANSFER_ROW_WORDS,
+  TransferFlag,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import {
+  isExpiry,
+  isPendingTransfer,
+  legOf,
+  resolvesPending,
+  sameId,
+} from '../../core/books/row.ts';
+import { u64At } from '../../core/words.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { NUMBERS } from '../file/connection.ts';
+import { RowReader } from '../read/row-reader.ts';
+import { StoredRows } from '../read/stored-rows.ts';
+import { checkedAfter, offsetsOf, type RowChunk, rowName } from './chunk.ts';
+import { differ, mustEqual } from './difference.ts';
+import { firstUnequal, idText } from './words.ts';
+
+const TABLE = 'pending_row';
+const NS_PER_SECOND = 1_000_000_000n;
+const STATES = `SELECT timestamp, state, resolved FROM pending_row
+  WHERE timestamp > ? ORDER BY timestamp LIMIT ${NUMBERS}`;
+
+type State = [timestamp: bigint, state: bigint, resolved: bigint];
+
+const STATE_NAMES = Object.keys(PendingState);
+
+/**
+ * Checks that every pending transfer has a state and a deadline, and that the rows have what the
+ * state says.
+ */
+export class PendingCheck {
+  readonly #file: CheckedFile;
+  readonly #rows: RowReader;
+  readonly #after: bigint;
+  #pendings = 0;
+  #resolved = 0;
+
+  constructor(file: CheckedFile) {
+    this.#file = file;
+    this.#after = checkedAfter(file);
+    this.#rows = new RowReader(file);
+  }
+
+  /** Also finds the pending transfers that the posts and voids of this chunk resolve. */
+  check(chunk: RowChunk): void {
+    const { rows } = chunk;
+    this.#findResolved(chunk);
+    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      const resolved = chunk.resolves.get(at);
+      if (isPendingTransfer(rows, at)) this.#checkBooked(rows, at);
+      if (resolved !== undefined) this.#checkResolved(rows, at, resolved);
+      if (isExpiry(rows, at)) this.#checkExpired(rows, at);
+    }
+  }
+
+  finish(): void {
+    const sql = `SELECT count(*), count(*) FILTER (WHERE state > ${PendingState.pending}) FROM pending_row
+      WHERE timestamp > ${this.#after}`;
+    const counts = this.#file.database.prepare(sql).raw();
+    const [pendings, resolved] = this.#file.reading(TABLE, () => counts.get()) as [number, number];
+    if (pendings !== this.#pendings || resolved !== this.#resolved) this.#nameLost();
+    mustEqual(TABLE, 'number of pending transfers', this.#pendings, pendings);
+    mustEqual(TABLE, 'number of resolved ones', this.#resolved, resolved);
+  }
+
+  #findResolved(chunk: RowChunk): void {
+    const { rows, resolves } = chunk;
+    const offsets = offsetsOf(chunk, resolvesPending);
+    const ids = new Uint32Array(offsets.length * 4);
+    for (const [i, at] of offsets.entries()) {
+      const pendingId = at + TransferWord.pendingId;
+      ids.set(rows.subarray(pendingId, pendingId + 4), i * 4);
+    }
+    for (const [i, found] of this.#rows.lookUp(ids).entries()) {
+      const at = offsets[i]!;
+      if (found instanceof Uint32Array) resolves.set(at, found);
+      else {
+        const key = `${rowName(rows, at)} pending_id`;
+        const id = 'the id of a pending transfer';
+        differ('transfer_row', key, id, idText(ids, i * 4));
+      }
+    }
+  }
+
+  #checkBooked(rows: Uint32Array, at: number): void {
+    const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
+    const pending = this.#rows.pendings.rowAt(timestamp);
+    const name = rowName(rows, at);
+    if (pending === null) differ(TABLE, name, 'the state of a pending transfer', 'no row');
+    // A pending transfer from another unit expires in that unit.
+    const seconds = legOf(rows, at) === Leg.far ? 0n : BigInt(rows[at + TransferWord.timeout]!);
+    const booked = u64At(rows, at + TransferWord.timestamp);
+    const deadline = seconds === 0n ? 0n : booked + seconds * NS_PER_SECOND;
+    mustEqual(TABLE, `${name} deadline`, deadline, u64At(pending, PendingRowWord.deadline));
+    this.#pendings += 1;
+  }
+
+  #checkResolved(rows: Uint32Array, at: number, pending: Uint32Array): void {
+    const name = rowName(rows, at);
+    if (!isPendingTransfer(pending)) {
+      const found = `${rowName(pending, 0)}, which is not pending`;
+      differ('transfer_row', `${name} pending_id`, 'a pending transfer', found);
+    }
+    const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
+    const isPost = (flags & TransferFlag.postPendingTransfer) !== 0;
+    this.#mustBe(pending, isPost ? PendingState.posted : PendingState.voided, rows, at);
+    const accounts = TransferWord.debitAccountId;
+    const word = firstUnequal(rows, at + accounts, pending, accounts, 8);
+    if (word < 0) return;
+    const side = word < 4 ? TransferWord.debitAccountId : TransferWord.creditAccountId;
+    const key = `${name} ${word < 4 ? 'debit' : 'credit'}_account_id`;
+    differ('transfer_row', key, idText(pending, side), idText(rows, at + side));
+  }
+
+  #checkExpired(rows: Uint32Array, at: number): void {
+    const name = rowName(rows, at);
+    const [pending] = this.#rows.lookUp(rows.slice(at, at + 4));
+    const expected = `the record of the pending transfer ${idText(rows, at)}`;
+    if (!(pending instanceof Uint32Array)) differ('transfer_row', name, expected, 'no such row');
+    if (!isPendingTransfer(pending) || firstUnequal(rows, at, pending, 0, RECORD_WORDS) >= 0) {
+      differ('transfer_row', name, expected, 'another record');
+    }
+    this.#mustBe(pending, PendingState.expired, rows, at);
+  }
+
+  /** Checks that the row at `at` has brought the pending transfer into this state. */
+  #mustBe(pending: Uint32Array, state: PendingState, rows: Uint32Array, at: number): void {
+    const timestamp = u64At(pending, TransferRowWord.rowTimestamp);
+    const row = this.#rows.pendings.rowAt(timestamp);
+    const name = rowName(pending, 0);
+    if (row === null) differ(TABLE, name, 'the state of a pending transfer', 'no row');
+    const found = STATE_NAMES[row[PendingRowWord.state]!] ?? `state ${row[PendingRowWord.state]}`;
+    mustEqual(TABLE, `${name} state`, STATE_NAMES[state]!, found);
+    const resolved = u64At(rows, at + TransferRowWord.rowTimestamp);
+    mustEqual(TABLE, `${name} resolved`, resolved, u64At(row, PendingRowWord.resolved));
+    if (timestamp > this.#after) this.#resolved += 1;
+  }
+
+  /**
+   * There are more states, or more resolved ones, than the rows give. This names the first that is
+   * too much.
+   */
+  #nameLost(): void {
+    const next = this.#file.database.prepare(STATES).raw().safeIntegers();
+    const rows = new StoredRows(this.#file);
+    let last = this.#after;
+    for (;;) {
+      const all = this.#file.reading(TABLE, () => next.all(last)) as State[];
+      if (all.length === 0) return;
+      for (const [timestamp, state, resolved] of all) {
+        const name = `row ${timestamp}`;
+        const pending = rows.at(timestamp);
+        if (pending === null || !isPendingTransfer(pending)) {
+          differ(TABLE, name, 'no row', 'the state of a pending transfer');
+        }
+        const byNone =
+          Number(state) !== PendingState.pending && !resolves(rows.at(resolved), pending);
+        if (byNone) differ(TABLE, `${name} resolved`, 'a row that resolves it', `row ${resolved}`);
+        last = timestamp;
+      }
+    }
+  }
+}
+
+function resolves(row: Uint32Array | null, pending: Uint32Array): boolean {
+  if (row === null) return false;
+  if (isExpiry(row)) return sameId(row, TransferWord.id, pending, TransferWord.id);
+  return resolvesPending(row, 0) && sameId(row, TransferWord.pendingId, pending, TransferWord.id);
+}

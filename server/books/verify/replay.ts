@@ -1,0 +1,186 @@
+import { writeClearingId } from '../../../ledger/clearing-id.ts';
+import type { AccountHandle } from '../../../ledger/handle.ts';
+import {
+  Leg,
+  TRANSFER_ROW_WORDS,
+  TransferFlag,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { clearsCredit, clearsDebit, hadHold } from '../../../ledger/leg.ts';
+import { legOf } from '../../core/books/row.ts';
+import { u64At } from '../../core/words.ts';
+import { Column, type VerifiedAccounts } from './accounts.ts';
+import { type RowChunk, rowName } from './chunk.ts';
+import type { CrossingCheck } from './crossings.ts';
+import { differ } from './difference.ts';
+import type { HistoryCheck } from './history.ts';
+import { idText, u128At } from './words.ts';
+
+/**
+ * Replays all rows in the order of their timestamps, and checks their effect on balances, on the
+ * links between rows, and on the history.
+ */
+export class Replay {
+  readonly #accounts: VerifiedAccounts;
+  readonly #history: HistoryCheck;
+  readonly #crossings: CrossingCheck;
+  readonly #clearingId = new Uint32Array(4);
+
+  constructor(accounts: VerifiedAccounts, history: HistoryCheck, crossings: CrossingCheck) {
+    this.#accounts = accounts;
+    this.#history = history;
+    this.#crossings = crossings;
+  }
+
+  play({ rows, resolves }: RowChunk): void {
+    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      this.#crossings.check(rows, at);
+      const [debit, credit] = this.#sidesOf(rows, at);
+      this.#post(rows, at, debit, credit, resolves.get(at) ?? null);
+      this.#link(rows, at, debit, TransferRowWord.previousDebit, 'previousDebit');
+      this.#link(rows, at, credit, TransferRowWord.previousCredit, 'previousCredit');
+    }
+  }
+
+  /** Takes these rows off the counts of their accounts, as if they were not booked yet. */
+  uncount({ rows }: RowChunk): void {
+    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      for (const handle of this.#sidesOf(rows, at)) this.#accounts.addToCount(handle, -1);
+    }
+  }
+
+  /** Gives the handles of this unit's two accounts that the row moves money between. */
+  #sidesOf(rows: Uint32Array, at: number): [debit: AccountHandle, credit: AccountHandle] {
+    const debit = clearsDebit(rows, at) ? this.#clearing(rows, at) : null;
+    const credit = clearsCredit(rows, at) ? this.#clearing(rows, at) : null;
+    return [
+      this.#find(
+        rows,
+        at,
+        'debit',
+        debit ?? rows,
+        debit === null ? at + TransferWord.debitAccountId : 0,
+      ),
+      this.#find(
+        rows,
+        at,
+        'credit',
+        credit ?? rows,
+        credit === null ? at + TransferWord.creditAccountId : 0,
+      ),
+    ];
+  }
+
+  #clearing(rows: Uint32Array, at: number): Uint32Array {
+    const ledger = rows[at + TransferWord.ledger]!;
+    writeClearingId(rows[at + TransferRowWord.leg]!, ledger, this.#clearingId, 0);
+    return this.#clearingId;
+  }
+
+  #find(
+    rows: Uint32Array,
+    at: number,
+    side: string,
+    words: Uint32Array,
+    idAt: number,
+  ): AccountHandle {
+    const handle = this.#accounts.find(words, idAt);
+    if (handle >= 0) return handle;
+    const name = `${rowName(rows, at)} ${side}_account_id`;
+    return differ('transfer_row', name, 'an account of the unit', idText(words, idAt));
+  }
+
+  #post(
+    rows: Uint32Array,
+    at: number,
+    debit: AccountHandle,
+    credit: AccountHandle,
+    resolved: Uint32Array | null,
+  ): void {
+    const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
+    const amount = at + TransferWord.amount;
+    const move = (pending: boolean, sign: 1 | -1, words = rows, from = amount): void => {
+      const column = pending ? Column.debitsPending : Column.debitsPosted;
+      const other = column + Column.creditsPending;
+      this.#move(rows, at, debit, column, sign, words, from);
+      this.#move(rows, at, credit, other, sign, words, from);
+    };
+    const close = (record: Uint32Array, from: number, closed: boolean): void => {
+      // A clearing account is never closed.
+      const debitHere = clearsDebit(rows, at) ? null : debit;
+      this.#close(record, from, debitHere, clearsCredit(rows, at) ? null : credit, closed);
+    };
+    switch (legOf(rows, at)) {
+      case Leg.both:
+      case Leg.home:
+      case Leg.far:
+        if (resolved !== null) {
+          move(true, -1, resolved, TransferWord.amount);
+          if ((flags & TransferFlag.postPendingTransfer) !== 0) move(false, 1);
+          else close(resolved, 0, false);
+          break;
+        }
+        if (hadHold(rows, at)) move(true, -1);
+        move((flags & TransferFlag.pending) !== 0, 1);
+        close(rows, at, true);
+        break;
+      case Leg.hold:
+        move(true, 1);
+        close(rows, at, true);
+        break;
+      case Leg.release:
+      case Leg.expiry:
+      case Leg.homeExpiry:
+      case Leg.farExpiry:
+        move(true, -1);
+        close(rows, at, false);
+        break;
+      default:
+        differ('transfer_row', `${rowName(rows, at)} leg`, 'a known leg', legOf(rows, at));
+    }
+  }
+
+  #move(
+    rows: Uint32Array,
+    at: number,
+    handle: AccountHandle,
+    column: number,
+    sign: 1 | -1,
+    words: Uint32Array,
+    from: number,
+  ): void {
+    if (this.#accounts.post(handle, column, sign, words, from)) return;
+    const balance = sign < 0 ? 'at least this much' : 'a balance that does not overflow';
+    const name = `${rowName(rows, at)} amount`;
+    const expected = `${balance} in word ${column} of ${this.#accounts.name(handle)}`;
+    differ('transfer_row', name, expected, u128At(words, from));
+  }
+
+  /** The record of a pending transfer says which accounts it closed. */
+  #close(
+    record: Uint32Array,
+    at: number,
+    debit: AccountHandle | null,
+    credit: AccountHandle | null,
+    closed: boolean,
+  ): void {
+    const flags = record[at + TransferWord.codeAndFlags]! >>> 16;
+    const closesDebit = (flags & TransferFlag.closingDebit) !== 0;
+    const closesCredit = (flags & TransferFlag.closingCredit) !== 0;
+    if (closesDebit && debit !== null) this.#accounts.setClosed(debit, closed);
+    if (closesCredit && credit !== null) this.#accounts.setClosed(credit, closed);
+  }
+
+  #link(rows: Uint32Array, at: number, handle: AccountHandle, word: number, name: string): void {
+    const previousLo = rows[at + word]!;
+    const previousHi = rows[at + word + 1]!;
+    if (!this.#accounts.latestIs(handle, previousLo, previousHi)) {
+      const expected = this.#accounts.latest(handle);
+      differ('transfer_row', `${rowName(rows, at)} ${name}`, expected, u64At(rows, at + word));
+    }
+    const lo = rows[at + TransferRowWord.rowTimestamp]!;
+    const hi = rows[at + TransferRowWord.rowTimestamp + 1]!;
+    if (this.#accounts.advance(handle, lo, hi)) this.#history.check(handle, lo, hi);
+  }
+}

@@ -1,0 +1,119 @@
+import {
+  Leg,
+  RequestedRowWord,
+  TransferFlag,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { isChained, isEarmarked, startedHere } from '../../../ledger/leg.ts';
+import { legOf, resolvesPending } from '../../core/books/row.ts';
+import { addSums, requestedSum } from '../../core/books/sum.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { u64Of } from '../file/columns.ts';
+import { requestedAt } from '../file/requested-rows.ts';
+import { RowReader } from '../read/row-reader.ts';
+import { checkedAfter, offsetsOf, type RowChunk, rowName } from './chunk.ts';
+import { differ, mustEqual } from './difference.ts';
+import { u128At } from './words.ts';
+
+const TABLE = 'requested_row';
+const ASKS_FOR_ANOTHER =
+  TransferFlag.balancingDebit |
+  TransferFlag.balancingCredit |
+  TransferFlag.postPendingTransfer |
+  TransferFlag.voidPendingTransfer;
+const ALL = 2n ** 128n - 1n;
+
+/**
+ * Checks the amounts that were requested where another amount may have been booked. The rows don't
+ * tell where that is so.
+ */
+export class RequestedCheck {
+  readonly #file: CheckedFile;
+  readonly #rows: RowReader;
+  #found = 0;
+  /** The sum of the rows' checksums, to be compared with `meta`. */
+  sum = 0;
+
+  constructor(file: CheckedFile) {
+    this.#file = file;
+    this.#rows = new RowReader(file);
+  }
+
+  check(chunk: RowChunk): void {
+    const { rows } = chunk;
+    const offsets = offsetsOf(chunk, mayDiffer);
+    const timestamps = new Uint32Array(offsets.length * 2);
+    for (const [i, at] of offsets.entries()) {
+      const timestamp = at + TransferRowWord.rowTimestamp;
+      timestamps.set(rows.subarray(timestamp, timestamp + 2), i * 2);
+    }
+    for (const [i, row] of requestedAt(this.#file, timestamps).entries()) {
+      if (row === null) continue;
+      this.#found += 1;
+      this.sum = addSums(this.sum, requestedSum(row));
+      checkAmount(rows, offsets[i]!, u128At(row, RequestedRowWord.amount));
+    }
+  }
+
+  finish(metaCount: number): void {
+    const count = this.#file.database
+      .prepare('SELECT count(*) FROM requested_row WHERE timestamp > ?')
+      .pluck();
+    const after = checkedAfter(this.#file);
+    const rows = this.#file.reading(TABLE, () => count.get(after) as number);
+    if (rows !== this.#found) this.#nameLost(after);
+    mustEqual(TABLE, 'number of rows', this.#found, rows);
+    mustEqual('meta', 'requested_count', rows, metaCount);
+  }
+
+  /**
+   * There are more requested amounts than rows that may have one. This names the first without such
+   * a row.
+   */
+  #nameLost(after: bigint): void {
+    const all = this.#file.database
+      .prepare(
+        'SELECT timestamp & 0xffffffff, timestamp >> 32 FROM requested_row WHERE timestamp > ? ORDER BY timestamp',
+      )
+      .raw();
+    const found = this.#file.reading(TABLE, () => all.all(after)) as [number, number][];
+    for (const [lo, hi] of found) {
+      const timestamp = Uint32Array.of(lo, hi);
+      this.#rows.requestedAt(timestamp);
+      const [row] = this.#rows.rowsAt(timestamp);
+      if (row !== undefined && row !== null && mayDiffer(row, 0)) continue;
+      const name = `row ${u64Of(lo, hi)}`;
+      differ(TABLE, name, 'no row', 'an amount for no such transfer');
+    }
+  }
+}
+
+/**
+ * The requested amount of a transfer between units belongs to its hold if it had one, and else to
+ * its row in the unit where it started. That of a chain's member belongs to both of its rows.
+ */
+function mayDiffer(rows: Uint32Array, at: number): boolean {
+  const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
+  const leg = legOf(rows, at);
+  const isFirst =
+    leg === Leg.both ||
+    leg === Leg.hold ||
+    (leg === Leg.home && resolvesPending(rows, at)) ||
+    (isChained(rows, at) && !resolvesPending(rows, at)) ||
+    (startedHere(rows, at) && isEarmarked(rows, at));
+  return isFirst && (flags & ASKS_FOR_ANOTHER) !== 0;
+}
+
+/**
+ * Checks a requested amount that differs from the booked one: a balancing transfer must have
+ * requested more, a post everything, and a void nothing.
+ */
+function checkAmount(rows: Uint32Array, at: number, requested: bigint): void {
+  const name = `${rowName(rows, at)} amount`;
+  const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
+  const booked = u128At(rows, at + TransferWord.amount);
+  if ((flags & TransferFlag.postPendingTransfer) !== 0) mustEqual(TABLE, name, ALL, requested);
+  else if ((flags & TransferFlag.voidPendingTransfer) !== 0) mustEqual(TABLE, name, 0n, requested);
+  else if (requested <= booked) differ(TABLE, name, `more than ${booked}`, requested);
+}

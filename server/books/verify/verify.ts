@@ -1,0 +1,236 @@
+import { closeSync, openSync, readSync } from 'node:fs';
+import Sqlite from 'better-sqlite3';
+import { SLOT_COUNT, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
+import { addSums, transfersSum } from '../../core/books/sum.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { u64At } from '../../core/words.ts';
+import { BaseReader } from '../file/base.ts';
+import { BooksDamage, CheckedFile } from '../file/checked-file.ts';
+import { isLocked, openToRead, PAGE_BYTES } from '../file/connection.ts';
+import { hasSchema, type Meta } from '../file/schema.ts';
+import { convertTemporarily, needsConversion, withTempFiles } from '../upgrade/convert.ts';
+import { readAnyMeta } from '../upgrade/old-schema.ts';
+import { compareAccounts, countRows, loadAccounts } from './account-rows.ts';
+import { checkBase } from './base.ts';
+import { BlockingCheck } from './blocking-rows.ts';
+import { rowChunks } from './chunk.ts';
+import { CrossingCheck } from './crossings.ts';
+import { type Difference, DifferenceError, differ, mustEqual } from './difference.ts';
+import { checkEvents } from './events.ts';
+import { HistoryCheck } from './history.ts';
+import { IdCheck } from './ids.ts';
+import { PendingCheck } from './pendings.ts';
+import { Replay } from './replay.ts';
+import { RequestedCheck } from './requested.ts';
+import { RunCheck } from './runs.ts';
+import { checkSeals } from './seals.ts';
+import { checkSchema, checkStructure } from './structure.ts';
+import { UserDataCheck } from './user-data.ts';
+
+export type { Difference } from './difference.ts';
+
+/** Reports the step under way and how far it is. `total` is 0 where it isn't known. */
+export type OnProgress = (step: VerifyStep, done: number, total: number) => void;
+export type VerifyStep = 'structure' | 'conversion' | 'accounts' | 'rows' | 'balances' | 'tables';
+
+export interface Verified {
+  readonly file: string;
+  /** These are 0 if the books could not be read that far. */
+  readonly unit: number;
+  readonly index: number;
+  readonly accounts: number;
+  /** Counts the rows of all legs, from the base on if there is one. */
+  readonly rows: number;
+  /** Null means that everything is as it must be. */
+  readonly difference: Difference | null;
+}
+
+const FILE = 'file';
+/** The cache is for the pages of the indexes, which are read in no order. */
+const CACHE_KIB = 64 * 1_024;
+
+/**
+ * Computes everything anew from the base and the transfer rows alone, and compares it with the rest of the books
+ * up to the first difference. Reads one state of the file, even while a server writes it. Throws
+ * `books_foreign` if the file is not books of a known format, and `books_unread` if it could not be
+ * read: neither says anything about the books.
+ */
+export function verifyBooks(path: string, onProgress: OnProgress): Verified {
+  const opened = open(path);
+  if (!(opened instanceof CheckedFile)) return { ...NOTHING_SEEN, file: path, difference: opened };
+  try {
+    return verifyFile(opened, onProgress);
+  } finally {
+    opened.database.close();
+  }
+}
+
+function open(path: string): CheckedFile | Difference {
+  try {
+    return new CheckedFile(path, { open: (file) => withTempFiles(openToRead(file)) });
+  } catch (error) {
+    return differenceOf(path, error);
+  }
+}
+
+/** Verifies the books over a connection that stays open. */
+export function verifyFile(file: CheckedFile, onProgress: OnProgress): Verified {
+  const seen = { ...NOTHING_SEEN };
+  let difference: Difference | null = null;
+  try {
+    file.database.pragma(`cache_size = -${CACHE_KIB}`);
+    file.database.exec('BEGIN');
+    verify(file, seen, onProgress);
+  } catch (error) {
+    difference = differenceOf(file.file, error);
+  } finally {
+    if (file.database.inTransaction) file.database.exec('ROLLBACK');
+  }
+  return { ...seen, file: file.file, difference };
+}
+
+const NOTHING_SEEN = { unit: 0, index: 0, accounts: 0, rows: 0 };
+
+function verify(
+  file: CheckedFile,
+  seen: { -readonly [K in keyof typeof NOTHING_SEEN]: number },
+  onProgress: OnProgress,
+): void {
+  onProgress('structure', 0, 0);
+  if (!hasSchema(file.database)) {
+    throw new EvenkeelError('books_foreign', `${file.file} is empty: it holds no books`);
+  }
+  const meta = readAnyMeta(file.database);
+  seen.unit = meta.unit;
+  seen.index = meta.index;
+  checkStructure(file);
+  if (needsConversion(file.database)) {
+    convertTemporarily(file.database, ({ done, total }) => onProgress('conversion', done, total));
+  } else checkSchema(file);
+  checkContents(file, meta, onProgress, seen);
+}
+
+/** Checks all but the file's structure and schema. Throws the first difference. */
+export function checkContents(
+  file: CheckedFile,
+  meta: Meta,
+  onProgress: OnProgress,
+  seen: { accounts: number; rows: number } = { ...NOTHING_SEEN },
+): void {
+  checkMeta(file, meta);
+  const archive = new BaseReader(file.database);
+  const { base, horizon: _ } = archive;
+  const accounts = loadAccounts(file, (done) => onProgress('accounts', done, 0));
+  seen.accounts = accounts.count;
+  const runs = new RunCheck(file);
+  const history = new HistoryCheck(accounts, runs);
+  const crossings = new CrossingCheck(file);
+  const replay = new Replay(accounts, history, crossings);
+  if (base !== null) {
+    checkBase(file, archive, base, accounts);
+    countRows(file, accounts);
+    for (const chunk of rowChunks(file)) replay.uncount(chunk);
+  }
+  const transferCount = meta.transferCount - (base?.transferCount ?? 0);
+  const ids = new IdCheck(file, runs);
+  const userData = new UserDataCheck(runs);
+  const pendings = new PendingCheck(file);
+  const blocking = new BlockingCheck(file);
+  const requested = new RequestedCheck(file);
+  let lastTimestamp = 0n;
+  let rowSum = base?.rowSum ?? 0;
+  for (const chunk of rowChunks(file)) {
+    ids.check(chunk);
+    userData.check(chunk);
+    pendings.check(chunk);
+    blocking.check(chunk);
+    requested.check(chunk);
+    replay.play(chunk);
+    const { rows } = chunk;
+    rowSum = addSums(rowSum, transfersSum(rows));
+    seen.rows += rows.length / TRANSFER_ROW_WORDS;
+    lastTimestamp = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
+    onProgress('rows', seen.rows, transferCount);
+  }
+  compareAccounts(file, accounts, (done) => onProgress('balances', done, accounts.count));
+  mustEqual('meta', 'transfer_count', seen.rows, transferCount);
+  if (lastTimestamp > meta.lastTimestamp) {
+    differ('meta', 'last_timestamp', `at least ${lastTimestamp}`, meta.lastTimestamp);
+  }
+  onProgress('tables', 0, 0);
+  ids.finish(meta.burntCount);
+  userData.finish();
+  pendings.finish();
+  blocking.finish();
+  requested.finish(meta.requestedCount - (base?.requestedCount ?? 0));
+  history.finish();
+  crossings.finish(meta.decisionCount);
+  checkSeals(file, meta.epoch);
+  const events = checkEvents(file, meta, base, accounts);
+  const sum = addSums(rowSum, requested.sum, history.sum, events);
+  mustEqual('meta', 'row_sum', sum, meta.rowSum);
+  mustEqual('meta', 'burnt_sum', ids.burntSum, meta.burntSum);
+}
+
+/** Checks what the checksum of the one row can't show. */
+function checkMeta(file: CheckedFile, { slots }: Meta): void {
+  const ids = file.database.prepare('SELECT id FROM meta').pluck().all();
+  mustEqual('meta', 'id', '1', ids.join());
+  if (slots !== null) mustEqual('meta', 'slots', SLOT_COUNT * 2, slots.byteLength);
+}
+
+/** Gives what an error says about the books. Throws if it says nothing about them. */
+function differenceOf(file: string, error: unknown): Difference {
+  if (error instanceof DifferenceError) return error.difference;
+  const { cause } = error as { cause?: unknown };
+  for (const told of [error, cause]) {
+    if (told instanceof Sqlite.SqliteError && !isDamage(file, told.code)) throw unread(file, told);
+  }
+  if (error instanceof BooksDamage) {
+    return { table: error.table, row: '', expected: 'sound rows', found: error.text };
+  }
+  if (error instanceof EvenkeelError && error.code === 'books_rotten') {
+    return { table: 'meta', row: '', expected: 'a row that fits its CRC-32', found: error.message };
+  }
+  if (error instanceof Sqlite.SqliteError) {
+    const found = `${error.code}: ${error.message}`;
+    return { table: FILE, row: '', expected: 'a file that SQLite can read', found };
+  }
+  throw error;
+}
+
+/**
+ * Gives false if the file could not be read for another reason: a lock, missing rights, or a failed
+ * disk.
+ */
+function isDamage(file: string, code: string): boolean {
+  if (code === 'SQLITE_NOTADB') return wasDatabase(file);
+  return /^SQLITE_(CORRUPT|ERROR|CONSTRAINT|MISMATCH|FORMAT|TOOBIG|RANGE)/.test(code);
+}
+
+/**
+ * The file begins with the name of SQLite's format and the size of a page. Either of them tells
+ * that it is a damaged database.
+ */
+function wasDatabase(file: string): boolean {
+  const head = Buffer.alloc(18);
+  const fd = openSync(file, 'r');
+  readSync(fd, head);
+  closeSync(fd);
+  return (
+    head.toString('latin1', 0, 16) === 'SQLite format 3\0' || head.readUInt16BE(16) === PAGE_BYTES
+  );
+}
+
+function unread(file: string, error: Error & { readonly code: string }): EvenkeelError {
+  const { code, message } = error;
+  const todo = isLocked(error)
+    ? 'another program has locked it: try again once that is done'
+    : code === 'SQLITE_NOTADB'
+      ? 'it is not an SQLite database'
+      : /^SQLITE_(READONLY|CANTOPEN|PERM|AUTH)/.test(code)
+        ? 'this user may not read it, or not write beside it, which SQLite needs while no server has it open: verify a copy'
+        : 'the disk failed, or this machine lacks disk space or memory';
+  const text = `${file} was not verified, and nothing is known of its books: ${todo} (${code}: ${message})`;
+  return new EvenkeelError('books_unread', text, { cause: error });
+}

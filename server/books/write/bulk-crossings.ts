@@ -1,0 +1,150 @@
+import type { Database, Statement } from 'better-sqlite3';
+import { CLOSED_ROW_WORDS } from '../../../ledger/fold.ts';
+import {
+  DECISION_ROW_WORDS,
+  DecisionRowWord,
+  OPEN_ROW_WORDS,
+  OpenRowWord,
+} from '../../../ledger/layout.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { u64At } from '../../core/words.ts';
+import { packDeltas, unpackDeltas } from '../file/delta-block.ts';
+
+/** A block that loses only some of its rows is written anew, so blocks stay small. */
+const BLOCK_ROWS_MAX = 256;
+
+/** Rows have this many words, and the two parts of their key at these. */
+interface Layout {
+  readonly words: number;
+  readonly unit: number;
+  readonly sequence: number;
+}
+
+const OPENED: Layout = {
+  words: OPEN_ROW_WORDS,
+  unit: OpenRowWord.farUnit,
+  sequence: OpenRowWord.sequence,
+};
+const CLOSED: Layout = { ...OPENED, words: CLOSED_ROW_WORDS };
+const DECISIONS: Layout = {
+  words: DECISION_ROW_WORDS,
+  unit: DecisionRowWord.homeUnit,
+  sequence: DecisionRowWord.sequence,
+};
+
+/**
+ * Writes open crossings and decisions. Two units work through their crossings in order, so these come
+ * and go in runs of sequences. A run is stored as delta blocks, each under the key of its last row.
+ */
+export class BulkCrossings {
+  readonly #opened: BlockTable;
+  readonly #decisions: BlockTable;
+
+  constructor(database: Database) {
+    this.#opened = new BlockTable(database, 'opened', 'far_unit', OPENED);
+    this.#decisions = new BlockTable(database, 'decision', 'home_unit', DECISIONS);
+  }
+
+  insertOpened(rows: Uint32Array): void {
+    this.#opened.insert(rows, BLOCK_ROWS_MAX);
+  }
+
+  insertDecisions(rows: Uint32Array): void {
+    this.#decisions.insert(rows, BLOCK_ROWS_MAX);
+  }
+
+  dropClosed(rows: Uint32Array): void {
+    for (const { unit, first, last } of runsOf(rows, CLOSED, Number.POSITIVE_INFINITY)) {
+      if (this.#opened.drop(unit, first, last) !== Number(last - first) + 1) {
+        throw new Error('no such crossing is open');
+      }
+    }
+  }
+
+  /** Returns how many decisions are gone. */
+  dropDecisions(homeUnit: number, through: bigint): number {
+    return this.#decisions.drop(homeUnit, 0n, through);
+  }
+}
+
+class BlockTable {
+  readonly #name: string;
+  readonly #layout: Layout;
+  readonly #insert: Statement;
+  readonly #select: Statement;
+  readonly #delete: Statement;
+
+  constructor(database: Database, table: string, unit: string, layout: Layout) {
+    this.#name = `${database.name}: table ${table}`;
+    this.#layout = layout;
+    this.#insert = database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?)`);
+    const from = `FROM ${table} WHERE ${unit} = ? AND sequence`;
+    this.#select = database
+      .prepare(`SELECT sequence, row ${from} >= ? ORDER BY sequence`)
+      .raw()
+      .safeIntegers();
+    this.#delete = database.prepare(`DELETE ${from} BETWEEN ? AND ?`);
+  }
+
+  insert(rows: Uint32Array, rowsMax: number): void {
+    for (const run of runsOf(rows, this.#layout, rowsMax)) {
+      this.#insert.run(run.unit, run.last, packDeltas(run.rows, this.#layout.words));
+    }
+  }
+
+  /** Deletes the rows with these sequences, and returns how many there were. */
+  drop(unit: number, first: bigint, last: bigint): number {
+    const { words, sequence } = this.#layout;
+    const kept: Uint32Array[] = [];
+    let [count, through] = [0, 0n];
+    for (const [end, block] of this.#select.iterate(unit, first) as Iterable<[bigint, Buffer]>) {
+      const begin = block.readBigUInt64LE(sequence * Uint32Array.BYTES_PER_ELEMENT);
+      if (begin > last) break;
+      through = end;
+      const [before, after] = [Math.max(0, Number(first - begin)), Math.max(0, Number(end - last))];
+      count += Number(end - begin) + 1 - before - after;
+      if (before + after === 0) continue;
+      const rows = unpackDeltas(block, words);
+      if (rows === null) {
+        throw new EvenkeelError('books_rotten', `${this.#name}: row ${end} fails its CRC-32`);
+      }
+      kept.push(rows.subarray(0, before * words), rows.subarray(rows.length - after * words));
+    }
+    this.#delete.run(unit, first, through);
+    for (const rows of kept) this.insert(rows, BLOCK_ROWS_MAX);
+    return count;
+  }
+}
+
+/** Rows of one unit whose sequences count up by one. */
+interface Run {
+  readonly unit: number;
+  readonly first: bigint;
+  readonly last: bigint;
+  readonly rows: Uint32Array;
+}
+
+function* runsOf(rows: Uint32Array, layout: Layout, rowsMax: number): Generator<Run> {
+  for (let start = 0; start < rows.length; ) {
+    const end = endOfRun(rows, start, layout, rowsMax);
+    const first = u64At(rows, start + layout.sequence);
+    const last = first + BigInt((end - start) / layout.words - 1);
+    yield { unit: rows[start + layout.unit]!, first, last, rows: rows.subarray(start, end) };
+    start = end;
+  }
+}
+
+function endOfRun(rows: Uint32Array, start: number, layout: Layout, rowsMax: number): number {
+  const { words, unit, sequence } = layout;
+  const endMax = Math.min(rows.length, start + rowsMax * words);
+  let end = start + words;
+  while (
+    end < endMax &&
+    rows[end + unit] === rows[start + unit] &&
+    rows[end + sequence] === rows[end - words + sequence]! + 1 &&
+    rows[end + sequence + 1] === rows[start + sequence + 1]
+  ) {
+    end += words;
+  }
+  return end;
+}

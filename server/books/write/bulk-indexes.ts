@@ -1,0 +1,81 @@
+import type { Database } from 'better-sqlite3';
+import type { Horizon } from '../../../ledger/horizon.ts';
+import { BURNT_ROW_WORDS, BurntRowWord, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import { KEPT_ID_WORDS } from '../../core/books/base.ts';
+import { hasOwnId, pick } from '../../core/books/row.ts';
+import { u64At } from '../../core/words.ts';
+import { indexBlockingRows } from '../file/blocking-rows.ts';
+import { keyOf } from '../file/columns.ts';
+import { prepared } from '../file/prepared.ts';
+import { burntCrc } from '../file/with-crc.ts';
+import { HISTORY, historyEntries, IDS, swapOrder, transferEntries } from '../runs/entries.ts';
+import type { WriteSizes } from '../runs/sizes.ts';
+import { RunWriter, taken } from '../runs/writer.ts';
+
+/** So many ids of a commit are looked for among the burnt ones. */
+const CHECKED_IDS = 32;
+
+/**
+ * Writes ids, user data and the history into sorted runs, and burnt ids into transfer_id. Call
+ * `save` before each commit. After an error, roll back and take a new one.
+ */
+export class BulkIndexes {
+  readonly #database: Database;
+  readonly #runs: RunWriter;
+
+  constructor(database: Database, sizes: WriteSizes) {
+    this.#database = database;
+    this.#runs = new RunWriter(database, sizes);
+  }
+
+  insertTransfers(rows: Uint32Array): void {
+    if (rows.length === 0) return;
+    this.#assertNew(rows);
+    indexBlockingRows(this.#database, rows);
+    for (const [index, entries] of transferEntries(rows)) this.#runs.add(index, entries);
+  }
+
+  /** Of the rows behind a base only the retired ids are added, for `insertKeptIds` gets all others. */
+  insertKept(rows: Uint32Array, horizon: Horizon): void {
+    indexBlockingRows(this.#database, rows);
+    for (const [index, all] of transferEntries(rows)) {
+      const isRetired = (at: number) => horizon.retires(all.slice(at, at + 4).reverse(), 0);
+      this.#runs.add(index, index === IDS ? pick(all, IDS.entryWords, isRetired) : all);
+    }
+  }
+
+  insertKeptIds(rows: Uint32Array): void {
+    const entries = rows.slice();
+    for (let at = 0; at < rows.length; at += KEPT_ID_WORDS) swapOrder(entries, at);
+    this.#runs.add(IDS, entries);
+  }
+
+  insertHistory(rows: Uint32Array): void {
+    this.#runs.add(HISTORY, historyEntries(rows));
+  }
+
+  insertBurnt(rows: Uint32Array): void {
+    if (rows.length === 0) return;
+    const insert = prepared(this.#database, 'INSERT INTO transfer_id VALUES (?, ?, ?)');
+    const entries = new Uint32Array((rows.length / BURNT_ROW_WORDS) * IDS.entryWords);
+    for (let at = 0, to = 0; at < rows.length; at += BURNT_ROW_WORDS, to += IDS.entryWords) {
+      insert.run(keyOf(rows, at), u64At(rows, at + BurntRowWord.timestamp), burntCrc(rows, at));
+      for (let word = 0; word < IDS.valueWords; word++) entries[to + word] = rows[at + 3 - word]!;
+    }
+    this.#runs.assertNew(IDS, entries);
+  }
+
+  save(transferCount: number): void {
+    this.#runs.save(transferCount);
+  }
+
+  /** The machine admits no id twice. Checking that for all would cost a read for each random id. */
+  #assertNew(rows: Uint32Array): void {
+    const find = prepared(this.#database, 'SELECT 1 FROM transfer_id WHERE id = ?');
+    const step = Math.ceil(rows.length / TRANSFER_ROW_WORDS / CHECKED_IDS) * TRANSFER_ROW_WORDS;
+    for (let at = 0; at < rows.length; at += step) {
+      if (!hasOwnId(rows, at)) continue;
+      if (find.get(keyOf(rows, at)) !== undefined) taken(IDS);
+    }
+  }
+}

@@ -1,0 +1,100 @@
+import type { Database, Statement } from 'better-sqlite3';
+import {
+  PENDING_ROW_WORDS,
+  PendingRowWord,
+  PendingState,
+  WORD_BYTES,
+} from '../../../ledger/layout.ts';
+import {
+  chunks,
+  NUMBER_BYTES,
+  numberAt,
+  putNumber,
+  slice,
+  u32Column,
+  u64Column,
+} from '../file/columns.ts';
+import { NUMBERS } from '../file/connection.ts';
+import { crc32OfWords } from '../file/crc32.ts';
+
+const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
+
+const VALUES = `${numberAt('timestamps')}, ${numberAt('states')}, ${numberAt('deadlines')},
+  ${numberAt('resolved')}, ${numberAt('crcs')}`;
+
+const BOOK = `INSERT INTO pending_row (timestamp, state, deadline, resolved, crc)
+  SELECT ${VALUES} FROM temp.numbers WHERE i < :count`;
+
+/**
+ * A pending transfer is resolved once and keeps its deadline. The update changes no row that says
+ * otherwise, and the count of changes then tells the caller.
+ */
+const RESOLVE = `INSERT INTO pending_row (timestamp, state, deadline, resolved, crc)
+  SELECT ${VALUES} FROM temp.numbers
+  CROSS JOIN pending_row AS known ON known.timestamp = ${numberAt('timestamps')}
+  WHERE i < :count
+  ON CONFLICT (timestamp) DO UPDATE
+    SET state = excluded.state, resolved = excluded.resolved, crc = excluded.crc
+    WHERE pending_row.state = ${PendingState.pending} AND pending_row.deadline = excluded.deadline`;
+
+/** Writes the states of pending transfers. */
+export class BulkPending {
+  readonly #book: Statement;
+  readonly #resolve: Statement;
+
+  constructor(database: Database) {
+    this.#book = database.prepare(BOOK);
+    this.#resolve = database.prepare(RESOLVE);
+  }
+
+  /**
+   * A transfer is booked as pending before it is resolved, so all new ones may be written first.
+   */
+  putPendings(rows: Uint32Array): void {
+    const booked = rows.slice();
+    const resolved = rows.slice();
+    let bookedEnd = 0;
+    let resolvedEnd = 0;
+    for (let at = 0; at < rows.length; at += PENDING_ROW_WORDS) {
+      const row = rows.subarray(at, at + PENDING_ROW_WORDS);
+      if (row[PendingRowWord.state] === PendingState.pending) {
+        booked.set(row, bookedEnd);
+        bookedEnd += PENDING_ROW_WORDS;
+      } else {
+        resolved.set(row, resolvedEnd);
+        resolvedEnd += PENDING_ROW_WORDS;
+      }
+    }
+    put(this.#book, booked.subarray(0, bookedEnd));
+    put(this.#resolve, resolved.subarray(0, resolvedEnd));
+  }
+
+  /** Writes the states as they are, into books that have none. */
+  insertPendings(rows: Uint32Array): void {
+    put(this.#book, rows);
+  }
+}
+
+function put(statement: Statement, all: Uint32Array): void {
+  for (const [from, count] of chunks(all.length / PENDING_ROW_WORDS, NUMBERS)) {
+    const rows = slice(all, PENDING_ROW_WORDS, from, count);
+    const { changes } = statement.run({
+      timestamps: u64Column(rows, PENDING_ROW_WORDS, PendingRowWord.timestamp),
+      states: u32Column(rows, PENDING_ROW_WORDS, PendingRowWord.state),
+      deadlines: u64Column(rows, PENDING_ROW_WORDS, PendingRowWord.deadline),
+      resolved: u64Column(rows, PENDING_ROW_WORDS, PendingRowWord.resolved),
+      crcs: crcColumn(rows),
+      count,
+    });
+    if (changes !== count) throw new Error('a pending transfer is unknown, or resolved twice');
+  }
+}
+
+function crcColumn(rows: Uint32Array): Uint32Array {
+  const count = rows.length / PENDING_ROW_WORDS;
+  const column = new Uint32Array(count * NUMBER_WORDS);
+  for (let row = 0; row < count; row++) {
+    putNumber(column, row, crc32OfWords(rows, row * PENDING_ROW_WORDS, PENDING_ROW_WORDS), 0);
+  }
+  return column;
+}

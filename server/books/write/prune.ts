@@ -1,0 +1,168 @@
+/**
+ * Archived rows are deleted in two stages. `newBase` first computes the horizon's base in a
+ * thread of its own, and one commit puts it in force. From then on nothing behind the base is needed
+ * but what `Kept` names, and `pruneSteps` deletes the rest in short transactions, between the commits
+ * of the unit. SQLite uses the pages again, so the file stops growing but does not shrink.
+ *
+ * No progress is stored. After a crash the work begins again, and finds less to do. storage/archiver.ts
+ * drives both for the units of a server.
+ */
+import type { Database } from 'better-sqlite3';
+import { invariant } from '../../../ledger/invariant.ts';
+import {
+  BURNT_ROW_WORDS,
+  BurntRowWord,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+} from '../../../ledger/layout.ts';
+import { writeU64 } from '../../../ledger/words.ts';
+import type { BooksBase } from '../../core/books/base.ts';
+import { pick } from '../../core/books/row.ts';
+import { burntSum, subtractSum } from '../../core/books/sum.ts';
+import { concat, u64At } from '../../core/words.ts';
+import { BaseReader } from '../file/base.ts';
+import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
+import { idWords } from '../file/columns.ts';
+import { prepared } from '../file/prepared.ts';
+import { readMeta, writeMeta } from '../file/schema.ts';
+import { unpackStored } from '../file/stored-row.ts';
+import { deleteNotes } from '../notes/delete.ts';
+import { Kept } from '../read/kept.ts';
+import { StoredRows } from '../read/stored-rows.ts';
+import { HISTORY, IDS, INDEXES, timestampOf } from '../runs/entries.ts';
+import type { WriteSizes } from '../runs/sizes.ts';
+import { RunWriter } from '../runs/writer.ts';
+import { insertBlocks } from './bulk-transfers.ts';
+
+type Steps = Generator<void>;
+
+interface TableWalk {
+  readonly database: Database;
+  readonly stepRows: number;
+}
+
+/** Call each step in a transaction of `database`. `file` reads what is committed. */
+export function* pruneSteps(
+  database: Database,
+  file: CheckedFile,
+  base: BooksBase,
+  sizes: WriteSizes,
+): Steps {
+  const walk = { database, stepRows: sizes.pruneRows };
+  const { horizon } = base;
+  const kept = new Kept(file, base);
+  for (const notes of kept.notes()) yield deleteNotes(database, notes, kept.hasNote.bind(kept));
+  yield* pruneRows(database, kept, horizon.row, sizes.pruneBlocks);
+  // All that is left leads to rows, and goes if its row has gone.
+  const stored = new StoredRows(file);
+  const isGone = (timestamp: bigint): boolean => timestamp <= horizon.row && !stored.at(timestamp);
+  const behind = `timestamp <= ${horizon.row}`;
+  // A block without a state would count as damage when the books are loaded.
+  for (const table of ['blocking_row', 'pending_row', 'requested_row']) {
+    yield* pruneTable(walk, table, 'timestamp', behind, ([time]) => isGone(time as bigint));
+  }
+  yield* pruneTable(walk, 'event', 'sequence', `sequence <= ${base.eventCount}`, () => true);
+  const ofOthers = `epoch > 0 AND epoch < ${horizon.epoch}`;
+  yield* pruneTable(walk, 'base_part', 'epoch, kind, number', ofOthers, () => true);
+  const isIdGone = (id: Uint32Array, at: number, timestamp: bigint): boolean =>
+    !kept.hasId(id, at) && isGone(timestamp);
+  yield* pruneBurntIds(walk, isIdGone);
+  for (const index of INDEXES) {
+    const stays = (entries: Uint32Array, at: number): boolean => {
+      const timestamp = timestampOf(index, entries, at);
+      if (index === HISTORY) return timestamp > horizon.row;
+      if (index !== IDS) return !isGone(timestamp);
+      return (
+        timestamp > horizon.row || !isIdGone(entries.slice(at, at + 4).reverse(), 0, timestamp)
+      );
+    };
+    for (let isMore = true; isMore; yield) {
+      const runs = new RunWriter(database, sizes);
+      isMore = runs.prune(index, horizon, stays);
+      runs.save(readMeta(database).transferCount);
+    }
+  }
+  const inForce = new BaseReader(database).base?.horizon.epoch;
+  invariant(inForce === horizon.epoch, 'the base was replaced while it was pruned');
+  database.prepare('UPDATE archive SET pruned = ?').run(horizon.epoch);
+}
+
+function* pruneRows(database: Database, kept: Kept, last: bigint, stepBlocks: number): Steps {
+  const next = `SELECT timestamp, row FROM transfer_row WHERE timestamp > ?
+    ORDER BY timestamp LIMIT ${stepBlocks}`;
+  for (let after = 0n; after < last; yield) {
+    const values = prepared(database, next).raw().safeIntegers().all(after) as [bigint, Buffer][];
+    if (values.length === 0) return;
+    const all = concat(values.map(([key, value]) => rowsOf(database, key, value)));
+    const rows = pick(all, TRANSFER_ROW_WORDS, (at) => kept.hasRow(all, at));
+    const through = u64At(all, all.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
+    if (rows.length < all.length) {
+      const drop = 'DELETE FROM transfer_row WHERE timestamp > ? AND timestamp <= ?';
+      const { changes } = prepared(database, drop).run(after, through);
+      invariant(changes === values.length, 'other blocks are deleted than were read');
+      invariant(countAfter(rows, last) === countAfter(all, last), 'a row after the horizon goes');
+      insertBlocks(database, rows);
+    }
+    after = through;
+  }
+}
+
+function countAfter(rows: Uint32Array, timestamp: bigint): number {
+  const isAfter = (at: number) => u64At(rows, at + TransferRowWord.rowTimestamp) > timestamp;
+  return pick(rows, TRANSFER_ROW_WORDS, isAfter).length / TRANSFER_ROW_WORDS;
+}
+
+function rowsOf(database: Database, key: bigint, value: Uint8Array): Uint32Array {
+  const block = unpackStored(key, value);
+  if (block === null)
+    throw new BooksDamage(database.name, 'transfer_row', `row ${key} fails its CRC-32`);
+  const rows = new Uint32Array(block.count * TRANSFER_ROW_WORDS);
+  for (let i = 0; i < block.count; i += 1) block.copyRow(i, rows, i * TRANSFER_ROW_WORDS);
+  return rows;
+}
+
+/** Goes through `range` of a table by its key, and deletes the rows for which `isGone` is true. */
+function* pruneTable(
+  { database, stepRows }: TableWalk,
+  table: string,
+  key: string,
+  range: string,
+  isGone: (columns: unknown[]) => boolean,
+  more = '',
+): Steps {
+  const marks = key.replace(/\w+/g, '?');
+  const next = `SELECT ${key}${more} FROM ${table} WHERE (${key}) > (${marks}) AND ${range}
+    ORDER BY ${key} LIMIT ${stepRows}`;
+  const drop = prepared(database, `DELETE FROM ${table} WHERE (${key}) = (${marks})`);
+  const read = database.prepare(next).raw().safeIntegers();
+  const width = key.split(',').length;
+  for (let last: unknown[] = new Array(width).fill(0); ; yield) {
+    const rows = read.all(...last) as unknown[][];
+    for (const row of rows) if (isGone(row)) drop.run(...row.slice(0, width));
+    if (rows.length < stepRows) return yield;
+    last = rows.at(-1)!.slice(0, width);
+  }
+}
+
+type IsIdGone = (id: Uint32Array, at: number, timestamp: bigint) => boolean;
+
+/** Burnt ids are counted in `meta`, and each step takes off those that it has deleted. */
+function* pruneBurntIds(walk: TableWalk, isIdGone: IsIdGone): Steps {
+  const { database } = walk;
+  const burnt: Uint32Array[] = [];
+  const isGone = ([key, timestamp]: unknown[]): boolean => {
+    const row = new Uint32Array(BURNT_ROW_WORDS);
+    row.set(idWords(key as Uint8Array));
+    if (!isIdGone(row, BurntRowWord.id, timestamp as bigint)) return false;
+    writeU64(row, BurntRowWord.timestamp, timestamp as bigint);
+    burnt.push(row);
+    return true;
+  };
+  for (const _ of pruneTable(walk, 'transfer_id', 'id', 'true', isGone, ', timestamp')) {
+    const meta = readMeta(database);
+    const burntCount = meta.burntCount - burnt.length;
+    invariant(burntCount >= 0, 'more burnt ids are deleted than the books count');
+    const sum = subtractSum(meta.burntSum, burntSum(concat(burnt.splice(0))));
+    yield writeMeta(database, { ...meta, burntCount, burntSum: sum });
+  }
+}

@@ -1,0 +1,257 @@
+import type { Database, Statement } from 'better-sqlite3';
+import type { Fold } from '../../../ledger/fold.ts';
+import { Horizon } from '../../../ledger/horizon.ts';
+import {
+  BURNT_ROW_WORDS,
+  CHANNEL_ROW_WORDS,
+  ChannelRowWord,
+  DECISION_ROW_WORDS,
+  EVENT_ROW_WORDS,
+  REQUESTED_ROW_WORDS,
+  SEAL_ROW_WORDS,
+  SEALS_KEPT,
+  SealRowWord,
+  TRANSFER_ROW_WORDS,
+} from '../../../ledger/layout.ts';
+import { decodeBase, partsIn } from '../../core/books/base.ts';
+import { type BooksChunk, CopyTable } from '../../core/books/copy.ts';
+import {
+  assertDenseEvents,
+  assertDenseHandles,
+  assertFold,
+  wrongIndex,
+} from '../../core/books/fold.ts';
+import { hasAskedErasure } from '../../core/books/notes.ts';
+import { addSums, burntSum, historySum, requestedSum } from '../../core/books/sum.ts';
+import { u64At } from '../../core/words.ts';
+import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
+import { CheckedFile } from '../file/checked-file.ts';
+import { addNumbers, isLocked, limitWriterCache, openToWrite } from '../file/connection.ts';
+import { insertRequested } from '../file/requested-rows.ts';
+import { readMeta, writeMeta } from '../file/schema.ts';
+import { WalUpkeep } from '../file/wal-upkeep.ts';
+import { appendCrc } from '../file/with-crc.ts';
+import { putErasedIndex, putNotes } from '../notes/writer.ts';
+import { WRITE_SIZES, type WriteSizes } from '../runs/sizes.ts';
+import { BalanceBlocks } from './balance-blocks.ts';
+import { BulkTables } from './bulk.ts';
+import { BulkCrossings } from './bulk-crossings.ts';
+import { BulkIndexes } from './bulk-indexes.ts';
+import { BulkPending } from './bulk-pending.ts';
+import { BulkTransfers } from './bulk-transfers.ts';
+import { pruneSteps } from './prune.ts';
+
+/**
+ * Another program holds a lock on the file. Nothing was done, so the same call can be made again
+ * once the lock is gone.
+ */
+export class BooksLocked extends Error {
+  override readonly name = 'BooksLocked';
+}
+
+/** Writes one unit's file, in the storage thread. */
+export class BooksWriter {
+  readonly #unit: number;
+  readonly #sizes: WriteSizes;
+  readonly #database: Database;
+  readonly #wal: WalUpkeep;
+  readonly #bulk: BulkTables;
+  readonly #rows: BulkTransfers;
+  readonly #crossings: BulkCrossings;
+  readonly #pending: BulkPending;
+  readonly #accountCount: Statement;
+  readonly #putChannel: Statement;
+  readonly #putSeal: Statement;
+  readonly #dropSeals: Statement;
+  #balances: BalanceBlocks | null = null;
+  #pruning: { readonly file: CheckedFile; readonly steps: Generator<void> } | null = null;
+
+  /** Throws `BooksLocked` while another program has locked the file. */
+  constructor(file: string, unit: number, sizes: WriteSizes = WRITE_SIZES) {
+    this.#unit = unit;
+    this.#sizes = sizes;
+    const database = unlessLocked(() => openToWrite(file));
+    // Waiting for a lock here would hold up all other units.
+    database.pragma('busy_timeout = 0');
+    addNumbers(database);
+    this.#database = database;
+    this.#wal = new WalUpkeep(database);
+    this.#bulk = new BulkTables(database);
+    this.#rows = new BulkTransfers(database);
+    this.#crossings = new BulkCrossings(database);
+    this.#pending = new BulkPending(database);
+    this.#accountCount = database
+      .prepare('SELECT coalesce(max(rowid), 0) FROM account_row')
+      .pluck();
+    this.#putChannel = database.prepare('INSERT OR REPLACE INTO channel VALUES (?, ?)');
+    this.#putSeal = database.prepare('INSERT INTO seal VALUES (?, ?, ?)');
+    this.#dropSeals = database.prepare(`DELETE FROM seal WHERE epoch <=
+      (SELECT DISTINCT epoch FROM seal ORDER BY epoch DESC LIMIT 1 OFFSET ${SEALS_KEPT})`);
+  }
+
+  /**
+   * Nothing of the fold is written if this throws. The fold is used up, unless the error is
+   * `BooksLocked`.
+   */
+  commit(fold: Fold): void {
+    assertFold(fold, this.#unit);
+    this.#transaction(() => this.#write(fold));
+  }
+
+  /** Takes a chunk of `newBase`. */
+  addToBase({ table, rows }: BooksChunk): void {
+    const database = this.#database;
+    this.#endPruning();
+    this.#transaction(() => {
+      if (table === CopyTable.base) putBase(database, decodeBase(rows));
+      else if (table === CopyTable.baseParts) putParts(database, partsIn(rows));
+      // A horizon that has come since keeps the same rows up to the former one.
+      else indexKeptRows(database, rows, new Horizon(new BaseReader(database).horizon!));
+    });
+  }
+
+  /** Deletes some more of what lies behind the base. Gives true once all is done. */
+  prune(): boolean {
+    const database = this.#database;
+    if (this.#pruning === null) {
+      const file = new CheckedFile(database.name);
+      const base = new BaseReader(database).base!;
+      this.#pruning = { file, steps: pruneSteps(database, file, base, this.#sizes) };
+    }
+    const { steps } = this.#pruning;
+    const isDone = this.#transaction(() => steps.next().done === true);
+    if (isDone) this.#endPruning();
+    return isDone;
+  }
+
+  /** This process has so many open writers, which share the memory for caches. */
+  shareCache(writers: number): void {
+    limitWriterCache(this.#database, writers);
+  }
+
+  /** Call this between two commits, after `done` was sent. */
+  keepUpWal(): void {
+    this.#wal.run();
+  }
+
+  /**
+   * Takes all commits into the file and cuts the WAL to nothing, so that no former content of a
+   * page is left. The result is false if a reader or another program has prevented that.
+   */
+  emptyWal(): boolean {
+    return this.#wal.empty();
+  }
+
+  close(): void {
+    this.#endPruning();
+    this.#database.close();
+  }
+
+  #transaction<T>(work: () => T): T {
+    unlessLocked(() => this.#database.exec('BEGIN IMMEDIATE'));
+    try {
+      const result = work();
+      this.#database.exec('COMMIT');
+      return result;
+    } catch (error) {
+      this.#balances = null;
+      this.#endPruning();
+      if (this.#database.inTransaction) this.#database.exec('ROLLBACK');
+      throw error;
+    }
+  }
+
+  #endPruning(): void {
+    this.#pruning?.file.database.close();
+    this.#pruning = null;
+  }
+
+  #write(fold: Fold): void {
+    const meta = readMeta(this.#database);
+    if (meta.index !== fold.afterIndex) throw wrongIndex(fold, meta.index);
+    const known = this.#accountCount.get() as number;
+    assertDenseHandles(fold, known);
+    this.#balances ??= new BalanceBlocks(this.#database);
+    this.#balances.put(fold.balances, known);
+    this.#bulk.putAccounts(fold.accounts);
+    const sum = this.#rows.insert(fold.transfers);
+    const transferCount = meta.transferCount + fold.transfers.length / TRANSFER_ROW_WORDS;
+    const indexes = new BulkIndexes(this.#database, this.#sizes);
+    indexes.insertTransfers(fold.transfers);
+    indexes.insertBurnt(fold.burnt);
+    indexes.insertHistory(fold.history);
+    indexes.save(transferCount);
+    this.#pending.putPendings(fold.pendings);
+    insertRequested(this.#database, fold.requested);
+    const decisions = this.#writeCrossings(fold);
+    const { seals, slots } = fold;
+    if (seals.length > 0) this.#writeSeals(seals);
+    assertDenseEvents(fold, meta.eventCount);
+    const eventsSum = this.#bulk.insertEvents(fold.events);
+    if (fold.notes.length > 0) {
+      putNotes(this.#database, fold.notes);
+      if (hasAskedErasure(fold.events)) putErasedIndex(this.#database, fold.throughIndex);
+    }
+    if (fold.horizon !== undefined) putHorizon(this.#database, fold.horizon);
+    writeMeta(this.#database, {
+      ...meta,
+      index: fold.throughIndex,
+      term: fold.throughTerm,
+      lastTimestamp: fold.lastTimestamp,
+      digest: fold.digest,
+      ruleVersion: fold.ruleVersion,
+      transferCount,
+      requestedCount: meta.requestedCount + fold.requested.length / REQUESTED_ROW_WORDS,
+      burntCount: meta.burntCount + fold.burnt.length / BURNT_ROW_WORDS,
+      decisionCount: meta.decisionCount + decisions,
+      eventCount: meta.eventCount + fold.events.length / EVENT_ROW_WORDS,
+      keyGeneration: fold.keyGeneration,
+      epoch: seals.at(SealRowWord.epoch - SEAL_ROW_WORDS) ?? meta.epoch,
+      rowSum: addSums(
+        meta.rowSum,
+        sum,
+        requestedSum(fold.requested),
+        historySum(fold.history),
+        eventsSum,
+      ),
+      burntSum: addSums(meta.burntSum, burntSum(fold.burnt)),
+      membership: fold.membership ?? meta.membership,
+      slots: slots ? new Uint8Array(slots.buffer, slots.byteOffset, slots.byteLength) : meta.slots,
+    });
+  }
+
+  #writeSeals(rows: Uint32Array): void {
+    for (let at = 0; at < rows.length; at += SEAL_ROW_WORDS) {
+      const row = appendCrc(rows.subarray(at, at + SEAL_ROW_WORDS), SEAL_ROW_WORDS);
+      this.#putSeal.run(rows[at + SealRowWord.epoch], rows[at + SealRowWord.part], row);
+    }
+    this.#dropSeals.run();
+  }
+
+  /** Writes the rows of crossings, and gives by how much the number of decisions has changed. */
+  #writeCrossings({ opened, closed, decisions, channels }: Fold): number {
+    let added = decisions.length / DECISION_ROW_WORDS;
+    this.#crossings.dropClosed(closed);
+    this.#crossings.insertOpened(opened);
+    this.#crossings.insertDecisions(decisions);
+    for (let at = 0; at < channels.length; at += CHANNEL_ROW_WORDS) {
+      const otherUnit = channels[at + ChannelRowWord.otherUnit]!;
+      this.#putChannel.run(
+        otherUnit,
+        appendCrc(channels.subarray(at, at + CHANNEL_ROW_WORDS), CHANNEL_ROW_WORDS),
+      );
+      const forgotten = u64At(channels, at + ChannelRowWord.forgottenThrough);
+      added -= this.#crossings.dropDecisions(otherUnit, forgotten);
+    }
+    return added;
+  }
+}
+
+function unlessLocked<T>(run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    if (!isLocked(error)) throw error;
+    throw new BooksLocked((error as Error).message, { cause: error });
+  }
+}
