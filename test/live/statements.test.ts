@@ -218,7 +218,7 @@ describe.skipIf(noTools !== null)(`camt.053 ${noTools ?? ''}`, () => {
       ]);
       const codes = /<Domn><Cd>(\w+)<\/Cd><Fmly><Cd>(\w+)<\/Cd><SubFmlyCd>(\w+)</g;
       expect([...xml.matchAll(codes)].map((found) => found.slice(1).join(' '))).toEqual([
-        'PMNT RCDT BOOK',
+        'PMNT RCDT OTHR',
         'PMNT RCDT RRTN',
       ]);
       expect(entriesOf(xml)!.map((entry) => entry.includes('<RvslInd>true'))).toEqual([
