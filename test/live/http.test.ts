@@ -364,7 +364,7 @@ test('parses and writes no JSON on the logic thread, which is the thread of this
     onTestFinished(() => spy.mockRestore());
   }
   const ours = () =>
-    stacks.filter((stack) => /server\/node\/(http|net|services|jobs)\//.test(stack));
+    stacks.filter((stack) => /server\/(api\/(http|services|jobs)|system\/net)\//.test(stack));
   const path = '/v1/Ledger/LookupAccounts';
   expect((await send(path, '{"ids": ["1"]}')).text).toContain('"debitsPosted"');
   expect((await send(path, '{"ids": [1]}')).text).toContain('"invalid_request"');
