@@ -1,5 +1,4 @@
 import { crc32 } from 'node:zlib';
-import type { Fold } from '../../../ledger/fold.ts';
 import {
   BURNT_ROW_WORDS,
   BurntRowWord,
@@ -30,20 +29,6 @@ export interface RowSums {
 }
 
 export const NO_ROW_SUMS: RowSums = { rowSum: 0, burntSum: 0 };
-
-/** Adds the rows of a fold to the sums. */
-export function addFold(sums: RowSums, fold: Fold): RowSums {
-  return {
-    rowSum: addSums(
-      sums.rowSum,
-      transfersSum(fold.transfers),
-      requestedSum(fold.requested),
-      historySum(fold.history),
-      eventsSum(fold.events),
-    ),
-    burntSum: addSums(sums.burntSum, burntSum(fold.burnt)),
-  };
-}
 
 export function addSums(sum: number, a: number, b = 0, c = 0, d = 0): number {
   return (((sum + a) % SUM_END) + b + c + d) % SUM_END;
