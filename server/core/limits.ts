@@ -371,7 +371,7 @@ export const COPY_REFUSED_MS = 5_000;
  */
 export const COPY_PART_ROWS = 1_048_576;
 /**
- * A server of protocol 4 whose release knows no parts copies everything in one cut. That is given
+ * A receiver whose parts don't gain on the sender asks for all that is left in one cut. That is given
  * up after this time, because log and WAL grow meanwhile.
  */
 export const COPY_WHOLE_MS_MAX = 900_000;

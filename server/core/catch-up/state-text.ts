@@ -22,10 +22,7 @@ const COUNTS = [
 /** The state of some books, as one server sends it to another. */
 export interface SentState {
   readonly state: BooksState;
-  /**
-   * In a question this says that the receiver takes rows in parts; in an answer, that this is one.
-   * Releases that know no parts leave it out.
-   */
+  /** In a question this says that the receiver takes rows in parts; in an answer, that this is one. */
   readonly parts: boolean;
 }
 
