@@ -16,8 +16,8 @@ import {
   TransferCode,
 } from '../bank/index.ts';
 import { chargeThrough } from '../bank/loans/charge.ts';
-import { nextTurn } from '../bank/loans/turn.ts';
 import { unchargedOf } from '../bank/loans/uncharged.ts';
+import { nextVersion } from '../bank/loans/version.ts';
 import { ClientError, id, type NewTransfer, pending, TransferFlag } from '../client/index.ts';
 import { chargesOf, FIRST, refusal, startBanks } from './bank-setup.ts';
 
@@ -225,7 +225,7 @@ describe('transfers of other programs', () => {
   });
 });
 
-it('an order takes its turn under the next id where one was burnt', async () => {
+it('an order books its version under the next id where one was burnt', async () => {
   const { institution, lend } = await newBank();
   const loan = await lend(1_000_00n);
   const [cash, undrawn] = [institution.own('cash'), loan.account('undrawn')];
@@ -234,7 +234,7 @@ it('an order takes its turn under the next id where one was burnt', async () => 
   expect((await client.transfer(overdraft)).status).toBe('exceeds_credits');
   await book({ ...loan.transfer(TransferCode.turn, cash, undrawn, 0n), userData32: 7 });
   await repay(loan, { id: id(), amount: 1_00n });
-  expect((await nextTurn(loan)).number).toBe(1);
+  expect((await nextVersion(loan)).number).toBe(1);
 });
 
 it.each([

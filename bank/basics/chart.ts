@@ -78,7 +78,7 @@ export const TransferCode = {
    * transfer, of 0 on the principal, has the amount there.
    */
   backdatedCharge: 12,
-  /** An order has had the loan's turn with the number in `userData32`. */
+  /** An order has booked the loan's version with the number in `userData32`. */
   turn: 13,
   /** A change of the limit begins with this transfer of 0, whose `userData128` is the new limit. */
   newLimit: 14,

@@ -9,8 +9,8 @@ import { indexOn } from '../interest/periods.ts';
 import { isRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
 import { type Loan, unreservedOf } from '../loans/loan.ts';
-import { firstIdOfTurn, markOf, sendMark, untilBooked } from '../loans/turn.ts';
 import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
+import { firstIdOfVersion, markOf, sendMark, untilBooked } from '../loans/version.ts';
 import { min } from '../schedule/size.ts';
 import { completed, lastDayOf, readNewestSteps, replay } from './history.ts';
 import { isCurrent, readLoan } from './orders.ts';
@@ -24,7 +24,7 @@ const WHAT = 'the collection';
 
 /**
  * Lets instalments fall due, and takes what is payable on `day` from the current accounts, as far as
- * they have it. If that day is past, the payment still counts from it. A step rests on the loan's turn
+ * they have it. If that day is past, the payment still counts from it. A step rests on the loan's version
  * and never takes more than is payable, so any number of runners may do this at any time.
  *
  * The loans must be of one unit and of different borrowers, and fit one call.
@@ -36,9 +36,9 @@ export async function collect(loans: readonly Loan[], day: Day): Promise<Collect
   const chains = settlements.map((settled, i) => {
     if (settled === null || settled instanceof BankError) return [];
     const { history, accounts } = readings[i]!;
-    const { loan, turn } = history;
+    const { loan, version } = history;
     memos.push(...missingMemoAccounts(loan, settled.transfers, accounts));
-    return chain([{ ...settled.mark, id: firstIdOfTurn(loan, turn) }, ...settled.transfers]);
+    return chain([{ ...settled.mark, id: firstIdOfVersion(loan, version) }, ...settled.transfers]);
   });
   const { client } = loans[0]!.institution;
   const created = memos.length === 0 ? [] : await client.createAccounts(memos);
@@ -76,7 +76,7 @@ function collectAlone(loan: Loan, day: Day): Promise<Collected> {
     await createMemoAccounts(loan, settled.transfers, reading.accounts);
     const results = await sendMark(
       loan,
-      reading.history.turn,
+      reading.history.version,
       [settled.mark, ...settled.transfers],
       0,
     );
@@ -96,13 +96,13 @@ function collectAlone(loan: Loan, day: Day): Promise<Collected> {
  */
 async function postponed(reading: Reading, refusal: BankError): Promise<BankError> {
   const { history, today, accounts } = reading;
-  const { loan, steps, turn } = history;
+  const { loan, steps, version } = history;
   const memo = overdueTransfer(reading, replay(history, reading, steps, today).course.payable);
   if (memo.amount === 0n || memo.debitAccountId !== loan.account('overdue')) return refusal;
   const day = lastDayOf(history);
   const step = userDataOfStep({ kind: 'collection', day, amount: 0n, bookedOn: day });
   await createMemoAccounts(loan, [memo], accounts);
-  await sendMark(loan, turn, [{ ...markOf(loan, turn), ...step }, memo], 0);
+  await sendMark(loan, version, [{ ...markOf(loan, version), ...step }, memo], 0);
   return refusal;
 }
 
@@ -125,9 +125,9 @@ async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
     const [current, fees, overdue] = ids[i]!.map((id) => byId.get(id));
     if (!current || !fees) throw unseen(current ? BorrowerCode.feesDue : BorrowerCode.current);
     const accounts = [current, fees, uncharged[i]!.interestDue, ...(overdue ? [overdue] : [])];
-    // A whole history is read last. If it has grown meanwhile, the old turn makes the chain fail.
-    const turn = newest[i]!.turn;
-    return { ...present, history: { ...history, turn }, uncharged: uncharged[i]!, accounts };
+    // A whole history is read last. If it has grown meanwhile, the old version makes the chain fail.
+    const version = newest[i]!.version;
+    return { ...present, history: { ...history, version }, uncharged: uncharged[i]!, accounts };
   });
 }
 

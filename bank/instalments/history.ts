@@ -4,7 +4,7 @@ import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import type { Loan } from '../loans/loan.ts';
-import type { Turn } from '../loans/turn.ts';
+import type { Version } from '../loans/version.ts';
 import type { Agreement } from '../schedule/agreement.ts';
 import { Course, type Debts } from '../schedule/course.ts';
 import { min } from '../schedule/size.ts';
@@ -14,8 +14,8 @@ import { isPayment, type NewStep, principalCheckOf, type Step, stepsIn } from '.
 export interface History {
   readonly loan: Loan;
   readonly agreement: Agreement;
-  /** The next step takes this turn. */
-  readonly turn: Turn;
+  /** The next step books this version. */
+  readonly version: Version;
   /** These are in the order of booking. */
   readonly steps: readonly Step[];
   /** If this is set, the only step is a checkpoint, and the loan had this principal after it. */
@@ -49,7 +49,7 @@ export async function completed(
 ): Promise<History[]> {
   const short = newest.map((history, i): History | null => {
     const [step, principal] = [history.steps[0], principals[i]!];
-    if (step?.kind === 'draw' && step.turn === 0) return history;
+    if (step?.kind === 'draw' && step.version === 0) return history;
     const fits = step?.checkpoint?.principalCheck === principalCheckOf(principal);
     return fits ? { ...history, principal } : null;
   });
@@ -89,13 +89,14 @@ export function replay(
   const reversals = steps.filter(({ kind }) => kind === 'reversal');
   const reversed = new Set(reversals.map(({ amount }) => Number(amount)));
   const standing = steps.filter(
-    (one) => one !== resumed && one.day <= day && !reversed.has(one.turn),
+    (one) => one !== resumed && one.day <= day && !reversed.has(one.version),
   );
   const payments: Payment[] = [];
   for (const step of standing.sort((a, b) => a.day - b.day)) {
     course.advanceTo(step.day);
     // A repayment that came before the payout has found only fees to pay.
-    const isTooEarly = isPayment(step) && draw && step.turn < draw.turn && step.day <= draw.day;
+    const isTooEarly =
+      isPayment(step) && draw && step.version < draw.version && step.day <= draw.day;
     const amount = isTooEarly ? min(step.amount, course.owed.fees) : step.amount;
     const paid = take(course, isTooEarly ? { ...step, amount } : step);
     if (paid !== null && isPayment(step)) payments.push({ ...step, ...paid });
@@ -124,6 +125,6 @@ async function wholeHistory(loan: Loan, first: AccountTransfers): Promise<Histor
 
 function historyIn(loan: Loan, { account, transfers }: AccountTransfers): History {
   const steps = stepsIn(loan, transfers);
-  const turn = { number: (steps.at(-1)?.turn ?? -1) + 1, undrawn: account };
-  return { loan, agreement: agreementOf(loan, account), turn, steps };
+  const version = { number: (steps.at(-1)?.version ?? -1) + 1, undrawn: account };
+  return { loan, agreement: agreementOf(loan, account), version, steps };
 }

@@ -33,7 +33,7 @@ import {
 } from '../loans/order.ts';
 import { readRecent } from '../loans/recent.ts';
 import { alreadyReversed, type Reversal, repaymentUnknown } from '../loans/reverse.ts';
-import { nextTurn, sendInTurn, untilBooked } from '../loans/turn.ts';
+import { nextVersion, sendAsVersion, untilBooked } from '../loans/version.ts';
 import { headOfWriteOff, type WriteOff } from '../loans/write-off.ts';
 import { assertAgreement } from '../schedule/agreement.ts';
 import type { Course } from '../schedule/course.ts';
@@ -63,7 +63,10 @@ interface StepOrder {
 export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Receipt> {
   const { id, amount, note } = order;
   const [granted, payout] = transfersOfDraw(loan, order) as [NewTransfer, NewTransfer];
-  const decide = ({ history: { steps, agreement, turn }, today }: Reading): NewStep | BankError => {
+  const decide = ({
+    history: { steps, agreement, version },
+    today,
+  }: Reading): NewStep | BankError => {
     if (steps.some(({ kind }) => kind === 'draw'))
       return new BankError(
         'second_draw',
@@ -76,7 +79,7 @@ export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Rec
         'bad_input',
         `day: the loan can be paid out from its start on ${formatDay(agreement.start)} until its first instalment is due on ${formatDay(dueDay(agreement, 1))}, but not on ${formatDay(on)}; wait for the start, or open another loan`,
       );
-    const limit = -unreservedOf(turn.undrawn);
+    const limit = -unreservedOf(version.undrawn);
     if (amount > limit)
       return new BankError(
         'over_limit',
@@ -85,8 +88,8 @@ export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Rec
     assertAgreement(agreement, amount);
     return { kind: 'draw', day: on, amount };
   };
-  const before = ({ history: { turn } }: Reading) => {
-    const lapsed = -unreservedOf(turn.undrawn) - amount;
+  const before = ({ history: { version } }: Reading) => {
+    const lapsed = -unreservedOf(version.undrawn) - amount;
     const { debitAccountId, creditAccountId, code } = granted;
     return [
       payout,
@@ -155,9 +158,9 @@ export async function reverseStep(
       one.id === repaymentId && (isPayment(one) || one.kind === 'recovery') && one.amount > 0n,
   );
   if (payment === undefined) throw repaymentUnknown(loan, repaymentId);
-  const { day, amount, kind, turn } = payment;
+  const { day, amount, kind, version } = payment;
   const recovery = kind === 'recovery' ? await readRecovery(loan, repaymentId) : null;
-  const step = { kind: 'reversal', day, amount: BigInt(turn) } as const;
+  const step = { kind: 'reversal', day, amount: BigInt(version) } as const;
   const decide = ({ history }: Reading) =>
     history.steps.some((one) => one.kind === step.kind && one.amount === step.amount)
       ? alreadyReversed(repaymentId)
@@ -190,9 +193,9 @@ export function writeOffStep(loan: Loan, { id, note }: WriteOff): Promise<Receip
     payOff === 0n
       ? nothingOwed(loan)
       : { kind: 'write-off', day: today, amount: min(payOff, STEP_AMOUNT_MAX) };
-  const before = ({ history: { turn } }: Reading) => {
-    const [left, granted] = [-unreservedOf(turn.undrawn), loan.institution.own('granted')];
-    return left > 0n ? [loan.transfer(TransferCode.limit, turn.undrawn.id, granted, left)] : [];
+  const before = ({ history: { version } }: Reading) => {
+    const [left, granted] = [-unreservedOf(version.undrawn), loan.institution.own('granted')];
+    return left > 0n ? [loan.transfer(TransferCode.limit, version.undrawn.id, granted, left)] : [];
   };
   const head = headOfWriteOff(loan, id);
   return bookStep(loan, { what: 'the write-off', head, note, graceMs: 0, decide, before });
@@ -203,13 +206,13 @@ export async function readLoan(loan: Loan): Promise<Reading> {
   // The open day is read second, so that it is no earlier than that of any step.
   const history = await readHistory(loan);
   const present = await loan.institution.present();
-  const recent = await readRecent(loan, history.turn, present.today);
+  const recent = await readRecent(loan, history.version, present.today);
   return { ...present, history, uncharged: recent, accounts: recent.accounts };
 }
 
 /** True if no step has come since the reading, whose parts are then of one state. */
-export async function isCurrent({ history: { loan, turn } }: Reading): Promise<boolean> {
-  return (await nextTurn(loan)).number === turn.number;
+export async function isCurrent({ history: { loan, version } }: Reading): Promise<boolean> {
+  return (await nextVersion(loan)).number === version.number;
 }
 
 /** This transfer of 0 stands before the mark, and so gives the step its id. */
@@ -240,8 +243,10 @@ function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Receipt> 
     if (needsRevision(reading, chain.step) && (await reviseSchedules(institution))) return null;
     await createMemoAccounts(loan, chain.transfers, reading.accounts);
     const transfers = withNote(loan, chain.transfers, note, chain.step.day);
-    const { turn } = reading.history;
-    const results = await sendInTurn(loan, turn, transfers, chain.mark).catch(tooOldFor('note'));
+    const { version } = reading.history;
+    const results = await sendAsVersion(loan, version, transfers, chain.mark).catch(
+      tooOldFor('note'),
+    );
     if (results === null) return null;
     const { status, timestamp } = results[0]!;
     if (isTaken(status)) return again();

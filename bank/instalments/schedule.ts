@@ -63,7 +63,7 @@ export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> 
   const { owed, running, due, payOff, unpaidSince } = course;
   const standing = { owed: { ...owed, running }, due, payOff };
   const rates = ratesOf(loan, terms);
-  const limit = history.turn.undrawn.creditsPosted;
+  const limit = history.version.undrawn.creditsPosted;
   const planned =
     draw === undefined ? new Course(agreement, rates, agreement.start, limit) : course;
   return {

@@ -8,8 +8,8 @@ import { DEBTS } from '../interest/terms.ts';
 import { userDataOf } from '../loans/charged.ts';
 import { claimTransfer } from '../loans/claim.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from '../loans/loan.ts';
-import { markOf } from '../loans/turn.ts';
 import { balanceOf, type Uncharged } from '../loans/uncharged.ts';
+import { markOf } from '../loans/version.ts';
 import type { Course, Debts } from '../schedule/course.ts';
 import { type History, lastDayOf, replay, take } from './history.ts';
 import { type NewStep, principalCheckOf, userDataOfStep } from './steps.ts';
@@ -41,7 +41,7 @@ export function settle(
   decide: (course: Course) => NewStep | BankError | null,
 ): Settlement | BankError | null {
   const { history, today } = reading;
-  const { loan, steps, turn } = history;
+  const { loan, steps, version } = history;
   let { course } = replay(history, reading, steps, lastDayOf(history));
   const mismatch = mismatchOf(reading, course.owed);
   if (mismatch !== null) return mismatch;
@@ -84,13 +84,17 @@ export function settle(
       checkpoint: { ...checkpoint, principalCheck: principalCheckOf(course.owed.principal) },
     }),
   });
-  return { step, mark: { ...markOf(loan, turn), ...userData }, transfers: debtsFirst(loan, all) };
+  return {
+    step,
+    mark: { ...markOf(loan, version), ...userData },
+    transfers: debtsFirst(loan, all),
+  };
 }
 
 /** Works the loan out up to today, with one more step. */
 export function courseAfter(reading: Reading, step: NewStep): Course {
   const { history, today } = reading;
-  const next = { ...step, id: 0n, turn: history.turn.number, bookedOn: today };
+  const next = { ...step, id: 0n, version: history.version.number, bookedOn: today };
   return replay(history, reading, [...history.steps, next], today).course;
 }
 

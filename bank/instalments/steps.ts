@@ -1,6 +1,6 @@
 /**
- * This folder books instalment loans. All that happens to one is a step, which takes the loan's turn
- * (loans/turn.ts) and is written into the turn's mark. So the statement of one account is the loan's
+ * This folder books instalment loans. All that happens to one is a step, which books the loan's next version
+ * (loans/version.ts) and is written into the version's mark. So the statement of one account is the loan's
  * whole history, and schedule/ works out the rest. A step's chain takes the books from the course
  * before it to the course after it (settle.ts).
  */
@@ -29,14 +29,14 @@ export interface NewStep {
   readonly kind: Exclude<(typeof KINDS)[number], 'checkpoint'>;
   /** The step counts from this day. */
   readonly day: Day;
-  /** A reversal has the turn of the step that it takes back. A write-off takes all, whatever this is. */
+  /** A reversal has the version of the step that it takes back. A write-off takes all, whatever this is. */
   readonly amount: bigint;
 }
 
 export interface Step extends NewStep {
   /** This is the caller's id of a draw or repayment. Other steps have that of their mark. */
   readonly id: bigint;
-  readonly turn: number;
+  readonly version: number;
   /** The step took the books to the start of this business day, which was open. */
   readonly bookedOn: Day;
   /** A collection that has left the loan on plan lets the next one skip all earlier steps. */
@@ -59,7 +59,7 @@ export function principalCheckOf(principal: bigint): number {
 
 /** A checkpoint that does not fit is left out, which only costs time. */
 export function userDataOfStep(
-  step: Omit<Step, 'id' | 'turn'>,
+  step: Omit<Step, 'id' | 'version'>,
 ): Pick<NewTransfer, 'userData64' | 'userData128'> {
   const { day, amount, bookedOn, checkpoint } = step;
   if (checkpoint && (amount | checkpoint.size) >> 40n === 0n && checkpoint.carried >> 64n === 0n) {
@@ -84,17 +84,25 @@ export function stepsIn(loan: Loan, rows: readonly AccountTransfer[]): Step[] {
 }
 
 function stepOf(mark: AccountTransfer, head: AccountTransfer | undefined): Step {
-  const { id, userData32: turn, userData64, userData128 } = mark;
+  const { id, userData32: version, userData64, userData128 } = mark;
   const kind = KINDS[Number(userData128 & 0xfn)]!;
   if (kind === 'checkpoint') {
     const { day, amount, size, principalCheck } = unpack(CHECKPOINT_FIELDS, userData128);
     const checkpoint = { size: BigInt(size), carried: userData64, principalCheck };
-    return { kind: 'collection', id, turn, day, amount: BigInt(amount), bookedOn: day, checkpoint };
+    return {
+      kind: 'collection',
+      id,
+      version,
+      day,
+      amount: BigInt(amount),
+      bookedOn: day,
+      checkpoint,
+    };
   }
   return {
     kind,
     id: kind === 'collection' ? id : (head?.id ?? id),
-    turn,
+    version,
     day: unpack(FIELDS, userData128).day,
     amount: userData128 >> AMOUNT_SHIFT,
     bookedOn: Number(userData64),

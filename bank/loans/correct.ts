@@ -56,7 +56,7 @@ async function overLimitBefore(
   is: Course,
 ): Promise<BankError | null> {
   const { institution, contract, unit } = loan;
-  // A draw takes no turn, so both of its accounts must be read at one moment.
+  // A draw books no version, so both of its accounts must be read at one moment.
   const [now, limits] = await Promise.all([loan.unreserved(), limitsOf(loan, credit)]);
   const changes = await Promise.all(
     limits.slice(1).map(async ({ limit, timestamp }, i) => ({

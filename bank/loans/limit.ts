@@ -9,7 +9,7 @@ import { createMemoAccounts, writtenOff } from './claim.ts';
 import { type Credit, creditTransfers, readCredit } from './credit.ts';
 import { assertAmount, isWithinLimits, type Loan } from './loan.ts';
 import { assertId, bookedBefore, isIdBooked, isTaken, type Receipt } from './order.ts';
-import { markOf, nextTurn, sendInTurn, untilBooked } from './turn.ts';
+import { markOf, nextVersion, sendAsVersion, untilBooked } from './version.ts';
 
 export interface NewLimit {
   /** The same id again changes nothing, also after a later change. */
@@ -33,7 +33,7 @@ export async function setLimitOfLine(loan: Loan, { id, limit }: NewLimit): Promi
   const record = loan.transfer(TransferCode.newLimit, over, undrawn, 0n);
   const head = { ...record, id, userData128: limit };
   const { isNew, timestamp } = await untilBooked(what, async () => {
-    const turn = await nextTurn(loan);
+    const version = await nextVersion(loan);
     const credit = await readCredit(loan);
     const before = (await limitsOf(loan, credit)).at(-1);
     if (before === undefined)
@@ -44,9 +44,9 @@ export async function setLimitOfLine(loan: Loan, { id, limit }: NewLimit): Promi
     if (credit.claim !== null && !(await isIdBooked(loan, head))) throw writtenOff(loan, what);
     if (!credit.hasOverLimit) await createMemoAccounts(loan, [head], []);
     const transfers = [head, ...creditTransfers(loan, credit, limit - before.limit)];
-    const block = blockOn(what, [...transfers, markOf(loan, turn)], [turn.undrawn]);
+    const block = blockOn(what, [...transfers, markOf(loan, version)], [version.undrawn]);
     if (block !== null && !(await isIdBooked(loan, head))) throw block;
-    const results = await sendInTurn(loan, turn, transfers);
+    const results = await sendAsVersion(loan, version, transfers);
     if (results === null) return null;
     const { status, timestamp } = results[0]!;
     if (isTaken(status)) return bookedBefore(loan, head, undefined);

@@ -23,7 +23,7 @@ import {
   withNote,
 } from './order.ts';
 import { type Recent, readRecent } from './recent.ts';
-import { markOf, nextTurn, sendInTurn, type Turn, untilBooked } from './turn.ts';
+import { markOf, nextVersion, sendAsVersion, untilBooked, type Version } from './version.ts';
 
 export interface Repayment extends Order {
   /** The amount is paid in from the institution's cash first. Without this it must be on the current account. */
@@ -54,7 +54,7 @@ export interface Offer {
 
 /** An attempt has read this. */
 interface Reading {
-  readonly turn: Turn;
+  readonly version: Version;
   readonly present: Present;
   readonly recent: Recent;
 }
@@ -79,13 +79,13 @@ export function numbered({ number }: Loan, head: NewTransfer): NewTransfer {
 
 /**
  * Charges the interest of all closed days, and books the offer as one chain. That usually takes four
- * calls: for the turn, the diary, the loan's newest rows and the chain. `today` was the open day.
+ * calls: for the version, the diary, the loan's newest rows and the chain. `today` was the open day.
  */
 export function bookOffer(loan: Loan, offer: Offer): Promise<BookedOrder & { today: Day }> {
   return untilBooked(offer.what, async (isFirst) => {
-    const [turn, present] = await Promise.all([nextTurn(loan), loan.institution.present()]);
-    const recent = await readRecent(loan, turn, present.today);
-    const booked = await tryOffer(loan, offer, { turn, present, recent }, isFirst);
+    const [version, present] = await Promise.all([nextVersion(loan), loan.institution.present()]);
+    const recent = await readRecent(loan, version, present.today);
+    const booked = await tryOffer(loan, offer, { version, present, recent }, isFirst);
     return booked && { ...booked, today: present.today };
   });
 }
@@ -98,14 +98,14 @@ async function tryOffer(
   isFirst: boolean,
 ): Promise<BookedOrder | null> {
   const { what, head, note } = offer;
-  const { turn, present, recent } = reading;
+  const { version, present, recent } = reading;
   const { today, terms } = present;
   const known = recent.rows.find(({ id }) => id === head.id);
   if (known !== undefined) return bookedBefore(loan, head, note, known);
   const refuse = async (error: BankError, read: LoanBalances) => {
     if (await isIdBooked(loan, head)) return bookedBefore(loan, head, note);
-    const [now, { number }] = await Promise.all([loan.unreserved(), nextTurn(loan)]);
-    if (number !== turn.number || DEBTS.some((debt) => now[debt] !== read[debt])) return null;
+    const [now, { number }] = await Promise.all([loan.unreserved(), nextVersion(loan)]);
+    if (number !== version.number || DEBTS.some((debt) => now[debt] !== read[debt])) return null;
     throw error;
   };
   const isRepayment = head.code % NUMBERED_CODES === TransferCode.repayment;
@@ -122,7 +122,7 @@ async function tryOffer(
     const sequel = await offer.sequel({ ...present, owed, credit: recent.credit, unchargedParts });
     if (sequel instanceof BankError) return sequel;
     const all = [head, ...sequel];
-    const block = blockOn(what, [...all, markOf(loan, turn)], recent.accounts);
+    const block = blockOn(what, [...all, markOf(loan, version)], recent.accounts);
     return block ?? shortageOf(loan, owed.current, all) ?? all;
   };
   // An order that is refused must leave no charge, for each may be rounded by itself.
@@ -145,7 +145,7 @@ async function tryOffer(
 async function send(
   loan: Loan,
   { what, head, note, day }: Offer,
-  { turn, present, recent }: Reading,
+  { version, present, recent }: Reading,
   plain: readonly NewTransfer[],
   charging: readonly NewTransfer[],
 ): Promise<BookedOrder | null> {
@@ -154,7 +154,7 @@ async function send(
   const transfers = withNote(loan, plain, note, valueDay);
   // At the head of the chain, somebody else's charge would be taken for the whole chain.
   const all = transfers.toSpliced(1, 0, ...charging);
-  const results = await sendInTurn(loan, turn, all).catch(tooOldFor('note'));
+  const results = await sendAsVersion(loan, version, all).catch(tooOldFor('note'));
   if (results === null) return null;
   const { status, timestamp } = results[0]!;
   if (isTaken(status)) return bookedBefore(loan, head, note);

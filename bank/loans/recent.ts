@@ -6,8 +6,8 @@ import type { Principal } from '../interest/accrual.ts';
 import { type Charged, chargedIn, chargedSoFar } from './charged.ts';
 import { type Credit, creditOf } from './credit.ts';
 import { type Loan, type LoanBalances, unreservedOf } from './loan.ts';
-import type { Turn } from './turn.ts';
 import { principalOf, principalsSince, type Uncharged } from './uncharged.ts';
+import type { Version } from './version.ts';
 
 /** A loan's balances and newest rows tell this. */
 export interface Recent extends Uncharged {
@@ -25,7 +25,7 @@ const NAMES = ['current', 'feesDue', 'interestDue', 'principal'] as const;
 const LATER_NAMES = ['overLimit', 'overdue', 'writtenOff'] as const;
 
 /** Takes one call, unless an account has more than `RECENT_ROWS` rows since the last charge. */
-export async function readRecent(loan: Loan, { undrawn }: Turn, today: Day): Promise<Recent> {
+export async function readRecent(loan: Loan, { undrawn }: Version, today: Day): Promise<Recent> {
   const ids = [...NAMES, ...LATER_NAMES].map((name) => loan.account(name));
   const query = { reversed: true, limit: RECENT_ROWS };
   const pages = await loan.institution.client.statementPages(ids, query);

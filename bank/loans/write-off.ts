@@ -17,7 +17,7 @@ export function headOfWriteOff(loan: Loan, id: bigint): NewTransfer {
 
 /**
  * Charges the interest of all closed days, takes all debts to the losses, and leaves no credit. A fee
- * takes no turn, so one may come at the same moment. A further write-off then adds it to the claim.
+ * books no version, so one may come at the same moment. A further write-off then adds it to the claim.
  */
 export async function writeOffLine(loan: Loan, { id, note }: WriteOff): Promise<Receipt> {
   const { institution } = loan;

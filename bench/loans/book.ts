@@ -4,7 +4,7 @@ import { userDataOfAgreement } from '../../bank/instalments/agreement.ts';
 import { userDataOfStep } from '../../bank/instalments/steps.ts';
 import { transfersOfDraw } from '../../bank/loans/draw.ts';
 import { accountsOf, grantOf } from '../../bank/loans/open.ts';
-import { firstIdOfTurn, markOf, type Turn } from '../../bank/loans/turn.ts';
+import { firstIdOfVersion, markOf, type Version } from '../../bank/loans/version.ts';
 import { scheduleOf } from '../../bank/schedule/plan.ts';
 import { chain, id, type NewTransfer } from '../../client/index.ts';
 import { createChains, LOANS_A_REQUEST } from '../day/fill.ts';
@@ -112,7 +112,7 @@ function firstChainsOf(loan: Loan): NewTransfer[][] {
 
 function markOfDraw(loan: Loan, amount: bigint): NewTransfer {
   const day: Day = loan.openedOn;
-  const turn = { number: 0, undrawn: { id: loan.account('undrawn') } } as Turn;
+  const version = { number: 0, undrawn: { id: loan.account('undrawn') } } as Version;
   const step = userDataOfStep({ kind: 'draw', day, amount, bookedOn: day });
-  return { ...markOf(loan, turn), ...step, id: firstIdOfTurn(loan, turn) };
+  return { ...markOf(loan, version), ...step, id: firstIdOfVersion(loan, version) };
 }

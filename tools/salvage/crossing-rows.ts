@@ -88,8 +88,8 @@ export class CrossingRows {
     this.#insert.run(timeOf(words), BigInt(unit), row, amount, at, BigInt(channel), flag);
   }
 
-  /** Call this once, after all parts are added. `horizon` is that of `OldCluster`. */
-  async link(horizon: bigint, pause: Pause): Promise<void> {
+  /** Call this once, after all parts are added. `completeBefore` is that of `OldCluster`. */
+  async link(completeBefore: bigint, pause: Pause): Promise<void> {
     const sql = `SELECT DISTINCT time FROM part WHERE time > ? AND isChained ORDER BY time LIMIT ${TIMES_PER_PAUSE}`;
     const timesAfter = this.#database.prepare(sql).safeIntegers().pluck();
     let waiting: Draft[] = [];
@@ -112,7 +112,7 @@ export class CrossingRows {
         }
         const begun = left.map((parts) => {
           // A crossing has all members of its chain.
-          const isWhole = !parts.every(isRow) || (time > doubtfulThrough && time <= horizon);
+          const isWhole = !parts.every(isRow) || (time > doubtfulThrough && time <= completeBefore);
           const group = { members: [], isWhole };
           return append({ group, offsets: new Map(), isOpen: false }, parts);
         });

@@ -104,9 +104,9 @@ function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): Run[] {
 }
 
 /** Gives false if no run can end the open one at `i`. */
-function joinNearest({ horizon }: OldCluster, runs: readonly Run[], i: number): boolean {
+function joinNearest({ completeBefore }: OldCluster, runs: readonly Run[], i: number): boolean {
   const run = runs[i]!;
-  if (run.timestamp > horizon) return false;
+  if (run.timestamp > completeBefore) return false;
   const nearest = (step: number): Run[] => {
     let at = i + step;
     while (runs[at] !== undefined && (runs[at]!.isOpen || runs[at]!.unit === run.unit)) at += step;
@@ -148,7 +148,7 @@ function decidedIds({ units }: OldCluster): Set<bigint> {
 
 /** Gives null if the disks show that this attempt has created nothing. */
 function chainOverUnits(
-  { units, horizon }: OldCluster,
+  { units, completeBefore }: OldCluster,
   records: readonly Uint32Array[],
   decided: ReadonlySet<bigint>,
 ): Chain<AskedAccount> | null {
@@ -167,7 +167,7 @@ function chainOverUnits(
   }
   const isWhole = members.length === records.length;
   // Where the units fit together, an absent member means that the chain was refused.
-  if (places.length === 0 || (!isWhole && horizon === TIMESTAMP_MAX)) return null;
+  if (places.length === 0 || (!isWhole && completeBefore === TIMESTAMP_MAX)) return null;
   return { members, isCommitted: places.some(isCommitted), isWhole };
 }
 

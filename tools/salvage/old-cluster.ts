@@ -80,7 +80,7 @@ export interface OldCluster {
    * A chain over units that began before this time is seen whole, or is seen to have a gap. A later
    * one may have members in a unit that these disks lack, or have only an older state of.
    */
-  readonly horizon: bigint;
+  readonly completeBefore: bigint;
   /** Says for people what the disks could not give. It is empty if no other disk could add anything. */
   readonly warnings: readonly string[];
 }
@@ -122,7 +122,12 @@ export async function loadOldCluster(
     );
   }
   const ledgers = ledgersOf(disks, registry, units);
-  return { units, ledgers, horizon: lacking.length > 0 ? 0n : horizonOf(units), warnings };
+  return {
+    units,
+    ledgers,
+    completeBefore: lacking.length > 0 ? 0n : completeBeforeOf(units),
+    warnings,
+  };
 }
 
 /** Takes the replica with the newest log that can be read. */
@@ -261,7 +266,7 @@ function newestFirst({ end: one }: UnitLog, { end: other }: UnitLog): number {
   return other.term - one.term || other.index - one.index;
 }
 
-function horizonOf(units: readonly OldUnit[]): bigint {
+function completeBeforeOf(units: readonly OldUnit[]): bigint {
   const machines = units.map(({ machine }) => machine);
   if (brokenChannels(machines).length === 0) return TIMESTAMP_MAX;
   return machines.map(({ lastTimestamp }) => lastTimestamp).reduce((a, b) => (a < b ? a : b));

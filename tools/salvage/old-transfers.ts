@@ -75,7 +75,7 @@ export async function* oldTransfers(
   const crossings = new CrossingRows();
   try {
     for (const unit of old.units) await addCrossings(crossings, unit, pause);
-    await crossings.link(old.horizon, pause);
+    await crossings.link(old.completeBefore, pause);
     const queues = new Map(old.units.map((unit) => [unit.unit, new Queue(unit, crossings)]));
     for (let head = nextOf(queues); head !== null; head = nextOf(queues)) {
       for (const [unit, rows] of Map.groupBy(head.rows, (row) => row.unit)) {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AskTopology } from '../services/room.ts';
+import type { AskTopology } from '../services/free-space.ts';
 import { isPlainAddress } from './addresses.ts';
 import { ASK_AGAIN_MS, ASK_UNKNOWN_MS, PAGE_WAIT_MS_MAX } from './limits.ts';
 

@@ -16,9 +16,9 @@ import { CallRecord } from '../access/call-record.ts';
 import { Caller } from '../access/caller.ts';
 import { RECHECK_MS } from '../access/limits.ts';
 import { type Rule, ruleOf } from '../access/rules.ts';
+import { CallGuard, type CallLimits } from './call-guard.ts';
 import type { Front } from './front.ts';
 import { CALLS_MAX, CALLS_RESERVE } from './limits.ts';
-import { Passage, type Room } from './passage.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
 /** An interceptor shares nothing with the handler of its call but the object of its headers. */
@@ -65,13 +65,13 @@ export class Gate {
   /** A socket shows its certificate only once. */
   readonly #lines = new WeakMap<Socket, Line>();
   readonly #access: AccessParts;
-  readonly #room: Room;
+  readonly #limits: CallLimits;
 
   constructor(front: Front, access: AccessParts) {
     this.front = front;
     this.#access = access;
     // The front shares calls among connections. Names are known only here.
-    this.#room = {
+    this.#limits = {
       calls: new Places(CALLS_MAX, CALLS_MAX * CALLS_RESERVE),
       connections: new ConnectionLimits((line) => front.isOpen(line) || this.#otherLines.has(line)),
     };
@@ -104,14 +104,14 @@ export class Gate {
     const getDeadline = () => Number.POSITIVE_INFINITY;
     const handled = Object.assign(new EventEmitter(), { metadata, getDeadline });
     const end = (outcome: Buffer | CallStatus) => {
-      if (Buffer.isBuffer(outcome)) passage.end(status.OK, '');
-      else passage.end(outcome.code, outcome.details);
+      if (Buffer.isBuffer(outcome)) guard.end(status.OK, '');
+      else guard.end(outcome.code, outcome.details);
       handled.emit('cancelled');
       resolve(outcome);
     };
     const refuse = (error: unknown) => end(toCallStatus(error));
-    const passage = this.#open(call.line, call.rule, refuse);
-    callers.set(metadata, passage.caller);
+    const guard = this.#open(call.line, call.rule, refuse);
+    callers.set(metadata, guard.caller);
     call.left.addEventListener('abort', () => end(LEFT));
     const handle = (request: Buffer) =>
       handler(
@@ -119,42 +119,42 @@ export class Gate {
         (error, response) => end((error as CallStatus | null) ?? response!),
       );
     const begin = (request: Buffer | CallStatus) =>
-      Buffer.isBuffer(request) ? passage.begin(request, () => handle(request)) : end(request);
-    passage.enter(
+      Buffer.isBuffer(request) ? guard.begin(request, () => handle(request)) : end(request);
+    guard.enter(
       call.authorization,
-      () => void call.request(passage.caller).then(begin).catch(refuse),
+      () => void call.request(guard.caller).then(begin).catch(refuse),
     );
     return promise;
   }
 
-  #open(line: Line, rule: Rule, refuse: (error: unknown) => void): Passage {
+  #open(line: Line, rule: Rule, refuse: (error: unknown) => void): CallGuard {
     const caller = new Caller(this.#access, line, rule);
-    return new Passage(caller, new CallRecord(this.#access, caller), this.#room, refuse);
+    return new CallGuard(caller, new CallRecord(this.#access, caller), this.#limits, refuse);
   }
 }
 
-type Open = (refuse: (error: unknown) => void) => Passage;
+type Open = (refuse: (error: unknown) => void) => CallGuard;
 
-/** Takes a call of gRPC through its passage, step by step as its parts come. */
+/** Takes a call of gRPC through its guard, step by step as its parts come. */
 function gatedCall(
   streams: { readonly requestStream: boolean; readonly responseStream: boolean },
   call: ServerInterceptingCallInterface,
   open: Open,
   welcome: Front['welcome'],
 ): ServerInterceptingCall {
-  const passage = open((error) => intercepting.sendStatus(toCallStatus(error)));
-  const { caller } = passage;
+  const guard = open((error) => intercepting.sendStatus(toCallStatus(error)));
+  const { caller } = guard;
   let request: Buffer | null = null;
   let timer: NodeJS.Timeout | undefined;
   const recheck = () => {
-    const refusal = passage.judge();
+    const refusal = guard.judge();
     if (refusal === null) return;
     clearInterval(timer);
     caller.onRefused(refusal);
   };
   const onReceiveMetadata = (headers: Metadata, pass: (headers: Metadata) => void) => {
     callers.set(headers, caller);
-    passage.enter(headers.get('authorization')[0]?.toString(), () => {
+    guard.enter(headers.get('authorization')[0]?.toString(), () => {
       welcome(caller.line, caller.name);
       if (streams.responseStream) timer = setInterval(recheck, RECHECK_MS).unref();
       pass(headers);
@@ -165,11 +165,11 @@ function gatedCall(
       request = message;
       pass(message);
     },
-    onReceiveHalfClose: (pass: () => void) => passage.begin(request, pass),
+    onReceiveHalfClose: (pass: () => void) => guard.begin(request, pass),
   };
   const end = ({ code, details }: Pick<CallStatus, 'code' | 'details'>) => {
     clearInterval(timer);
-    passage.end(code, details);
+    guard.end(code, details);
   };
   const intercepting = new ServerInterceptingCall(call, {
     start: (begin) =>

@@ -12,9 +12,9 @@ import {
 } from '../../core/placement/request.ts';
 import { isLayoutOperation } from '../../core/registry/access-change.ts';
 import type { Caller } from '../access/caller.ts';
+import { assertFreeSpace } from './free-space.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ServiceDeps } from './register.ts';
-import { assertRoom } from './room.ts';
 
 /** These calls change the zones, where units live, and what commits rest on. */
 export function layoutHandlers(deps: ServiceDeps) {
@@ -103,7 +103,7 @@ export async function changeLayout(
   if (change.change === 'moveUnit') {
     // The registry's own refusals come first, for they say more than a lack of room.
     await ask(deps, { id, change, isTrial: true }, left);
-    await assertRoom(deps.topology(), deps.askTopology, change.unit, change.to);
+    await assertFreeSpace(deps.topology(), deps.askTopology, change.unit, change.to);
   }
   if (change.change === 'survive' && change.arbiter !== undefined) {
     const { arbiter } = change;

@@ -37,6 +37,7 @@ import { clusterCheck, type Lineage } from './cluster-check.ts';
 import { definitionOf } from './definitions.ts';
 import { openDoors } from './doors.ts';
 import { eraseNotesHandler } from './erase-notes.ts';
+import type { AskTopology } from './free-space.ts';
 import type { Gate } from './gate.ts';
 import { type HealthName, knownHealthNames } from './health-names.ts';
 import { layoutHandlers } from './layout.ts';
@@ -49,7 +50,6 @@ import {
 } from './limits.ts';
 import type { ReadAll } from './read-all.ts';
 import { fileDescriptors } from './reflection.ts';
-import type { AskTopology } from './room.ts';
 import { takeSubmitBodies } from './stream-input.ts';
 import { SubmitStream } from './submit.ts';
 import { type Report, unaryHandlers } from './unary.ts';

@@ -8,7 +8,7 @@ const EAGER_MS = DAY_MS;
 const LATER_PAUSE_MS = 60_000;
 /** After this time a former server learns of its successor only by calling it. */
 const TELLING_MS_MAX = 90 * DAY_MS;
-/** Whoever answers without stopping is left alone for this long. */
+/** The back-off after a server rejects the notice. */
 const REFUSED_PAUSE_MS = 300_000;
 
 /** A server that has stopped for a notice answers with this. */

@@ -9,7 +9,7 @@ export type AskTopology = (address: string) => Promise<GetTopologyResponse>;
  * that server doesn't say. The size is that of the first copy to tell one, for the server that the
  * unit leaves may be dead.
  */
-export async function assertRoom(
+export async function assertFreeSpace(
   own: GetTopologyResponse,
   ask: AskTopology,
   unit: number,

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import { GetTopologyResponseSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import { assertRoom } from './room.ts';
+import { assertFreeSpace } from './free-space.ts';
 
 /** Unit 7 is on servers 2 and 3, and is to go to server 4. Server 1 is asked, and has no copy. */
 function move(roomBytes: bigint, { silent = [] as number[], holders = [2, 3] } = {}) {
@@ -18,7 +18,7 @@ function move(roomBytes: bigint, { silent = [] as number[], holders = [2, 3] } =
     silent.includes(Number(address))
       ? Promise.reject(new Error('refused'))
       : Promise.resolve(viewOf(Number(address)));
-  return assertRoom(viewOf(1), ask, 7, 4).then(
+  return assertFreeSpace(viewOf(1), ask, 7, 4).then(
     () => 'allowed',
     (error: { code: string }) => error.code,
   );

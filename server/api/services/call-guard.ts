@@ -6,27 +6,32 @@ import type { CallRecord } from '../access/call-record.ts';
 import type { Caller } from '../access/caller.ts';
 import { CALLS_MAX } from './limits.ts';
 
-/** All calls of a server share this, whichever port they came by. */
-export interface Room {
-  readonly calls: Places<Passage>;
+/** All calls of a server share these, whichever port they came by. */
+export interface CallLimits {
+  readonly calls: Places<CallGuard>;
   readonly connections: ConnectionLimits;
 }
 
 /**
- * The way of one call through the gate. Each step calls `pass` if the call may go on, and else
- * `refuse`, which must lead to `end`.
+ * Authorizes one call and counts it against the limits. Each step calls `pass` if the call may go on,
+ * and else `refuse`, which must lead to `end`.
  */
-export class Passage {
+export class CallGuard {
   readonly caller: Caller;
   readonly #record: CallRecord;
-  readonly #room: Room;
+  readonly #limits: CallLimits;
   readonly #refuse: (error: unknown) => void;
   #hasEnded = false;
 
-  constructor(caller: Caller, record: CallRecord, room: Room, refuse: (error: unknown) => void) {
+  constructor(
+    caller: Caller,
+    record: CallRecord,
+    limits: CallLimits,
+    refuse: (error: unknown) => void,
+  ) {
     this.caller = caller;
     this.#record = record;
-    this.#room = room;
+    this.#limits = limits;
     this.#refuse = (error) => {
       if (!this.#hasEnded) refuse(error);
     };
@@ -53,7 +58,7 @@ export class Passage {
   /** Gives the reason why the caller is refused by now, or null. */
   judge(): EvenkeelError | null {
     const { caller } = this;
-    const { connections } = this.#room;
+    const { connections } = this.#limits;
     return (
       caller.judge() ?? connections.admit(caller.name, caller.line, caller.rights().connections)
     );
@@ -62,13 +67,13 @@ export class Passage {
   /** Only the first end counts. */
   end(code: status, details: string): void {
     this.#hasEnded = true;
-    this.#room.calls.giveBack(this.caller.name, this);
+    this.#limits.calls.giveBack(this.caller.name, this);
     this.#record.end(code, details);
   }
 
   #takesPlace(): boolean {
     const { name } = this.caller;
-    const { calls } = this.#room;
+    const { calls } = this.#limits;
     if (calls.hasOneFor(name)) calls.take(name, this);
     else {
       const share = `its share of this server's ${CALLS_MAX} open calls`;

@@ -4,22 +4,22 @@ import { derivedId, isDerivedFrom, type Once, sendOnce } from '../basics/derived
 import { BusyError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 
-// Repayments, corrections, reversals and changes of the limit are worked out from what they have read,
-// and each changes what the others must book. So they take turns: a chain has a transfer of 0 whose id
-// follows from the number of its turn, and of two that have read the same state the ledger books only
-// the first.
+// Optimistic concurrency: each order books the loan's next version. Repayments, corrections, reversals
+// and changes of the limit are worked out from what they have read, and each changes what the others
+// must book. So a chain has a transfer of 0 whose id follows from the version's number, and of two that
+// have read the same state the ledger books only the first.
 
 /** A chain is made anew this often if others change the loan between its read and its booking. */
 const TRIES_MAX = 64;
 
-export interface Turn {
+export interface Version {
   readonly number: number;
-  /** The turns are booked on this account. */
+  /** The versions are booked on this account. */
   readonly undrawn: Account;
 }
 
-/** Gives the loan's next turn. It must be read before all that the order rests on. */
-export async function nextTurn(loan: Loan): Promise<Turn> {
+/** Gives the loan's next version. It must be read before all that the order rests on. */
+export async function nextVersion(loan: Loan): Promise<Version> {
   const query = { code: TransferCode.turn, reversed: true, limit: 1 };
   const { client } = loan.institution;
   const account = loan.account('undrawn');
@@ -32,39 +32,40 @@ export async function nextTurn(loan: Loan): Promise<Turn> {
   }
 }
 
-export function markOf(loan: Loan, { number, undrawn }: Turn): NewTransfer {
+export function markOf(loan: Loan, { number, undrawn }: Version): NewTransfer {
   const mark = loan.transfer(TransferCode.turn, loan.institution.own('granted'), undrawn.id, 0n);
   return { ...mark, userData32: number };
 }
 
-/** Sends a chain with the turn's mark after its head. Gives null if another order has had the turn. */
-export async function sendInTurn(
+/** Sends a chain with the version's mark after its head. Gives null if another order has booked that version. */
+export async function sendAsVersion(
   loan: Loan,
-  turn: Turn,
+  version: Version,
   transfers: readonly NewTransfer[],
-  mark = markOf(loan, turn),
+  mark = markOf(loan, version),
 ): Promise<readonly TransferResult[] | null> {
-  const results = await sendMark(loan, turn, transfers.toSpliced(1, 0, mark), 1);
+  const results = await sendMark(loan, version, transfers.toSpliced(1, 0, mark), 1);
   return results[1]!.status.startsWith('exists') ? null : results.toSpliced(1, 1);
 }
 
-/** Sends a chain whose member `at` is the turn's mark. */
+/** Sends a chain whose member `at` is the version's mark. */
 export function sendMark(
   loan: Loan,
-  turn: Turn,
+  version: Version,
   transfers: readonly NewTransfer[],
   at: number,
 ): Promise<readonly TransferResult[]> {
-  return sendOnce(loan.institution, onceOf(loan, turn), transfers, at);
+  return sendOnce(loan.institution, onceOf(loan, version), transfers, at);
 }
 
 /** The mark has this id, unless that is burnt or another's. */
-export function firstIdOfTurn(loan: Loan, turn: Turn): bigint {
-  const { day, name } = onceOf(loan, turn);
+export function firstIdOfVersion(loan: Loan, version: Version): bigint {
+  const { day, name } = onceOf(loan, version);
   return derivedId(day, name, 0);
 }
 
-function onceOf(loan: Loan, { number, undrawn: { id: account } }: Turn): Once {
+/** Stored ids derive from this name, so it must never change. */
+function onceOf(loan: Loan, { number, undrawn: { id: account } }: Version): Once {
   return { day: loan.openedOn, name: `turn ${number} of account ${account}`, account };
 }
 
