@@ -21,8 +21,7 @@ export async function waitForLocks(
   const isHeldUp = (file: string) => {
     try {
       if (!existsSync(file)) return false;
-      takeInWal(file);
-      checkReadable(file);
+      prepareToOpen(file);
       takenIn.add(file);
       return false;
     } catch (error) {
@@ -31,19 +30,22 @@ export async function waitForLocks(
   };
   for (const file of files) {
     for (let polls = 0; isHeldUp(file); polls += 1) {
-      const text = `another program has locked ${file}: this server starts once that ends its transaction`;
-      if (polls % POLLS_A_WORD === 0) log('warn', text);
+      if (polls % POLLS_A_WORD === 0) log('warn', lockedText(file));
       await sleep(POLL_MS);
     }
   }
   return takenIn;
 }
 
-/**
- * A connection that can only read would leave files of SQLite behind, and a server that is refused
- * must change nothing.
- */
-function checkReadable(file: string): void {
+export function lockedText(file: string): string {
+  return `another program has locked ${file}: this server starts once that ends its transaction`;
+}
+
+/** Takes the WAL in, and throws unless the file can be read. */
+export function prepareToOpen(file: string): void {
+  takeInWal(file);
+  // A connection that can only read would leave files of SQLite behind, and a server that is refused
+  // must change nothing.
   const database = new Sqlite(file, { timeout: 0 });
   try {
     database.prepare('SELECT count(*) FROM sqlite_schema').get();

@@ -3,13 +3,18 @@ import Sqlite from 'better-sqlite3';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { openToRead, prepareFile } from '../file/connection.ts';
 import { nextGeneration } from '../file/generation.ts';
+import { waitForLocks } from '../file/wait-for-locks.ts';
 import { oldBooks, stored } from '../testing/old-books.ts';
 import { convertAtStart } from './at-start.ts';
 import { assertFreeSpace, planConversion } from './plan.ts';
 
-async function start(file: string, clusterId = 'c'): Promise<string[]> {
-  const told: string[] = [];
-  await convertAtStart([file], { clusterId, server: 7 }, (_, text) => told.push(text));
+async function start(file: string | string[], clusterId = 'c', onLine = (_: string) => {}) {
+  const [files, told] = [[file].flat(), [] as string[]];
+  const log = (_: string, text: string) => {
+    told.push(text);
+    onLine(text);
+  };
+  await convertAtStart(files, await waitForLocks(files, log), { clusterId, server: 7 }, log);
   return told;
 }
 
@@ -52,6 +57,40 @@ test('damage stops the start, which names the way out', async () => {
     code: 'books_rotten',
     message: expect.stringMatching(/table history: .* CRC-32; .*'evenkeel member replace 7'/),
   });
+});
+
+test.each([
+  ['is no database', (file: string) => writeFileSync(file, 'x'.repeat(9_000)), /can't be opened/],
+  [
+    'has a view of its own',
+    (file: string) => new Sqlite(file).exec('CREATE VIEW mine AS SELECT 1').close(),
+    /view mine of mine is not part of the books; if somebody has added it, drop it/,
+  ],
+])('nothing is converted if a later file %s', async (_, spoil, message) => {
+  const files = [oldBooks('13'), oldBooks('13')];
+  spoil(files[1]!);
+  await expect(start(files)).rejects.toMatchObject({
+    code: 'books_rotten',
+    message: expect.stringMatching(message),
+  });
+  expect(readFileSync(files[0]!).equals(stored('13.sqlite.br'))).toBe(true);
+});
+
+test("a conversion waits for another program's transaction", async () => {
+  const file = oldBooks('13');
+  const other = new Sqlite(file).exec('BEGIN IMMEDIATE');
+  // Without this, SQLite would wait for five seconds first.
+  const { exec } = Sqlite.prototype;
+  const impatient = vi.spyOn(Sqlite.prototype, 'exec').mockImplementation(function (sql) {
+    return exec.call(this, `PRAGMA busy_timeout = 0; ${sql}`);
+  });
+  onTestFinished(() => impatient.mockRestore());
+  const told = await start(file, 'c', (text) => text.includes('has locked') && other.close());
+  expect(told.slice(1)).toEqual([
+    `another program has locked ${file}: this server starts once that ends its transaction`,
+    'the books are converted',
+  ]);
+  prepareFile(file, 1, 'c');
 });
 
 test('too little free space is refused with the figures', () => {

@@ -4,10 +4,13 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { BooksDamage } from '../file/checked-file.ts';
+import { isLocked, openingError } from '../file/connection.ts';
 import { nextGeneration, removeGeneration } from '../file/generation.ts';
 import { assertIdentity } from '../file/schema.ts';
+import { lockedText, prepareToOpen } from '../file/wait-for-locks.ts';
 import { convertInPlace } from './in-place.ts';
 import { assertFreeSpace, planConversion } from './plan.ts';
+import type { Steps } from './steps.ts';
 
 const PROGRESS_MS = 5_000;
 
@@ -17,20 +20,24 @@ interface Owner {
 }
 
 /**
- * Converts a server's books before it opens them. Their WALs must have been taken in. Throws
- * `books_foreign` or `disk_full` before it changes any.
+ * Converts a server's books before it opens them. `takenIn` is what `waitForLocks` gave for the files.
+ * The former release can't open converted books, so all that is quick to check is checked before the
+ * first file is changed: identities, schemas and free space.
  */
 export async function convertAtStart(
   files: readonly string[],
+  takenIn: ReadonlySet<string>,
   { clusterId, server }: Owner,
   log: LogLine,
 ): Promise<void> {
-  const plan = planConversion(files, openPlain);
+  const plan = planConversion([...takenIn], openPlain);
   for (const { file, meta } of plan.books) {
     assertIdentity(meta, file, Number(/(\d+)\.sqlite$/.exec(file)![1]), clusterId);
   }
   assertFreeSpace(plan, `free some space, or ${replaceHint(server)}`);
-  for (const file of files) removeOldSnapshot(nextGeneration(file));
+  const unreadable = files.find((file) => existsSync(file) && !takenIn.has(file));
+  if (plan.books.length > 0 && unreadable !== undefined) assertOpens(unreadable);
+  for (const file of takenIn) removeOldSnapshot(nextGeneration(file));
   if (plan.books.length === 0) return;
   const { books, seconds } = plan;
   log('info', 'converting the books of an earlier release', { units: books.length, seconds });
@@ -39,7 +46,7 @@ export async function convertAtStart(
   const areLong = (seconds * 1_000) / books.length > PROGRESS_MS;
   for (const [i, { file, meta }] of books.entries()) {
     try {
-      for (const { step, done, total } of convertInPlace(file)) {
+      for (const { step, done, total } of onceUnlocked(file, log)) {
         // This lets a signal stop the server.
         await nextTurn();
         // A step without a total reports only its beginning.
@@ -54,6 +61,27 @@ export async function convertAtStart(
     }
   }
   log('info', 'the books are converted', { ms: Math.round(performance.now() - startMs) });
+}
+
+/** SQLite waits some seconds for a lock, so this neither spins nor floods the log. */
+function* onceUnlocked(file: string, log: LogLine): Steps {
+  for (;;) {
+    try {
+      return yield* convertInPlace(file);
+    } catch (error) {
+      if (!isLocked(error)) throw error;
+      log('warn', lockedText(file));
+      yield { step: 'waiting for a lock', done: 0, total: 0 };
+    }
+  }
+}
+
+function assertOpens(file: string): void {
+  try {
+    prepareToOpen(file);
+  } catch (error) {
+    throw openingError(file, error);
+  }
 }
 
 export function replaceHint(server: number): string {

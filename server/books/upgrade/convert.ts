@@ -36,7 +36,7 @@ export function oldTables(database: Database): string[] {
 export function* convert(database: Database, target: Target): Steps {
   const file = new CheckedFile(database.name, { numbers: false, open: () => database });
   const meta = readAnyMeta(database);
-  checkOldSchema(file, meta.formatVersion);
+  checkOldSchema(database, file.file, meta.formatVersion);
   const tables = oldTables(database);
   for (const table of tables) {
     yield { step: `checking table ${table}`, done: 0, total: 0 };

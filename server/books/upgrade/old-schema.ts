@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
-import type { CheckedFile } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checked-file.ts';
 import { type Meta, readMeta } from '../file/schema.ts';
 import { modelObjects, objectsOf, withEmptyBooks } from '../file/schema-objects.ts';
 import type { Target } from './steps.ts';
@@ -22,12 +22,14 @@ export function readAnyMeta(database: Database): Meta {
 }
 
 /** Throws unless tables, indexes and views are exactly those of this format. */
-export function checkOldSchema(file: CheckedFile, format: number): void {
-  const found = objectsOf(file.database);
+export function checkOldSchema(database: Database, file: string, format: number): void {
+  const found = objectsOf(database);
   if (crc32([...found].join('\n')) === SCHEMA_CRCS.get(format)) return;
   const other = [...found.keys()].find((name) => !modelObjects().has(name));
-  const text = other ? `${other} is not part of the books` : `it is not that of format ${format}`;
-  throw file.damage('sqlite_schema', text);
+  const text = other
+    ? `${other} is not part of the books; if somebody has added it, drop it`
+    : `it is not that of format ${format}`;
+  throw new BooksDamage(file, 'sqlite_schema', text);
 }
 
 /**

@@ -1,10 +1,11 @@
 import { existsSync, statfsSync } from 'node:fs';
 import type { Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
+import { BooksDamage } from '../file/checked-file.ts';
 import { openingError } from '../file/connection.ts';
 import { hasSchema, type Meta } from '../file/schema.ts';
 import { needsConversion, oldTables } from './convert.ts';
-import { readAnyMeta } from './old-schema.ts';
+import { checkOldSchema, readAnyMeta } from './old-schema.ts';
 
 /** One core converts about this many bytes of old tables in a second. */
 const BYTES_A_SECOND = 10e6;
@@ -22,7 +23,10 @@ export interface ConversionPlan {
   readonly freeBytes: number;
 }
 
-/** Tells what it takes to convert those of the files that exist. They share one file system. */
+/**
+ * Tells what it takes to convert those of the files that exist. They share one file system. Throws
+ * `books_rotten` if a file is no database, or its schema is not that of its format.
+ */
 export function planConversion(
   files: readonly string[],
   open: (file: string) => Database,
@@ -60,11 +64,14 @@ function measure(
   try {
     database = open(file);
     if (!hasSchema(database) || !needsConversion(database)) return [];
+    const meta = readAnyMeta(database);
+    checkOldSchema(database, file, meta.formatVersion);
     const size = database.prepare(TABLE_BYTES).pluck();
     const bytes = oldTables(database).reduce((sum, table) => sum + (size.get(table) as number), 0);
-    return [{ file, meta: readAnyMeta(database), bytes }];
+    return [{ file, meta, bytes }];
   } catch (error) {
-    throw openingError(file, error);
+    if (!(error instanceof BooksDamage)) throw openingError(file, error);
+    throw new EvenkeelError('books_rotten', error.message, { cause: error });
   } finally {
     database?.close();
   }

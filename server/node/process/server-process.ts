@@ -126,8 +126,9 @@ export class ServerProcess {
   #superseded: Promise<Error> | null = null;
 
   /**
-   * Throws `EvenkeelError`, without having changed anything, if the folder, the log or the books
-   * belong to another server or can't be trusted, if a port is taken, or if a peer's release is too old.
+   * Throws `EvenkeelError` if the folder, the log or the books belong to another server or can't be
+   * trusted, if a port is taken, or if a peer's release is too old. Nothing has changed then, except
+   * that older books may have been converted.
    *
    * `onFatal` is called when the process must end at once, because an invariant is broken or a disk
    * has failed. `release` tells what the server may speak and apply, if that is less than this code
@@ -157,8 +158,9 @@ export class ServerProcess {
     const endOpeningProbes = answerProbesWhileOpening(config, log);
     let starting: ServerProcess;
     try {
-      const takenIn = await waitForLocks(booksFiles(folder.path, config.units), log);
-      await convertAtStart([...takenIn], config, log);
+      const files = booksFiles(folder.path, config.units);
+      const takenIn = await waitForLocks(files, log);
+      await convertAtStart(files, takenIn, config, log);
       starting = new ServerProcess(
         config,
         { tls, issuers },
