@@ -3,6 +3,7 @@ import { booksFile } from '../../server/books/file/connection.ts';
 import { openUntouched } from '../../server/books/file/untouched.ts';
 import { replaceHint } from '../../server/books/upgrade/at-start.ts';
 import { lackOfSpace, planConversion } from '../../server/books/upgrade/plan.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 import { bytesText, durationText } from './forecast.ts';
@@ -22,6 +23,8 @@ export function conversionFinding({ dataDir, units, server }: ServerConfig): Fin
         : fail('conversion', lack, `free some space, or ${replaceHint(server)}`);
     return { ...finding, seconds };
   } catch (error) {
+    if (error instanceof EvenkeelError && error.code === 'books_rotten')
+      return fail('conversion', error.message, replaceHint(server));
     return warn('conversion', reasonOf(error), "try again, or run 'evenkeel verify-books' on it");
   }
 }

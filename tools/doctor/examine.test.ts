@@ -196,8 +196,17 @@ it('compares a configuration with a server that runs', async () => {
   }
 });
 
-function answerOf(serverId: number, { aheadMs = 0, clockErrorMs = 0n, version = VERSION }): Visit {
-  const topology = { clusterId: CLUSTER, serverId, clockErrorMs, program: { version } };
+function answerOf(
+  serverId: number,
+  { aheadMs = 0, clockErrorMs = 0n, version = VERSION, ruleVersion = 24 },
+): Visit {
+  const topology = {
+    clusterId: CLUSTER,
+    serverId,
+    clockErrorMs,
+    ruleVersion,
+    program: { version },
+  };
   return { users: { topology, aheadMs } } as Visit;
 }
 
@@ -214,6 +223,9 @@ it('judges clocks, versions and open files', () => {
   );
   expect(textOf(versionFindings(config, [answerOf(2, {})]))).toMatch(/^ok/);
   expect(textOf(versionFindings(config, [answerOf(2, { version: '9' })]))).toMatch(/^warn.*runs 9/);
+  expect(textOf(versionFindings(config, [answerOf(2, { ruleVersion: 18 })]))).toMatch(
+    /^fail.*server 2 supports cluster version 18/,
+  );
   expect([4_096, 65_536].map((limit) => openFilesFinding(config, limit).status)).toEqual([
     'warn',
     'ok',

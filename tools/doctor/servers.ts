@@ -1,4 +1,5 @@
 import type { AuditKeys } from '../../server/audit/signing/keys.ts';
+import { CLUSTER_VERSION_MIN } from '../../server/core/release.ts';
 import { VERSION } from '../../server/node/process/version.ts';
 import type { Answer, Trouble, Visit } from '../../server/node/process/visit.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
@@ -105,7 +106,12 @@ function answerFindings(
 /** Compares the installed program with those that run, this server's own among them. */
 export function versionFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
   const answers = answersOf(config, visits);
-  const findings = answers.flatMap(({ topology: { serverId, program } }) => {
+  const findings = answers.flatMap(({ topology: { serverId, program, ruleVersion } }) => {
+    if (ruleVersion < CLUSTER_VERSION_MIN) {
+      const text = `server ${serverId} supports cluster version ${ruleVersion}, and ${VERSION} runs only beside ${CLUSTER_VERSION_MIN} or later`;
+      const hint = 'upgrade one release at a time, or stop all servers before you start this one';
+      return [fail('versions', text, hint)];
+    }
     if (program?.version === VERSION) return [];
     const text = `server ${serverId} runs ${program?.version ?? 'the first release'}, and ${VERSION} is installed here`;
     return [warn('versions', text, 'finish the upgrade, one server at a time')];
