@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { EvenkeelClient, Ledger } from '../../client/index.ts';
 import { ROLES } from '../../server/core/access/grant.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
+import { addValue } from '../../tools/terminal/parse.ts';
 import { report } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { type GrantFlags, holderOf, ledgersOf, limitsOf } from './grant-flags.ts';
@@ -9,8 +10,6 @@ import { identityIn, identityText } from './grant-text.ts';
 import { rolesText } from './roles-text.ts';
 
 type Flags = ConnectionFlags & GrantFlags;
-
-const repeated = (value: string, values: readonly string[] = []) => [...values, value];
 
 export function register(access: Command): void {
   const change = (name: string) =>
@@ -21,14 +20,14 @@ export function register(access: Command): void {
         "as 'access whoami' shows it: cert:cards, uri:spiffe://…, token:ann, local",
       )
       .argument('<role>', ROLES.join(', '))
-      .option('--ledger <ledger>', 'only in this ledger, such as 978 or EUR; repeatable', repeated);
+      .option('--ledger <ledger>', 'only in this ledger, such as 978 or EUR; repeatable', addValue);
   withConnection(
     change('grant')
       .addHelpText('after', rolesText())
       .option(
         '--codes <ranges>',
         'only for accounts with these codes, such as 1000-1999,4000',
-        repeated,
+        addValue,
       )
       .option('--transfers-per-second <n>', 'rate limit, on each server')
       .option('--connections <n>', 'connection limit, on each server'),

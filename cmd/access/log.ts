@@ -77,7 +77,7 @@ async function list(
 async function verify(sources: readonly Source[], { json }: Flags): Promise<void> {
   const progress = new Progress();
   progress.step('checking the access logs');
-  const verdict = await verifyAccessLogs(withProgress(sources, progress));
+  const verdict = await verifyAccessLogs(countingBytes(sources, progress));
   progress.stop();
   const unread = verdict.unread.map(({ server, error }) => ({ server, message: error.message }));
   console.log(
@@ -87,7 +87,7 @@ async function verify(sources: readonly Source[], { json }: Flags): Promise<void
   else if (unread.length > 0) process.exitCode = EXIT_UNREAD;
 }
 
-function withProgress(sources: readonly Source[], progress: Progress): Source[] {
+function countingBytes(sources: readonly Source[], progress: Progress): Source[] {
   let bytes = 0;
   return sources.map((source) => ({
     server: source.server,

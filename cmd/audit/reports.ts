@@ -16,7 +16,7 @@ import { writeReport } from '../../tools/audit-reports/formats/write-report.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseLedger } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { withProgress } from '../../tools/terminal/progress.ts';
 import type { TimeFlags } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { type AccountArg, parseAccount } from '../ledger/account-arg.ts';
@@ -110,12 +110,9 @@ async function statements(bundle: Bundle, flags: CamtFlags, begin: Begin): Promi
     ? new Set(asked.ledger === null ? bundle.ledgers.keys() : [asked.ledger])
     : checkScope(bundle, asked);
   const pause = begin('looking for names and business days');
-  let records!: BankRecords;
-  if (!flags.lookUp) records = await recordsIn(bundle, pause);
-  else
-    await withClient(flags, async (client) => {
-      records = await recordsAt(client, bundle, ledgers, pause);
-    });
+  const records = flags.lookUp
+    ? await withClient(flags, (client) => recordsAt(client, bundle, ledgers, pause))
+    : await recordsIn(bundle, pause);
   const scope = isByName ? { ...asked, account: named(records, ledgers, arg) } : asked;
   if (isByName) checkScope(bundle, scope);
   const postings = await indexPostings(
@@ -163,9 +160,8 @@ async function write(
   { output }: Flags,
   make: (bundle: Bundle, begin: Begin) => Promise<Report>,
 ): Promise<void> {
-  const progress = new Progress();
-  try {
-    await interruptible(async (signal) => {
+  await withProgress((progress) =>
+    interruptible(async (signal) => {
       const begin: Begin = (what, total) => {
         progress.step(what);
         return async (done) => {
@@ -178,9 +174,6 @@ async function write(
       const { pieces, count, warnings = [] } = await make(openBundle(folder), begin);
       await writeReport(pieces, output, begin('writing', count));
       for (const warning of warnings) progress.note(`warning: ${warning}`);
-    });
-    progress.done();
-  } finally {
-    progress.stop();
-  }
+    }),
+  );
 }

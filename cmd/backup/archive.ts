@@ -36,15 +36,15 @@ export function register(program: Command): void {
     .addOption(identityOption())
     .addOption(new Option('--dry-run', 'only check, and print what would go').conflicts('confirm'))
     .option('--confirm <code>', 'delete what was printed with this code')
-    .option<readonly string[]>(
+    .option(
       '--ignore-feed <name>',
       'go on although this feed is behind, and forget it; with an asterisk after CALLER/, all feeds of that caller; repeatable',
-      (name, names) => addValue(name, names ?? []),
+      addValue,
     )
-    .option<readonly string[]>(
+    .option(
       '--ignore-ledger <number>',
       "go on although this ledger's institution has an open day, or can't be read; repeatable",
-      (number, numbers) => addValue(number, numbers ?? []),
+      addValue,
     )
     .addHelpText('after', PLACE_HELP);
   withChange(command, 'all units have the horizon', '60', CHECK_SECONDS).action(archive);

@@ -4,9 +4,9 @@ import type { Store } from '../../server/system/store/store.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
 import type { CutPoint } from '../../tools/backup/cuts.ts';
 import { openStore } from '../../tools/backup/store/open-store.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { misuseOnError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
 import type { IdentityFlags } from './key-flags.ts';
 
@@ -53,13 +53,11 @@ export function baseOf(flag: string, text?: string): NonNullable<CutPoint> | und
 
 export function policyOf({ policy }: BackupFlags): Uint8Array | null {
   if (policy === undefined) return null;
-  try {
+  return misuseOnError(`--policy ${policy}`, () => {
     const bytes = Buffer.from(readTextFile(policy));
     parsePolicy(bytes);
     return bytes;
-  } catch (error) {
-    throw new MisuseError(`--policy ${policy}: ${(error as Error).message}`, { cause: error });
-  }
+  });
 }
 
 export interface Work {
@@ -79,20 +77,14 @@ export function onBackup<T>(
 ): Promise<T> {
   return interruptible(async (signal) => {
     const store = await openStore(place, signal);
-    const progress = new Progress();
-    const onProgress = (done: number, total: number) => {
-      signal.throwIfAborted();
-      progress.update(`${doing}: ${done} of ${total} records`);
-    };
-    try {
-      progress.step(doing);
+    return withProgress((progress) => {
+      const onProgress = (done: number, total: number) => {
+        signal.throwIfAborted();
+        progress.update(`${doing}: ${done} of ${total} records`);
+      };
       const onWarning = (text: string) => progress.note(text);
-      const result = await work({ store, signal, progress, onProgress, onWarning });
-      progress.done();
-      return result;
-    } finally {
-      progress.stop();
-      store.close();
-    }
+      progress.step(doing);
+      return work({ store, signal, progress, onProgress, onWarning });
+    }).finally(() => store.close());
   });
 }

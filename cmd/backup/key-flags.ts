@@ -21,9 +21,7 @@ export interface IdentityFlags {
 
 /** Gathers the values of an option that may be given several times, or not at all. */
 const repeated = (flags: string, description: string): Option =>
-  new Option(flags, `${description}; repeatable`).argParser<readonly string[]>((value, values) =>
-    addValue(value, values ?? []),
-  );
+  new Option(flags, `${description}; repeatable`).argParser(addValue);
 
 export const identityOption = (): Option =>
   repeated('--identity <file>', "secret keys of an encrypted backup, as 'age-keygen' writes them");

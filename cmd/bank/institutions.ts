@@ -38,7 +38,7 @@ export function withInstitutions(command: Command): Command {
       .option(
         '--institution <name>',
         "the institution's name or ledger; repeatable (default: the only one)",
-        (name: string, names?: readonly string[]) => addValue(name, names ?? []),
+        addValue,
       )
       .option('--all', 'all institutions of the cluster'),
   );

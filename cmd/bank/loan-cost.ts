@@ -11,7 +11,7 @@ import {
 } from '../../bank/index.ts';
 import type { Topology } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { withProgress } from '../../tools/terminal/progress.ts';
 import { table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { askAll, silentTexts, topologiesOf } from '../cluster/ask-servers.ts';
 import { type LoanFlags, loanName } from './borrower-arg.ts';
@@ -44,27 +44,23 @@ function parseDecimal(flag: string, text: string, example: string): number {
 }
 
 export async function showCost(loan: Loan, prices: Prices, flags: CostFlags): Promise<void> {
-  const progress = new Progress();
-  try {
+  const { measured, footprint } = await withProgress(async (progress) => {
     progress.step('measuring the servers');
     const measured = await measure(loan, () => askEach(flags));
     progress.step("counting the loan's transfers");
-    const footprint = await footprintOf(loan);
-    progress.done();
-    const { used, share } = estimate(footprint, measured, prices);
-    const names = { ...namesOf(loan.institution), borrower: loan.party, loan: loan.number };
-    console.log(
-      flags.json
-        ? toJson({ ...names, ...footprint, measured, prices, used, share, ok: true })
-        : [
-            `${loanName(loan)} of ${names.institution}, in the currency of your prices`,
-            billsText(used, share, footprint, prices),
-            ...methodLines(footprint, measured),
-          ].join('\n'),
-    );
-  } finally {
-    progress.stop();
-  }
+    return { measured, footprint: await footprintOf(loan) };
+  });
+  const { used, share } = estimate(footprint, measured, prices);
+  const names = { ...namesOf(loan.institution), borrower: loan.party, loan: loan.number };
+  console.log(
+    flags.json
+      ? toJson({ ...names, ...footprint, measured, prices, used, share, ok: true })
+      : [
+          `${loanName(loan)} of ${names.institution}, in the currency of your prices`,
+          billsText(used, share, footprint, prices),
+          ...methodLines(footprint, measured),
+        ].join('\n'),
+  );
 }
 
 /** A sum without one of the servers would be too low, so there is none. */

@@ -51,10 +51,10 @@ function parseWait(text: string): Wait {
   return { ms: seconds * 1_000, isGiven: true };
 }
 
-export async function withClient(
+export async function withClient<T>(
   flags: ConnectionFlags,
-  use: (client: EvenkeelClient) => Promise<void>,
-): Promise<void> {
+  use: (client: EvenkeelClient) => Promise<T>,
+): Promise<T> {
   const addresses = addressesOf(flags);
   const client = new EvenkeelClient({
     addresses,
@@ -62,7 +62,7 @@ export async function withClient(
     retryWindowMs: flags.wait.ms,
   });
   try {
-    await reaching(addresses, flags.wait, () => use(client));
+    return await reaching(addresses, flags.wait, () => use(client));
   } catch (error) {
     throw withHint(await withOutage(error, flags));
   } finally {

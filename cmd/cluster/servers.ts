@@ -1,5 +1,5 @@
 import { hostAndPort } from '../../client/connection/address.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { misuseOnError } from '../../tools/terminal/exit.ts';
 import { readClientFile } from './client-file.ts';
 
 /** `evenkeel up` listens here by default. */
@@ -29,11 +29,7 @@ function isServerSetting(text: string): boolean {
 function checked(source: string, texts: readonly string[]): string[] {
   return texts.map((text) => {
     const address = text.trim();
-    try {
-      hostAndPort(address);
-    } catch (error) {
-      throw new MisuseError(`${source}: ${(error as Error).message}`, { cause: error });
-    }
+    misuseOnError(source, () => hostAndPort(address));
     return address;
   });
 }

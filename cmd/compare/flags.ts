@@ -3,7 +3,7 @@ import type { Ledger } from '../../client/index.ts';
 import type { DateOrder, DecimalMark } from '../../tools/migrate/balances/cells.ts';
 import type { CompareOptions } from '../../tools/migrate/compare/compare.ts';
 import { type Day, DayEnds, dayOfNumber } from '../../tools/migrate/compare/days.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { MisuseError, misuseOnError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import type { ConnectionFlags } from '../cluster/connect.ts';
 
@@ -85,9 +85,5 @@ export function parseCodes(text: string | undefined): number[] {
 }
 
 export function parseTolerance(text: string, ledger: Ledger): bigint {
-  try {
-    return parseAmount(text, ledger);
-  } catch (cause) {
-    throw new MisuseError(`--tolerance: ${(cause as Error).message}`, { cause });
-  }
+  return misuseOnError('--tolerance', () => parseAmount(text, ledger));
 }

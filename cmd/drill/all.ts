@@ -7,7 +7,7 @@ import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { withProgress } from '../../tools/terminal/progress.ts';
 import { addPlanFlags, commandOf, type PlanFlags, planOf } from './plan-flags.ts';
 
 interface Flags extends PlanFlags {
@@ -36,23 +36,19 @@ async function all(flags: Flags, signal: AbortSignal): Promise<void> {
     const plan = planOf(drill, { ...flags, ...own, ...cities });
     return { plan, bounds: boundsFor(drill, plan.durationMs) };
   });
-  const progress = new Progress();
-  progress.step(`${tasks.length} drills`);
   let done = 0;
   const failed: { drill: string; check: string }[] = [];
-  const take = (result: PlanResult) => {
-    done += 1;
-    const [first] = result.failed;
-    if (first !== undefined) failed.push({ drill: result.plan.drill, check: first.check });
-    for (const line of linesOf(result)) progress.note(colouredVerdicts(line, process.stderr));
-    progress.update(`${done} of ${tasks.length} drills, ${failed.length} failed`);
-  };
-  try {
-    await runPlans(tasks, jobs, take, signal);
-    progress.done();
-  } finally {
-    progress.stop();
-  }
+  await withProgress((progress) => {
+    progress.step(`${tasks.length} drills`);
+    const take = (result: PlanResult) => {
+      done += 1;
+      const [first] = result.failed;
+      if (first !== undefined) failed.push({ drill: result.plan.drill, check: first.check });
+      for (const line of linesOf(result)) progress.note(colouredVerdicts(line, process.stderr));
+      progress.update(`${done} of ${tasks.length} drills, ${failed.length} failed`);
+    };
+    return runPlans(tasks, jobs, take, signal);
+  });
   const ok = failed.length === 0;
   if (flags.json) console.log(JSON.stringify({ drills: done, failed, ok }));
   else console.log(`${done - failed.length} drills passed, ${failed.length} failed`);

@@ -57,40 +57,35 @@ function run(flags: Flags): void {
   const p99MsMax = parseDuration('--p99', flags.p99);
   const progress = new Progress({ plain: true });
   const probes: Probe[] = [];
-  try {
-    const at = (perSecond: number): Probe => {
-      progress.step(`${perSecond.toLocaleString('en-US')} transfers/s`);
-      const probe = probeRate(options, perSecond);
-      probes.push(probe);
-      return probe;
-    };
-    const knee = findKnee(at, {
-      p99MsMax,
-      stepShare: STEP_SHARE,
-      // A rate of less than a few requests a second would show nothing.
-      fromPerSecond: Math.max(FROM_PER_SECOND, options.batch * REQUESTS_PER_SECOND_MIN),
-      toPerSecond: TO_PER_SECOND,
-    });
-    const easy = knee === null ? null : at(Math.round(knee.offeredPerSecond * LATENCY_LOAD));
-    progress.done();
-    const { seed, topology, units, cores, batch, crossings } = options;
-    const report = {
-      topology,
-      units,
-      cores,
-      batch,
-      crossings,
-      seed,
-      transfers_per_second: knee?.offeredPerSecond ?? 0,
-      latency_ms: easy && { p50: easy.p50Ms, p99: easy.p99Ms },
-      tried: probes.map((probe) => probe.offeredPerSecond),
-      ok: knee !== null,
-    };
-    console.log(flags.json ? JSON.stringify(report) : describe(report));
-    if (knee === null) process.exitCode = EXIT_FAILED;
-  } finally {
-    progress.stop();
-  }
+  const at = (perSecond: number): Probe => {
+    progress.step(`${perSecond.toLocaleString('en-US')} transfers/s`);
+    const probe = probeRate(options, perSecond);
+    probes.push(probe);
+    return probe;
+  };
+  const knee = findKnee(at, {
+    p99MsMax,
+    stepShare: STEP_SHARE,
+    // A rate of less than a few requests a second would show nothing.
+    fromPerSecond: Math.max(FROM_PER_SECOND, options.batch * REQUESTS_PER_SECOND_MIN),
+    toPerSecond: TO_PER_SECOND,
+  });
+  const easy = knee === null ? null : at(Math.round(knee.offeredPerSecond * LATENCY_LOAD));
+  const { seed, topology, units, cores, batch, crossings } = options;
+  const report = {
+    topology,
+    units,
+    cores,
+    batch,
+    crossings,
+    seed,
+    transfers_per_second: knee?.offeredPerSecond ?? 0,
+    latency_ms: easy && { p50: easy.p50Ms, p99: easy.p99Ms },
+    tried: probes.map((probe) => probe.offeredPerSecond),
+    ok: knee !== null,
+  };
+  console.log(flags.json ? JSON.stringify(report) : describe(report));
+  if (knee === null) process.exitCode = EXIT_FAILED;
 }
 
 function optionsOf(flags: Flags) {

@@ -1,6 +1,6 @@
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { readTextFile } from '../../server/system/text/text-file.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { misuseOnError } from '../../tools/terminal/exit.ts';
 
 /** A record is written as one string, and Node has no longer ones. */
 const RECORD_BYTES_MAX = 512 * 2 ** 20;
@@ -9,20 +9,12 @@ const RECORD_BYTES_MAX = 512 * 2 ** 20;
 export function checkWritable(flag: string, file: string | undefined): void {
   if (file === undefined) return;
   const isNew = !existsSync(file);
-  try {
+  misuseOnError(`${flag}: ${file} cannot be written`, () => {
     closeSync(openSync(file, 'a'));
     if (isNew) rmSync(file);
-  } catch (error) {
-    throw new MisuseError(`${flag}: ${file} cannot be written: ${(error as Error).message}`, {
-      cause: error,
-    });
-  }
+  });
 }
 
 export function readText(file: string): string {
-  try {
-    return readTextFile(file, RECORD_BYTES_MAX);
-  } catch (error) {
-    throw new MisuseError(`${file} cannot be read: ${(error as Error).message}`, { cause: error });
-  }
+  return misuseOnError(`${file} cannot be read`, () => readTextFile(file, RECORD_BYTES_MAX));
 }

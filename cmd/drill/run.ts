@@ -11,7 +11,7 @@ import type { RunRecord } from '../../sim/run/record.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
 import { checkWritable } from './files.ts';
 import { addPlanFlags, commandOf, drillOf, type PlanFlags, planOf } from './plan-flags.ts';
 import { rehearse } from './rehearse.ts';
@@ -68,15 +68,10 @@ export async function tell(
 ): Promise<void> {
   checkWritable('--report', flags.report);
   checkWritable('--record', flags.record);
-  const progress = new Progress();
-  try {
-    const record = await run(progress);
-    if (flags.record !== undefined) writeFileSync(flags.record, saveRun(record, judged));
-    const report = reportOf(record, judged);
-    if (flags.report !== undefined) writeFileSync(flags.report, pageOf(report));
-    console.log(flags.json ? jsonLine(report) : colouredVerdicts(reportText(report)));
-    if (report.verdict !== 'pass') process.exitCode = EXIT_FAILED;
-  } finally {
-    progress.stop();
-  }
+  const record = await withProgress(run);
+  if (flags.record !== undefined) writeFileSync(flags.record, saveRun(record, judged));
+  const report = reportOf(record, judged);
+  if (flags.report !== undefined) writeFileSync(flags.report, pageOf(report));
+  console.log(flags.json ? jsonLine(report) : colouredVerdicts(reportText(report)));
+  if (report.verdict !== 'pass') process.exitCode = EXIT_FAILED;
 }

@@ -7,7 +7,7 @@ import { shrink } from '../../sim/plan/shrink.ts';
 import { reportOf } from '../../sim/report/report.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
 import { judgedBy, planFrom } from './plan-source.ts';
 import { rehearse } from './rehearse.ts';
 
@@ -25,8 +25,7 @@ export function register(drill: Command): void {
 }
 
 async function shrinkPlan(source: string, flags: Flags, signal: AbortSignal): Promise<void> {
-  const progress = new Progress();
-  try {
+  await withProgress(async (progress) => {
     const failing = planFrom(source);
     const [check] = await failedChecks(failing, progress, signal);
     if (check === undefined) throw new FailedError(`${source} does not fail: nothing to shrink`);
@@ -35,9 +34,7 @@ async function shrinkPlan(source: string, flags: Flags, signal: AbortSignal): Pr
     const text = `${JSON.stringify(smallest, null, 2)}\n`;
     if (flags.output === undefined) process.stdout.write(text);
     else writeFileSync(flags.output, text);
-  } finally {
-    progress.stop();
-  }
+  });
 }
 
 async function search(

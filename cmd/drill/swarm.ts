@@ -8,7 +8,7 @@ import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
 import { hasFailed, summaryOf, summaryText } from './swarm-summary.ts';
 
 interface Flags extends Partial<Readonly<Record<SmallPlans, true>>> {
@@ -56,25 +56,21 @@ async function swarm(flags: Flags, signal: AbortSignal): Promise<void> {
   const seeds = parseWhole('--seeds', flags.seeds, 10_000_000, 1);
   const from = parseWhole('--from', flags.from, SEED_MAX);
   const jobs = parseWhole('--jobs', flags.jobs, 64, 1);
-  const progress = new Progress();
-  progress.step(`swarm: ${seeds} seeds from ${from}`);
   const results: PlanResult[] = [];
   let failed = 0;
   const startMs = performance.now();
-  const take = (result: PlanResult) => {
-    results.push(result);
-    if (hasFailed(result)) {
-      failed += 1;
-      tellFailure(result, flags.keep, progress);
-    }
-    progress.update(`swarm: ${results.length} of ${seeds} seeds, ${failed} failed`);
-  };
-  try {
-    await runPlans(tasksOf(from, seeds, flags), jobs, take, signal);
-    progress.done();
-  } finally {
-    progress.stop();
-  }
+  await withProgress((progress) => {
+    progress.step(`swarm: ${seeds} seeds from ${from}`);
+    const take = (result: PlanResult) => {
+      results.push(result);
+      if (hasFailed(result)) {
+        failed += 1;
+        tellFailure(result, flags.keep, progress);
+      }
+      progress.update(`swarm: ${results.length} of ${seeds} seeds, ${failed} failed`);
+    };
+    return runPlans(tasksOf(from, seeds, flags), jobs, take, signal);
+  });
   const summary = summaryOf(results, from, Math.round((performance.now() - startMs) / 1_000));
   // A few plans may have no effect. If most have none, the swarm has shown nothing.
   const hasShown = summary.without_effect.length * 2 <= seeds;

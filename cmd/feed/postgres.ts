@@ -1,7 +1,7 @@
 import { readTextFile } from '../../server/system/text/text-file.ts';
 import { postgresTarget } from '../../tools/feed/postgres/target.ts';
 import type { OpenTarget } from '../../tools/feed/target.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { MisuseError, misuseOnError } from '../../tools/terminal/exit.ts';
 
 export function preparePostgres(
   address: string,
@@ -25,9 +25,5 @@ export function preparePostgres(
 }
 
 function passwordIn(file: string): string {
-  try {
-    return readTextFile(file).replace(/\n$/, '');
-  } catch (error) {
-    throw new MisuseError(`--password-file ${file}: ${(error as Error).message}`, { cause: error });
-  }
+  return misuseOnError(`--password-file ${file}`, () => readTextFile(file).replace(/\n$/, ''));
 }

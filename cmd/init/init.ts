@@ -16,6 +16,7 @@ import { survivalText } from '../../tools/init/survival.ts';
 import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from '../../tools/init/systemd-unit.ts';
 import { tokenFilesOf } from '../../tools/init/tokens.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
+import { addValue } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
 import { initJoiner } from './join.ts';
@@ -36,7 +37,7 @@ export function register(program: Command): void {
     .option(
       '--server <place>',
       '[CITY/]ZONE=HOST[:PORT], once for each server; without it, the command asks for them',
-      (place, places?: string[]) => [...(places ?? []), place],
+      addValue,
     )
     .option(
       '--units <n>',

@@ -20,11 +20,7 @@ export function withNote(command: Command): Command {
     .option('--text <text>', 'what the booking is for, in up to 140 characters')
     .option('--party-name <name>', "the other party's name")
     .option('--party-account <number>', "the other party's IBAN or account number")
-    .option(
-      '--metadata <key=value>',
-      'a pair of your own; repeatable, up to 8 times',
-      (pair: string, pairs?: readonly string[]) => addValue(pair, pairs ?? []),
-    );
+    .option('--metadata <key=value>', 'a pair of your own; repeatable, up to 8 times', addValue);
 }
 
 /** Gives undefined if no option is set. Throws MisuseError for a note that servers would refuse. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { MisuseError, misuseOnError } from '../terminal/exit.ts';
 import { CERTS_FOLDER, CONFIG_FILE } from './cluster-files.ts';
 
 /** The server whose files one that joins is modelled on. */
@@ -50,11 +50,9 @@ export function modelIn(root: string, localCerts: string | null): Model {
 }
 
 function readConfig(file: string): ConfigInput {
-  try {
+  return misuseOnError(`--join: ${file} can't be read`, () => {
     const config = readJsonFile(file) as ConfigInput;
     const { zones } = checkConfig(config, file);
     return { ...config, zones: [...zones] };
-  } catch (cause) {
-    throw new MisuseError(`--join: ${file} can't be read: ${(cause as Error).message}`, { cause });
-  }
+  });
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parseJson } from '../../server/core/json-text.ts';
 import type { IssuerSettings } from '../../server/system/config/issuers.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
-import { MisuseError } from '../terminal/exit.ts';
+import { misuseOnError } from '../terminal/exit.ts';
 
 /** The flags are named as the settings are, but their files are on this machine. */
 export type TokenFlags = Omit<IssuerSettings, 'label'>;
@@ -45,13 +45,11 @@ export function tokenFilesOf({ tokenKeysFile, tokenKeysCaFile }: TokenFlags): Ma
 }
 
 function read(flag: string, file: string, check: (text: string) => void): string {
-  try {
+  return misuseOnError(`${flag} ${file}`, () => {
     const text = readTextFile(file);
     check(text);
     return text;
-  } catch (cause) {
-    throw new MisuseError(`${flag} ${file}: ${(cause as Error).message}`, { cause });
-  }
+  });
 }
 
 function checkKeySet(text: string): void {

@@ -12,6 +12,15 @@ export class MisuseError extends Error {
   override readonly name = 'MisuseError';
 }
 
+/** Runs `work` on something that the user gave, and reports any failure as wrong usage of `what`. */
+export function misuseOnError<T>(what: string, work: () => T): T {
+  try {
+    return work();
+  } catch (cause) {
+    throw new MisuseError(`${what}: ${(cause as Error).message}`, { cause });
+  }
+}
+
 /** What programs learn of an error besides its text: docs/develop/scripting.md. */
 export interface ErrorFacts {
   /** Scripts rely on this, so it never changes. The default is the code of the cause. */

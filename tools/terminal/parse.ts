@@ -4,7 +4,7 @@ import type { Ledger } from '../../client/index.ts';
 import { currencyCodeOf } from '../../proto/currency.ts';
 import { isoNumber } from '../../proto/iso-4217.ts';
 import { comparableName, isNumberText } from '../../server/core/registry/ledger-definition.ts';
-import { MisuseError } from './exit.ts';
+import { MisuseError, misuseOnError } from './exit.ts';
 import { parseMoney } from './money.ts';
 
 const U128_MAX = 2n ** 128n - 1n;
@@ -100,12 +100,7 @@ export function parseAmount(text: string, ledger: Ledger, what = 'amount'): bigi
   // The ledger's name may stand in place of its currency.
   const isNamed = text.trim().startsWith(`${name} `) || text.trim().endsWith(` ${name}`);
   const code = isNamed ? name : currencyOf(ledger);
-  let minor: bigint;
-  try {
-    minor = parseMoney(text, { code, numeric: number, scale });
-  } catch (error) {
-    throw new MisuseError(`${what}: ${(error as Error).message}`, { cause: error });
-  }
+  const minor = misuseOnError(what, () => parseMoney(text, { code, numeric: number, scale }));
   if (minor < 0n || minor > U128_MAX) {
     throw new MisuseError(`${what}: ${text} must be 0 .. 2^128-1 minor units`);
   }
@@ -119,6 +114,6 @@ export function parseShare(what: string, text: string): number {
 }
 
 /** Gathers the values of an option that may be given several times. */
-export function addValue(value: string, values: readonly string[]): readonly string[] {
+export function addValue(value: string, values: readonly string[] = []): readonly string[] {
   return [...values, value];
 }

@@ -55,3 +55,18 @@ export class Progress {
     this.#spinner?.stop();
   }
 }
+
+/** Shows the progress of `work` until it ends. Its last step is marked as done if it succeeds. */
+export async function withProgress<T>(
+  work: (progress: Progress) => T | Promise<T>,
+  { plain = false } = {},
+): Promise<T> {
+  const progress = new Progress({ plain });
+  try {
+    const result = await work(progress);
+    progress.done();
+    return result;
+  } finally {
+    progress.stop();
+  }
+}

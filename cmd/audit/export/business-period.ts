@@ -10,11 +10,9 @@ export async function businessPeriod(
   flags: ConnectionFlags & TimeFlags,
 ): Promise<Ends> {
   const { from = '', to = '' } = flags;
-  let ends: Ends = {};
-  if (scope.kind !== 'all' && [from, to].some(isDate))
-    await withClient(flags, async (client) => {
-      const institution = await institutionOf(client, scope);
-      if (institution !== null) ends = await endsOf(institution, from, to);
-    });
-  return ends;
+  if (scope.kind === 'all' || ![from, to].some(isDate)) return {};
+  return withClient(flags, async (client) => {
+    const institution = await institutionOf(client, scope);
+    return institution === null ? {} : endsOf(institution, from, to);
+  });
 }

@@ -9,10 +9,10 @@ import { parseCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
 import { readTextFile } from '../../../server/system/text/text-file.ts';
 import { writeBundle } from '../../../tools/audit-reports/bundle/write-bundle.ts';
-import { MisuseError } from '../../../tools/terminal/exit.ts';
+import { misuseOnError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';
 import { addValue } from '../../../tools/terminal/parse.ts';
-import { Progress } from '../../../tools/terminal/progress.ts';
+import { withProgress } from '../../../tools/terminal/progress.ts';
 import { toJson } from '../../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../../tools/terminal/time.ts';
 import { startingOver } from '../../cluster/audit-pieces.ts';
@@ -105,8 +105,7 @@ export async function makeBundle(
   const scope = await scopeOf(source);
   const days = flags.data === undefined ? await businessPeriod(scope, flags) : {};
   const request = { scope, ...period, ...days, since, notes: flags.notes === true };
-  const progress = new Progress();
-  try {
+  await withProgress(async (progress) => {
     progress.step(`exporting to ${folder}`);
     const { files, bytes } = await interruptible((signal) =>
       startingOver(progress, () =>
@@ -129,9 +128,7 @@ export async function makeBundle(
       );
     if (flags.json) console.log(toJson({ folder, files, bytes, fromEpoch }));
     else console.log(`${folder}: ${files} files, ${bytes} bytes`);
-  } finally {
-    progress.stop();
-  }
+  });
 }
 
 function fromEpochOf(bundle: string): number {
@@ -140,13 +137,11 @@ function fromEpochOf(bundle: string): number {
 
 /** Mail and editors may have changed the space around the text. */
 export function readCheckpoint(file: string): string {
-  try {
+  return misuseOnError(`--since ${file}`, () => {
     const note = `${readTextFile(file)
       .replace(/[ \t]+$/gm, '')
       .trim()}\n`;
     parseCheckpoint(parseNote(note).text);
     return note;
-  } catch (error) {
-    throw new MisuseError(`--since ${file}: ${(error as Error).message}`, { cause: error });
-  }
+  });
 }

@@ -29,21 +29,9 @@ export function runningCluster(flags: ConnectionFlags): ExportSource {
   credentialsOf(flags);
   const pieces = auditPieces(flags);
   return {
-    async ledgers() {
-      let found: readonly Ledger[] = [];
-      await withClient(flags, async (client) => {
-        found = await client.ledgers();
-      });
-      return found;
-    },
-    async accountId(arg, ledger) {
-      let found = arg.id;
-      if (arg.name !== null)
-        await withClient(flags, async (client) => {
-          found = await accountIdOf(client, arg, ledger);
-        });
-      return found!;
-    },
+    ledgers: () => withClient(flags, (client) => client.ledgers()),
+    accountId: async (arg, ledger) =>
+      arg.name === null ? arg.id! : withClient(flags, (client) => accountIdOf(client, arg, ledger)),
     pieces: (request, interrupt) =>
       pieces(interrupt, (calls, address, signal) => calls.export(address, request, signal)),
     // A running server seals everything before it exports up to now.

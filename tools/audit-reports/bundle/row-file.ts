@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { WORD_BYTES } from '../../../ledger/layout.ts';
-import { MisuseError } from '../../terminal/exit.ts';
+import { MisuseError, misuseOnError } from '../../terminal/exit.ts';
 
 /**
  * This many bytes are read at a time. The files of all units are open together, so 256 of them hold
@@ -69,9 +69,5 @@ export class RowFile {
 }
 
 function open(path: string): number {
-  try {
-    return openSync(path, 'r');
-  } catch (error) {
-    throw new MisuseError(`the bundle lacks a file: ${(error as Error).message}`, { cause: error });
-  }
+  return misuseOnError('the bundle lacks a file', () => openSync(path, 'r'));
 }

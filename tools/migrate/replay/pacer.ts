@@ -1,4 +1,4 @@
-import { MisuseError } from '../../terminal/exit.ts';
+import { misuseOnError } from '../../terminal/exit.ts';
 
 /** A monotonic clock and a timer. Tests give others, so that they take no time. */
 export interface Clock {
@@ -29,11 +29,7 @@ export function parseRate(text: string): Rate {
 }
 
 export function parseRateFlag(text: string): Rate {
-  try {
-    return parseRate(text);
-  } catch (error) {
-    throw new MisuseError(`--rate: ${(error as Error).message}`, { cause: error });
-  }
+  return misuseOnError('--rate', () => parseRate(text));
 }
 
 /**
