@@ -116,13 +116,12 @@ class Run {
     };
   }
 
-  apply(payload: Uint32Array): number {
+  apply(payload: Uint32Array): void {
     this.#index += 1;
     const { ids, timestamps } = this.#machine.missing(payload);
     if (ids.length + timestamps.length > 0)
       throw new Error('the load has ids that only books could settle');
     this.#machine.apply(this.#index, 1, payload, [], []);
-    return this.#index;
   }
 
   #fund(accounts: number): void {

@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { ArchivedError, type EvenkeelClient } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
+import { startTimed } from '../command.ts';
 import { type OnClusterOptions, SETTLE_MS_MAX } from '../on-cluster.ts';
 
 export interface ArchiveFigures {
@@ -18,7 +17,7 @@ export class Archiving {
   readonly #command: readonly string[];
   readonly #place: string;
   readonly #servers: string;
-  readonly #signal: AbortSignal | undefined;
+  readonly #signal: AbortSignal;
   /** These are the epochs of the cuts. */
   readonly #epochs: string[] = [];
 
@@ -60,8 +59,8 @@ export class Archiving {
   }
 
   async #run(...words: string[]): Promise<{ epoch?: number; confirmation?: string }> {
-    const [program, ...args] = [...this.#command, ...words, '--json', '--servers', this.#servers];
-    const { stdout } = await promisify(execFile)(program!, args, { signal: this.#signal });
+    const command = [...this.#command, ...words, '--json', '--servers', this.#servers];
+    const { stdout } = await startTimed(command, this.#signal).ended;
     return JSON.parse(stdout);
   }
 }

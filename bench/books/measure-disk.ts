@@ -15,6 +15,7 @@ import { UnitLog } from '../../server/audit/log/unit-log.ts';
 import { prepareFile } from '../../server/books/file/connection.ts';
 import { AuditReader } from '../../server/books/read/audit-reader.ts';
 import { BooksWriter } from '../../server/books/write/writer.ts';
+import { rowsOf } from '../../server/core/codec/read-responses.ts';
 import { slotOwners } from '../../server/core/topology.ts';
 import { concat } from '../../server/core/words.ts';
 import { MachineLoad } from '../machine-load.ts';
@@ -122,11 +123,6 @@ function seal(epoch: number): void {
     log.continueSeal(accounts);
     for (let isMore = true; isMore; ) isMore = store.shrink();
   }
-}
-
-function rowsOf(words: Uint32Array, rowWords: number): Uint32Array[] {
-  const length = words.length / rowWords;
-  return Array.from({ length }, (_, i) => words.subarray(i * rowWords, (i + 1) * rowWords));
 }
 
 /** Free pages count, for files do not shrink. The WAL does not, for it has a limit. */

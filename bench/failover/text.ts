@@ -1,3 +1,4 @@
+import { count } from '../../sim/report/html/figure-text.ts';
 import { histogram } from './gaps.ts';
 import { FAULTS } from './plan.ts';
 import {
@@ -60,8 +61,4 @@ function kindLines(summary: KindSummary, rounds: readonly RoundReport[]): string
 
 function spreadText(spread: Spread | null): string {
   return spread === null ? '-' : `p50 ${spread.p50}, p99 ${spread.p99}, max ${spread.max} ms`;
-}
-
-function count(value: number): string {
-  return value.toLocaleString('en-US');
 }

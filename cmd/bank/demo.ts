@@ -1,58 +1,41 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { Command } from 'commander';
 import { type BankReport, bankDemo, type InstalmentsReport } from '../../bench/bank/demo.ts';
-import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
-import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { type FolderFlags, runBench, withFolder } from '../bench/run-bench.ts';
+import { asGiven, flag, toggle, whole } from '../bench/flags.ts';
+import { preset } from '../bench/preset.ts';
 
-interface Flags extends FolderFlags {
-  readonly borrowers: string;
-  readonly days: string;
-  readonly archiveDays?: string;
-  readonly faults?: true;
-  readonly out?: string;
-}
-
-export function register(bank: Command): void {
-  withFolder(
-    bank
-      .command('demo')
-      .option('--borrowers <n>', 'how many', '1000')
-      .option('--days <n>', 'how many business days', '365')
-      .option('--archive-days <n>', 'after every n days, back up, and archive what is n days old')
-      .option('--faults', 'run two day jobs at once, and kill them and the leading server')
-      .option(
-        '--out <dir>',
-        'where to keep the lists of bookings (default: a new temporary folder)',
-      ),
-  ).action((flags: Flags) => interruptible((signal) => run(flags, signal)));
-}
-
-async function run(flags: Flags, signal: AbortSignal): Promise<void> {
-  const days = parseWhole('--days', flags.days, 730, 8);
-  const options = {
-    borrowers: parseWhole('--borrowers', flags.borrowers, 100_000, 10),
-    days,
-    archiveDays:
-      flags.archiveDays === undefined
-        ? undefined
-        : parseWhole('--archive-days', flags.archiveDays, days >> 1, 1),
-    hasFaults: flags.faults === true,
-    outDir: resolve(flags.out ?? mkdtempSync(join(tmpdir(), 'evenkeel-bank-'))),
-  };
-  mkdirSync(options.outDir, { recursive: true });
-  const report = await runBench(
-    flags,
-    signal,
-    (common) => bankDemo({ ...options, ...common, units: 4 }),
-    describe,
-  );
-  if (!report.ok) process.exitCode = EXIT_FAILED;
-}
+export const register = preset({
+  name: 'demo',
+  flags: {
+    borrowers: whole('--borrowers', 'how many', 1_000, [10, 100_000]),
+    days: whole('--days', 'how many business days', 365, [8, 730]),
+    archive: flag(
+      '--archive-days <n>',
+      'after every n days, back up, and archive what is n days old',
+      null,
+      asGiven,
+    ),
+    hasFaults: toggle('--faults', 'run two day jobs at once, and kill them and the leading server'),
+    out: flag(
+      '--out <dir>',
+      'where to keep the lists of bookings (default: a new temporary folder)',
+      null,
+      asGiven,
+    ),
+  },
+  run: ({ archive, out, ...options }) => {
+    const archiveDays =
+      archive === null ? undefined : parseWhole('--archive-days', archive, options.days >> 1, 1);
+    const outDir = resolve(out ?? mkdtempSync(join(tmpdir(), 'evenkeel-bank-')));
+    mkdirSync(outDir, { recursive: true });
+    return bankDemo({ ...options, archiveDays, outDir, units: 4 });
+  },
+  describe,
+  isOk: ({ ok }) => ok,
+});
 
 function describe(report: BankReport): string {
   const { borrowers, days, seconds, draws, repayments, charges, totals, interest, archive } =

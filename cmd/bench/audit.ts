@@ -1,16 +1,11 @@
 import { type AuditBenchReport, benchAudit } from '../../bench/audit.ts';
-import { whole } from './flags.ts';
+import { ONE_CORE_ACCOUNTS, whole } from './flags.ts';
 import { count, presetOnOneCore } from './preset.ts';
 
 export const audit = presetOnOneCore({
   name: 'audit',
   flags: {
-    accounts: whole(
-      '--accounts',
-      'how many accounts share the load evenly',
-      100_000,
-      [100, 50_000_000],
-    ),
+    accounts: ONE_CORE_ACCOUNTS,
     rounds: whole(
       '--rounds',
       'measurements of 32,768 transfers; the median counts',

@@ -5,13 +5,13 @@ import { FAULT_KINDS, FAULTS, type FaultKind } from '../../bench/failover/plan.t
 import { isOk, summarize } from '../../bench/failover/report.ts';
 import { benchFailover } from '../../bench/failover/run.ts';
 import { reportText, roundLine } from '../../bench/failover/text.ts';
-import { dataFolder } from '../../live/cluster/data-folder.ts';
+import { withDataFolder } from '../../live/cluster/data-folder.ts';
 import { COMMAND } from '../../package/command.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { withProgress } from '../../tools/terminal/progress.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
 
 interface Flags {
@@ -61,24 +61,23 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
     kinds: parseKinds(flags.kinds),
   };
   const again = `${COMMAND} bench failover --seed ${options.seed} --kinds '${options.kinds.join()}' --units ${units} --rate ${rate}`;
-  const folder = dataFolder(flags.keep, 'failover');
-  const progress = new Progress();
-  try {
-    progress.step(`seed ${options.seed}`);
-    const report = await benchFailover({
-      ...options,
-      dataDir: folder.path,
-      command: SERVER_COMMAND,
-      signal,
-      progress: (text) => progress.step(text),
-      onWait: (text) => progress.update(text),
-      onRound: (round) => {
-        progress.note(roundLine(round));
-        if (round.wrong.length > 0)
-          progress.note(`again: ${again} --from ${round.number} --rounds 1`);
-      },
+  await withDataFolder(flags.keep, 'failover', async (dataDir) => {
+    const report = await withProgress((progress) => {
+      progress.step(`seed ${options.seed}`);
+      return benchFailover({
+        ...options,
+        dataDir,
+        command: SERVER_COMMAND,
+        signal,
+        progress: (text) => progress.step(text),
+        onWait: (text) => progress.update(text),
+        onRound: (round) => {
+          progress.note(roundLine(round));
+          if (round.wrong.length > 0)
+            progress.note(`again: ${again} --from ${round.number} --rounds 1`);
+        },
+      });
     });
-    progress.done();
     const whole = `${again} --from ${options.from} --rounds ${options.rounds}`;
     const ok = isOk(report);
     const kinds = summarize(report.rounds);
@@ -86,10 +85,7 @@ async function run(flags: Flags, signal: AbortSignal): Promise<void> {
     if (flags.json) console.log(JSON.stringify({ ok, again: whole, kinds, ...report }));
     else console.log(colouredVerdicts(reportText(report, whole)));
     if (!ok) process.exitCode = EXIT_FAILED;
-  } finally {
-    progress.stop();
-    folder.remove();
-  }
+  });
 }
 
 function parseKinds(text: string): FaultKind[] {

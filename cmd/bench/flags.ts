@@ -61,8 +61,11 @@ export const UNITS_MAX = 64;
 export const UNITS = whole('--units', 'number of units (shards)', 4, [1, UNITS_MAX]);
 export const MANY_UNITS = whole('--units', 'number of units (shards)', 4, [1, 256]);
 export const ACCOUNTS_RANGE = [100, 10_000_000] as const;
-const accounts = (fallback: number): Flag<number> =>
-  whole('--accounts', 'how many accounts share the load evenly', fallback, ACCOUNTS_RANGE);
+const accounts = (
+  fallback: number,
+  range: readonly [number, number] = ACCOUNTS_RANGE,
+): Flag<number> => whole('--accounts', 'how many accounts share the load evenly', fallback, range);
+export const ONE_CORE_ACCOUNTS = accounts(100_000, [100, 50_000_000]);
 export const LOAD = { units: UNITS, accounts: accounts(1_000_000) };
 /** A bench of rights or queues has few accounts, whose cost would only hide what it measures. */
 export const SMALL_LOAD = { units: UNITS, accounts: accounts(10_000) };

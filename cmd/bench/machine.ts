@@ -1,16 +1,11 @@
 import { benchMachine, type MachineBenchReport } from '../../bench/machine.ts';
-import { whole } from './flags.ts';
+import { ONE_CORE_ACCOUNTS, whole } from './flags.ts';
 import { count, presetOnOneCore } from './preset.ts';
 
 export const machine = presetOnOneCore({
   name: 'machine',
   flags: {
-    accounts: whole(
-      '--accounts',
-      'how many accounts share the load evenly',
-      100_000,
-      [100, 50_000_000],
-    ),
+    accounts: ONE_CORE_ACCOUNTS,
     batches: whole('--batches', 'batches of each kind that are timed', 200, [4, 100_000]),
     growTo: whole(
       '--grow-to',

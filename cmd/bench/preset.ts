@@ -1,9 +1,19 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
+import type { OnClusterOptions } from '../../bench/on-cluster.ts';
 import type { Latency } from '../../bench/runner/timings.ts';
-import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { withProgress } from '../../tools/terminal/progress.ts';
+import { SERVER_COMMAND } from '../servers/server-command.ts';
 import { type Flag, type Flags, FOLDER, JSON_LINE } from './flags.ts';
-import { type Common, printReport, runBench } from './run-bench.ts';
+
+/** Every bench on servers gets these options. */
+interface Common extends Omit<OnClusterOptions, 'units'> {
+  /** This command runs `evenkeel`. */
+  readonly evenkeel: readonly string[];
+}
 
 /** A bench as a command. */
 interface Preset<Values, Given, Report> {
@@ -21,14 +31,32 @@ interface Preset<Values, Given, Report> {
 
 type Register = (parent: Command) => Command;
 
-/** Makes the command of a bench that starts servers. */
+/** Makes the command of a bench that starts servers, in a folder that is removed afterwards. */
 export function preset<Values, Report>(bench: Preset<Values, Common, Report>): Register {
   return commandOf(bench, FOLDER, (values) =>
     interruptible(async (signal) => {
-      const run = async (common: Common) => bench.run({ ...values, ...common });
-      const report = await runBench(values, signal, run, (it) => bench.describe(it, values));
-      bench.after?.(report, values);
-      if (bench.isOk?.(report) === false) process.exitCode = EXIT_FAILED;
+      const dataDir = folderIn(values.data);
+      try {
+        const report = await withProgress((progress) =>
+          bench.run({
+            ...values,
+            dataDir,
+            command: SERVER_COMMAND,
+            evenkeel: SERVER_COMMAND.slice(0, -1),
+            progress: (text) => progress.step(text),
+            onWait: (text) => progress.update(text),
+            signal,
+          }),
+        );
+        console.log(values.json ? JSON.stringify(report) : bench.describe(report, values));
+        bench.after?.(report, values);
+        if (bench.isOk?.(report) === false) process.exitCode = EXIT_FAILED;
+      } catch (error) {
+        if (error instanceof RangeError) throw new MisuseError(error.message, { cause: error });
+        throw error;
+      } finally {
+        rmSync(dataDir, { recursive: true, force: true });
+      }
     }),
   );
 }
@@ -38,11 +66,10 @@ export function presetOnOneCore<Values, Report>(
   bench: Omit<Preset<Values, Pick<Common, 'progress'>, Report>, 'isOk' | 'after'>,
 ): Register {
   return commandOf(bench, { json: JSON_LINE }, async (values) => {
-    await printReport(
-      values,
-      (progress) => bench.run({ ...values, progress: (text) => progress.step(text) }),
-      (report) => bench.describe(report, values),
+    const report = await withProgress((progress) =>
+      bench.run({ ...values, progress: (text) => progress.step(text) }),
     );
+    console.log(values.json ? JSON.stringify(report) : bench.describe(report, values));
   });
 }
 
@@ -58,6 +85,14 @@ function commandOf<Values, More>(
     const read = () => Object.fromEntries(all.map(([key, flag]) => [key, flag.read(command)]));
     return command.action(() => action(read() as Values & More));
   };
+}
+
+function folderIn(parent: string): string {
+  try {
+    return mkdtempSync(join(parent, 'evenkeel-bench-'));
+  } catch (cause) {
+    throw new MisuseError(`--data: can't write into '${parent}', name another folder`, { cause });
+  }
 }
 
 export function count(value: number): string {

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { dataFolder } from '../../live/cluster/data-folder.ts';
+import { withDataFolder } from '../../live/cluster/data-folder.ts';
 import { readInput } from '../../live/demo/input.ts';
 import { runDemo } from '../../live/demo/run.ts';
 import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
@@ -7,7 +7,7 @@ import { parseRateFlag } from '../../tools/migrate/replay/pacer.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { withProgress } from '../../tools/terminal/progress.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
 import { reportText } from './report.ts';
 
@@ -41,25 +41,21 @@ export function register(program: Command): void {
 async function demo(flags: Flags, signal: AbortSignal): Promise<void> {
   const rate = parseRateFlag(flags.rate);
   const { book, expected } = await readInput(flags.input, parseEncoding(flags.encoding));
-  const folder = dataFolder(flags.keep, 'demo');
-  const progress = new Progress();
-  try {
-    const { report, debitsEqualCredits } = await runDemo({
-      rows: book.rows,
-      expected,
-      rate,
-      dataDir: folder.path,
-      command: SERVER_COMMAND,
-      progress,
-      signal,
-    });
-    progress.done();
+  await withDataFolder(flags.keep, 'demo', async (dataDir) => {
+    const { report, debitsEqualCredits } = await withProgress((progress) =>
+      runDemo({
+        rows: book.rows,
+        expected,
+        rate,
+        dataDir,
+        command: SERVER_COMMAND,
+        progress,
+        signal,
+      }),
+    );
     if (flags.json) console.log(JSON.stringify(report));
     else console.log(colouredVerdicts(reportText(report, expected, debitsEqualCredits)));
     if (flags.keep !== undefined) console.error(`the data of all zones is in ${flags.keep}`);
     if (!report.ok) process.exitCode = EXIT_FAILED;
-  } finally {
-    progress.stop();
-    folder.remove();
-  }
+  });
 }

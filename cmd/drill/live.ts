@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { dataFolder } from '../../live/cluster/data-folder.ts';
+import { withDataFolder } from '../../live/cluster/data-folder.ts';
 import { notLive } from '../../live/drill/possible.ts';
 import { runLive } from '../../live/drill/run.ts';
 import { arbiterProblem } from '../../server/core/placement/request.ts';
@@ -47,17 +47,15 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
     throw new MisuseError(`${name} has no arbiter: leave out --arbiter`);
   const problem = arbiter === undefined ? null : arbiterProblem(arbiter);
   if (problem !== null) throw new MisuseError(`--${problem}`);
-  const folder = dataFolder(flags.keep, 'drill');
-  try {
-    const judged = {
-      hypothesis: drill.hypothesis,
-      bounds: boundsFor(drill, plan.durationMs),
-      again: commandOf(plan, 'live') + (arbiter === undefined ? '' : ` --arbiter ${arbiter}`),
-    };
-    await tell(judged, flags, (progress) =>
-      runLive(plan, { dataDir: folder.path, command: SERVER_COMMAND, progress, signal, arbiter }),
-    );
-  } finally {
-    folder.remove();
-  }
+
+  const judged = {
+    hypothesis: drill.hypothesis,
+    bounds: boundsFor(drill, plan.durationMs),
+    again: commandOf(plan, 'live') + (arbiter === undefined ? '' : ` --arbiter ${arbiter}`),
+  };
+  await withDataFolder(flags.keep, 'drill', (dataDir) =>
+    tell(judged, flags, (progress) =>
+      runLive(plan, { dataDir, command: SERVER_COMMAND, progress, signal, arbiter }),
+    ),
+  );
 }

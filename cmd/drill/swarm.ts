@@ -21,33 +21,27 @@ interface Flags extends Partial<Readonly<Record<SmallPlans, true>>> {
 
 const SEED_MAX = 0xffff_ffff;
 const TEXT_MAX = 500;
+/** Each kind of small plans has a flag, which excludes the others. */
+const SMALL_RUNS: Readonly<Record<SmallPlans, string>> = {
+  contended: 'in which all clients use the same few accounts',
+  promotions: 'that end with a promotion',
+  splits: 'that split two cities with an arbiter',
+  horizons: 'that archive old rows',
+};
 
 export function register(drill: Command): void {
-  drill
+  const command = drill
     .command('swarm')
     .option('--seeds <n>', 'how many', '100')
     .option('--from <n>', 'the first seed', '1')
     .option('--jobs <n>', 'processes at a time', '2')
-    .option('--keep <dir>', 'where plans that fail are kept', 'drill-failures')
-    .option('--contended', 'only small runs in which all clients use the same few accounts')
-    .addOption(
-      new Option('--promotions', 'only small runs that end with a promotion').conflicts(
-        'contended',
-      ),
-    )
-    .addOption(
-      new Option('--splits', 'only small runs that split two cities with an arbiter').conflicts([
-        'contended',
-        'promotions',
-      ]),
-    )
-    .addOption(
-      new Option('--horizons', 'only small runs that archive old rows').conflicts([
-        'contended',
-        'promotions',
-        'splits',
-      ]),
-    )
+    .option('--keep <dir>', 'where plans that fail are kept', 'drill-failures');
+  const modes = Object.keys(SMALL_RUNS) as SmallPlans[];
+  for (const [i, mode] of modes.entries()) {
+    const option = new Option(`--${mode}`, `only small runs ${SMALL_RUNS[mode]}`);
+    command.addOption(option.conflicts(modes.slice(0, i)));
+  }
+  command
     .option('--json', 'print one line of JSON')
     .action((flags: Flags) => interruptible((signal) => swarm(flags, signal)));
 }

@@ -3,14 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /**
- * Names a folder for the data of local servers: `keep` if the user gave it, else a new one that
- * `remove` takes away.
+ * Gives `work` a folder for the data of local servers: `keep` if the user gave it, else a new one
+ * that is removed afterwards.
  */
-export function dataFolder(
+export function withDataFolder(
   keep: string | undefined,
   what: string,
-): { readonly path: string; remove(): void } {
-  if (keep !== undefined) return { path: keep, remove: () => {} };
+  work: (path: string) => Promise<void>,
+): Promise<void> {
+  if (keep !== undefined) return work(keep);
   const path = mkdtempSync(join(tmpdir(), `evenkeel-${what}-`));
-  return { path, remove: () => rmSync(path, { recursive: true, force: true }) };
+  return work(path).finally(() => rmSync(path, { recursive: true, force: true }));
 }
