@@ -9,6 +9,7 @@ import type { BooksOffer, BooksState } from '../server/core/books/copy.ts';
 import { settled } from '../sim/check/settle.ts';
 import { startLoad } from '../sim/load/load.ts';
 import type { LoadPlan } from '../sim/plan/plan.ts';
+import { testPlan } from '../sim/testing/plan.ts';
 import { World } from '../sim/world/world.ts';
 
 export const UNITS = [1, 2, 3];
@@ -47,16 +48,8 @@ export function worldAfter(seed: number, random: Random, { endsWithSeal = false 
   const world = new World({ seed, units: UNITS.length });
   const { scheduler } = world;
   world.start();
-  const load = startLoad(world, {
-    drill: 'bundles',
-    seed,
-    topology: '1-1-1',
-    weights: '1:1:0',
-    units: UNITS.length,
-    durationMs: STEPS * STEP_MS,
-    load: { ...LOAD, imports: 0.3 * random.below(2) },
-    faults: [],
-  });
+  const plan = testPlan({ ...LOAD, imports: 0.3 * random.below(2) }, STEPS * STEP_MS);
+  const load = startLoad(world, { ...plan, drill: 'bundles', seed, units: UNITS.length });
   for (let step = 0; step < STEPS; step += 1) {
     const { gateway, changes } = world.host(SERVER).server!;
     if (step === STEPS / 2) {

@@ -12,11 +12,12 @@ import type { ScanQuery } from '../../server/core/books/books.ts';
 import { contention } from '../drills/contention.ts';
 import type { Reading } from '../load/readings.ts';
 import { RequestKind } from '../load/requests.ts';
+import { testPlan } from '../testing/plan.ts';
 import type { CheckedRun } from './checker.ts';
 import { CHECKERS_OF_HISTORY } from './index.ts';
 import { settle } from './settle.ts';
 import { sweepsEnd } from './sweeps.ts';
-import { changing, loadedRun, testPlan, withCopy } from './testing/settled-run.ts';
+import { changing, loadedRun, withCopy } from './testing/settled-run.ts';
 
 let run: CheckedRun;
 

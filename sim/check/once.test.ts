@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
+import { testPlan } from '../testing/plan.ts';
 import type { CommittedLog } from './committed-log.ts';
 import { once } from './once.ts';
 import { settle } from './settle.ts';
-import { loadedRun, testPlan } from './testing/settled-run.ts';
+import { loadedRun } from './testing/settled-run.ts';
 import type { Watch } from './watch.ts';
 
 it('transfers are in the log as often as clients have sent them, and no more', () => {

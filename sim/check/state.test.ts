@@ -5,12 +5,13 @@ import type { LookUp } from '../../server/core/books/books.ts';
 import { mustFail } from '../load/new-accounts.ts';
 import { Outcome } from '../load/request-log.ts';
 import { NONE, RequestKind } from '../load/requests.ts';
+import { testPlan } from '../testing/plan.ts';
 import type { CheckedRun } from './checker.ts';
 import { copies } from './copies.ts';
 import { acknowledgedProof, kept } from './kept.ts';
 import { money, moneyProofs, uncleared } from './money.ts';
 import { settle } from './settle.ts';
-import { changing, loadedRun, testPlan, withCopy } from './testing/settled-run.ts';
+import { changing, loadedRun, withCopy } from './testing/settled-run.ts';
 
 let run: CheckedRun;
 

@@ -1,5 +1,5 @@
+import { u128At } from '../../ledger/books/settle-cut.ts';
 import { ACCOUNT_ROW_WORDS, AccountWord } from '../../ledger/layout.ts';
-import { readU64 } from '../../ledger/words.ts';
 import type { Books } from '../../server/core/books/books.ts';
 
 /** The four balances are added up over some accounts, in minor units. */
@@ -59,8 +59,4 @@ function add<Key>(all: Map<Key, Sums>, key: Key, row: Uint32Array, at: number): 
   sums.debitsPosted += u128At(row, at + AccountWord.debitsPosted);
   sums.creditsPending += u128At(row, at + AccountWord.creditsPending);
   sums.creditsPosted += u128At(row, at + AccountWord.creditsPosted);
-}
-
-export function u128At(words: Uint32Array, at: number): bigint {
-  return readU64(words, at) | (readU64(words, at + 2) << 64n);
 }

@@ -1,5 +1,4 @@
 import { TransferFlag as Flag, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
-import { oneOf } from '../plan/draw.ts';
 import type { Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import type { Accounts } from './accounts.ts';
@@ -32,7 +31,7 @@ export class OldMix implements RequestSource {
   next(dueMs: number): NewRequest {
     const { old = 0, imports = 0 } = this.#plan.load;
     if (dueMs >= imports * this.#plan.durationMs && this.#random.chance(old)) {
-      const about = oneOf(this.#random, [
+      const about = this.#random.pick([
         (row: number) => this.#repeat(row),
         (row: number) => this.#end(row),
         (row: number) => this.#read(row),

@@ -12,7 +12,7 @@ export const DEPOSED_MS = 2_600;
 export function drawPromotion(random: Random, { durationMs }: Plan): TimedFault[] {
   const atMs = durationMs - 200 - random.below(Math.floor(durationMs / 5));
   const lostMs = atMs - random.below(random.chance(0.5) ? 20 : 200);
-  const faults = [slowLine(random, oneOf(random, [60, 60, 250])), ...farTrouble(random, lostMs)];
+  const faults = [slowLine(random, random.pick([60, 60, 250])), ...farTrouble(random, lostMs)];
   if (random.chance(0.3)) {
     // No round ends without this line, while the other leaders go on.
     const what: Fault = { kind: 'cut', from: nearZone(random), to: FAR };
@@ -50,7 +50,7 @@ export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
     });
   }
   for (let left = random.below(4); left > 0; left -= 1) {
-    const at = oneOf(random, [FIRST_CITY, FIRST_CITY, FAR, nearZone(random)]);
+    const at = random.pick([FIRST_CITY, FIRST_CITY, FAR, nearZone(random)]);
     const what = oneOf<Fault>(random, [
       { kind: 'bucket away', at },
       { kind: 'slow bucket', at, ms: 1 + random.below(400) },
@@ -71,14 +71,14 @@ export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
   return [
     ...faults,
     { atMs: splitMs, forMs: null, what: { kind: 'cut', ...BETWEEN } },
-    { atMs: splitMs - 50 + random.below(oneOf(random, [100, 200, 400])), forMs: null, what },
+    { atMs: splitMs - 50 + random.below(random.pick([100, 200, 400])), forMs: null, what },
   ];
 }
 
 /** Operators may drop the arbiter, and set it again, in the midst of all that. */
 export function drawRuleChanges(random: Random, { durationMs }: Plan): TimedFault[] {
   const changes: Fault[] = [
-    { kind: 'survive', survives: oneOf(random, ['zone', 'city']) },
+    { kind: 'survive', survives: random.pick(['zone', 'city']) },
     { kind: 'survive', survives: 'city', arbiter: true },
   ];
   const thirdMs = Math.floor(durationMs / 3);
@@ -97,7 +97,7 @@ function slowLine(random: Random, spreadMs: number): TimedFault {
 /** A far server that was away must catch up, and may need a copy of books for that. */
 function farTrouble(random: Random, beforeMs: number): TimedFault[] {
   const troubles: Fault[] = [
-    { kind: 'crash', at: FAR, books: oneOf(random, ['lost', 'kept']) },
+    { kind: 'crash', at: FAR, books: random.pick(['lost', 'kept']) },
     { kind: 'stop', at: FAR },
     { kind: 'cut', ...BETWEEN },
     { kind: 'slow books', at: FAR, times: 2 + random.below(200) },
@@ -131,9 +131,5 @@ function stopOf(random: Random): { readonly crash?: true } {
 }
 
 function nearZone(random: Random): { readonly zone: string } {
-  return { zone: oneOf(random, ['hz1', 'hz2']) };
-}
-
-function oneOf<const Value>(random: Random, values: readonly Value[]): Value {
-  return values[random.below(values.length)]!;
+  return { zone: random.pick(['hz1', 'hz2']) };
 }

@@ -67,8 +67,8 @@ function withNotes(plan: Plan): Plan {
   const random = new Random(plan.seed, 'notes');
   const isLarge = plan.load.surge !== undefined || plan.load.perSecond >= 1_000;
   if (isLarge || !random.chance(NOTES_SHARE)) return plan;
-  const notes = oneOf(random, [0.1, 0.5, 1]);
-  const [erasures, blocks] = [oneOf(random, [0, 0.02, 0.1]), oneOf(random, [0, 0.05, 0.15])];
+  const notes = random.pick([0.1, 0.5, 1]);
+  const [erasures, blocks] = [random.pick([0, 0.02, 0.1]), random.pick([0, 0.05, 0.15])];
   return { ...plan, load: { ...plan.load, notes, erasures, blocks } };
 }
 
@@ -85,13 +85,13 @@ function withHorizons(plan: Plan, share: number): Plan {
     const [atMs, from] = [random.below(0.7 * durationMs), 1 + random.below(load.accounts)];
     const what = {
       kind: 'archive',
-      ageMs: Math.floor(oneOf(random, [0, 0.1, 0.5]) * (durationMs - atMs)),
-      ...(random.chance(0.7) && { retireMs: oneOf(random, [0, 100, 400]) }),
+      ageMs: Math.floor(random.pick([0, 0.1, 0.5]) * (durationMs - atMs)),
+      ...(random.chance(0.7) && { retireMs: random.pick([0, 100, 400]) }),
       ...(random.chance(0.4) && { keep: { from, to: from + random.below(load.accounts >> 2) } }),
     } as const;
     return { atMs, forMs: null, what };
   });
-  return withFaults({ ...plan, load: { ...load, old: oneOf(random, [0.15, 0.4]) } }, archives);
+  return withFaults({ ...plan, load: { ...load, old: random.pick([0.15, 0.4]) } }, archives);
 }
 
 export function withoutHorizons(plan: Plan): Plan {
@@ -106,7 +106,7 @@ export function withoutHorizons(plan: Plan): Plan {
 function drawAgingPlan(seed: number): Plan {
   const random = new Random(seed, 'aging plan');
   const at = { server: 1 + random.below(3) };
-  const [atMs, books] = [500 + random.below(400), oneOf(random, ['lost', 'kept', 'kept'] as const)];
+  const [atMs, books] = [500 + random.below(400), random.pick(['lost', 'kept', 'kept'] as const)];
   const what = { kind: 'archive', ageMs: 0 } as const;
   return withFaults(drawSmall(random, seed, 3_000), [
     { atMs: 0, forMs: null, what },
@@ -129,7 +129,7 @@ function drawPromotionPlan(seed: number): Plan {
 
 function drawSplitPlan(seed: number): Plan {
   const random = new Random(seed, 'split plan');
-  const plan = drawSmall(random, seed, oneOf(random, [900, 2_000]));
+  const plan = drawSmall(random, seed, random.pick([900, 2_000]));
   // The arbiter is about commits, whatever they hold. Holds would only make the run wait for their expiry.
   const load = { ...plan.load, perSecond: 80, twoPhase: 0, special: 0, wideChains: 0, imports: 0 };
   return withSplits(random, { ...plan, load });
@@ -143,7 +143,7 @@ function drawSmall(random: Random, seed: number, durationMs: number): Plan {
   const others = random.chance(0.4) ? drawFaults(new Random(seed, 'faults'), base) : [];
   return {
     ...base,
-    load: { ...(random.chance(0.6) ? base.load : mixed), perSecond: oneOf(random, [100, 150]) },
+    load: { ...(random.chance(0.6) ? base.load : mixed), perSecond: random.pick([100, 150]) },
     faults: others.filter(({ what }) => ![...DAMAGE, 'upgrade', 'downgrade'].includes(what.kind)),
   };
 }
@@ -164,9 +164,9 @@ function drawWithinCluster(seed: number): Plan {
   }
   const random = new Random(seed, 'plan');
   const topology = random.chance(0.3) ? '2-2-1' : '1-1-1';
-  const units = oneOf(random, [1, 2, 3, 4, 4, 8]);
+  const units = random.pick([1, 2, 3, 4, 4, 8]);
   // Many runs are short and few are long.
-  const durationMs = oneOf(random, [1_500, 3_000, 4_000, 5_000, 6_000, 9_000]);
+  const durationMs = random.pick([1_500, 3_000, 4_000, 5_000, 6_000, 9_000]);
   const plan: Plan = {
     drill: SWARM,
     seed,
@@ -196,7 +196,7 @@ function drawContendedPlan(seed: number): Plan {
   const share = (most: number) => (random.chance(0.2) ? 0 : (most * (20 + random.below(81))) / 100);
   const frame = {
     topology: '1-1-1',
-    units: oneOf(random, [2, 3, 3, 4]),
+    units: random.pick([2, 3, 3, 4]),
     durationMs: 1_500,
   } as const;
   return {
@@ -206,8 +206,8 @@ function drawContendedPlan(seed: number): Plan {
     weights: random.chance(0.5) ? '1:1:1' : '1:1:0',
     load: {
       contended: true,
-      perSecond: oneOf(random, [50, 100, 150]),
-      accounts: oneOf(random, [3, 4, 5, 5, 8]),
+      perSecond: random.pick([50, 100, 150]),
+      accounts: random.pick([3, 4, 5, 5, 8]),
       popularity: 'uniform',
       shape: 'steady',
       crossings: 0,
@@ -250,7 +250,7 @@ function drawMuchRead(seed: number): Plan {
 
 /** Orders come on top of any other faults, as far as the cluster must survive both. */
 function drawRooms(random: Random, base: Plan): Plan {
-  const topology = oneOf(random, ['1-1-1', '2-2-1', '3-3-3', FIVE_ROOMS, FIVE_ROOMS] as const);
+  const topology = random.pick(['1-1-1', '2-2-1', '3-3-3', FIVE_ROOMS, FIVE_ROOMS] as const);
   const durationMs = Math.max(base.durationMs, 3_000);
   // Each replica costs time, and nine servers begin with all units.
   const units = topology === '3-3-3' ? Math.min(base.units, 4) : base.units;
@@ -273,7 +273,7 @@ function drawRooms(random: Random, base: Plan): Plan {
  */
 function drawBusy(random: Random, plan: Plan): Plan {
   const servers = TOPOLOGIES[plan.topology].length;
-  const cores = (servers * oneOf(random, [13, 15, 20])) / 100;
+  const cores = (servers * random.pick([13, 15, 20])) / 100;
   const surge = { perSecond: SURGE_PER_SECOND, from: 0.2, to: 0.2 + SURGE_MS / plan.durationMs };
   const load = random.chance(0.5) ? plan.load : { ...plan.load, surge };
   return { ...plan, cores, load, faults: [] };
@@ -283,9 +283,9 @@ function drawBusy(random: Random, plan: Plan): Plan {
 function drawLoad(random: Random, seed: number, units: number): LoadPlan {
   const share = (most: number) => (random.chance(0.4) ? 0 : random.below(101) * (most / 100));
   return {
-    perSecond: oneOf(random, [30, 100, 200, 400, 800]),
-    accounts: oneOf(random, [4, 12, 40, 200]),
-    popularity: oneOf(random, ['uniform', 'zipf', 'one hot']),
+    perSecond: random.pick([30, 100, 200, 400, 800]),
+    accounts: random.pick([4, 12, 40, 200]),
+    popularity: random.pick(['uniform', 'zipf', 'one hot']),
     crossings: units === 1 ? 0 : share(0.6),
     twoPhase: share(0.3),
     chains: share(0.3),
@@ -313,8 +313,4 @@ function drawMore(random: Random): Partial<LoadPlan> {
     imports: random.chance(0.2) ? 0.4 : 0,
     ...(batchMs !== null && { batchMs }),
   };
-}
-
-export function oneOf<Value>(random: Random, values: readonly Value[]): Value {
-  return values[random.below(values.length)]!;
 }

@@ -2,7 +2,6 @@ import { RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
 import type { SimulatedBooksOptions } from '../books/books.ts';
 import { OTHER_LEDGER } from '../load/accounts.ts';
-import { oneOf } from '../plan/draw.ts';
 import { isAboutCities, type Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
@@ -41,15 +40,15 @@ export function booksSettings({
   const unitRows = (load.perSecond * durationMs) / 1_000 / units;
   const scale = Math.min(32, Math.ceil(unitRows / 128));
   const sizes = {
-    blockEntries: scale * oneOf(random, [2, 4]),
-    segmentBlocks: oneOf(random, [1, 2, 3]),
-    mergedRuns: oneOf(random, [2, 2, 3]),
-    levelEntriesMin: scale * oneOf(random, [4, 64]),
-    mergePace: oneOf(random, [0.5, 1, 2]),
-    sliceBlocksMin: oneOf(random, [2, 4]),
+    blockEntries: scale * random.pick([2, 4]),
+    segmentBlocks: random.pick([1, 2, 3]),
+    mergedRuns: random.pick([2, 2, 3]),
+    levelEntriesMin: scale * random.pick([4, 64]),
+    mergePace: random.pick([0.5, 1, 2]),
+    sliceBlocksMin: random.pick([2, 4]),
     pruneRows: scale * 8,
-    pruneBlocks: oneOf(random, [1, 2]),
-    snapshotRows: oneOf(random, [1, 1_024]),
+    pruneBlocks: random.pick([1, 2]),
+    snapshotRows: random.pick([1, 1_024]),
   };
   return { forgets: true, sizes };
 }
@@ -65,7 +64,7 @@ function sizesOf(plan: Plan): Partial<ServerOptions> {
   if (drill !== 'swarm') return USUAL;
   const random = new Random(seed, 'settings');
   return {
-    residentTransfersMax: oneOf(random, [0, 8, 64, 512]),
+    residentTransfersMax: random.pick([0, 8, 64, 512]),
     idFilterWindow: 64,
     copyPartRows: 64,
     segmentBytes: (16 << 10) << random.below(6),
@@ -79,8 +78,8 @@ function sizesOf(plan: Plan): Partial<ServerOptions> {
 
 /** Short runs must reach the limits of the hold, and several of the arbiter's records. */
 function citySettings(random: Random): Partial<ServerOptions> {
-  const holdLimits = { bytes: oneOf(random, [1, 16 << 10]), stallMs: oneOf(random, [100, 400]) };
-  const [aloneMs, steadyMs] = [oneOf(random, [100, 300]), oneOf(random, [100, 300])];
+  const holdLimits = { bytes: random.pick([1, 16 << 10]), stallMs: random.pick([100, 400]) };
+  const [aloneMs, steadyMs] = [random.pick([100, 300]), random.pick([100, 300])];
   return {
     ...(random.chance(0.25) && { holdLimits }),
     arbiterTimes: { aloneMs, steadyMs, readMs: 200 },

@@ -1,16 +1,10 @@
 import { expect } from 'vitest';
-import {
-  AccountWord,
-  RECORD_WORDS,
-  RESULT_WORDS,
-  ResultWord,
-  TransferFlag,
-  TransferWord,
-} from '../../ledger/layout.ts';
+import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../ledger/layout.ts';
 import { slotOf } from '../../ledger/slot.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import { World } from '../world/world.ts';
+import { statusesOf } from './three-units.ts';
 
 const SECOND_US = 1_000_000;
 /** Leaders go home within this time, and the first two units then have theirs on two servers. */
@@ -86,10 +80,7 @@ export class LinkedUnits {
     const sent: { statuses: number[] | null } = { statuses: null };
     this.led(units[0]!).gateway.createTransfers(records, count, false, (error, results) => {
       expect(error).toBeNull();
-      sent.statuses = Array.from(
-        { length: count },
-        (_, i) => results[i * RESULT_WORDS + ResultWord.status]!,
-      );
+      sent.statuses = statusesOf(results);
     });
     return sent;
   }

@@ -3,6 +3,7 @@ import { PlanFaults } from '../plan/apply/apply.ts';
 import type { LoadPlan, TimedFault } from '../plan/plan.ts';
 import { withoutEntropy } from '../world/no-entropy.ts';
 import { World } from '../world/world.ts';
+import { testPlan } from './plan.ts';
 
 const RUN_MS = 4_000;
 
@@ -54,16 +55,8 @@ export function sameRun(seed: number) {
   const planned = new PlanFaults(world, seed, FAULTS);
   const load = withoutEntropy(() => {
     world.start();
-    const started = startLoad(world, {
-      drill: 'same run',
-      seed,
-      topology: '1-1-1',
-      weights: '1:1:0',
-      units: 2,
-      durationMs: RUN_MS,
-      load: LOAD,
-      faults: FAULTS,
-    });
+    const plan = { ...testPlan(LOAD, RUN_MS), drill: 'same run', seed, faults: FAULTS };
+    const started = startLoad(world, plan);
     planned.schedule();
     scheduler.run(scheduler.nowUs + RUN_MS * 1_000);
     return started;

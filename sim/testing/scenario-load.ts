@@ -2,8 +2,8 @@ import { CHECKERS_OF_BOOKS } from '../check/index.ts';
 import { Accounts } from '../load/accounts.ts';
 import { beginLoad, type RunningLoad } from '../load/load.ts';
 import { Opening } from '../load/opening.ts';
-import type { Plan } from '../plan/plan.ts';
 import type { World } from '../world/world.ts';
+import { testPlan } from './plan.ts';
 
 /** A scenario ends its load itself, long before this. */
 const DURATION_MS = 3_600_000;
@@ -34,26 +34,9 @@ export class ScenarioLoad {
   }
 
   start(perSecond: number): void {
-    const plan: Plan = {
-      drill: 'scenario',
-      seed: this.#seed,
-      topology: '1-1-1',
-      weights: '1:1:0',
-      units: this.#accounts.units,
-      durationMs: DURATION_MS,
-      load: {
-        perSecond,
-        accounts: this.#accounts.count,
-        popularity: 'uniform',
-        crossings: 0.5,
-        twoPhase: 0,
-        chains: 0,
-        reads: 0,
-        repeats: 0,
-        shape: 'steady',
-      },
-      faults: [],
-    };
+    const { count: accounts, units } = this.#accounts;
+    const plain = testPlan({ perSecond, accounts, crossings: 0.5 }, DURATION_MS);
+    const plan = { ...plain, drill: 'scenario', seed: this.#seed, units };
     this.#loads.push(beginLoad(this.#world, plan, this.#accounts));
   }
 

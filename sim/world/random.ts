@@ -45,6 +45,10 @@ export class Random {
     return Math.floor((this.next() / 0x1_0000_0000) * bound);
   }
 
+  pick<const Value>(values: ArrayLike<Value>): Value {
+    return values[this.below(values.length)]!;
+  }
+
   chance(probability: number): boolean {
     return this.next() < probability * 0x1_0000_0000;
   }

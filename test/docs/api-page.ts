@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import protobuf from 'protobufjs';
 import { ruleOf, type Who } from '../../server/api/access/rules.ts';
+import { table } from './markdown.ts';
 
 const FOLDER = join(import.meta.dirname, '../../proto/evenkeel/v1');
 /** In the order of the page. peer.proto is left out, because only servers speak it. */
@@ -144,9 +145,4 @@ function prose(comment: string | null): string {
 
 function link(title: string): string {
   return `[${title}](#${title.toLowerCase().replaceAll(' ', '-')})`;
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]) => `| ${cells.join(' | ').replaceAll('\n', ' ')} |`;
-  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n');
 }

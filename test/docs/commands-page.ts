@@ -1,6 +1,7 @@
 import type { Command, Option } from 'commander';
 import { CONNECTION_OPTIONS } from '../../cmd/cluster/connect.ts';
 import { SETTINGS } from '../../cmd/servers/config-options.ts';
+import { table } from './markdown.ts';
 
 const OPENING = `<!-- Generated from the command's help by test/docs/commands-page.ts. To write it anew: npx vitest run test/docs/commands-page.test.ts --update -->
 
@@ -99,10 +100,4 @@ function rowOf(command: Command, option: Option): string[] {
 
 function escaped(text: string): string {
   return text.replace(/[|<[*]/g, '\\$&').replace(/\n\s*/g, '<br>');
-}
-
-function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [header, header.map(() => '---'), ...rows]
-    .map((row) => `| ${row.join(' | ')} |`)
-    .join('\n');
 }

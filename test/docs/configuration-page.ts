@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { configFields, unwrapped } from '../../server/system/config/config.ts';
 import { configSchema } from '../../server/system/config/schema.ts';
+import { table } from './markdown.ts';
 
 const INTRODUCTION = `<!-- Generated from server/system/config/schema.ts. To update: npx vitest run test/docs/configuration-page.test.ts -u -->
 
@@ -63,7 +64,7 @@ export function configurationPage(): string {
     const row = (list as z.ZodArray<z.ZodObject>).element;
     return [`## An entry of \`${name}\`\n\n${rowTable(row)}`];
   });
-  return `${[INTRODUCTION, fieldTable(), ...lists].join('\n')}`;
+  return `${INTRODUCTION}\n${[fieldTable(), ...lists].join('\n\n')}\n`;
 }
 
 function fieldTable(): string {
@@ -84,11 +85,6 @@ function rowTable(row: z.ZodObject): string {
     return [`\`${name}\``, typeOf(schema as z.ZodType), optional, textOf(schema as z.ZodType)];
   });
   return table(['Field', 'Type', 'Optional', 'Meaning'], rows);
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |\n`;
-  return line(head) + line(head.map(() => '---')) + rows.map(line).join('');
 }
 
 function textOf(schema: z.ZodType): string {

@@ -1,4 +1,4 @@
-// Reads as much of Markdown and of the shell's syntax as the manual uses.
+// Reads as much of Markdown and of the shell's syntax as the manual uses, and writes its tables.
 
 const FENCED = /^ *```(\w*)\n(.*?)^ *```$/gms;
 const SHELLS = ['', 'sh', 'bash', 'shell', 'console'];
@@ -58,4 +58,9 @@ function argumentsOf(text: string): string[] {
   return words
     .slice(0, end === -1 ? undefined : end)
     .map((word) => word.replace(/(['"])(.*?)\1/g, '$2'));
+}
+
+export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]) => `| ${cells.join(' | ').replaceAll('\n', ' ')} |`;
+  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n');
 }

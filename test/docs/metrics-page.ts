@@ -1,6 +1,7 @@
 // Generates docs/reference/metrics.md from the definitions of the servers' and the feeds' metrics.
 import { METRICS } from '../../server/api/metrics/metrics.ts';
 import { metricsOf } from '../../tools/feed/metrics.ts';
+import { table } from './markdown.ts';
 
 export async function metricsPage(): Promise<string> {
   return `<!-- Generated from server/api/metrics/metrics.ts and tools/feed/metrics.ts. To update: npx vitest run test/docs/metrics-page.test.ts -u -->
@@ -15,14 +16,14 @@ This page lists every metric that servers and feeds offer to Prometheus.
 A server reports the units of which it holds a replica, unless the row says otherwise. The label
 \`log\` is the number of the unit that an audit log belongs to, or 0 for the log of epochs.
 
-${table(serverRows())}
+${tableOf(serverRows())}
 
 ## Feeds
 
 A [feed](../operate/feeds.md) serves these at the address given with \`--metrics-listen\`. The label
 \`feed\` is its name.
 
-${table(await feedRows())}
+${tableOf(await feedRows())}
 `;
 }
 
@@ -59,10 +60,10 @@ async function feedRows(): Promise<Row[]> {
   }));
 }
 
-function table(rows: readonly Row[]): string {
-  const lines = rows.map(({ name, type, labels, help }) => {
+function tableOf(metrics: readonly Row[]): string {
+  const rows = metrics.map(({ name, type, labels, help }) => {
     const quoted = labels.map((label) => `\`${label}\``).join(', ');
-    return `| \`${name}\` | ${type} | ${quoted} | ${help} |`;
+    return [`\`${name}\``, type, quoted, help];
   });
-  return ['| Metric | Type | Labels | Meaning |', '|---|---|---|---|', ...lines].join('\n');
+  return table(['Metric', 'Type', 'Labels', 'Meaning'], rows);
 }

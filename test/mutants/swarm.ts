@@ -24,15 +24,18 @@ interface HuntOptions {
   readonly calmSeeds: number;
 }
 
-/** The unbroken tree has null for its bug, and must survive. */
-export interface HuntOutcome {
-  readonly bug: (SwarmBug & { readonly topic: string }) | null;
-  readonly verdict: 'caught' | 'survived' | 'not_applicable' | 'unbroken_fails_too';
+interface Hunted {
   readonly caught: Caught | null;
   /** This run caught the bug. */
   readonly run: HuntRun | null;
   readonly runs: number;
   readonly cpuMs: number;
+}
+
+/** The unbroken tree has null for its bug, and must survive. */
+export interface HuntOutcome extends Hunted {
+  readonly bug: (SwarmBug & { readonly topic: string }) | null;
+  readonly verdict: 'caught' | 'survived' | 'not_applicable' | 'unbroken_fails_too';
 }
 
 export async function huntOne(
@@ -66,13 +69,6 @@ function runsOf({ firstSeed, calmSeeds }: HuntOptions, bug?: SwarmBug): HuntRun[
   const all = (seeds: number, calm: boolean) =>
     Array.from({ length: seeds }, (_, i) => ({ seed: firstSeed + i, calm, plans, notes }));
   return [...all(calmSeeds, true), ...all(SEEDS_MAX, false)];
-}
-
-interface Hunted {
-  readonly caught: Caught | null;
-  readonly run: HuntRun | null;
-  readonly runs: number;
-  readonly cpuMs: number;
 }
 
 type Line = HuntRun & { readonly caught: Caught | null; readonly cpuMs: number };

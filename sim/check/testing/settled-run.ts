@@ -1,36 +1,11 @@
 import type { LedgerUnit } from '../../../server/core/unit/unit.ts';
 import { startLoad } from '../../load/load.ts';
 import { TrialBalances } from '../../load/trial-balances.ts';
-import type { LoadPlan, Plan } from '../../plan/plan.ts';
+import type { Plan } from '../../plan/plan.ts';
 import { ledgersOf } from '../../run/settings.ts';
 import { World } from '../../world/world.ts';
 import type { CheckedRun } from '../checker.ts';
 import { Watch } from '../watch.ts';
-
-export const TEST_LOAD: LoadPlan = {
-  perSecond: 400,
-  accounts: 40,
-  popularity: 'uniform',
-  crossings: 0.3,
-  twoPhase: 0,
-  chains: 0,
-  reads: 0,
-  repeats: 0,
-  shape: 'steady',
-};
-
-export function testPlan(load: Partial<LoadPlan> = {}, durationMs = 500): Plan {
-  return {
-    drill: 'test',
-    seed: 1,
-    topology: '1-1-1',
-    weights: '1:1:0',
-    units: 2,
-    durationMs,
-    load: { ...TEST_LOAD, ...load },
-    faults: [],
-  };
-}
 
 /** The load is over, and nothing is settled yet. */
 export function loadedRun(plan: Plan, during: (world: World) => void = () => {}): CheckedRun {

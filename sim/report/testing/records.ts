@@ -1,6 +1,7 @@
 import { Outcome, type RequestLog } from '../../load/request-log.ts';
 import type { Plan } from '../../plan/plan.ts';
 import type { RunRecord } from '../../run/record.ts';
+import { testPlan } from '../../testing/plan.ts';
 
 /**
  * A request is told by its due time, the time of its answer (null means never) and its unit. It is
@@ -57,24 +58,9 @@ export function steady(
 }
 
 export const PLAN: Plan = {
+  ...testPlan({ perSecond: 100, accounts: 100, crossings: 0 }, 4_000),
   drill: 'zone-loss',
   seed: 7,
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 2,
-  durationMs: 4_000,
-  load: {
-    perSecond: 100,
-    accounts: 100,
-    popularity: 'uniform',
-    crossings: 0,
-    twoPhase: 0,
-    chains: 0,
-    reads: 0,
-    repeats: 0,
-    shape: 'steady',
-  },
-  faults: [],
 };
 
 /** The run takes 4 s, and nothing bad is to be told of it but these requests. */

@@ -21,6 +21,7 @@ import type { Random } from '../../../tools/migrate/generate/random.ts';
 import { connect, startCluster } from './cluster.ts';
 import { Command } from './command.ts';
 import { type Defer, tempFolder } from './defer.ts';
+import { expectAllOk } from './placed-accounts.ts';
 import { seededRandom } from './seed.ts';
 
 export const KILLS = process.env.EVENKEEL_EXHAUSTIVE === '1' ? 50 : 3;
@@ -60,7 +61,7 @@ export class FeedLedger {
       code: 9,
       flags: AccountFlag.spread,
     }));
-    mustBeOk(await ledger.client.createAccounts(own));
+    expectAllOk(await ledger.client.createAccounts(own));
     for (const account of own) ledger.#accounts.get(account.ledger)!.push(account.id);
     await ledger.#addAccounts(40);
     return ledger;
@@ -133,12 +134,12 @@ export class FeedLedger {
     const plain = Array.from({ length: 24 }, () => this.#transfer());
     const [posted, voided] = [pending(this.#transfer()), pending(this.#transfer())];
     const expiring = pending(this.#transfer(), 1);
-    mustBeOk(await this.client.createTransfers([...plain, posted, voided, expiring]));
+    expectAllOk(await this.client.createTransfers([...plain, posted, voided, expiring]));
     const ends = [
       post(posted, { id: id(), amount: posted.amount / 2n }),
       voidOf(voided, { id: id() }),
     ];
-    await Promise.all([this.client.createTransfers(ends).then(mustBeOk), this.#sweepAndClose()]);
+    await Promise.all([this.client.createTransfers(ends).then(expectAllOk), this.#sweepAndClose()]);
     await this.#addAccounts(1);
   }
 
@@ -148,7 +149,7 @@ export class FeedLedger {
    */
   async #sweepAndClose(): Promise<void> {
     const [own, paid] = [accountId(), this.#transfer()];
-    mustBeOk(await this.client.createAccounts([{ id: own, ledger: paid.ledger, code: 1 }]));
+    expectAllOk(await this.client.createAccounts([{ id: own, ledger: paid.ledger, code: 1 }]));
     const onward = (amount: bigint, flags: number) => {
       return { ...paid, id: id(), debitAccountId: own, amount, flags };
     };
@@ -159,7 +160,7 @@ export class FeedLedger {
       closing,
       voidOf(closing, { id: id() }),
     ];
-    mustBeOk(await this.client.createTransfers(chain(members)));
+    expectAllOk(await this.client.createTransfers(chain(members)));
   }
 
   /** Waits until no transfer is pending or on its way. */
@@ -224,7 +225,7 @@ export class FeedLedger {
       code: this.#random.integer(1, 3),
       userData64: 2n ** 64n - 1n,
     }));
-    mustBeOk(await this.client.createAccounts(accounts));
+    expectAllOk(await this.client.createAccounts(accounts));
     for (const account of accounts) this.#accounts.get(account.ledger)!.push(account.id);
   }
 
@@ -269,8 +270,4 @@ function sumsOf(rows: readonly Row[]): Record<string, bigint> {
     add(`${row.ledger}/${row.credit_account_code}/credits`, row.credited);
   }
   return sums;
-}
-
-function mustBeOk(results: readonly { ok: boolean; status: string }[]): void {
-  expect(results.filter(({ ok }) => !ok)).toEqual([]);
 }

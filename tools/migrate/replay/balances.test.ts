@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { CZK, formatMoney } from '../../terminal/money.ts';
 import { parseBook, readBook } from '../book/csv.ts';
 import { generateBook } from '../generate/generate.ts';
-import { compareBalances, customerBalance, expectedBalances, finalBalances } from './balances.ts';
+import { compareBalances, customerBalance, expectedBalances } from './balances.ts';
 import { planAccounts } from './plan.ts';
 
 const REAL_BOOK = fileURLToPath(
@@ -33,10 +33,6 @@ describe('balances', () => {
   test('are added up for each account by itself, below zero too', () => {
     const balances = expectedBalances(rows);
     expect(balances).toEqual([500n, 100n, -300n, 60n]);
-    expect([...finalBalances(rows, balances)]).toEqual([
-      [7, -300n],
-      [8, 60n],
-    ]);
   });
 
   test('are compared with the recorded ones, whichever is larger', () => {
@@ -47,7 +43,6 @@ describe('balances', () => {
 
   test('that are not one a row are refused', () => {
     expect(() => compareBalances(rows, [1n])).toThrow('1 balances for 4 rows');
-    expect(() => finalBalances(rows, [1n])).toThrow('1 balances for 4 rows');
   });
 });
 
@@ -75,7 +70,7 @@ describe('the real book of 1993 and 1994', () => {
       balanceOffMax: 70n,
     });
     expect(balances.filter((balance) => balance < 0n)).toHaveLength(88);
-    const finals = finalBalances(book.rows, balances);
+    const finals = new Map(book.rows.map(({ accountId }, i) => [accountId, balances[i]!]));
     expect(finals.size).toBe(1_229);
     expect(formatMoney(sum(finals.values()), CZK)).toBe('39,296,762.80 CZK');
   });

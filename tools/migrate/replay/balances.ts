@@ -57,14 +57,3 @@ export function compareBalances(
   });
   return { rows: rows.length, balancesExact, balanceOffMax };
 }
-
-/** Gives each customer's last balance by account number, in the order of first use. */
-export function finalBalances(
-  rows: readonly BookRow[],
-  balances: readonly bigint[],
-): Map<number, bigint> {
-  if (balances.length !== rows.length) {
-    throw new RangeError(`${balances.length} balances for ${rows.length} rows`);
-  }
-  return new Map(rows.map((row, index) => [row.accountId, balances[index]!]));
-}

@@ -1,0 +1,27 @@
+import type { LoadPlan, Plan } from '../plan/plan.ts';
+
+const TEST_LOAD: LoadPlan = {
+  perSecond: 400,
+  accounts: 40,
+  popularity: 'uniform',
+  crossings: 0.3,
+  twoPhase: 0,
+  chains: 0,
+  reads: 0,
+  repeats: 0,
+  shape: 'steady',
+};
+
+/** Gives a plan of plain transfers on two units in three zones, without faults. */
+export function testPlan(load: Partial<LoadPlan> = {}, durationMs = 500): Plan {
+  return {
+    drill: 'test',
+    seed: 1,
+    topology: '1-1-1',
+    weights: '1:1:0',
+    units: 2,
+    durationMs,
+    load: { ...TEST_LOAD, ...load },
+    faults: [],
+  };
+}
