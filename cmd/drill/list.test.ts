@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { DRILLS } from '../../sim/drills/index.ts';
-import { boundsText } from './bounds-text.ts';
+import { boundsText } from '../../sim/report/bounds-text.ts';
 
 describe('the drills', () => {
   it('have names of their own that a shell takes as they are', () => {

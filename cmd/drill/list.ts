@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { DRILLS } from '../../sim/drills/index.ts';
+import { boundsText } from '../../sim/report/bounds-text.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { asList, type ListFlags } from '../options/list.ts';
-import { boundsText } from './bounds-text.ts';
 
 export function register(drill: Command): void {
   asList(drill.command('list'))

@@ -5,11 +5,11 @@ import { COMMAND } from '../../package/command.ts';
 import { drawPlan, SMALL_PLANS, type SmallPlans } from '../../sim/plan/draw.ts';
 import type { PlanResult, PlanTask } from '../../tools/swarm/plan-child.ts';
 import { runPlans } from '../../tools/swarm/plan-pool.ts';
+import { hasFailed, summaryOf, summaryText } from '../../tools/swarm/summary.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
-import { hasFailed, summaryOf, summaryText } from './swarm-summary.ts';
 
 interface Flags extends Partial<Readonly<Record<SmallPlans, true>>> {
   readonly seeds: string;

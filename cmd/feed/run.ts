@@ -1,10 +1,10 @@
 import { serveEndpoint } from '../../server/api/metrics/endpoint.ts';
 import { Feed, type FeedEvent, type FeedOptions, type FeedStatus } from '../../tools/feed/feed.ts';
 import { metricsOf } from '../../tools/feed/metrics.ts';
+import { type Report, Reports } from '../../tools/feed/reports.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
-import { type Report, Reports } from './reports.ts';
 
 interface Display {
   readonly json: boolean;

@@ -1,12 +1,33 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { GrpcStatus } from '../../client/connection/call-end.ts';
+import { cosignerName } from '../../server/audit/signing/keys.ts';
 import type { ServerKeys } from '../../server/audit/signing/signatures.ts';
 import { writeWholeText } from '../../server/system/files/whole-file.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import type { CallError } from '../cluster/user-calls.ts';
 
 const WITNESS = /^witness ([^/\s]+)\/(\S+) (\S+)$/gm;
 const HEAD = `# Whose signatures make a checkpoint of this cluster's audit log valid: that of the log, and those of servers in two zones.
 # As C2SP's tlog-policy. Give it to auditors by a way of its own, not with what they are to check.
 `;
+
+/** A checkpoint needs servers of this many zones, and so does a key that its server can't tell. */
+const ZONES_MIN = 2;
+
+interface Member {
+  readonly id: number;
+  readonly zone: string;
+  readonly address: string;
+}
+
+export interface Policy {
+  readonly policy: string;
+  /** The policy lacks these servers, so their signatures count for nothing under it. */
+  readonly missingServerIds: readonly number[];
+  /** Tells of each server that has not answered. */
+  readonly notes: readonly string[];
+}
 
 /**
  * Writes the policy of a cluster out by what its servers say of their keys. Witnesses of the
@@ -39,4 +60,70 @@ export function policyText(servers: readonly ServerKeys[], former: string): stri
 export function writePolicy(file: string, servers: readonly ServerKeys[]): void {
   const former = existsSync(file) ? readFileSync(file, 'utf8') : '';
   writeWholeText(dirname(file), basename(file), policyText(servers, former));
+}
+
+/**
+ * Zones come from the registry. Servers of one zone could otherwise claim different ones, and count
+ * as two witnesses.
+ */
+export async function policyOf(
+  servers: readonly Member[],
+  ask: (address: string) => Promise<ServerKeys>,
+): Promise<Policy> {
+  const answers = await Promise.allSettled(servers.map(({ address }) => ask(address)));
+  const told: ServerKeys[] = [];
+  const absent: (Member & { readonly why: string })[] = [];
+  for (const [i, answer] of answers.entries()) {
+    const server = servers[i]!;
+    const { id, zone, address } = server;
+    if (answer.status === 'fulfilled') told.push({ ...answer.value, serverId: id, zone });
+    else {
+      const cause = answer.reason as CallError;
+      if (cause.code === GrpcStatus.permissionDenied)
+        throw new FailedError(cause.message, { cause });
+      const why = `server ${id} at ${address} does not tell its key: ${cause.message}`;
+      absent.push({ ...server, why });
+    }
+  }
+  // With fewer zones the policy would let one zone sign alone.
+  if (zonesOf(told) < Math.min(ZONES_MIN, zonesOf(servers))) {
+    throw new FailedError(absent.map(({ why }) => why).join('\n'), {
+      code: 'unavailable',
+      hint: 'a policy needs the answers of servers in two zones',
+    });
+  }
+  const other = told.find(({ logKeys }) => logKeys.join() !== told[0]!.logKeys.join());
+  // A single server could name a key of its own.
+  if (other !== undefined) {
+    const text = `server ${other.serverId} does not name the same keys of the logs as server ${told[0]!.serverId}: all need the same secret file`;
+    throw new FailedError(text);
+  }
+  const witnesses = [...told];
+  const missingServerIds: number[] = [];
+  const notes = absent.map(({ id, zone, why }) => {
+    const cosignerKey = rememberedKey(told, id, zone);
+    if (cosignerKey === null) {
+      missingServerIds.push(id);
+      return `${why}; the policy lacks it, and refuses what it has signed: print it again when the server is back`;
+    }
+    witnesses.push({ ...told[0]!, serverId: id, zone, cosignerKey });
+    return `${why}; the policy has the key that the other servers remember`;
+  });
+  const lacks = missingServerIds.map((id) => `# Server ${id} was down, and its key is missing.\n`);
+  return { policy: `${policyText(witnesses, '')}${lacks.join('')}`, missingServerIds, notes };
+}
+
+/** Gives the key of a server if servers of two zones remember it, and none remembers another. */
+function rememberedKey(told: readonly ServerKeys[], id: number, zone: string): string | null {
+  const memories = told.flatMap((server) => {
+    const name = cosignerName(server.clusterId, zone, id);
+    const key = server.otherCosignerKeys?.find((one) => one.startsWith(`${name}+`));
+    return key === undefined ? [] : { key, zone: server.zone };
+  });
+  const isAgreed = memories.every(({ key }) => key === memories[0]!.key);
+  return isAgreed && zonesOf(memories) >= ZONES_MIN ? memories[0]!.key : null;
+}
+
+function zonesOf(servers: readonly { readonly zone: string }[]): number {
+  return new Set(servers.map(({ zone }) => zone)).size;
 }

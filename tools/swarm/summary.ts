@@ -1,6 +1,6 @@
 import { FAULTS_TOOK_EFFECT } from '../../sim/report/verdict.ts';
-import type { PlanResult } from '../../tools/swarm/plan-child.ts';
-import { table } from '../../tools/terminal/show.ts';
+import { table } from '../terminal/show.ts';
+import type { PlanResult } from './plan-child.ts';
 
 /** `drill swarm --json` prints this. */
 export interface SwarmSummary {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { policyOf } from './policy.ts';
+import { policyOf } from './policy-file.ts';
 
 const SERVERS = [
   { id: 1, zone: 'hz1', address: 'a' },

@@ -1,4 +1,5 @@
-import type { Bounds } from '../../sim/drills/drill.ts';
+import type { Bounds } from '../drills/drill.ts';
+import { percent } from './html/figure-text.ts';
 
 /** Describes each bound in words. Safety comes first, because it always counts. */
 export function boundsText(bounds: Bounds): string[] {
@@ -59,8 +60,4 @@ function loadTexts(bounds: Bounds): string[] {
   if (calmAfterSurgeMs !== undefined)
     texts.push(`answers are as fast as before ${calmAfterSurgeMs / 1_000} s after the surge`);
   return texts;
-}
-
-function percent(share: number): string {
-  return `${Number((share * 100).toFixed(4))} %`;
 }

@@ -1,11 +1,10 @@
 import { expect, it } from 'vitest';
-import { zoneLoss } from '../../sim/drills/zone-loss.ts';
-import type { PlanResult } from '../../tools/swarm/plan-child.ts';
-import { planOf } from './plan-flags.ts';
-import { summaryOf, summaryText } from './swarm-summary.ts';
+import { testPlan } from '../../sim/testing/plan.ts';
+import type { PlanResult } from './plan-child.ts';
+import { summaryOf, summaryText } from './summary.ts';
 
 const RESULT: PlanResult = {
-  plan: planOf(zoneLoss, { seed: '5' }),
+  plan: { ...testPlan(), seed: 5 },
   failed: [],
   simulatedMs: 4_000,
   requests: 100,
@@ -16,7 +15,7 @@ it('a swarm tells what failed, and how often each rare path was reached: never i
   const failed = [{ check: 'money kept', text: 'unit 1' }];
   const other = {
     ...RESULT,
-    plan: planOf(zoneLoss, { seed: '6' }),
+    plan: { ...testPlan(), seed: 6 },
     failed,
     coverage: { 'leader changed': 0, 'books copied': 0 },
   };
