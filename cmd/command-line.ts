@@ -1,11 +1,17 @@
 import { Command, Help, type Option } from 'commander';
 import { VERSION } from '../server/node/process/version.ts';
+import { whyNotLocal } from '../tools/backup/store/local-path.ts';
+import { MisuseError } from '../tools/terminal/exit.ts';
 import { exitWith } from './exit-with.ts';
 import { addHelpTexts, examplesText } from './help/help.ts';
-import { checkLocalPaths } from './local-paths.ts';
 
 /** Adds one subcommand. */
 export type Register = (program: Command) => void;
+
+/** These options name a folder, or a file that is written. */
+const PATH_OPTION = /<(dir|folder)>|--(output|report|record) <file>/;
+/** These name folders of other machines, whose mounts are not those of this one. */
+const ELSEWHERE = ['--config-dir', '--data-dir'];
 
 /** Runs the one of `commands` that the command line of this process names. */
 export async function runCommandLine(commands: readonly Register[]): Promise<void> {
@@ -62,4 +68,19 @@ function optionDescription(this: Help, option: Option): string {
     .call(this, option)
     .replace(/ \(default: (?:\[\]|false)\)$/, '');
   return option.mandatory ? `(required) ${text}` : text;
+}
+
+/** Refuses an address where a command takes a folder, for it would make a folder of that name. */
+function checkLocalPaths(command: Command): void {
+  const check = (what: string, value: unknown) => {
+    const why = typeof value === 'string' ? whyNotLocal(value) : null;
+    if (why !== null) throw new MisuseError(`${what}: ${why}`);
+  };
+  for (const [i, argument] of command.registeredArguments.entries()) {
+    if (argument.name() === 'folder') check('<folder>', command.processedArgs[i]);
+  }
+  for (const option of command.options) {
+    if (PATH_OPTION.test(option.flags) && !ELSEWHERE.includes(option.long!))
+      check(option.long!, command.getOptionValue(option.attributeName()));
+  }
 }

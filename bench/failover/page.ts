@@ -1,7 +1,6 @@
 import { documentOf } from '../../sim/report/html/document.ts';
-import { escaped } from '../../sim/report/html/escape.ts';
 import { count, msText, timeText } from '../../sim/report/html/figure-text.ts';
-import { passed, section, table } from '../../sim/report/html/html.ts';
+import { escaped, passed, section, table } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, gapChart } from './gap-chart.ts';
 import { FAULTS } from './plan.ts';
 import {

@@ -1,7 +1,6 @@
 import { documentOf } from '../../sim/report/html/document.ts';
-import { escaped } from '../../sim/report/html/escape.ts';
 import { count, timeText } from '../../sim/report/html/figure-text.ts';
-import { section, table } from '../../sim/report/html/html.ts';
+import { escaped, section, table } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, latencyChart, staysChart } from './charts.ts';
 import type { RoomsReport } from './report.ts';
 import { ALL_HOLDS, PHASE_COLUMNS, phaseRows, phaseText } from './text.ts';

@@ -1,15 +1,28 @@
 import type { Command } from 'commander';
+import { Help } from 'commander';
 import type { EvenkeelClient, Ledger } from '../../client/index.ts';
-import { ROLES } from '../../server/core/access/grant.ts';
+import { callsOf } from '../../server/api/access/rules.ts';
+import { ROLES, type Role } from '../../server/core/access/grant.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { report } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { type GrantFlags, holderOf, ledgersOf, limitsOf } from './grant-flags.ts';
 import { identityIn, identityText } from './grant-text.ts';
-import { rolesText } from './roles-text.ts';
 
 type Flags = ConnectionFlags & GrantFlags;
+
+const PURPOSES: Readonly<Record<Role, string>> = {
+  reader: 'look up, query and watch accounts and transfers',
+  writer: 'create accounts and transfers; reading them needs the role reader',
+  operator: 'change servers, zones, units and ledgers; cannot book',
+  auditor: 'export and back up all books, and read the access log',
+  administrator: 'grant and revoke roles, and change the audit keys; cannot book',
+  lender: 'keep loans through the service Bank; cannot create accounts or transfers directly',
+  compliance: 'set and lift blocks, and erase notes; cannot move money',
+};
+
+const CALLS_CHARS_MAX = 74;
 
 export function register(access: Command): void {
   const change = (name: string) =>
@@ -79,4 +92,14 @@ async function reportRights(
   const identity = own.name === name ? own : identityIn(await client.grants(), name);
   const text = `${changed ? 'from now on' : 'as before'}:\n${identityText(identity, ledgers)}`;
   report(flags, { ...identity, changed, ok: true }, text);
+}
+
+/** Describes each role, with the calls that the servers' own table allows it. */
+function rolesText(): string {
+  const lines = ROLES.flatMap((role) => {
+    const calls = callsOf(role).map((call) => call.split('/')[1]);
+    const wrapped = new Help().boxWrap(calls.join(', '), CALLS_CHARS_MAX).split('\n');
+    return [`  ${role}: ${PURPOSES[role]}`, ...wrapped.map((line) => `      ${line}`)];
+  });
+  return ['\nRoles, and the calls of the API that each may make:', ...lines].join('\n');
 }

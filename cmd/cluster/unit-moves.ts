@@ -1,7 +1,14 @@
 import { type Command, Option } from 'commander';
-import type { ApprovedChange, EvenkeelClient, LayoutPlan } from '../../client/index.ts';
+import type {
+  ApprovedChange,
+  EvenkeelClient,
+  LayoutPlan,
+  Topology,
+  UnitMove,
+} from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
+import { table } from '../../tools/terminal/show.ts';
 import {
   type ChangeFlags,
   COPY_TIMEOUT_SECONDS,
@@ -10,7 +17,6 @@ import {
   report,
   withChange,
 } from './change.ts';
-import { planText, serversText } from './plan-text.ts';
 import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
 
 const UNIT_MAX = 65_535;
@@ -173,4 +179,35 @@ export function movesLeft({ moves }: LayoutPlan | ApprovedChange, unitIds: reado
 
 function ascending(a: number, b: number): number {
   return a - b;
+}
+
+/** Shows a plan with a row for each unit that changes. */
+function planText({ moves, keepers }: LayoutPlan, { servers }: Pick<Topology, 'servers'>): string {
+  const named = (ids: readonly number[]) =>
+    ids.map((id) => `${id}:${servers.find((one) => one.id === id)?.zone ?? 'removed'}`).join(' ');
+  const rows = moves.map((move) => [
+    `${move.unitId}`,
+    move.fromServerIds.length === 0 ? 'all servers' : named(move.fromServerIds),
+    named(move.toServerIds),
+    changeText(move),
+  ]);
+  const keep = keepers.length === 1 ? 'keeps' : 'keep';
+  const kept = keepers.length === 0 ? [] : [`${serversText(keepers)} ${keep} every unit`];
+  return [table([['unit', 'from', 'to (the first leads)', 'change'], ...rows]), ...kept].join('\n');
+}
+
+function serversText(ids: readonly number[]): string {
+  return `server${ids.length === 1 ? '' : 's'} ${ids.join(' and ')}`;
+}
+
+function changeText({ fromServerIds: from, toServerIds: to }: UnitMove): string {
+  if (from.length === 0) return 'is assigned to these servers; no data moves';
+  const coming = to.filter((id) => !from.includes(id));
+  const going = from.filter((id) => !to.includes(id));
+  const changes = [
+    ...(coming.length > 0 ? [`comes to ${coming.join(', ')}`] : []),
+    ...(going.length > 0 ? [`leaves ${going.join(', ')}`] : []),
+    ...(from[0] === to[0] ? [] : [`${to[0]} leads`]),
+  ];
+  return changes.join('; ') || 'another order';
 }

@@ -1,14 +1,18 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient, ZoneSettings } from '../../client/index.ts';
+import { registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
 import { LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
+import type { ListFlags } from '../options/list.ts';
 import { asList } from '../options/list.ts';
+import { askViews } from './ask-servers.ts';
 import { type ChangeFlags, changingLayout, report, withChange } from './change.ts';
+import type { ServersFlags } from './connect.ts';
 import { type ConnectionFlags, withClient, withConnection, withServers } from './connect.ts';
 import { watchCluster } from './watch-cluster.ts';
 import { handOversLeft, homeIn, serversIn, unitsLedIn } from './zone-leaders.ts';
-import { printZones } from './zone-list.ts';
 
 const TIMEOUT_SECONDS = '600';
 const MOVED = 'the leaders have moved';
@@ -114,4 +118,29 @@ async function restore(client: EvenkeelClient, zone: string, flags: ChangeFlags)
     return here >= due ? '' : `${here} of ${due} units are led there`;
   });
   report(flags, { zone, drained: false }, `zone ${zone} is back`);
+}
+
+async function printZones(flags: ServersFlags & ListFlags): Promise<void> {
+  const views = await askViews(flags);
+  const look = { registry: registryViewOf(views), units: unitPlaces(views) };
+  const zones = look.registry.zones.map(({ name, city, leaderWeight, drained }) => {
+    const serverIds = serversIn(look.registry, name);
+    const held = look.units.filter(({ holders }) => holders.some((id) => serverIds.includes(id)));
+    const units = { holds: held.length, leads: unitsLedIn(look, name) };
+    return { zone: name, city, leaderWeight, drained, serverIds, ...units };
+  });
+  if (flags.jsonl) {
+    for (const zone of zones) console.log(toJson(zone));
+    return;
+  }
+  const rows = zones.map(({ zone, city, leaderWeight, drained, serverIds, holds, leads }) => [
+    zone,
+    city || '?',
+    `${leaderWeight}${drained ? ', drained' : ''}`,
+    serverIds.join(' ') || 'none',
+    `${holds}`,
+    `${leads}`,
+  ]);
+  const header = ['zone', 'city', 'leader weight', 'servers', 'holds units', 'leads'];
+  console.log(flags.json ? toJson({ zones }) : table([header, ...rows]));
 }

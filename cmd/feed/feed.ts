@@ -2,16 +2,32 @@ import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { FEED_NAME_CHARS_MAX } from '../../server/core/limits.ts';
 import { FeedError } from '../../tools/feed/error.ts';
-import { EXIT_MISUSE } from '../../tools/terminal/exit.ts';
+import { EXIT_MISUSE, MisuseError } from '../../tools/terminal/exit.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { exitWith } from '../exit-with.ts';
-import { addFormerCluster, checkFlags, checkOneTarget, type FeedFlags } from './flags.ts';
+import { afterOf } from '../ledger/watch.ts';
 import { prepareTarget, type TargetFlags, withTargets } from './targets.ts';
 
 interface Flags extends ConnectionFlags, FeedFlags, TargetFlags {}
 
 /** The sockets of a target that hangs must not keep the process alive for longer than this. */
 const LINGER_MS = 2_000;
+
+interface FeedFlags {
+  readonly name: string;
+  readonly from?: string;
+  readonly notes?: true;
+  readonly until?: 'now';
+  readonly metricsListen?: string;
+  readonly acceptLost?: readonly string[];
+}
+
+/** Such a name can stand as it is in the name of a schema, a topic and a file. */
+const NAME = /^[a-z][a-z0-9_]{0,39}$/;
+const PORT_MAX = 65_535;
+/** A target keeps its beginning for good, so a mistyped year would leave it empty, with no lag. */
+const AHEAD_DAYS_MAX = 31;
+const MS_PER_DAY = 86_400_000;
 
 export function register(program: Command): void {
   const command = program
@@ -74,5 +90,33 @@ async function feed(address: string, flags: Flags): Promise<void> {
         report: (ms, signal) => cluster.reportFeed(known, BigInt(ms) * 1_000_000n, { signal }),
       },
     ),
+  );
+}
+
+/** Checks the flags that all targets share, and gives the time after which a new one begins. */
+function checkFlags({ name, from, metricsListen }: FeedFlags): { readonly after: bigint } {
+  if (!NAME.test(name)) {
+    throw new MisuseError(
+      `--name takes a small letter, then up to 39 small letters, digits and _, got '${name}'`,
+    );
+  }
+  if (metricsListen !== undefined && !(Number(/^.+:(\d+)$/.exec(metricsListen)?.[1]) <= PORT_MAX))
+    throw new MisuseError(`--metrics-listen takes host:port, got '${metricsListen}'`);
+  const after = afterOf(from === 'now' ? undefined : (from ?? '0'));
+  if (after / 1_000_000n > Date.now() + AHEAD_DAYS_MAX * MS_PER_DAY)
+    throw new MisuseError(`--from may lie up to ${AHEAD_DAYS_MAX} days ahead, got '${from}'`);
+  return { after };
+}
+
+function addFormerCluster(id: string, before: readonly string[] = []): string[] {
+  if (/^[0-9a-f]{32}$/.test(id)) return [...before, id];
+  throw new MisuseError(`--accept-lost takes the id of a former cluster, got '${id}'`);
+}
+
+/** Commander's own refusal would repeat the arguments, and with them a password in the address. */
+function checkOneTarget(args: readonly string[]): void {
+  if (args.length === 1) return;
+  throw new MisuseError(
+    `a feed takes one target, got ${args.length} arguments: run a feed for each, and put quotes around an address with spaces`,
   );
 }

@@ -2,6 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
+import { certsFolderOf } from '../../live/cluster/certificates.ts';
+import { CLUSTER_FILE } from '../../live/cluster/cluster-folder.ts';
 import { newClusterId } from '../../server/system/files/data-folder.ts';
 import {
   CERTS_FOLDER,
@@ -12,6 +14,8 @@ import {
 } from '../../tools/init/cluster-files.ts';
 import { configsOf, isIssued, type LayoutFlags, SECRET_FILE } from '../../tools/init/configs.ts';
 import type { JoinFlags } from '../../tools/init/join.ts';
+import { writeJoiner } from '../../tools/init/join.ts';
+import { modelIn } from '../../tools/init/model.ts';
 import { survivalText } from '../../tools/init/survival.ts';
 import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from '../../tools/init/systemd-unit.ts';
 import { tokenFilesOf } from '../../tools/init/tokens.ts';
@@ -19,7 +23,6 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
-import { initJoiner } from './join.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
 import { addFounder, withServices } from './service-flags.ts';
 
@@ -138,4 +141,24 @@ function checkEmpty(root: string): void {
   if (existsSync(root) && (!statSync(root).isDirectory() || readdirSync(root).length > 0)) {
     throw new MisuseError(`${root} is not an empty folder; nothing was changed: name a new one`);
   }
+}
+
+/** Writes the files of one more server, and prints how to add it to the cluster. */
+async function initJoiner(root: string, flags: JoinFlags & { json?: true }): Promise<void> {
+  const localCerts = existsSync(join(root, CLUSTER_FILE)) ? certsFolderOf(root) : null;
+  const { row, folder, newZones } = await writeJoiner(root, modelIn(root, localCerts), flags);
+  const commands = [
+    ...newZones.map(
+      ({ name, city, leaderWeight }) =>
+        `evenkeel zone add ${name} --city '${city.replaceAll("'", "'\\''")}' --leader-weight ${leaderWeight}`,
+    ),
+    `evenkeel member add ${row.id} --zone ${row.zone} --address ${row.address} --peer-address ${row.peerAddress}${row.certName === undefined ? '' : ` --cert-name ${row.certName}`}`,
+    'evenkeel unit balance --apply',
+  ];
+  const text = `server ${row.id} in ${row.zone}: ${folder}
+
+1. Copy these files to its machine and start it, as you did with the others. It waits to be added.
+2. Run anywhere:
+   ${commands.join('\n   ')}`;
+  console.log(flags.json ? toJson({ server: { ...row, folder }, commands }) : text);
 }

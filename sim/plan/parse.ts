@@ -1,11 +1,11 @@
 import { z } from 'zod';
+import { majority } from '../../consensus/quorum.ts';
 import { parseJson } from '../../server/core/json-text.ts';
-import { FIVE_ROOMS, isSpread, zonesOf } from '../world/topologies.ts';
+import { FIVE_ROOMS, isSpread, TOPOLOGIES, ZONES, zonesOf } from '../world/topologies.ts';
 import { PlanError } from './error.ts';
 import { COPIES, FAULT, FAULT_KINDS, isOrder, needsArbiter, SHARE } from './faults.ts';
 import type { LoadPlan, Plan, TimedFault } from './plan.ts';
 import { directionProblem, orderProblem, targetProblem, zoneProblem } from './targets.ts';
-import { topologyProblem } from './topology-name.ts';
 
 /** The registry has the same limit. */
 const UNITS_MAX = 256;
@@ -188,4 +188,20 @@ function messageOf(issue: z.core.$ZodIssue): string {
     return `${where}no such fault; there are ${FAULT_KINDS.join(', ')}`;
   }
   return `${where}${issue.message}`;
+}
+
+/**
+ * The name says how many servers there are in each zone. Null means that the world can have them.
+ */
+function topologyProblem(name: string): string | null {
+  if (Object.hasOwn(TOPOLOGIES, name)) return null;
+  const known = `there are ${Object.keys(TOPOLOGIES).join(', ')}`;
+  if (!/^\d{1,2}-\d{1,2}-\d{1,2}$/.test(name))
+    return `no topology ${JSON.stringify(name)}; ${known}`;
+  const counts = name.split('-').map(Number);
+  const all = counts.reduce((sum, count) => sum + count, 0);
+  const lost = counts.findIndex((count) => all - count < majority(all));
+  if (all === 0 || lost !== -1)
+    return `${name} has no quorum without zone ${ZONES[Math.max(0, lost)]!.name}; ${known}`;
+  return `${name} is not supported; ${known}`;
 }

@@ -7,12 +7,13 @@ import { findCut } from '../../server/core/promotion/cut.ts';
 import { loadSurvivor, type Survivor } from '../../server/core/promotion/survivor.ts';
 import { zoneOfServer } from '../../server/core/topology.ts';
 import { membersOf, type NamedServer, openTls } from '../../server/node/process/members.ts';
+import { visit } from '../../server/node/process/visit.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { isSilent, linkOf } from '../../server/system/net/emulation.ts';
+import type { ServerTls } from '../../server/system/tls/server-tls.ts';
 import { askArbiter, type Override } from './arbiter.ts';
 import { assertSecret, checkpointUpTo } from './audit-stores.ts';
 import { cutOffLines } from './cut-off.ts';
-import { whereFormerAnswers } from './former-answers.ts';
 import type { Findings } from './report.ts';
 import type { StoppedFolder } from './stopped-folder.ts';
 
@@ -128,4 +129,21 @@ function summaryOf(entries: Iterable<readonly string[]>): Findings['cutOff'] {
     hash.update(lines.join(''));
   }
   return { requests, sha256: hash.digest('hex') };
+}
+
+/**
+ * Gives the address at which a server of this cluster still answers, or null. A port that takes
+ * connections counts, since its process may only be slow, unless another cluster is found there.
+ * `self` and `tls` are those of the stopped server that asks.
+ */
+async function whereFormerAnswers(
+  server: NamedServer,
+  clusterId: string,
+  self: number,
+  tls: ServerTls | null,
+): Promise<string | null> {
+  const { users, peers } = await visit(server, self, tls);
+  if ('topology' in users) return users.topology.clusterId === clusterId ? server.address : null;
+  if (users.kind === 'refused') return server.address;
+  return peers === null ? server.peerAddress : null;
 }

@@ -9,15 +9,17 @@ import { parseCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
 import { readTextFile } from '../../../server/system/text/text-file.ts';
 import { writeBundle } from '../../../tools/audit-reports/bundle/write-bundle.ts';
+import { type Ends, endsOf, institutionOf } from '../../../tools/statements/bundle-period.ts';
+import { isDate } from '../../../tools/statements/calendar.ts';
 import { misuseOnError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';
 import { addValue } from '../../../tools/terminal/parse.ts';
 import { withProgress } from '../../../tools/terminal/progress.ts';
 import { toJson } from '../../../tools/terminal/show.ts';
+import type { TimeFlags } from '../../../tools/terminal/time.ts';
 import { parseTimestamp } from '../../../tools/terminal/time.ts';
 import { startingOver } from '../../cluster/audit-pieces.ts';
-import { type ConnectionFlags, withConnection } from '../../cluster/connect.ts';
-import { businessPeriod } from './business-period.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../../cluster/connect.ts';
 import { type ExportSource, runningCluster, stoppedCluster } from './exported-from.ts';
 
 const EPOCH = /^\d{1,7}$/;
@@ -143,5 +145,18 @@ export function readCheckpoint(file: string): string {
       .trim()}\n`;
     parseCheckpoint(parseNote(note).text);
     return note;
+  });
+}
+
+/** Gives those ends of a period that are dates, if the scope has an institution's business days. */
+async function businessPeriod(
+  scope: BundleScope,
+  flags: ConnectionFlags & TimeFlags,
+): Promise<Ends> {
+  const { from = '', to = '' } = flags;
+  if (scope.kind === 'all' || ![from, to].some(isDate)) return {};
+  return withClient(flags, async (client) => {
+    const institution = await institutionOf(client, scope);
+    return institution === null ? {} : endsOf(institution, from, to);
   });
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { documentOf } from './document.ts';
-import { escaped } from './escape.ts';
+import { escaped } from './html.ts';
 
 it('makes one file that loads nothing', () => {
   const page = documentOf({ title: 'a < b', style: 'p { color: red }', body: '<p>hello</p>' });

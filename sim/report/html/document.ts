@@ -1,4 +1,4 @@
-import { escaped } from './escape.ts';
+import { escaped } from './html.ts';
 
 /** What all pages look like, in the light, in the dark and on paper. */
 const STYLE = `

@@ -1,5 +1,3 @@
-import { escaped } from './escape.ts';
-
 /** A cell has text, or HTML that its maker has escaped. */
 export type Cell = string | number | { readonly html: string };
 
@@ -41,4 +39,13 @@ export function passed(pass: boolean): Cell {
 
 export function section(title: string, ...parts: readonly string[]): string {
   return `<section><h2>${escaped(title)}</h2>\n${parts.join('\n')}</section>`;
+}
+
+/** Text as content or attribute of a page. */
+export function escaped(text: string): string {
+  return text
+    .replaceAll('&', '&amp;')
+    .replaceAll('<', '&lt;')
+    .replaceAll('>', '&gt;')
+    .replaceAll('"', '&quot;');
 }

@@ -1,4 +1,4 @@
-import { escaped } from './escape.ts';
+import { escaped } from './html.ts';
 import { place, type Scale } from './scales.ts';
 
 /** An attribute that is undefined is left out. */

@@ -1,7 +1,6 @@
 import { lossText } from '../cities.ts';
-import { escaped } from '../html/escape.ts';
 import { count, msText, percent, timeText } from '../html/figure-text.ts';
-import { section } from '../html/html.ts';
+import { escaped, section } from '../html/html.ts';
 import type { Report } from '../report.ts';
 
 /** The verdict's line names at most this many failed checks. */

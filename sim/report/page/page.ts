@@ -1,7 +1,6 @@
 import { documentOf } from '../html/document.ts';
-import { escaped } from '../html/escape.ts';
 import { timeText } from '../html/figure-text.ts';
-import { section } from '../html/html.ts';
+import { escaped, section } from '../html/html.ts';
 import type { Incident } from '../incidents.ts';
 import { jsonLine } from '../json.ts';
 import { MARK_NAMES, type Marks } from '../marks.ts';

@@ -1,8 +1,7 @@
 import type { MoneyProof } from '../../check/checker.ts';
 import { cityFacts } from '../cities.ts';
-import { escaped } from '../html/escape.ts';
 import { count, timeText } from '../html/figure-text.ts';
-import { type Cell, passed, section, table } from '../html/html.ts';
+import { type Cell, escaped, passed, section, table } from '../html/html.ts';
 import type { Report } from '../report.ts';
 
 /** The section proves by ids that nothing acknowledged is lost. */

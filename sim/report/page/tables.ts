@@ -1,7 +1,6 @@
 import type { FaultSeen } from '../../plan/plan.ts';
-import { escaped } from '../html/escape.ts';
 import { count, timeText } from '../html/figure-text.ts';
-import { type Cell, passed, section, table } from '../html/html.ts';
+import { type Cell, escaped, passed, section, table } from '../html/html.ts';
 import { MARK_NAMES, type Mark, type MarkId, type RunMarks } from '../marks.ts';
 import type { Report } from '../report.ts';
 import type { Check } from '../verdict.ts';

@@ -1,9 +1,10 @@
 import { EventEmitter } from 'node:events';
+import { statSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import pg from 'pg';
+import { readSmallFile } from '../../../server/system/text/text-file.ts';
 import { FeedError } from '../error.ts';
 import type { Host, Method, PostgresAddress } from './address.ts';
-import { passwordInPassfile } from './passfile.ts';
 import { denied, explainedAtLogin, lacksTls, mayTakeOtherWay } from './refusals.ts';
 import { readTls, type TlsFor } from './tls.ts';
 
@@ -22,6 +23,9 @@ const METHOD_OF: Readonly<Record<string, Method>> = {
   authenticationMD5Password: 'md5',
   authenticationSASL: 'scram-sha-256',
 };
+
+const FIELD = String.raw`((?:\\.|[^\\:])*)`;
+const LINE = new RegExp(`^(?!#)${Array(5).fill(FIELD).join(':')}`);
 
 /**
  * Logs in at the first host that takes writes. As in libpq, a host that is away is passed over, and
@@ -197,4 +201,27 @@ function guardLogin(
     if (name === 'readyForQuery') connection.off('message', onMessage);
   };
   connection.on('message', onMessage);
+}
+
+/**
+ * Gives the password of the first line of libpq's password file that matches, as in
+ * `HOST:PORT:DATABASE:USER:PASSWORD`. Throws if others may read the file.
+ */
+function passwordInPassfile(
+  { passfile, database, user }: PostgresAddress,
+  { name, port }: Host,
+): string | undefined {
+  const stats = passfile ? statSync(passfile, { throwIfNoEntry: false }) : undefined;
+  if (stats === undefined) return undefined;
+  if (!stats.isFile() || (stats.mode & 0o077) !== 0)
+    throw new Error(`${passfile} must be a file that only its owner may read`);
+  const hosts = name.startsWith('/') ? [name, 'localhost'] : [name];
+  const wanted = [hosts, [`${port}`], [database], [user]];
+  const plain = (field: string) => field.replace(/\\(.)/g, '$1');
+  for (const line of readSmallFile(passfile!).toString().split(/\r?\n/)) {
+    const fields = LINE.exec(line)?.slice(1);
+    if (fields && wanted.every((all, i) => fields[i] === '*' || all.includes(plain(fields[i]!))))
+      return plain(fields[4]!);
+  }
+  return undefined;
 }
