@@ -1,6 +1,6 @@
 import type { Account, NewAccount, NewTransfer, Transfer } from '../../client/index.ts';
+import { u128At } from '../../ledger/books/settle-cut.ts';
 import { AccountWord, PendingState, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
-import { u128At } from '../../sim/check/sums.ts';
 import type { SeenAccount, SeenTransfer } from '../../sim/load/readings.ts';
 
 /** Gives accounts of the simulator's load as the client takes them. */

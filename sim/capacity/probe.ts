@@ -186,8 +186,8 @@ class RateProbe {
     const debit = random.below(count);
     const crosses = this.#options.units > 1 && random.chance(this.#options.crossings);
     const credits = (crosses ? notOfUnit : ofUnit)[unitOf[debit]!]!;
-    let credit = credits[random.below(credits.length)]!;
-    while (credit === debit) credit = credits[random.below(credits.length)]!;
+    let credit = random.pick(credits);
+    while (credit === debit) credit = random.pick(credits);
     records[at + TransferWord.id] = number + 1;
     records[at + TransferWord.debitAccountId] = debit + 1;
     records[at + TransferWord.creditAccountId] = credit + 1;

@@ -64,15 +64,15 @@ export class ComplianceMix implements RequestSource {
     }
     if (random.chance(READS)) {
       const isErased = this.#erased.length > 0 && random.chance(0.3);
-      const of = isErased ? this.#oneOf(this.#erased.slice(-RECENT)) : this.#write();
-      return this.#about(this.#oneOf(NOTE_READS), of);
+      const of = isErased ? this.#random.pick(this.#erased.slice(-RECENT)) : this.#write();
+      return this.#about(this.#random.pick(NOTE_READS), of);
     }
     const isPast = dueMs < imports * this.#plan.durationMs;
     return !isPast && random.chance(blocks) ? this.#blockOrLift() : null;
   }
 
   #write(): number {
-    return this.#oneOf(this.#random.chance(0.6) ? this.#writes.slice(-RECENT) : this.#writes);
+    return this.#random.pick(this.#random.chance(0.6) ? this.#writes.slice(-RECENT) : this.#writes);
   }
 
   #about(kind: RequestKind, of: number): NewRequest {
@@ -84,7 +84,7 @@ export class ComplianceMix implements RequestSource {
   #accountOf(row: number): number {
     const { debit, credit } = this.#requests;
     const { shared, count } = this.#accounts;
-    return this.#oneOf([debit[row]!, credit[row]!]) % (shared.length || count);
+    return this.#random.pick([debit[row]!, credit[row]!]) % (shared.length || count);
   }
 
   /** A block is lifted, perhaps before it is answered or twice, or it is left to expire. */
@@ -115,14 +115,16 @@ export class ComplianceMix implements RequestSource {
   #block(debit: number, member: number): NewEvent {
     const credit = this.#accounts.partIn(this.#accounts.unitOf[debit]!);
     const timeout = this.#random.chance(0.8) ? TIMEOUT_S : 0;
-    const block = { debit, credit, amount: 0, flags: Flag.pending | this.#oneOf(SIDES), timeout };
+    const block = {
+      debit,
+      credit,
+      amount: 0,
+      flags: Flag.pending | this.#random.pick(SIDES),
+      timeout,
+    };
     if (timeout === 0 || this.#random.chance(0.8))
       this.#blocks.push({ ...block, place: { row: this.#requests.count, member } });
     return block;
-  }
-
-  #oneOf<Value>(values: readonly Value[]): Value {
-    return values[this.#random.below(values.length)]!;
   }
 }
 

@@ -199,17 +199,17 @@ export class ContendedMix {
     const transfer = this.#chance(twoPhase) ? { ...plain, flags: Flag.pending, timeout } : plain;
     if (!this.#chance(special)) return transfer;
     if (this.#chance(0.15)) {
-      const flags = Flag.pending | this.#oneOf([Flag.closingDebit, Flag.closingCredit]);
+      const flags = Flag.pending | this.#random.pick([Flag.closingDebit, Flag.closingCredit]);
       return { ...plain, amount: this.#chance(0.7) ? 0 : plain.amount, flags, timeout: TIMEOUT_S };
     }
     const { balancingDebit: debit, balancingCredit: credit } = Flag;
-    const flags = transfer.flags | this.#oneOf([debit, debit, debit, credit, debit | credit]);
+    const flags = transfer.flags | this.#random.pick([debit, debit, debit, credit, debit | credit]);
     return { ...transfer, amount: this.#chance(0.6) ? ALL : plain.amount, flags };
   }
 
   /** The first account, which has no limit, pays the others. Sweeps bring it back to zero. */
   #payOrSweep(sweeps: number): NewEvent {
-    const [hot, other] = [this.#among[0]!, this.#oneOf(this.#among.slice(1))];
+    const [hot, other] = [this.#among[0]!, this.#random.pick(this.#among.slice(1))];
     return this.#chance(sweeps)
       ? { debit: other, credit: hot, amount: ALL, flags: Flag.balancingCredit, timeout: 0 }
       : { debit: hot, credit: other, amount: this.#amount(), flags: 0, timeout: 0 };
@@ -217,11 +217,11 @@ export class ContendedMix {
 
   #sides(): { debit: number; credit: number } {
     const before = this.#events.at(-1);
-    const next = before === undefined ? -1 : this.#oneOf([before.credit, before.debit, -1]);
-    const debit = this.#among.includes(next) ? next : this.#oneOf(this.#among);
-    const credit = this.#oneOf(this.#among.filter((account) => account !== debit));
+    const next = before === undefined ? -1 : this.#random.pick([before.credit, before.debit, -1]);
+    const debit = this.#among.includes(next) ? next : this.#random.pick(this.#among);
+    const credit = this.#random.pick(this.#among.filter((account) => account !== debit));
     if (!this.#chance(this.#plan.nobodys ?? 0)) return { debit, credit };
-    const wrong = this.#oneOf([this.#accounts.nobodys, this.#accounts.foreign]);
+    const wrong = this.#random.pick([this.#accounts.nobodys, this.#accounts.foreign]);
     return this.#chance(0.7) ? { debit, credit: wrong } : { debit: wrong, credit };
   }
 
@@ -243,13 +243,13 @@ export class ContendedMix {
 
   /** The same request once more, also while the first one has no answer yet. */
   #repeat(): NewRequest {
-    const again = this.#oneOf(this.#recent);
+    const again = this.#random.pick(this.#recent);
     return { ...this.#requests.asked.get(again)!, again };
   }
 
   /** Another transfer takes a recent id. With unrelated accounts both may be booked. */
   #reuseId(): NewRequest {
-    const row = this.#oneOf(this.#recent);
+    const row = this.#random.pick(this.#recent);
     const events = this.#requests.asked.get(row)!.events!;
     const { unitOf } = this.#accounts;
     const { debit, credit, ends } = events[0]!;
@@ -274,7 +274,7 @@ export class ContendedMix {
     if (closes(transfer) || ends !== undefined || idOf !== undefined || this.#twinned.has(key))
       return false;
     this.#twinned.add(key);
-    const other = this.#oneOf(this.#among.filter((account) => account !== debit));
+    const other = this.#random.pick(this.#among.filter((account) => account !== debit));
     const isReversed =
       this.#among.includes(debit) && this.#among.includes(credit) && this.#chance(0.6);
     const sides = isReversed ? { debit: credit, credit: debit } : { debit, credit: other };
@@ -288,18 +288,18 @@ export class ContendedMix {
   #read(): NewRequest {
     const { clashing, outcome, transfers } = this.#requests;
     if (clashing.size > 0 && this.#chance(0.2))
-      return this.#find(this.#oneOf([...clashing].slice(-RECENT)), false);
+      return this.#find(this.#random.pick([...clashing].slice(-RECENT)), false);
     const open = this.#recent.filter((row) => outcome[row] === Outcome.open);
-    const of = this.#oneOf(open.length > 0 ? open : this.#recent);
+    const of = this.#random.pick(open.length > 0 ? open : this.#recent);
     const isConsistent = this.#chance(this.#plan.consistent ?? 0);
-    const kind = this.#oneOf([RequestKind.look, RequestKind.statement, RequestKind.find]);
+    const kind = this.#random.pick([RequestKind.look, RequestKind.statement, RequestKind.find]);
     if (kind === RequestKind.find) {
       const chain = open.findLast((row) => transfers[row]! > 1);
       return this.#find(isConsistent ? (chain ?? of) : of, isConsistent);
     }
-    const event = this.#oneOf(this.#requests.asked.get(of)!.events!);
+    const event = this.#random.pick(this.#requests.asked.get(of)!.events!);
     const sides = [event.credit, event.debit].filter((one) => this.#among.includes(one));
-    const debit = (this.#chance(0.7) ? sides[0] : sides[1]) ?? this.#oneOf(this.#among);
+    const debit = (this.#chance(0.7) ? sides[0] : sides[1]) ?? this.#random.pick(this.#among);
     const read = { kind, debit, credit: debit, amount: 0, transfers: 0, of };
     if (!isConsistent) return read;
     return {
@@ -328,10 +328,6 @@ export class ContendedMix {
 
   #chance(share: number): boolean {
     return this.#random.chance(share);
-  }
-
-  #oneOf<Value>(values: readonly Value[]): Value {
-    return values[this.#random.below(values.length)]!;
   }
 }
 

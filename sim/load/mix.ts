@@ -197,7 +197,7 @@ export class Mix {
     const others = notOfUnit[unit]!;
     const isAlone = ofUnit[unit]!.length < 2;
     const crosses = others.length > 0 && (isAlone || this.#random.chance(this.#plan.crossings));
-    const credit = crosses ? others[this.#random.below(others.length)]! : this.#neighbour(debit);
+    const credit = crosses ? this.#random.pick(others) : this.#neighbour(debit);
     return { debit, credit };
   }
 
@@ -260,7 +260,7 @@ export class Mix {
     const atOnce: RequestKind[] = [balancingDebit, balancingCredit, balancingBoth];
     const others = [balancingDebit, balancingCredit, pendingCredit, closingDebit, closingCredit];
     const isBoth = this.#random.chance(0.5);
-    const kind = isBoth ? balancingBoth : others[this.#random.below(others.length)]!;
+    const kind = isBoth ? balancingBoth : this.#random.pick(others);
     const timeout = atOnce.includes(kind) ? 0 : TIMEOUT_S_MIN;
     const { debit, credit } = this.#drawSides();
     // Popular accounts pay more than they get, so that something is left to move only from the
@@ -308,7 +308,7 @@ export class Mix {
   /** Where there is one unit only, the account itself comes back. */
   #stranger(account: number): number {
     const others = this.#accounts.notOfUnit[this.#accounts.unitOf[account]!]!;
-    return others.length === 0 ? account : others[this.#random.below(others.length)]!;
+    return others.length === 0 ? account : this.#random.pick(others);
   }
 
   /** The accounts are for somebody whose clients are near the drawn one. */

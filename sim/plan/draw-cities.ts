@@ -35,7 +35,7 @@ export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
   const faults = [slowLine(random, 20), ...farTrouble(random, splitMs)];
   // It takes most of a second until the arbiter says `both` again.
   for (let left = splitMs > 1_000 ? 1 + random.below(2) : 0; left > 0; left -= 1) {
-    const what = oneOf<Fault>(random, [
+    const what = random.pick<Fault>([
       { kind: 'cut', ...BETWEEN },
       { kind: 'cut', ...BETWEEN, oneWay: true },
       { kind: 'cut', from: FAR, to: FIRST_CITY, oneWay: true },
@@ -51,7 +51,7 @@ export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
   }
   for (let left = random.below(4); left > 0; left -= 1) {
     const at = random.pick([FIRST_CITY, FIRST_CITY, FAR, nearZone(random)]);
-    const what = oneOf<Fault>(random, [
+    const what = random.pick<Fault>([
       { kind: 'bucket away', at },
       { kind: 'slow bucket', at, ms: 1 + random.below(400) },
       { kind: 'lost bucket answers', at, share: (10 + random.below(80)) / 100 },

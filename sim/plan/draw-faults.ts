@@ -41,18 +41,18 @@ class Drawer {
     const zones = zonesOf(frame.topology);
     this.#zones = zones.map(({ name }) => name);
     this.#cities = [...new Set(zones.map(({ city }) => city))];
-    this.#victim = this.#oneOf(this.#servers);
+    this.#victim = this.#random.pick(this.#servers);
   }
 
   /** Each run has some patterns only, since what is there always hides what happens without it. */
   anything(): TimedFault[] {
     const patterns = PATTERNS.filter(() => this.#random.chance(0.4));
-    if (patterns.length === 0) patterns.push(this.#oneOf(PATTERNS));
+    if (patterns.length === 0) patterns.push(this.#random.pick(PATTERNS));
     const count = 1 + this.#random.below(this.#random.chance(0.2) ? 16 : 7);
     const faults = this.#weather();
     // Logs part in few hunts, so there are many.
     if (this.#random.chance(0.25)) faults.push(...this.#leaderHunt());
-    for (let i = 0; i < count; i += 1) faults.push(...this.#pattern(this.#oneOf(patterns)));
+    for (let i = 0; i < count; i += 1) faults.push(...this.#pattern(this.#random.pick(patterns)));
     return faults;
   }
 
@@ -104,7 +104,7 @@ class Drawer {
 
   /** The zone's lines go just before its power, so that nobody is told. */
   #zoneGoesDark(): TimedFault[] {
-    const zone = this.#oneOf(this.#zones);
+    const zone = this.#random.pick(this.#zones);
     const { atMs, forMs } = this.#timed({ kind: 'crash', at: { zone } });
     const others = this.#zones.filter((other) => other !== zone);
     return [
@@ -187,7 +187,7 @@ class Drawer {
     let atMs = this.#random.below(durationMs);
     for (let left = 2 + this.#random.below(8); left > 0 && atMs < durationMs; left -= 1) {
       const forMs = Math.min(durationMs - atMs, 1 + this.#random.below(200));
-      const books = this.#oneOf<BooksInFlight>(['lost', 'kept']);
+      const books = this.#random.pick<BooksInFlight>(['lost', 'kept']);
       faults.push({ atMs, forMs, what: { kind: 'crash', at: this.#server(), books } });
       atMs += 1 + this.#random.below(150);
     }
@@ -242,7 +242,7 @@ class Drawer {
     const random = this.#random;
     switch (kind) {
       case 'crash':
-        return { kind, at: this.#target(), books: this.#oneOf(['lost', 'kept']) };
+        return { kind, at: this.#target(), books: this.#random.pick(['lost', 'kept']) };
       case 'slow cpu':
       case 'slow disk':
       case 'slow books':
@@ -267,18 +267,18 @@ class Drawer {
       case 'clock jump':
         return { kind, at: this.#target(), ms: random.below(2 * TEN_SECONDS_MS) - TEN_SECONDS_MS };
       case 'clock drift': {
-        const most = this.#oneOf([200, 200, 20_000, 100_000]);
+        const most = this.#random.pick([200, 200, 20_000, 100_000]);
         return { kind, at: this.#target(), ppm: random.below(2 * most + 1) - most };
       }
       case 'drain':
-        return { kind, zone: this.#oneOf(this.#zones) };
+        return { kind, zone: this.#random.pick(this.#zones) };
     }
   }
 
   /** Many faults are short and few are long. All end within the run. */
   #timed(what: Fault): TimedFault & { readonly forMs: number } {
     const { durationMs } = this.#frame;
-    const most = this.#oneOf([40, 900, 900, 3_000]);
+    const most = this.#random.pick([40, 900, 900, 3_000]);
     const forMs = Math.min(durationMs, 2 + this.#random.below(most));
     const early = this.#random.chance(0.2) ? Math.min(1_000, durationMs) : durationMs;
     const atMs = Math.min(this.#random.below(early), durationMs - forMs);
@@ -288,8 +288,8 @@ class Drawer {
 
   #target(): Target {
     if (this.#random.chance(0.6)) return this.#server();
-    return this.#oneOf<Target>([
-      { zone: this.#oneOf(this.#zones) },
+    return this.#random.pick<Target>([
+      { zone: this.#random.pick(this.#zones) },
       { city: 'hz' },
       { rank: this.#random.below(2) },
       { leaderOf: this.#random.below(this.#frame.units + 1) },
@@ -297,7 +297,7 @@ class Drawer {
   }
 
   #server(): { readonly server: ServerId } {
-    return { server: this.#oneOf(this.#servers) };
+    return { server: this.#random.pick(this.#servers) };
   }
 
   #way(): Direction {
@@ -318,15 +318,11 @@ class Drawer {
   }
 
   #times(): number {
-    return 2 + this.#random.below(this.#oneOf([8, 50, 500]));
+    return 2 + this.#random.below(this.#random.pick([8, 50, 500]));
   }
 
   #share(): number {
-    return (1 + this.#random.below(this.#oneOf([10, 30, 60]))) / 100;
-  }
-
-  #oneOf<Value>(values: readonly Value[]): Value {
-    return values[this.#random.below(values.length)]!;
+    return (1 + this.#random.below(this.#random.pick([10, 30, 60]))) / 100;
   }
 }
 

@@ -43,7 +43,7 @@ class OrderDrawer {
   opening(): TimedFault[] {
     const { topology, copies } = this.#frame;
     if ((isSpread(topology) && copies !== 5) || this.#random.chance(0.2)) return [];
-    const room: Order = { kind: 'add server', zone: this.#oneOf(this.#zones) };
+    const room: Order = { kind: 'add server', zone: this.#random.pick(this.#zones) };
     return this.#inTurn(0, [{ kind: 'balance' }, ...(topology === '2-2-1' ? [] : [room])]);
   }
 
@@ -51,9 +51,9 @@ class OrderDrawer {
     const random = this.#random;
     const { durationMs, units, topology, survives } = this.#frame;
     const atMs = random.below(durationMs * 0.7);
-    const zone = this.#oneOf(this.#zones);
+    const zone = this.#random.pick(this.#zones);
     const unit = 1 + random.below(units);
-    switch (this.#oneOf(PATTERNS)) {
+    switch (this.#random.pick(PATTERNS)) {
       case 'move':
         return this.#inTurn(atMs, [this.#move(random.chance(0.3) ? undefined : unit)]);
       case 'move beside a cut': {
@@ -73,7 +73,9 @@ class OrderDrawer {
       case 'shrink':
         return this.#inTurn(atMs, [{ kind: 'remove server', zone }]);
       case 'balance':
-        return this.#inTurn(atMs, [{ kind: 'balance', copies: this.#oneOf([3, 5] as const) }]);
+        return this.#inTurn(atMs, [
+          { kind: 'balance', copies: this.#random.pick([3, 5] as const) },
+        ]);
       case 'limit': {
         const zones = this.#zones.filter((_, i) => i < 2 || random.chance(0.6));
         const lifted: Order[] = random.chance(0.3) ? [{ kind: 'limit', unit, zones: [] }] : [];
@@ -83,7 +85,7 @@ class OrderDrawer {
         return this.#inTurn(atMs, [{ kind: 'weight', zone, leaderWeight: this.#weight() }]);
       case 'keeper':
         return this.#inTurn(atMs, [
-          { kind: 'keeper', server: this.#oneOf(TOPOLOGIES[topology]).id },
+          { kind: 'keeper', server: this.#random.pick(TOPOLOGIES[topology]).id },
         ]);
       case 'survive': {
         const rules =
@@ -107,14 +109,16 @@ class OrderDrawer {
     return {
       kind: 'move',
       ...(unit !== undefined && { unit }),
-      place: this.#oneOf([0, 0, 1, 2, 4]),
+      place: this.#random.pick([0, 0, 1, 2, 4]),
       ...(this.#random.chance(0.5) && { andBack: true }),
     };
   }
 
   /** A room comes and takes its share, and half the time it goes again. */
   #newRoom(atMs: number): TimedFault[] {
-    const zone = this.#oneOf(ALL_ZONES.filter(({ name }) => !this.#zones.includes(name))).name;
+    const zone = this.#random.pick(
+      ALL_ZONES.filter(({ name }) => !this.#zones.includes(name)),
+    ).name;
     const going: Order[] = [
       { kind: 'remove server', zone },
       { kind: 'remove zone', zone },
@@ -143,10 +147,6 @@ class OrderDrawer {
   }
 
   #weight(): number {
-    return this.#oneOf([0, 1, 2, 100]);
-  }
-
-  #oneOf<Value>(values: readonly Value[]): Value {
-    return values[this.#random.below(values.length)]!;
+    return this.#random.pick([0, 1, 2, 100]);
   }
 }

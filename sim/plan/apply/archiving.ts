@@ -86,7 +86,7 @@ export class Archiving {
     ) {
       if (this.#holders.delete(unit)) this.#holdersLost += 1;
       if (all.length === 0) return;
-      const host = all[this.#random.below(all.length)]!;
+      const host = this.#random.pick(all);
       holder = { host, process: host.epoch };
       this.#holders.set(unit, holder);
     }
