@@ -1,6 +1,6 @@
 import { documentOf } from '../../sim/report/html/document.ts';
 import { count, msText, timeText } from '../../sim/report/html/figure-text.ts';
-import { escaped, passed, section, table } from '../../sim/report/html/html.ts';
+import { escaped, passed, section, table, tiles } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, gapChart } from './gap-chart.ts';
 import { FAULTS } from './plan.ts';
 import {
@@ -68,18 +68,14 @@ function figures(report: FailoverReport, bitten: readonly RoundReport[]): string
     const gaps = spread(gapsOf(bitten, lost));
     return [name, gapText(gaps?.p50), `median of the rounds; longest ${gapText(gaps?.max)}`];
   };
-  const tiles = [
+  return tiles([
     gapTile('gap, other zones', false),
     gapTile('gap, zone hit', true),
     ['hit a leader', `${bitten.length} of ${rounds.length}`, 'rounds; only their gaps count'],
     ['acknowledged', count(acknowledged), 'transfers'],
     ['refused', count(refused), 'transfers, by the rules of the ledger'],
     ['outcome unknown', count(unknownResolved), 'transfers, settled by asking again'],
-  ].map(
-    ([name, value, about]) =>
-      `<div><dt>${name}</dt><dd>${value}</dd><dd class="about">${about}</dd></div>`,
-  );
-  return `<dl class="figures">${tiles.join('')}</dl>`;
+  ]);
 }
 
 function gapsSection(bitten: readonly RoundReport[]): string {

@@ -1,6 +1,6 @@
 import { documentOf } from '../../sim/report/html/document.ts';
 import { count, timeText } from '../../sim/report/html/figure-text.ts';
-import { escaped, section, table } from '../../sim/report/html/html.ts';
+import { escaped, section, table, tiles } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, latencyChart, staysChart } from './charts.ts';
 import type { RoomsReport } from './report.ts';
 import { ALL_HOLDS, PHASE_COLUMNS, phaseRows, phaseText } from './text.ts';
@@ -50,7 +50,7 @@ ${verdict}
 function figures({ failed, acknowledged, pauseMs, phases }: RoomsReport): string {
   const slowest = phases.toSorted((a, b) => b.slowestMs - a.slowestMs)[0]!;
   const paused = phases.find((phase) => phase.pauseMs === pauseMs)!;
-  const tiles = [
+  return tiles([
     ['failed requests', count(failed), `of ${count(acknowledged + failed)} transfers`],
     [
       'longest pause',
@@ -61,12 +61,7 @@ function figures({ failed, acknowledged, pauseMs, phases }: RoomsReport): string
     ...phases
       .filter((_, i) => i % 2 === 1)
       .map(({ name, fromMs, toMs }) => [name, timeText(toMs - fromMs), 'until all was in place']),
-  ];
-  const html = tiles.map(
-    ([name, value, about]) =>
-      `<div><dt>${name}</dt><dd>${value}</dd><dd class="about">${about}</dd></div>`,
-  );
-  return `<dl class="figures">${html.join('')}</dl>`;
+  ]);
 }
 
 function key(names: Readonly<Record<string, string>>): string {

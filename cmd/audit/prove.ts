@@ -22,7 +22,7 @@ interface AtFlags extends ExportFlags {
   readonly at?: string;
 }
 
-interface Flags extends PeriodFlags, IdentityFlags {
+interface TransferFlags extends PeriodFlags, IdentityFlags {
   readonly backup?: string;
 }
 
@@ -80,7 +80,7 @@ function registerTransfer(prove: Command): void {
 }
 
 /** The servers are asked first, so that the backup is read only for what they no longer have. */
-async function proveTransfer(id: string, folder: string, flags: Flags): Promise<void> {
+async function proveTransfer(id: string, folder: string, flags: TransferFlags): Promise<void> {
   const { backup } = flags;
   const transfer = parseId('id', id);
   if (backup === undefined && (flags.from ?? flags.to ?? flags.identity) !== undefined)

@@ -1,26 +1,29 @@
 import type { Command } from 'commander';
 import {
   type BalanceSheet,
+  type Band,
   balanceSheet,
   type Day,
   formatDay,
   type Institution,
+  loanBook,
   type ProfitAndLoss,
   parseDay,
   profitAndLoss,
   type ReportSection,
 } from '../../bank/index.ts';
 import { currencyOf } from '../../client/index.ts';
-import { toJson, widthOf } from '../../tools/terminal/show.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { table, toJson, widthOf } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
 import {
+  counted,
   type InstitutionFlags,
   institutionOf,
   moneyText,
   namesOf,
   withInstitution,
 } from './institutions.ts';
-import { showLoanBook } from './loan-book.ts';
 
 interface PeriodFlags extends InstitutionFlags {
   readonly from?: string;
@@ -145,4 +148,41 @@ function textOf(
       "PROVISIONAL: the interest up to this day is not all booked yet; 'evenkeel day run' books it",
     );
   return `${institution.ledger.currency}: ${lines.join('\n')}`;
+}
+
+async function showLoanBook(institution: Institution, { json }: InstitutionFlags): Promise<void> {
+  const progress = new Progress();
+  progress.step('reading the loans');
+  const tell = (loans: number) => progress.update(`${counted(loans, 'loan')} read`);
+  const book = await loanBook(institution, tell).finally(() => progress.stop());
+  const { ledger } = institution;
+  const { bands, writtenOff } = book;
+  const day = formatDay(book.day);
+  if (json) {
+    console.log(jsonOf(institution, { ...book, day }));
+    return;
+  }
+  const money = (minor: bigint) => moneyText(institution, minor);
+  const row = (name: string, some: readonly Band[]) => [
+    name,
+    `${some.reduce((sum, { loans }) => sum + loans, 0)}`,
+    money(some.reduce((sum, { principal }) => sum + principal, 0n)),
+    money(some.reduce((sum, { due }) => sum + due, 0n)),
+  ];
+  const rows = bands.map((band) => row(nameOf(band), [band]));
+  console.log(
+    [
+      `${ledger.currency}: loan book on ${day}\n`,
+      table(
+        [['days past due', 'loans', 'principal', 'due'], ...rows, row('total', bands)],
+        [1, 2, 3],
+      ),
+      `\nwritten off: ${counted(writtenOff.loans, 'loan')}, with ${money(writtenOff.claims)} not recovered`,
+    ].join('\n'),
+  );
+}
+
+function nameOf({ fromDays, toDays }: Band): string {
+  if (toDays === null) return `over ${fromDays - 1}`;
+  return toDays === 0 ? 'none' : `${fromDays} to ${toDays}`;
 }

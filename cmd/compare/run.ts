@@ -20,8 +20,7 @@ import {
   parseDayFlag,
   parseTolerance,
 } from './flags.ts';
-import { findingJson, summaryJson } from './report-json.ts';
-import { findingText, summaryText } from './report-text.ts';
+import { findingJson, findingText, summaryJson, summaryText } from './report.ts';
 
 const PROGRESS_EVERY = 1_024;
 

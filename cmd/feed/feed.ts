@@ -8,12 +8,7 @@ import { exitWith } from '../exit-with.ts';
 import { afterOf } from '../ledger/watch.ts';
 import { prepareTarget, type TargetFlags, withTargets } from './targets.ts';
 
-interface Flags extends ConnectionFlags, FeedFlags, TargetFlags {}
-
-/** The sockets of a target that hangs must not keep the process alive for longer than this. */
-const LINGER_MS = 2_000;
-
-interface FeedFlags {
+interface Flags extends ConnectionFlags, TargetFlags {
   readonly name: string;
   readonly from?: string;
   readonly notes?: true;
@@ -21,6 +16,9 @@ interface FeedFlags {
   readonly metricsListen?: string;
   readonly acceptLost?: readonly string[];
 }
+
+/** The sockets of a target that hangs must not keep the process alive for longer than this. */
+const LINGER_MS = 2_000;
 
 /** Such a name can stand as it is in the name of a schema, a topic and a file. */
 const NAME = /^[a-z][a-z0-9_]{0,39}$/;
@@ -94,7 +92,7 @@ async function feed(address: string, flags: Flags): Promise<void> {
 }
 
 /** Checks the flags that all targets share, and gives the time after which a new one begins. */
-function checkFlags({ name, from, metricsListen }: FeedFlags): { readonly after: bigint } {
+function checkFlags({ name, from, metricsListen }: Flags): { readonly after: bigint } {
   if (!NAME.test(name)) {
     throw new MisuseError(
       `--name takes a small letter, then up to 39 small letters, digits and _, got '${name}'`,

@@ -5,8 +5,9 @@ import {
   type PendingTransfer,
 } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
+import { parseLedger } from '../../tools/terminal/parse.ts';
 import { accountIdOf, parseAccount } from './account-arg.ts';
+import { noTransfer } from './refusal.ts';
 import type { KindFlags } from './transfer-kind.ts';
 
 export interface FoundPending {
@@ -39,12 +40,7 @@ async function lookUp(client: EvenkeelClient, id: bigint): Promise<FoundPending>
     const hint = 'with --accounts DEBIT,CREDIT and --ledger nothing is looked up';
     throw new FailedError(cause.message, { cause, hint });
   });
-  if (pending === undefined) {
-    throw new FailedError(`there is no transfer ${formatId(id)}`, {
-      code: 'transfer_not_found',
-      transferId: id,
-    });
-  }
+  if (pending === undefined) throw noTransfer(id);
   const ledger = (await client.ledgers()).find(({ number }) => number === pending.ledger);
   if (ledger === undefined) throw new FailedError(`there is no ledger ${pending.ledger}`);
   return { pending, ledger };

@@ -124,3 +124,8 @@ export function noAccount(accountIds: readonly bigint[], when = ''): FailedError
     accountIds,
   });
 }
+
+export function noTransfer(transferId: bigint): FailedError {
+  const facts = { code: 'transfer_not_found', transferId };
+  return new FailedError(`there is no transfer ${formatId(transferId)}`, facts);
+}

@@ -10,7 +10,7 @@ import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { cellText } from '../../tools/terminal/text.ts';
-import { PROOF_HINT } from './refusal.ts';
+import { noTransfer, PROOF_HINT } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 import { userDataLines } from './user-data.ts';
 
@@ -44,10 +44,7 @@ async function lookUp(client: EvenkeelClient, id: bigint): Promise<Transfer> {
     const text = `transfer ${formatId(id)} is from before the horizon: transfers up to ${timeText(cause.horizon)} are archived`;
     throw new FailedError(text, { code: 'archived', hint: PROOF_HINT, transferId: id });
   });
-  if (found === undefined) {
-    const details = { code: 'transfer_not_found', transferId: id } as const;
-    throw new FailedError(`there is no transfer ${formatId(id)}`, details);
-  }
+  if (found === undefined) throw noTransfer(id);
   if ((found.flags & TransferFlag.noted) === 0 && found.pendingId === 0n) return found;
   try {
     return (await client.lookupTransfers([id], { notes: true }))[0] ?? found;

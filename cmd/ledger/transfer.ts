@@ -201,12 +201,7 @@ export async function bookedAmount(
   { id: transferId, flags = 0, amount }: NewTransfer,
 ): Promise<bigint | undefined> {
   if ((flags & LEDGER_DECIDES) === 0) return amount;
-  try {
-    return (await client?.lookupTransfers([transferId]))?.[0]?.amount;
-  } catch (error) {
-    if (error instanceof ClientError) return undefined;
-    throw error;
-  }
+  return (await client?.lookupTransfers([transferId]).catch(unanswered))?.[0]?.amount;
 }
 
 /**
@@ -217,12 +212,11 @@ async function balancesNow(
   client: Pick<EvenkeelClient, 'lookupAccounts'>,
   accountId: bigint,
 ): Promise<Balances | undefined> {
-  try {
-    return (await client.lookupAccounts([accountId]))[0];
-  } catch (error) {
-    if (error instanceof ClientError) return undefined;
-    throw error;
-  }
+  return (await client.lookupAccounts([accountId]).catch(unanswered))?.[0];
+}
+
+function unanswered(error: unknown): undefined {
+  if (!(error instanceof ClientError)) throw error;
 }
 
 async function report(

@@ -57,11 +57,8 @@ export class Progress {
 }
 
 /** Shows the progress of `work` until it ends. Its last step is marked as done if it succeeds. */
-export async function withProgress<T>(
-  work: (progress: Progress) => T | Promise<T>,
-  { plain = false } = {},
-): Promise<T> {
-  const progress = new Progress({ plain });
+export async function withProgress<T>(work: (progress: Progress) => T | Promise<T>): Promise<T> {
+  const progress = new Progress();
   try {
     const result = await work(progress);
     progress.done();

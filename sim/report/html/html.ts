@@ -41,6 +41,15 @@ export function section(title: string, ...parts: readonly string[]): string {
   return `<section><h2>${escaped(title)}</h2>\n${parts.join('\n')}</section>`;
 }
 
+/** Shows headline figures, each with a name and a line about it. All three are HTML. */
+export function tiles(figures: readonly (readonly string[])[]): string {
+  const html = figures.map(
+    ([name, value, about]) =>
+      `<div><dt>${name}</dt><dd>${value}</dd><dd class="about">${about}</dd></div>`,
+  );
+  return `<dl class="figures">${html.join('')}</dl>`;
+}
+
 /** Text as content or attribute of a page. */
 export function escaped(text: string): string {
   return text
