@@ -40,6 +40,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/migrate': ['tools/terminal', 'client'],
   'tools/salvage': ['tools/promote', 'tools/terminal', ...SERVER, 'client', 'bank'],
   'tools/doctor': SERVER,
+  'tools/health': ['server/system', 'consensus', 'client'],
   'tools/audit-reports': ['tools/terminal', ...SERVER, 'client', 'bank', 'proto'],
   'tools/init': ['tools/terminal', ...SERVER, 'client', 'package'],
   'tools/statements': ['tools/audit-reports', 'tools/terminal', 'ledger', 'client', 'bank'],

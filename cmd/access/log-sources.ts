@@ -2,8 +2,9 @@ import { UserCalls } from '../../live/cluster/user-calls.ts';
 import { visible } from '../../server/api/access-log/format.ts';
 import { folderSource, type Source, serverSource } from '../../server/api/access-log/source.ts';
 import { identityOf } from '../../server/system/files/data-folder.ts';
+import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import { type Answer, askAll, topologiesOf } from '../cluster/ask-servers.ts';
+import { askAll } from '../cluster/ask-servers.ts';
 import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 

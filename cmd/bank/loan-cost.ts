@@ -10,10 +10,11 @@ import {
   type Prices,
 } from '../../bank/index.ts';
 import type { Topology } from '../../client/index.ts';
+import { topologiesOf } from '../../tools/health/answers.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { withProgress } from '../../tools/terminal/progress.ts';
 import { table, timeText, toJson } from '../../tools/terminal/show.ts';
-import { askAll, silentTexts, topologiesOf } from '../cluster/ask-servers.ts';
+import { askAll, silentTexts } from '../cluster/ask-servers.ts';
 import { type LoanFlags, loanName } from './borrower-arg.ts';
 import { counted, namesOf } from './institutions.ts';
 

@@ -1,4 +1,5 @@
 import { ClientError, EvenkeelClient, type Topology } from '../../client/index.ts';
+import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import type { ServersFlags } from './connect.ts';
 import { credentialsOf } from './credentials.ts';
@@ -7,11 +8,6 @@ import { OUTAGE_HINT, reaching } from './reach.ts';
 import { addressesOf } from './servers.ts';
 
 const ANSWER_MS = 2_000;
-
-/** A server as it describes itself, or the reason why it doesn't. */
-export type Answer =
-  | { address: string; topology: Topology & { readonly program?: { readonly version: string } } }
-  | { address: string; error: string };
 
 /**
  * Asks each server of the flags, and then the other servers that their answers name. Throws
@@ -77,8 +73,4 @@ export async function ask(
   } finally {
     client.close();
   }
-}
-
-export function topologiesOf(answers: readonly Answer[]): Topology[] {
-  return answers.flatMap((answer) => ('topology' in answer ? [answer.topology] : []));
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Placement, Topology } from '../../client/index.ts';
 import { unitPlaces } from '../../live/checks/unit-places.ts';
-import { isHealthy } from './health.ts';
+import { isHealthy } from '../../tools/health/health.ts';
 import { layoutReport } from './layout-text.ts';
 import { movesLeft } from './unit-moves.ts';
 

@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
+import { topologiesOf } from '../../tools/health/answers.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { ask, topologiesOf } from './ask-servers.ts';
+import { ask } from './ask-servers.ts';
 import {
   type ChangeFlags,
   COPY_TIMEOUT_SECONDS,

@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
+import { topologiesOf } from '../../tools/health/answers.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { asList } from '../options/list.ts';
-import { ask, topologiesOf } from './ask-servers.ts';
+import { ask } from './ask-servers.ts';
 import {
   type ChangeFlags,
   COPY_TIMEOUT_SECONDS,

@@ -1,6 +1,7 @@
 import type { EvenkeelClient } from '../../client/index.ts';
+import { topologiesOf } from '../../tools/health/answers.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { ask, topologiesOf } from './ask-servers.ts';
+import { ask } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
 import { isSettledIn, type Look, unitsLeft } from './watch-cluster.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Topology } from '../../client/index.ts';
-import type { Answer } from './ask-servers.ts';
+import type { Answer } from '../../tools/health/answers.ts';
 import { outageText } from './outage.ts';
 
 function answersOf(members: number, answering: readonly number[]): Answer[] {

@@ -1,6 +1,7 @@
 import { ClientError } from '../../client/index.ts';
+import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { type Answer, ask, othersIn, topologiesOf } from './ask-servers.ts';
+import { ask, othersIn } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
 import { NoServerError, OUTAGE_HINT } from './reach.ts';
 import { addressesOf } from './servers.ts';

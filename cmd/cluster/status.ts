@@ -6,19 +6,25 @@ import type {
   TopologyUnit,
 } from '../../client/index.ts';
 import { farServerOf } from '../../server/console/wire/far-server.ts';
+import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
+import { certificateNotes, expiredTexts } from '../../tools/health/certificates.ts';
+import {
+  isAdrift,
+  isHealthy,
+  lastingCopies,
+  lookPastHandovers,
+} from '../../tools/health/health.ts';
+import { standstillTexts } from '../../tools/health/standstill.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { ageText, table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { archiveLines } from './archive-text.ts';
-import { type Answer, askAll, silentTexts, topologiesOf } from './ask-servers.ts';
-import { certificateNotes, expiredTexts } from './certificates.ts';
+import { askAll, silentTexts } from './ask-servers.ts';
 import { type ServersFlags, withServers } from './connect.ts';
 import { forecastLines } from './forecast-text.ts';
-import { isAdrift, isHealthy, lastingCopies, lookPastHandovers } from './health.ts';
 import { layoutLines, layoutReport } from './layout-text.ts';
 import { outageText } from './outage.ts';
 import { NoServerError, OUTAGE_HINT } from './reach.ts';
-import { standstillTexts } from './standstill.ts';
 
 /** The clock of a healthy server may be behind others by up to this much: docs/operate/troubleshoot.md. */
 const AHEAD_MS_MIN = 1_000;

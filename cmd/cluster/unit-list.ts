@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology, TopologyUnit } from '../../client/index.ts';
 import { copiesOf, unitPlaces } from '../../live/checks/unit-places.ts';
+import { topologiesOf } from '../../tools/health/answers.ts';
 import { ageText, table, toJson } from '../../tools/terminal/show.ts';
 import type { ListFlags } from '../options/list.ts';
-import { ask, askAll, silentTexts, topologiesOf, viewsOf } from './ask-servers.ts';
+import { ask, askAll, silentTexts, viewsOf } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
 
 /** Transfers are counted over this time. */

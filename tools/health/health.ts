@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology, TopologyUnit } from '../../client/index.ts';
-import { type Answer, topologiesOf } from './ask-servers.ts';
+import { type Answer, topologiesOf } from './answers.ts';
 import { expiredTexts } from './certificates.ts';
 import { standstillTexts } from './standstill.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Topology } from '../../client/index.ts';
-import type { Answer } from './ask-servers.ts';
+import type { Answer } from './answers.ts';
 import { isHealthy, lookPastHandovers } from './health.ts';
 
 /** Makes the answers of servers that know these leaders of their one unit. */
