@@ -113,7 +113,10 @@ export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
 async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T>): Promise<T> {
   const stall = Promise.withResolvers<void>();
   const target: Target = {
-    ...{ positions: new Map(), after: 0n, batchEvents: 1_000, gatherMs: 200 },
+    positions: new Map(),
+    after: 0n,
+    batchEvents: 1_000,
+    gatherMs: 200,
     write: () => stall.promise,
     close: () => Promise.resolve(),
   };

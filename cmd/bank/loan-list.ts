@@ -26,7 +26,12 @@ export async function listLoans(
       kind: kindOf(loans[i]!),
       product: contract.product,
       firstDay: formatDay(contract.firstDay),
-      ...{ limit, principal, owed, due, daysPastDue, claim },
+      limit,
+      principal,
+      owed,
+      due,
+      daysPastDue,
+      claim,
       state: stateOf(institution, standing),
     };
   });

@@ -108,8 +108,11 @@ async function up(flags: Flags): Promise<void> {
       return { name: `cert:${name}`, clientFile: join(certs, `${name}.json`) };
     });
     const servers = cluster.servers.map(({ id, zone, address, plan }) => ({
-      ...{ id, zone, address },
-      ...{ http: httpUrlOf(plan), console: consoleUrlOf(plan) },
+      id,
+      zone,
+      address,
+      http: httpUrlOf(plan),
+      console: consoleUrlOf(plan),
     }));
     const running = { http: servers[0]!.http, servers, data: flags.data, administrators };
     console.log(flags.json ? toJson(running) : textOf(running, firstPort));

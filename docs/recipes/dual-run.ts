@@ -145,7 +145,10 @@ export class DualRun {
         id,
         debitAccountId: this.#isMoved(from) ? idOf(from) : this.#bridgeOf(to),
         creditAccountId: this.#isMoved(to) ? idOf(to) : this.#bridgeOf(from),
-        ...{ amount, ledger: this.#ledger, code, userData32: day },
+        amount,
+        ledger: this.#ledger,
+        code,
+        userData32: day,
       });
       return ok;
     };

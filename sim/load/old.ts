@@ -72,7 +72,11 @@ export class OldMix implements RequestSource {
     const [debit, credit] = [wire.debitOf(row, member), wire.creditOf(row, member)];
     const isPost = (flags & NEVER_POSTED) === 0 && random.chance(0.5);
     const end: NewEvent = {
-      ...{ debit, credit, amount: Number(isPost), timeout: 0, ends: { row, member } },
+      debit,
+      credit,
+      amount: Number(isPost),
+      timeout: 0,
+      ends: { row, member },
       flags: isPost ? Flag.postPendingTransfer : Flag.voidPendingTransfer,
       isUnnamed: random.chance(0.5),
     };

@@ -66,7 +66,11 @@ export async function examine(
       const { unit, index, timestamp, entriesCutOff, openCrossings } = kept;
       const { machine, log } = units[unit - 1]!;
       return {
-        ...{ unit, index, timestamp: `${timestamp}`, entriesCutOff, openCrossings },
+        unit,
+        index,
+        timestamp: `${timestamp}`,
+        entriesCutOff,
+        openCrossings,
         committedThrough: `${kept.committedThrough}`,
         digest: machine.digest,
         lastRowTimestamp: `${machine.lastRowTimestamp}`,

@@ -51,7 +51,9 @@ export function makePlan(examined: Examined, reason: string): Plan {
   );
   const notice = { formerId: formerClusterId, successorId: clusterId, atMs: now.getTime() };
   const entry = successionEntry(survivor, {
-    ...{ clusterId: formerClusterId, resendFrom, isLossless },
+    clusterId: formerClusterId,
+    resendFrom,
+    isLossless,
     events: findings.units.map((kept) => (isLossless ? kept.timestamp : kept.committedThrough)),
     peerAddresses: findings.formerServers.map(({ peerAddress }) => peerAddress),
     notice: makeNotice(notice, keys),

@@ -113,9 +113,15 @@ export class Recorder {
 
 function viewOf({ zones, members, registryLeader, voters, replicas }: Figures): View {
   return {
-    ...{ zones, members, registryLeader, voters },
+    zones,
+    members,
+    registryLeader,
+    voters,
     replicas: replicas.map(({ unit, leader, term, standstill }) => ({
-      ...{ unit, leader, term, standstill },
+      unit,
+      leader,
+      term,
+      standstill,
     })),
   };
 }

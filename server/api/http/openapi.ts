@@ -44,8 +44,13 @@ const FORMS: Readonly<Record<Form, Schema>> = {
 
 /** Tools that send a schema's examples then reach the books. */
 const EXAMPLES: Readonly<Record<string, string | number>> = {
-  ...{ ledger: 978, code: 1, product: 1 },
-  ...{ amount: '1250', limit: '500000', credit_account_id: '2', day: '2026-01-01' },
+  ledger: 978,
+  code: 1,
+  product: 1,
+  amount: '1250',
+  limit: '500000',
+  credit_account_id: '2',
+  day: '2026-01-01',
 };
 
 const ERRORS: Readonly<Record<number, string>> = {

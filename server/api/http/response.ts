@@ -15,8 +15,16 @@ import {
 type Value = string | number | boolean | object;
 
 const DEFAULTS: Readonly<Record<Form, Value>> = {
-  ...{ id: '0', u128: '0', uint64: '0', int64: '0', fixed64: '0' },
-  ...{ token: '', text: '', bool: false, uint32: 0, int32: 0 },
+  id: '0',
+  u128: '0',
+  uint64: '0',
+  int64: '0',
+  fixed64: '0',
+  token: '',
+  text: '',
+  bool: false,
+  uint32: 0,
+  int32: 0,
 };
 
 const layoutOf = perMessage((message) => ({

@@ -40,7 +40,10 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
     </form>`,
     readsAllCodes(viewer, ledger) &&
       pages({
-        ...{ name: 'Borrowers', none: 'There is no borrower yet.', columns, format },
+        name: 'Borrowers',
+        none: 'There is no borrower yet.',
+        columns,
+        format,
         read: async (page, signal) => {
           const query = {
             ifLedger: { case: 'ledger', value: ledger },
@@ -64,7 +67,8 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
 export function BorrowerView({ session, ledger, borrower: text }: BorrowerProps): Markup {
   const show = (institution: Institution) =>
     ofBorrower(text, {
-      ...{ institution, text },
+      institution,
+      text,
       read: (borrower, signal) => readLoans(institution, borrower, signal),
       show: (borrower, loans) => borrowerSections(institution, borrower, loans),
     });
@@ -95,7 +99,9 @@ function borrowerSections(institution: Institution, borrower: bigint, loans: Loa
   const { accounts, current } = loans[0]!;
   const accountId = BigInt(accounts!.current);
   const optional = (name: string, key: 'due' | 'claim'): Column<LoanInfo> => ({
-    ...{ name, isNumber: true, isOptional: true },
+    name,
+    isNumber: true,
+    isOptional: true,
     cell: (loan) => BigInt(loan[key]) > 0n && money(loan[key]),
   });
   const columns: Column<LoanInfo>[] = [

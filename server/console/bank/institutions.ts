@@ -55,7 +55,8 @@ function stateOf({ openDay, overdueDays, unworkedDays }: InstitutionInfo): Marku
 
 export function InstitutionView({ session, ledger }: { session: Session; ledger: string }): Markup {
   return inInstitution(html`Institution <span class="id">${ledger}</span>`, {
-    ...{ session, ledger },
+    session,
+    ledger,
     show: (institution) => [
       summary(institution),
       section('Business days', days(institution)),

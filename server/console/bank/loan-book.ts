@@ -39,8 +39,10 @@ function LoanBook({ session: { consoles, format }, info, money }: Institution): 
       return { days, loans: BigInt(loans), principal: BigInt(principal), due: BigInt(due) };
     });
     const totalOf = (some: readonly Row[]): Row => ({
-      ...{ days: 'Total', loans: sumOf(some, 'loans') },
-      ...{ principal: sumOf(some, 'principal'), due: sumOf(some, 'due') },
+      days: 'Total',
+      loans: sumOf(some, 'loans'),
+      principal: sumOf(some, 'principal'),
+      due: sumOf(some, 'due'),
     });
     const [total, late] = [totalOf(rows), totalOf(rows.slice(1))];
     const loans = (count: number | bigint) =>

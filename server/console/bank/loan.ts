@@ -39,7 +39,8 @@ interface Shown {
 export function LoanView({ session, ledger, borrower: text, number, day }: Props): Markup {
   const show = (institution: Institution) =>
     ofBorrower(`${text}/${number}`, {
-      ...{ institution, text },
+      institution,
+      text,
       read: async (borrower, signal) => {
         const loan = Number(parseNumber(number, 32));
         const request = { ledger: institution.info.ledger, borrower: `${borrower}`, loan };

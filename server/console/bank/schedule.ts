@@ -43,8 +43,12 @@ export function scheduleSection({ session, money }: Institution, schedule: LoanS
     },
   ];
   const total = {
-    ...{ number: 0, due: '', paid: sumOf(rows, 'paid'), overdue: sumOf(rows, 'overdue') },
-    ...{ principal: sumOf(rows, 'principal'), interest: sumOf(rows, 'interest') },
+    number: 0,
+    due: '',
+    paid: sumOf(rows, 'paid'),
+    overdue: sumOf(rows, 'overdue'),
+    principal: sumOf(rows, 'principal'),
+    interest: sumOf(rows, 'interest'),
   };
   const paging = {
     pageRows: PAGE_ROWS,
@@ -96,7 +100,9 @@ export function paymentsSection({ session, money }: Institution, schedule: LoanS
     name: string,
     amountOf: (payment: LoanPayment) => bigint,
   ): Column<LoanPayment> => ({
-    ...{ name, isNumber: true, isOptional: true },
+    name,
+    isNumber: true,
+    isOptional: true,
     cell: (payment: LoanPayment) => amountOf(payment) > 0n && money(amountOf(payment)),
   });
   const columns: Column<LoanPayment>[] = [

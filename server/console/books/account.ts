@@ -228,7 +228,10 @@ function Statement({ session, account, lender, at }: AccountProps): Markup {
   ];
   const none = at === '' ? 'The account has no transfers.' : 'Nothing was booked until then.';
   return pages({
-    ...{ name: 'Statement', none, columns, format },
+    name: 'Statement',
+    none,
+    columns,
+    format,
     read: async (page, signal) => {
       const query = {
         accountId: account.id,

@@ -35,7 +35,10 @@ export function Blocks({ session, account }: { session: Session; account: Accoun
     'Blocks',
     html`<p class="note warn">The account is blocked for ${sides.join(' and ')}.</p>`,
     pages({
-      ...{ name: 'Blocks', none: 'The last block has just ended.', columns, format },
+      name: 'Blocks',
+      none: 'The last block has just ended.',
+      columns,
+      format,
       read: async (page, leaving) => {
         const query = { accountId: account.id, blocks: true, reversed: true, ...page };
         const answer = await withNotes(leaving, (notes, signal) =>

@@ -33,7 +33,10 @@ export function accountPages(
 ): Markup {
   const { consoles, ledgers, format } = session;
   return pages({
-    ...{ name: 'Accounts', columns: accountColumns(session), format, ...more },
+    name: 'Accounts',
+    columns: accountColumns(session),
+    format,
+    ...more,
     read: async (page, signal) => {
       const request = { ...conditions, ...page, reversed: true };
       const answer = await consoles.call(Ledger.method.queryAccounts, request, signal);
@@ -51,7 +54,10 @@ export function transferPages(
 ): Markup {
   const { consoles, ledgers, format } = session;
   return pages({
-    ...{ name: 'Transfers', none, columns: transferColumns(session), format },
+    name: 'Transfers',
+    none,
+    columns: transferColumns(session),
+    format,
     read: async (page, signal) => {
       const request = { ...conditions, ...page, reversed: true };
       const answer = await withNotes(signal, (notes, inTime) =>

@@ -69,7 +69,9 @@ export class History {
     const changes = [...(known?.changes ?? []), ...answer.changes];
     const first = changes.findLastIndex(({ atMs }) => atMs <= untilMs - HOUR.keptMs);
     this.#recordings.set(keyOf(figures), {
-      ...{ figures, untilMs, changes: changes.slice(Math.max(0, first)) },
+      figures,
+      untilMs,
+      changes: changes.slice(Math.max(0, first)),
       recent: joined(known?.recent ?? [], answer.recent, RECENT.keptMs),
       hour: joined(known?.hour ?? [], answer.hour, HOUR.keptMs),
     });

@@ -31,8 +31,14 @@ export interface Sight {
 }
 
 export const BLIND: Sight = {
-  ...{ picture: null, viewer: null, source: null, wantsName: null, refusal: null },
-  ...{ origins: new Map(), outage: null, past: NO_PAST },
+  picture: null,
+  viewer: null,
+  source: null,
+  wantsName: null,
+  refusal: null,
+  origins: new Map(),
+  outage: null,
+  past: NO_PAST,
 };
 
 /** How it stands with the console at one origin. */
@@ -59,7 +65,10 @@ export class Watch {
     this.#consoles = consoles;
     this.#show = show;
     this.#lines = consoles.origins.map((origin) => ({
-      ...{ origin, isAsked: false, notBeforeMs: 0, outcome: null },
+      origin,
+      isAsked: false,
+      notBeforeMs: 0,
+      outcome: null,
     }));
   }
 

@@ -47,7 +47,10 @@ export function farServerOf(views: readonly View[]): FarServer {
 function describe(serverId: number, views: readonly View[]): FarServer {
   const view = views.find((one) => one.serverId === serverId);
   const unfit = (state: string, text: string): FarServer => ({
-    ...{ isPromotable: false, state, serverId, lossMs: null },
+    isPromotable: false,
+    state,
+    serverId,
+    lossMs: null,
     text: `server ${serverId} ${text}`,
   });
   if (view === undefined) return unfit('silent', 'does not answer, so it is not known to be ready');

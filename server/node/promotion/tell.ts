@@ -8,7 +8,13 @@ import { probe } from '../peers/probe.ts';
 
 /** No server has this id, so a release that knows no notices refuses the hello. */
 const NOBODY = {
-  ...{ clusterId: '', serverId: 0, zone: '', epoch: 0, disk: '', logEnd: 0, founders: [] },
+  clusterId: '',
+  serverId: 0,
+  zone: '',
+  epoch: 0,
+  disk: '',
+  logEnd: 0,
+  founders: [],
   protocol: { min: 0, max: 0 },
   lane: 'control',
 } as const;

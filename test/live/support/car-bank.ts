@@ -28,8 +28,12 @@ export interface CarBank extends Readonly<Record<'car' | 'long' | 'lostLine', Lo
 export async function openCarBank(client: EvenkeelClient): Promise<CarBank> {
   const from = '2025-01-01';
   const charter = parseCharter({
-    ...{ name: 'carbank', ledger: CAR_BANK, scale: 2, currency: 'EUR' },
-    ...{ timeZone: 'Europe/Berlin', firstDay: from },
+    name: 'carbank',
+    ledger: CAR_BANK,
+    scale: 2,
+    currency: 'EUR',
+    timeZone: 'Europe/Berlin',
+    firstDay: from,
     terms: [
       { product: 1, from, rate: '12%', dayCount: 'MONTH/12', rounding: 'even' },
       { product: 2, from, rate: '12%', dayCount: 'ACT/360' },
@@ -59,7 +63,11 @@ export async function openCarBank(client: EvenkeelClient): Promise<CarBank> {
   await spend(await line(LATE, 2, 2), 900_00n);
   await open(LATE, 3, {});
   const long = await open(PUNCTUAL, 999, {
-    ...{ product: 3, principal: 6_000_00n, count: 600, every: 2, step: 'days' },
+    product: 3,
+    principal: 6_000_00n,
+    count: 600,
+    every: 2,
+    step: 'days',
   });
   await spend(long, 6_000_00n, 6_000_00n);
   const lost = await open(DEFAULTED, 1, { product: 3, principal: 1_000_00n, count: 2 });

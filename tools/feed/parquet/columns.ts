@@ -25,8 +25,11 @@ const MICROSECONDS: Type = {
 
 function decimal(precision: number, bytes: number): Type {
   return {
-    ...{ type: 'FIXED_LEN_BYTE_ARRAY', type_length: bytes },
-    ...{ converted_type: 'DECIMAL', precision, scale: 0 },
+    type: 'FIXED_LEN_BYTE_ARRAY',
+    type_length: bytes,
+    converted_type: 'DECIMAL',
+    precision,
+    scale: 0,
     logical_type: { type: 'DECIMAL', precision, scale: 0 },
   };
 }

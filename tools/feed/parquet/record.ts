@@ -40,7 +40,9 @@ const FIRST_LINE = /^evenkeel-feed (\d+)\b(?: ([\da-f]+)\n)?/;
 export function encodeRecord(record: JournalRecord): Buffer {
   const { clusterId, after, writer, positions, files } = record;
   const head: Head = {
-    ...{ clusterId, after: `${after}`, writer },
+    clusterId,
+    after: `${after}`,
+    writer,
     positions: [...positions].map(([unit, { cursor, timestamp }]) => ({
       unit,
       cursor: Buffer.from(cursor).toString('base64'),
@@ -71,7 +73,9 @@ export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
     rest.toString('utf8', 0, end),
   );
   return {
-    ...{ clusterId, after: BigInt(after), writer },
+    clusterId,
+    after: BigInt(after),
+    writer,
     ...(notes && { notes }),
     positions: new Map(
       positions.map(({ unit, cursor, timestamp }) => [

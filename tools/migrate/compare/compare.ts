@@ -79,8 +79,15 @@ export async function compare(
 ): Promise<Summary> {
   const { firstDay, lastDay } = sheet.span()!;
   const counts = {
-    ...{ balances: 0, agree: 0, differ: 0, agreeAgain: 0, oppositeSign: 0 },
-    ...{ notInLedger: 0, notInFile: 0, ambiguous: 0, endEarly: 0 },
+    balances: 0,
+    agree: 0,
+    differ: 0,
+    agreeAgain: 0,
+    oppositeSign: 0,
+    notInLedger: 0,
+    notInFile: 0,
+    ambiguous: 0,
+    endEarly: 0,
   };
   await listAccounts(client, sheet, options);
 
