@@ -152,7 +152,16 @@ export class IncomingLanes {
   }
 
   #receive({ serverId }: Hello, messages: readonly PeerMessage[]): void {
-    for (const message of messages) this.#options.receive(serverId, message);
+    for (const message of messages) {
+      if (!this.#isFromRefused(message)) this.#options.receive(serverId, message);
+    }
+  }
+
+  /** A refused server takes its line for cut, and sends its requests through one that still hears it. */
+  #isFromRefused(relay: PeerMessage): boolean {
+    if (relay.type !== 'relay' || relay.message.type !== 'request') return false;
+    const origin = { serverId: relay.from, epoch: relay.message.epoch };
+    return this.#options.versions.refusalOf(origin) !== null;
   }
 
   /** Keeps the messages of a process until an envelope tells its version (peer-versions.ts). */

@@ -289,6 +289,20 @@ describe('a peer whose hello tells no cluster version', () => {
     expect(two.links.stats()[0]!.refusal).toBe('');
   });
 
+  test('is not heard through a third server either, if it is older', async () => {
+    const ports = await freePorts(3);
+    await startNode(1, ports, { ruleVersion: CLUSTER_VERSION_MIN - 1 });
+    const [two, three] = [await startNode(2, ports), await startNode(3, ports)];
+    await until(() => two.links.stats()[0]!.refusal.startsWith('release too old'));
+    const relayed = (epoch: number) =>
+      ({ type: 'relay', from: 1, to: 2, message: { ...request(1), epoch } }) as PeerMessage;
+    await until(() => three.links.stats()[1]!.lanes.every(({ state }) => state === 'open'));
+    for (const epoch of [1_001, 7]) three.links.send(2, relayed(epoch));
+    three.links.flush();
+    await until(() => two.received.length > 0);
+    expect(two.received.map(({ message }) => message)).toMatchObject([{ message: { epoch: 7 } }]);
+  });
+
   test('loses its stream if it sends too much before an envelope', async () => {
     const [one, two] = await withUntoldPeer();
     for (let i = 0; i < EARLY_BYTES_MAX >> 20; i += 1) one.links.send(2, request(2, 1 << 20));
