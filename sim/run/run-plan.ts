@@ -1,4 +1,4 @@
-import { BooksFolder } from '../books/folder.ts';
+import { BooksFolder, withFilesHint } from '../books/folder.ts';
 import { ANSWERS, askEveryServer } from '../check/answers.ts';
 import type { AcknowledgedProof, Finding } from '../check/checker.ts';
 import { CitiesWatch } from '../check/cities.ts';
@@ -76,6 +76,8 @@ export function* stepPlan(plan: Plan): Generator<RunProgress, RunRecord> {
       }
     }
     return run.record();
+  } catch (error) {
+    throw withFilesHint(error);
   } finally {
     folder.remove();
   }
