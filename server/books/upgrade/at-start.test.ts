@@ -8,11 +8,11 @@ import { oldBooks, stored } from '../testing/old-books.ts';
 import { convertAtStart } from './at-start.ts';
 import { assertFreeSpace, planConversion } from './plan.ts';
 
-async function start(file: string | string[], clusterId = 'c', onLine = (_: string) => {}) {
+async function start(file: string | string[], clusterId = 'c', onLine?: (text: string) => void) {
   const [files, told] = [[file].flat(), [] as string[]];
   const log = (_: string, text: string) => {
     told.push(text);
-    onLine(text);
+    onLine?.(text);
   };
   await convertAtStart(files, await waitForLocks(files, log), { clusterId, server: 7 }, log);
   return told;
@@ -79,12 +79,6 @@ test.each([
 test("a conversion waits for another program's transaction", async () => {
   const file = oldBooks('13');
   const other = new Sqlite(file).exec('BEGIN IMMEDIATE');
-  // Without this, SQLite would wait for five seconds first.
-  const { exec } = Sqlite.prototype;
-  const impatient = vi.spyOn(Sqlite.prototype, 'exec').mockImplementation(function (sql) {
-    return exec.call(this, `PRAGMA busy_timeout = 0; ${sql}`);
-  });
-  onTestFinished(() => impatient.mockRestore());
   const told = await start(file, 'c', (text) => text.includes('has locked') && other.close());
   expect(told.slice(1)).toEqual([
     `another program has locked ${file}: this server starts once that ends its transaction`,
