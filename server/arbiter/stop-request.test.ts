@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,4 +15,17 @@ it('keeps a server from running only while the request is held', () => {
   expect(() => assertNoStopRequest(folder)).toThrow('promotion_under_way');
   release();
   expect(() => assertNoStopRequest(folder)).not.toThrow();
+});
+
+it('is not refused because the server is just looking for it', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'evenkeel-stop-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const lockModule = new URL('../system/files/data-folder.ts', import.meta.url).href;
+  const look = `const { lock } = await import('${lockModule}');
+    setTimeout(lock(process.argv[1], 'promote-lock'), 200);
+    console.log('looking');`;
+  const server = spawn(process.execPath, ['--input-type=module', '-e', look, folder]);
+  await once(server.stdout, 'data');
+  onTestFinished(requestStop(folder));
+  expect(() => assertNoStopRequest(folder)).toThrow('promotion_under_way');
 });

@@ -9,6 +9,8 @@ import { EvenkeelError } from '../core/error.ts';
 import { lock } from '../system/files/data-folder.ts';
 
 const STOP_LOCK_FILE = 'promote-lock';
+/** A server looks for a request by taking the lock for a moment, so a request waits this long for it. */
+const LOCK_WAIT_MS_MAX = 2_000;
 
 /** Gives a function that ends the request. Throws `data_folder_locked` if there is one already. */
 export function requestStop(dataDir: string): () => void {
@@ -19,14 +21,14 @@ export function requestStop(dataDir: string): () => void {
     if (process.getuid?.() === 0) fchownSync(fd, uid, gid);
     closeSync(fd);
   }
-  return lock(dataDir, STOP_LOCK_FILE);
+  return lock(dataDir, STOP_LOCK_FILE, LOCK_WAIT_MS_MAX);
 }
 
 /** Throws `promotion_under_way` while the folder's server is asked not to run. */
 export function assertNoStopRequest(dataDir: string): void {
   if (!existsSync(join(dataDir, STOP_LOCK_FILE))) return;
   try {
-    requestStop(dataDir)();
+    lock(dataDir, STOP_LOCK_FILE)();
   } catch (cause) {
     if ((cause as EvenkeelError).code !== 'data_folder_locked') return;
     const text = `promotion_under_way: 'evenkeel promote --when-alone' is working on ${dataDir}; start the server again when it has finished`;

@@ -167,10 +167,10 @@ function writeIdentity(path: string, identity: Identity): void {
  * kernel ends the lock with the process, so no stale lock stays. Containers that share the folder
  * see it too.
  */
-export function lock(path: string, file = LOCK_FILE): () => void {
+export function lock(path: string, file = LOCK_FILE, waitMs = 0): () => void {
   let database: Database.Database | null = null;
   try {
-    const held = new Database(join(path, file), { timeout: 0 });
+    const held = new Database(join(path, file), { timeout: waitMs });
     database = held;
     held.pragma('locking_mode = EXCLUSIVE');
     held.exec('BEGIN EXCLUSIVE');
