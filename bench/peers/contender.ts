@@ -1,7 +1,10 @@
-import { closedLoop, sendAtRate, type Throughput } from '../runner/loops.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { median } from '../../sim/report/quantile.ts';
+import { closedLoop, type Throughput } from '../runner/loops.ts';
 import { latencyOf } from '../runner/timings.ts';
 import { checkAll, checkSample, openBooks } from './books.ts';
 import { counted, type Reading } from './counted.ts';
+import { type OpenRun, openLoopOf, runOpenLoops } from './open-loops.ts';
 import { memoryMib, signalAll, usageOf } from './processes.ts';
 import type { Measured, Plan, Run } from './report.ts';
 import type { Session, Site, System } from './systems/system.ts';
@@ -14,7 +17,7 @@ import type { Payments, Workload } from './workload.ts';
 const WARM_UP_SECONDS = 5;
 /** Each turn starts with this much load that isn't measured. */
 const WAKE_UP_SECONDS = 0.3;
-/** An open loop lasts this share of a run, up to a limit. */
+/** An open loop lasts this share of a run, up to a limit. An idle system is watched for as long. */
 const OPEN_LOOP_SHARE = 1 / 3;
 const OPEN_LOOP_SECONDS_MAX = 10;
 /** One caller in this many reads the clock, which would otherwise be a cost of every transfer. */
@@ -27,8 +30,8 @@ export class Contender {
   readonly #plan: Plan;
   readonly #signal: AbortSignal;
   readonly #runs: Run[] = [];
-  /** Holds the latencies of each turn by the rate that was offered. */
-  readonly #openLoopsMs: Map<number, number[][]>;
+  readonly #openRuns: OpenRun[] = [];
+  readonly #idleCores: number[] = [];
   #session: Session | null = null;
   #turns = 0;
   #accepted = 0;
@@ -40,7 +43,6 @@ export class Contender {
     this.#payments = payments;
     this.#plan = plan;
     this.#signal = site.signal;
-    this.#openLoopsMs = new Map(plan.rates.map((rate) => [rate, []]));
     site.defer(() => {
       signalAll(system.pids, 'SIGCONT');
       return this.#disconnect();
@@ -55,10 +57,10 @@ export class Contender {
       this.#emptyBytes = this.system.diskBytes();
       const seconds = Math.min(WARM_UP_SECONDS, this.#plan.seconds);
       for (const workload of this.#workloads) {
-        const { perSecond } = await this.#closedLoop(session, workload, seconds);
+        await this.#closedLoop(session, workload, seconds);
         await session.settle();
-        if (workload === 'callers') await this.#openLoops(session, perSecond, seconds);
       }
+      if (this.#hasOpenLoops) await this.#openLoops(session, seconds);
     });
   }
 
@@ -72,14 +74,14 @@ export class Contender {
       await this.#closedLoop(session, first, WAKE_UP_SECONDS);
       await session.settle();
       for (const workload of this.#workloads) {
-        const run = await this.#run(session, workload);
-        this.#runs.push(run);
+        this.#runs.push(await this.#run(session, workload));
         this.#memoryMib = Math.max(this.#memoryMib, memoryMib(this.system.pids));
-        if (workload === 'callers') {
-          const seconds = Math.min(this.#plan.seconds * OPEN_LOOP_SHARE, OPEN_LOOP_SECONDS_MAX);
-          const loops = await this.#openLoops(session, run.transfers / run.seconds, seconds);
-          for (const [rate, latenciesMs] of loops) this.#openLoopsMs.get(rate)!.push(latenciesMs);
-        }
+        await checkSample(session, this.#payments, this.#accepted);
+      }
+      if (this.#hasOpenLoops) {
+        const seconds = Math.min(this.#plan.seconds * OPEN_LOOP_SHARE, OPEN_LOOP_SECONDS_MAX);
+        this.#openRuns.push(...(await this.#openLoops(session, seconds)));
+        this.#idleCores.push(await this.#watchIdle(seconds));
         await checkSample(session, this.#payments, this.#accepted);
       }
       if (this.#turns === this.#plan.turns) await checkAll(session, this.#payments);
@@ -97,11 +99,8 @@ export class Contender {
       grownBytes: this.system.diskBytes() - this.#emptyBytes,
       memoryMib: pids.length === 0 ? null : this.#memoryMib,
       runs: this.#runs,
-      openLoops: [...this.#openLoopsMs].map(([perSecond, turns]) => ({
-        perSecond,
-        turns: turns.length,
-        latencyMs: turns.length === 0 ? null : latencyOf(turns.flat()),
-      })),
+      openLoops: this.#plan.rates.map((rate) => openLoopOf(rate, this.#openRuns)),
+      idleCores: pids.length === 0 || this.#idleCores.length === 0 ? null : median(this.#idleCores),
     };
   }
 
@@ -109,8 +108,13 @@ export class Contender {
     return this.#plan.workloads.filter((workload) => this.#inFlight(workload) > 0);
   }
 
+  get #hasOpenLoops(): boolean {
+    return this.#plan.rates.length > 0;
+  }
+
   #inFlight(workload: Workload): number {
-    const asked = workload === 'batches' ? this.#plan.batches : this.#plan.callers;
+    const { batches, callers } = this.#plan;
+    const asked = { batches, callers, hot: callers, one: 1 }[workload];
     return Math.min(asked, this.system.inFlightMax?.[workload] ?? asked);
   }
 
@@ -185,21 +189,22 @@ export class Contender {
     return { ...loop, tookMs };
   }
 
-  /**
-   * Gives the latencies by the rate. Leaves out rates beyond the system's best, where latency would
-   * only tell the run's length.
-   */
-  async #openLoops(session: Session, bestPerSecond: number, seconds: number) {
-    const send = async (number: number) => {
+  async #openLoops(session: Session, seconds: number): Promise<OpenRun[]> {
+    const send = async (number: number): Promise<void> => {
       const accepted = await session.bookOne(this.#payments.between, number);
       this.#accepted += accepted;
     };
-    const latenciesMs = new Map<number, number[]>();
-    for (const perSecond of this.#openLoopsMs.keys()) {
-      if (perSecond > bestPerSecond) continue;
-      latenciesMs.set(perSecond, (await sendAtRate({ perSecond, seconds }, send)).tookMs);
-    }
+    const cpuUs = (): number => usageOf(this.system.pids).serverCpuUs;
+    const runs = await runOpenLoops({ rates: this.#plan.rates, seconds, send, cpuUs });
     await session.settle();
-    return latenciesMs;
+    return runs;
+  }
+
+  /** Gives the cores that the servers use together while nobody calls them. */
+  async #watchIdle(seconds: number): Promise<number> {
+    const before = this.#read();
+    await sleep(seconds * 1_000, null, { signal: this.#signal });
+    const after = this.#read();
+    return (after.serverCpuUs - before.serverCpuUs) / 1_000 / (after.atMs - before.atMs);
   }
 }

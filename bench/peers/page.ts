@@ -2,6 +2,7 @@ import { documentOf } from '../../sim/report/html/document.ts';
 import { escaped, section, table } from '../../sim/report/html/html.ts';
 import { linear } from '../../sim/report/html/scales.ts';
 import { path, rect, svg, text } from '../../sim/report/html/svg.ts';
+import { LATENCY_STYLE, latencyChart } from './latency-chart.ts';
 import type { Contest, PeersReport } from './report.ts';
 import {
   conditionsOf,
@@ -44,14 +45,18 @@ export function pageOf(report: PeersReport, again: string): string {
 <blockquote>${escaped(conditionsOf(report).join(' '))}</blockquote>${notes(legendOf(report))}</header>`,
     ...report.contests.flatMap((contest) => [
       ...report.plan.workloads.map((workload) => speedSection(contest, workload)),
-      ...report.plan.rates.map((rate) => openLoopSection(contest, rate)),
+      ...openLoopSections(contest, report.plan.rates),
       sectionOf(threadsTable(contest)),
       sectionOf(spaceTable(contest)),
       notes(promisesOf(contest)),
     ]),
     section('Again', `<pre><code>${escaped(again)}</code></pre>`),
   ];
-  return documentOf({ title: 'Evenkeel and its peers', style: CHART_STYLE, body: body.join('\n') });
+  return documentOf({
+    title: 'Evenkeel and its peers',
+    style: CHART_STYLE + LATENCY_STYLE,
+    body: body.join('\n'),
+  });
 }
 
 function speedSection(contest: Contest, workload: Workload): string {
@@ -76,15 +81,12 @@ function speedSection(contest: Contest, workload: Workload): string {
   );
 }
 
-function openLoopSection(contest: Contest, perSecond: number): string {
-  const bars = contest.systems.flatMap(({ name, openLoops }, i) => {
-    const ms = openLoops.find((loop) => loop.perSecond === perSecond)?.latencyMs;
-    return ms ? [{ name, isOwn: i === 0, part: ms.p50, whole: ms.p99 }] : [];
-  });
-  return sectionOf(
-    openLoopTable(contest, perSecond),
-    barChart('Latency in ms: p50 / p99 (less is better)', bars),
-  );
+function openLoopSections(contest: Contest, rates: readonly number[]): string[] {
+  if (rates.length === 0) return [];
+  return [
+    section('Latency against rate', latencyChart(contest.systems)),
+    ...rates.map((rate) => sectionOf(openLoopTable(contest, rate))),
+  ];
 }
 
 function sectionOf({ title, head, rows }: Table, ...charts: readonly string[]): string {

@@ -18,8 +18,8 @@ function measured(name: string, counts: readonly number[], settledSeconds: numbe
       threads: threadUsageBy((field) => (field === 'booksUs' ? 1_800 : 900)),
     }),
   }));
-  const openLoops = [{ perSecond: 1_000, turns: 0, latencyMs: null }];
-  const space = { transfers: 1_000, grownBytes: 750_000, memoryMib: 900 };
+  const openLoops = [{ perSecond: 1_000, turns: 0, latencyMs: null, serverCpuUs: null }];
+  const space = { transfers: 1_000, grownBytes: 750_000, memoryMib: 900, idleCores: 0.3 };
   return { name, version: '1', durable: '', deferred: '', runs, openLoops, ...space };
 }
 
@@ -38,7 +38,7 @@ it('takes ratios turn by turn, CPU of all replicas and bytes of one', () => {
     'own|8|100|-|50|-|2|11|20|2',
     'peer|8|75|2.00 (0.50-4.00)|75|1.00 (0.25-2.00)|2|11|30|3',
   ]);
-  expect(spaceTable(CONTEST).rows[0]).toEqual(['own', '1,000', '250', '300']);
+  expect(spaceTable(CONTEST).rows[0]).toEqual(['own', '1,000', '250', '300', '10']);
 });
 
 it('gives the threads and the seal of one replica of Evenkeel', () => {
@@ -48,5 +48,5 @@ it('gives the threads and the seal of one replica of Evenkeel', () => {
 });
 
 it('gives no latency at a rate that a system never reached', () => {
-  expect(openLoopTable(CONTEST, 1_000).rows[1]).toEqual(['peer', 'too slow', '-', '-', '-']);
+  expect(openLoopTable(CONTEST, 1_000).rows[1]).toEqual(['peer', 'too slow', '-', '-', '-', '-']);
 });

@@ -54,6 +54,8 @@ export interface OpenLoop {
   /** The system was fast enough for the rate in this many turns. */
   readonly turns: number;
   readonly latencyMs: Latency | null;
+  /** The CPU time of all servers while the loops ran, for each transfer. */
+  readonly serverCpuUs: number | null;
 }
 
 /** Holds all that one system has done. Bytes and memory are those of all its replicas. */
@@ -65,6 +67,8 @@ export interface Measured extends Pick<System, 'name' | 'version' | 'durable' | 
   readonly memoryMib: number | null;
   readonly runs: readonly Run[];
   readonly openLoops: readonly OpenLoop[];
+  /** The cores that all servers use without load. It is measured after the open loops, if any. */
+  readonly idleCores: number | null;
 }
 
 export interface Spread {

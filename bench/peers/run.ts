@@ -28,17 +28,19 @@ export interface TurnsOptions extends Pick<OnClusterOptions, 'dataDir' | 'signal
 export interface PeersOptions extends TurnsOptions, Pick<OnClusterOptions, 'command'> {
   /** The path of TigerBeetle's server. */
   readonly tigerbeetle: string | null;
+  /** The `cmd/main.ts` of another checkout, whose servers are a peer. */
+  readonly otherMain: string | null;
   readonly postgres: boolean;
   readonly sqlite: boolean;
 }
 
 /** Lets Evenkeel and its peers take turns. Throws as soon as the books of one are wrong. */
 export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
-  const { plan, dataDir, tigerbeetle } = options;
+  const { plan, dataDir, tigerbeetle, otherMain } = options;
   mustBeOnDisk(dataDir);
-  const hasOpenLoops = plan.workloads.includes('callers') && plan.rates.length > 0;
-  const areRunsAlike = plan.workloads.length === 1 && !hasOpenLoops;
+  const areRunsAlike = plan.workloads.length === 1 && plan.rates.length === 0;
   const servers = [
+    ...(otherMain === null ? [] : [otherCheckout(otherMain, plan.units)]),
     ...(tigerbeetle === null
       ? []
       : [await findTigerBeetle(tigerbeetle, areRunsAlike, options.signal)]),
@@ -62,6 +64,12 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   const memoryGib = Math.round(totalmem() / 2 ** 30);
   const machine = `${availableParallelism()} cores of ${cpus()[0]?.model}, ${memoryGib} GiB, Node ${process.versions.node}`;
   return { machine, plan, contests };
+}
+
+function otherCheckout(main: string, units: number): Start {
+  const name = `Other checkout, ${unitsText(units)}`;
+  const command = [process.execPath, main, 'server'];
+  return (site) => startEvenkeel(site, { name, units, command, bundles: true });
 }
 
 /** Starts clusters of Evenkeel and their peers, lets them take turns, and gives them in that order. */

@@ -1,6 +1,7 @@
 import { count, percent } from '../../sim/report/html/figure-text.ts';
 import { median } from '../../sim/report/quantile.ts';
 import { SEAL_EVERY_SECONDS } from '../settle.ts';
+import { BEHIND_MS_MAX } from './open-loops.ts';
 import { type Contest, type PeersReport, replicasText, type Spread, unitsText } from './report.ts';
 import { WORKLOADS, type Workload } from './workload.ts';
 
@@ -25,7 +26,7 @@ export function legendOf({ plan }: PeersReport): string[] {
     ...(plan.rates.length === 0
       ? []
       : [
-          'Open-loop latency counts from when a transfer was due, in the rounds that reached its rate.',
+          `Open-loop latency counts from when a transfer was due, in the rounds that answered all within ${BEHIND_MS_MAX / 1_000} s.`,
         ]),
     'The counts of transfers and a sample of accounts were found right after each run, and all accounts at the end.',
   ];
@@ -76,24 +77,26 @@ export function speedTable({ replicas, units, results }: Contest, workload: Work
 export function openLoopTable({ replicas, systems }: Contest, perSecond: number): Table {
   return {
     title: `${replicasText(replicas)}: open loop, ${count(perSecond)} single transfers a second`,
-    head: ['system', 'rounds', 'p50 ms', 'p99 ms', 'p99.9 ms'],
+    head: ['system', 'rounds', 'p50 ms', 'p99 ms', 'p99.9 ms', 'servers us'],
     rows: systems.map(({ name, openLoops }) => {
-      const { turns, latencyMs } = openLoops.find((loop) => loop.perSecond === perSecond)!;
-      if (latencyMs === null) return [name, 'too slow', NONE, NONE, NONE];
-      return [name, `${turns}`, ...[latencyMs.p50, latencyMs.p99, latencyMs.p999].map(figure)];
+      const loop = openLoops.find((one) => one.perSecond === perSecond)!;
+      if (loop.latencyMs === null) return [name, 'too slow', NONE, NONE, NONE, NONE];
+      const { p50, p99, p999 } = loop.latencyMs;
+      return [name, `${loop.turns}`, ...[p50, p99, p999, loop.serverCpuUs!].map(figure)];
     }),
   };
 }
 
 export function spaceTable({ replicas, systems }: Contest): Table {
   return {
-    title: `${replicasText(replicas)}: disk and memory of a replica`,
-    head: ['system', 'transfers', 'bytes on disk a transfer', 'memory MiB'],
-    rows: systems.map(({ name, transfers, grownBytes, memoryMib }) => [
+    title: `${replicasText(replicas)}: disk, memory and idle CPU of a replica`,
+    head: ['system', 'transfers', 'bytes on disk a transfer', 'memory MiB', 'idle, % of a core'],
+    rows: systems.map(({ name, transfers, grownBytes, memoryMib, idleCores }) => [
       name,
       count(transfers),
       figure(grownBytes / transfers / replicas),
       memoryMib === null ? 'in the client' : figure(memoryMib / replicas),
+      idleCores === null ? NONE : figure((100 * idleCores) / replicas),
     ]),
   };
 }
@@ -101,8 +104,8 @@ export function spaceTable({ replicas, systems }: Contest): Table {
 /** Tells where Evenkeel's time goes. The first column names the workload. */
 export function threadsTable({ replicas, units, results, systems }: Contest): Table {
   const threads = ['logic', 'books', 'audit', 'flush', 'rest'] as const;
-  const rows = results.flatMap(({ workload, threadsPerTransfer: used }) => {
-    if (used === undefined) return [];
+  const rows = results.flatMap(({ system, workload, threadsPerTransfer: used }) => {
+    if (used === undefined || system !== systems[0]!.name) return [];
     const seals = systems[0]!.runs.flatMap((run) => (run.workload === workload && run.seal) || []);
     const figures = [
       ...threads.map((thread) => used[`${thread}Us`] / replicas),

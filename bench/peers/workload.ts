@@ -5,6 +5,7 @@ export const WORKLOADS = {
   batches: 'full batches between random accounts',
   callers: 'many callers with one transfer each',
   hot: 'many callers who all pay into one account',
+  one: 'one caller who waits for each answer',
 } as const;
 
 export type Workload = keyof typeof WORKLOADS;

@@ -8,7 +8,18 @@ import { BATCH, layoutOf, WORKLOADS, type Workload } from '../../bench/peers/wor
 import { COMMAND } from '../../package/command.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { asGiven, CROSSINGS, FOLDER, flag, LOAD, PAGE, toggle, UNITS_MAX, whole } from './flags.ts';
+import {
+  asGiven,
+  CROSSINGS,
+  FOLDER,
+  flag,
+  LOAD,
+  mainIn,
+  PAGE,
+  toggle,
+  UNITS_MAX,
+  whole,
+} from './flags.ts';
 import { preset } from './preset.ts';
 
 const WORKLOAD_NAMES = Object.keys(WORKLOADS) as Workload[];
@@ -50,6 +61,7 @@ export const peers = preset({
     ),
     postgres: toggle('--postgres', 'compare with PostgreSQL, set-based and row by row'),
     sqlite: toggle('--sqlite', 'compare with SQLite, which has one replica'),
+    otherMain: flag('--checkout <dir>', 'compare with another checkout of Evenkeel', null, mainIn),
     workloads: flag(
       '--workloads <list>',
       'the workloads to run, separated by commas',
@@ -66,8 +78,8 @@ export const peers = preset({
     seconds: whole('--seconds', 'how long a run takes', 60, [1, 600]),
     rates: flag(
       '--rates <list>',
-      'transfers a second of open loops after callers, or none',
-      '1000,10000',
+      'transfers a second of open loops, which run with callers or one; or none',
+      '100,1000,10000',
       parseRates,
     ),
     batches: whole('--batches', 'batches in flight', 8, [1, 64]),
@@ -102,6 +114,7 @@ export const peers = preset({
     const again = [
       `${COMMAND} bench peers`,
       ...(values.tigerbeetle === null ? [] : ['--tigerbeetle PATH']),
+      ...(values.otherMain === null ? [] : ['--checkout DIR']),
       ...(values.postgres ? ['--postgres'] : []),
       ...(values.sqlite ? ['--sqlite'] : []),
       ...PLAN_FLAGS.filter((name) => values[name] !== null).map(
@@ -126,7 +139,8 @@ function planOf(flags: PlanFlags): Plan {
     batches,
     callers,
     clients: flags.clients ?? undefined,
-    rates: workloads.includes('callers') ? [...new Set(flags.rates)] : [],
+    rates:
+      workloads.includes('callers') || workloads.includes('one') ? [...new Set(flags.rates)] : [],
   };
 }
 

@@ -54,6 +54,34 @@ test(
 );
 
 test(
+  'one caller, the open loops and an idle cluster are measured beside another checkout',
+  async () => {
+    const folder = tempFolder(onTestFinished);
+    const page = join(folder, 'peers.html');
+    const { code, stdout, stderr } = await run(onTestFinished, [
+      ...'bench peers --replicas 1 --turns 1 --seconds 3 --workloads one --accounts 100'.split(' '),
+      ...['--rates=100,2000', '--units=1', '--json', `--data=${folder}`, `--report=${page}`],
+      `--checkout=${join(import.meta.dirname, '../..')}`,
+    ]);
+    expect(code, stderr).toBe(0);
+    const { results, systems } = (JSON.parse(stdout) as PeersReport).contests[0]!;
+    expect(results.map(({ system, workload, inFlight }) => [system, workload, inFlight])).toEqual([
+      ['Evenkeel', 'one', 1],
+      ['Other checkout, 1 unit', 'one', 1],
+    ]);
+    for (const { openLoops, idleCores, transfers } of systems) {
+      expect(openLoops.map(({ perSecond }) => perSecond)).toEqual([100, 2_000]);
+      expect(openLoops[0]!.serverCpuUs).toBeGreaterThan(0);
+      expect(idleCores).not.toBeNull();
+      expect(transfers).toBeGreaterThan(400);
+    }
+    expect(readFileSync(page, 'utf8')).toContain('<title>Other checkout, 1 unit, p50: ');
+    expect(serversIn(folder)).toEqual([]);
+  },
+  BUDGET_MS,
+);
+
+test(
   'a peer that ends at its start is quoted, since its log goes with the folder',
   async () => {
     const folder = tempFolder(onTestFinished);

@@ -1,0 +1,52 @@
+import { sendAtRate } from '../runner/loops.ts';
+import { latencyOf } from '../runner/timings.ts';
+import type { OpenLoop } from './report.ts';
+
+/** A system that answers this late can't keep up. Its latency would only tell the loop's length. */
+export const BEHIND_MS_MAX = 2_000;
+
+/** One open loop of one turn, with which the system has kept up. */
+export interface OpenRun {
+  readonly perSecond: number;
+  readonly tookMs: readonly number[];
+  readonly serverCpuUs: number;
+}
+
+interface Options {
+  readonly rates: readonly number[];
+  readonly seconds: number;
+  readonly send: (number: number) => Promise<void>;
+  /** Tells the servers' CPU time so far. */
+  readonly cpuUs: () => number;
+}
+
+/** Offers each rate, the lowest first, and ends with the first one at which the system falls behind. */
+export async function runOpenLoops({ rates, seconds, send, cpuUs }: Options): Promise<OpenRun[]> {
+  const runs: OpenRun[] = [];
+  for (const perSecond of rates.toSorted((a, b) => a - b)) {
+    const behind = new AbortController();
+    const { signal } = behind;
+    const beforeUs = cpuUs();
+    const { tookMs } = await sendAtRate({ perSecond, seconds, signal }, async (number, dueMs) => {
+      await send(number);
+      if (performance.now() - dueMs > BEHIND_MS_MAX) behind.abort();
+    });
+    if (signal.aborted) break;
+    runs.push({ perSecond, tookMs, serverCpuUs: cpuUs() - beforeUs });
+  }
+  return runs;
+}
+
+/** Sums up the turns of one rate. */
+export function openLoopOf(perSecond: number, all: readonly OpenRun[]): OpenLoop {
+  const runs = all.filter((run) => run.perSecond === perSecond);
+  if (runs.length === 0) return { perSecond, turns: 0, latencyMs: null, serverCpuUs: null };
+  const tookMs = runs.flatMap((run) => run.tookMs);
+  const cpuUs = runs.reduce((sum, run) => sum + run.serverCpuUs, 0);
+  return {
+    perSecond,
+    turns: runs.length,
+    latencyMs: latencyOf(tookMs),
+    serverCpuUs: cpuUs / tookMs.length,
+  };
+}
