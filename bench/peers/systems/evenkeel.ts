@@ -8,7 +8,6 @@ import { Views } from '../../../live/checks/views.ts';
 import { addressesFrom } from '../../../live/cluster/clients.ts';
 import { LocalCluster, type LocalClusterOptions } from '../../../live/cluster/local-cluster.ts';
 import { until } from '../../../live/until.ts';
-import manifest from '../../../package.json' with { type: 'json' };
 import { LEDGER, refuseNone } from '../../accounts.ts';
 import { NO_TIMED_SEALS, settle } from '../../settle.ts';
 import { threadUsageOf } from '../../threads.ts';
@@ -66,7 +65,7 @@ export async function startEvenkeel(
   const pids = cluster.servers.map(({ pid }) => pid!);
   return {
     name,
-    version: manifest.version,
+    version: topology.program?.version ?? '0.1.0',
     durable: `The log is synced${zones === 1 ? '' : ` in two of three zones, which speak ${lines}`}.`,
     deferred:
       'Settled when every server has written its books, and has a signed checkpoint of them. The time of a seal is counted pro rata.',
