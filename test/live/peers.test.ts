@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { PeersReport } from '../../bench/peers/report.ts';
 import { postgresFolder } from '../../bench/peers/systems/postgres-cluster.ts';
+import { VERSION } from '../../server/node/process/version.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { serversIn } from './support/processes.ts';
@@ -69,7 +70,8 @@ test(
       ['Evenkeel', 'one', 1],
       ['Other checkout, 1 unit', 'one', 1],
     ]);
-    for (const { openLoops, idleCores, transfers } of systems) {
+    for (const { openLoops, idleCores, transfers, version } of systems) {
+      expect(version).toBe(VERSION);
       expect(openLoops.map(({ perSecond }) => perSecond)).toEqual([100, 2_000]);
       expect(openLoops[0]!.serverCpuUs).toBeGreaterThan(0);
       expect(idleCores).not.toBeNull();

@@ -62,10 +62,12 @@ export async function startEvenkeel(
     .filter(({ zone }) => topology.zones.some((of) => of.name === zone && of.leaderWeight > 0))
     .map(({ id }) => id);
   const lines = cluster.servers[0]!.plan.config.tls === undefined ? 'plaintext' : 'TLS';
+  // The client passes this field on without a type. Release 0.1.0 lacks it.
+  const { program } = topology as { readonly program?: { readonly version: string } };
   const pids = cluster.servers.map(({ pid }) => pid!);
   return {
     name,
-    version: topology.program?.version ?? '0.1.0',
+    version: program?.version ?? '0.1.0',
     durable: `The log is synced${zones === 1 ? '' : ` in two of three zones, which speak ${lines}`}.`,
     deferred:
       'Settled when every server has written its books, and has a signed checkpoint of them. The time of a seal is counted pro rata.',
