@@ -342,6 +342,8 @@ export class Host {
   refound(clusterId: string, topology: Topology, fill: (log: Log) => void): void {
     const server = { ...this.#options.server, clusterId, topology, founders: [this.id] };
     this.#options = { ...this.#options, server };
+    // The command syncs the books before it writes the log, so no power cut takes their commits back.
+    for (const books of this.#books.values()) books.crash('kept');
     const steps: (() => void)[] = [];
     const disk = new SimDisk((_kind, _bytes, done) => steps.push(done));
     const log = this.#openLog(disk);
