@@ -80,7 +80,7 @@ test("a conversion waits for another program's transaction", async () => {
   const file = oldBooks('13');
   const other = new Sqlite(file).exec('BEGIN IMMEDIATE');
   const told = await start(file, 'c', (text) => text.includes('has locked') && other.close());
-  expect(told.slice(1)).toEqual([
+  expect(told.filter((text) => !text.startsWith('convert'))).toEqual([
     `another program has locked ${file}: this server starts once that ends its transaction`,
     'the books are converted',
   ]);
