@@ -44,6 +44,7 @@ import { exportCut } from '../server/audit/export/cut.ts';
 import type { CutSettings } from '../server/audit/export/cut-settings.ts';
 import { answerOfOwn } from '../server/audit/export/own-replica.ts';
 import { inPieces } from '../server/audit/export/pieces.ts';
+import { RECORDS_AT_ONCE } from '../server/audit/log/entries.ts';
 import { AuditStore } from '../server/audit/log/store.ts';
 import { madeUpLogs, withCrossings } from '../server/audit/testing/made-up-logs.ts';
 import { inMemory } from '../server/audit/testing/small-bank.ts';
@@ -267,11 +268,13 @@ describe(`a restored cluster (seed ${seed})`, () => {
       // A block takes many batches of records, and none is read for a caller that has left.
       const place = { ...config, units: UNITS.length, secretFile: join(into, 'secret') };
       const question = { kind: 'blocks', fromEpoch: 0, epoch, blockBytes: 8 << 20 } as const;
-      const assertWanted = vi
-        .fn()
-        .mockReturnValueOnce(undefined)
-        .mockImplementation(() => expect.fail('left'));
+      const assertWanted = vi.fn();
       const own = { assertWanted, pause: () => {}, crossings: () => undefined };
+      const head = answerOfOwn(place, 1, { kind: 'head', epoch }, own).next().value;
+      const batches = Math.ceil((head as { size: number }).size / RECORDS_AT_ONCE);
+      assertWanted.mockReset().mockImplementation(() => {
+        if (assertWanted.mock.calls.length === batches) expect.fail('left');
+      });
       expect(() => answerOfOwn(place, 1, question, own).next()).toThrow('left');
     } finally {
       calls.close();
