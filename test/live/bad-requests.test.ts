@@ -443,7 +443,8 @@ describe('a hello to a server, by a caller that only speaks HTTP/2,', () => {
       };
       const refused = await say(2, protocolVersion + 1);
       const { min, max } = RELEASE.protocol;
-      const why = `other protocol version: this server speaks ${min} to ${max}, the caller ${max + 1}`;
+      const speaks = min === max ? min : `${min} to ${max}`;
+      const why = `other protocol version: this server speaks ${speaks}, the caller ${max + 1}`;
       expect(refused).toMatchObject({ code: '9', message: expect.stringContaining(why) });
       const log = readFileSync(join(server.folder, 'server.log'), 'utf8');
       const line = log.split('\n').find((each) => each.includes(why));
