@@ -47,14 +47,6 @@ export function removeAllFolders(): void {
   for (const name of readdirSync(root)) rmSync(join(root, name), { recursive: true });
 }
 
-/** SQLite names no cause when a process has too many open files, and every replica has five. */
-export function withFilesHint(cause: unknown): unknown {
-  const { code, message } = cause as NodeJS.ErrnoException;
-  if (code !== 'SQLITE_CANTOPEN' && code !== 'EMFILE') return cause;
-  const text = `the simulator can't open its temporary files: ${message}; each replica needs about five, so raise the limit with 'ulimit -n'`;
-  return new EvenkeelError('disk_failed', text, { cause });
-}
-
 function rootPath(): string {
   if (root !== null) return root;
   try {

@@ -1,4 +1,5 @@
-import { BooksFolder, withFilesHint } from '../books/folder.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
+import { BooksFolder } from '../books/folder.ts';
 import { ANSWERS, askEveryServer } from '../check/answers.ts';
 import type { AcknowledgedProof, Finding } from '../check/checker.ts';
 import { CitiesWatch } from '../check/cities.ts';
@@ -297,4 +298,12 @@ class Run {
       return false;
     }
   }
+}
+
+/** SQLite names no cause when a process has too many open files, and every replica has five. */
+function withFilesHint(cause: unknown): unknown {
+  const { code, message } = cause as NodeJS.ErrnoException;
+  if (code !== 'SQLITE_CANTOPEN' && code !== 'EMFILE') return cause;
+  const text = `the simulator can't open its temporary files: ${message}; each replica needs about five, so raise the limit with 'ulimit -n'`;
+  return new EvenkeelError('disk_failed', text, { cause });
 }
