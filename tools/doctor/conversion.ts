@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { BooksDamage } from '../../server/books/file/checked-file.ts';
 import { booksFile } from '../../server/books/file/connection.ts';
 import { openUntouched } from '../../server/books/file/untouched.ts';
 import { replaceHint } from '../../server/books/upgrade/at-start.ts';
@@ -23,7 +24,8 @@ export function conversionFinding({ dataDir, units, server }: ServerConfig): Fin
         : fail('conversion', lack, `free some space, or ${replaceHint(server)}`);
     return { ...finding, seconds };
   } catch (error) {
-    if (error instanceof EvenkeelError && error.code === 'books_rotten')
+    // A file that a server is writing may look corrupt to this reader, but its schema stays the same.
+    if (error instanceof EvenkeelError && error.cause instanceof BooksDamage)
       return fail('conversion', error.message, replaceHint(server));
     return warn('conversion', reasonOf(error), "try again, or run 'evenkeel verify-books' on it");
   }
