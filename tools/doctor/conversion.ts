@@ -26,7 +26,7 @@ export function conversionFinding({ dataDir, units, server }: ServerConfig): Fin
   } catch (error) {
     // A file that a server is writing may look corrupt to this reader, but its schema stays the same.
     if (error instanceof EvenkeelError && error.cause instanceof BooksDamage)
-      return fail('conversion', error.message, replaceHint(server));
+      return fail('conversion', error.message, `drop what was added, or ${replaceHint(server)}`);
     return warn('conversion', reasonOf(error), "try again, or run 'evenkeel verify-books' on it");
   }
 }
