@@ -184,7 +184,7 @@ export function createCore(
         : { ...lost, startTerm: hard.term, context: config.random(), term: 0, index: 0 },
     matched: 0,
     readsForwarded: [],
-    ticks: 0,
+    ticks: config.ticks ?? 0,
     sendNow: [],
     sendAfterDurable: [],
     reads: [],
@@ -227,6 +227,12 @@ export function progressOf(core: Core, id: ServerId): Progress | undefined {
 
 export function trace(core: Core, event: TraceEvent): void {
   core.config.trace?.(event);
+}
+
+export function commitTo(core: Core, index: number): boolean {
+  if (!core.log.commitTo(index)) return false;
+  trace(core, { kind: 'commit', self: core.self, term: core.term, index });
+  return true;
 }
 
 /** A leader must not serve reads before it has committed an entry of its own term. */

@@ -158,16 +158,20 @@ export function handleVoteReply(core: Core, message: PreVoteReply | VoteReply): 
  * hear is told to campaign.
  */
 export function checkQuorum(core: Core): void {
-  const active = isQuorum(
-    core.voterSets,
-    (id) => id === core.self || progressOf(core, id)?.recentlyActive === true,
-  );
+  const active = hearsQuorum(core);
   const successor = active ? 0 : bestUnheard(core);
   for (const progress of core.progress) progress.recentlyActive = false;
   if (active) return;
   becomeFollower(core, core.term, 0);
   const { self, term } = core;
   if (successor !== 0) core.sendNow.push({ type: 'timeoutNow', from: self, to: successor, term });
+}
+
+export function hearsQuorum(core: Core): boolean {
+  return isQuorum(
+    core.voterSets,
+    (id) => id === core.self || progressOf(core, id)?.recentlyActive === true,
+  );
 }
 
 /**

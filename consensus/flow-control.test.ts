@@ -3,6 +3,8 @@ import { Cluster } from './testing/cluster.ts';
 import { encode, type SimNode } from './testing/node.ts';
 import {
   ack,
+  append,
+  entry,
   heartbeat,
   heartbeatReply,
   lead,
@@ -183,5 +185,38 @@ describe('flow control', () => {
       { to: 2, commit: 2 },
       { to: 3, commit: 1 },
     ]);
+  });
+});
+
+describe('a group that delays commits', () => {
+  const elected = () => {
+    const c = new Cluster({ config: { delaysCommits: true } });
+    c.elect(1);
+    return { c, commits: () => c.nodes.map(({ raft }) => raft.commit) };
+  };
+
+  it('C148 tells of a command with the next heartbeat', () => {
+    const { c, commits } = elected();
+    c.propose(1, 'x');
+    c.settle();
+    expect(commits()).toEqual([2, 1, 1]);
+    c.tick(c.node(1).config.heartbeatTicks);
+    expect(commits()).toEqual([2, 2, 2]);
+  });
+
+  it('C148 tells at once of a new term and of new members', () => {
+    const { c, commits } = elected();
+    expect(commits()).toEqual([1, 1, 1]);
+    c.node(1).raft.changeMembership({ voters: [1, 2], learners: [3] });
+    c.settle();
+    expect(commits()).toEqual([2, 2, 2]);
+  });
+
+  it('C148 a follower takes the index of a read as committed, as far as its log is known to match', () => {
+    const node = solo({ term: 2, log: [1, 1, 1] });
+    node.raft.step(append(2, 2, [1, 1], [entry(1, 2)]));
+    node.raft.requestRead(7);
+    node.raft.step({ type: 'readReply', from: 2, to: 1, term: 2, context: 7, index: 3 });
+    expect(node.raft.commit).toBe(2);
   });
 });

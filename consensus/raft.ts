@@ -14,12 +14,14 @@ import {
   handleVoteReply,
   handleVoteRequest,
   hearsLeader,
+  hearsQuorum,
   preCampaign,
   refusesCampaigns,
 } from './election.ts';
 import { assertNatural } from './invariant.ts';
 import { isMember, type MembershipTarget } from './membership.ts';
 import { hasOutput, takeOutput } from './output.ts';
+import { isQuorum } from './quorum.ts';
 import {
   expireForwardedReads,
   handleRead,
@@ -38,6 +40,7 @@ import {
   handleHeartbeat,
   handleHeartbeatReply,
   sendToOutpaced,
+  ticksUntilOutpaced,
   watchCity,
 } from './replication.ts';
 import { becomeFollower, forgetLeader, hearLeader } from './roles.ts';
@@ -238,6 +241,27 @@ export class Raft {
     sendToOutpaced(core);
     // All groups of a server beat in the same tick, so that their heartbeats share a packet.
     if (core.ticks % core.config.heartbeatTicks === 0) broadcastHeartbeat(core);
+  }
+
+  /**
+   * Unless a message or call comes, this replica has no output and keeps its role for fewer ticks
+   * than this. The caller may make up for those later, as long as it does so before the next message.
+   */
+  get ticksToSleep(): number {
+    const core = this.#core;
+    const { heartbeatTicks, voteRefusalTicks } = core.config;
+    if (core.role !== 'leader') {
+      const patienceTicks = core.leader === 0 ? 0 : core.patienceTicks;
+      const toCampaign = core.candidacyTicks + patienceTicks - core.candidacyElapsed;
+      const toExpiry = (core.readsForwarded[0]?.deadline ?? Number.POSITIVE_INFINITY) - core.ticks;
+      return Math.max(1, Math.min(toCampaign, toExpiry));
+    }
+    const toWork = Math.min(
+      heartbeatTicks - (core.ticks % heartbeatTicks),
+      ticksUntilOutpaced(core),
+    );
+    const toCheck = Math.max(1, voteRefusalTicks + core.patienceTicks - core.quorumElapsed);
+    return toCheck < toWork && !hearsQuorum(core) ? toCheck : toWork;
   }
 
   /** Asks for pre-votes as if the candidacy timeout had elapsed. A leader ignores the call. */
@@ -463,6 +487,13 @@ export class Raft {
   get durableCommit(): number {
     const { log } = this.#core;
     return Math.min(log.commit, log.durableIndex);
+  }
+
+  /** True if this leader needs a peer to commit the entry, and none has acknowledged it. */
+  awaitsPeer(index: number): boolean {
+    const { self, progress, voterSets } = this.#core;
+    const isAlone = isQuorum(voterSets, (id) => id === self);
+    return !isAlone && progress.every(({ id, match }) => id === self || match < index);
   }
 
   status(): RaftStatus {

@@ -6,7 +6,7 @@
  * Rounds of such heartbeats are numbered, and each confirms all rounds before it. So reads count a
  * quorum in the same way as commits.
  */
-import { type Core, ownTermCommitted, progressOf, type ReadRequest } from './core.ts';
+import { type Core, commitTo, ownTermCommitted, progressOf, type ReadRequest } from './core.ts';
 import { quorumReached } from './quorum.ts';
 import type { HeartbeatReply, Read, ReadReply, Refusal } from './types.ts';
 
@@ -39,6 +39,8 @@ export function handleReadReply(core: Core, message: ReadReply): void {
   if (at < 0) return;
   core.readsForwarded.splice(at, 1);
   core.reads.push({ context: message.context, index: message.index });
+  // The index is a commit, of which this replica may otherwise hear only with the next heartbeat.
+  commitTo(core, Math.min(message.index, core.matched));
 }
 
 /** A new leader postpones reads until it has committed an entry of its own term. */

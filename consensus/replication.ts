@@ -2,7 +2,7 @@
  * Entries go from the leader to the followers, acks come back, and the commit follows them (Raft's
  * thesis, 3.5 and 3.6).
  */
-import { type Core, progressOf, trace } from './core.ts';
+import { type Core, commitTo, progressOf, trace } from './core.ts';
 import { InvariantError, invariant } from './invariant.ts';
 import { membersOf } from './membership.ts';
 import type { Progress } from './progress.ts';
@@ -40,6 +40,17 @@ function sendAppends(core: Core, progress: Progress): void {
 export function sendToOutpaced(core: Core): void {
   if (core.ticks % OUTPACED_APPEND_TICKS !== 0) return;
   for (const progress of core.progress) if (isOutpaced(core, progress)) sendWindow(core, progress);
+}
+
+/** Gives the number of ticks until `sendToOutpaced` may have something to send. */
+export function ticksUntilOutpaced(core: Core): number {
+  const lastIndex = core.log.lastIndex();
+  for (const progress of core.progress) {
+    if (progress.id === core.self || progress.state !== 'replicate') continue;
+    if (progress.next <= lastIndex || commitIsNews(core, progress))
+      return OUTPACED_APPEND_TICKS - (core.ticks % OUTPACED_APPEND_TICKS);
+  }
+  return Number.POSITIVE_INFINITY;
 }
 
 /** Call this each tick of a leader. */
@@ -116,7 +127,10 @@ function hasRoom({ log, config }: Core, { state, next, inflights }: Progress): b
  */
 function commitIsNews(core: Core, progress: Progress): boolean {
   if (progress.state !== 'replicate' || progress.inflights.count > 0) return false;
-  return progress.sentCommit < Math.min(core.log.commit, progress.next - 1);
+  const { config, log, termStart } = core;
+  // A change of leader or members is never delayed: this leader may be gone by the next heartbeat.
+  const urgent = config.delaysCommits ? Math.max(termStart, log.membershipIndex) : log.commit;
+  return progress.sentCommit < Math.min(log.commit, urgent, progress.next - 1);
 }
 
 /** A heartbeat's commit never passes what the peer is known to hold. */
@@ -267,12 +281,6 @@ function committable({ voterSets, config, log }: Core, match: (id: ServerId) => 
   // Any other entry that gives up the second city must itself reach that city.
   if (!log.membership.inTwoCities && !log.committedMembership.inTwoCities) return reached;
   return Math.min(reached, reachedInTwoCities(membersOf(log.membership), match, config.cityOf));
-}
-
-export function commitTo(core: Core, index: number): boolean {
-  if (!core.log.commitTo(index)) return false;
-  trace(core, { kind: 'commit', self: core.self, term: core.term, index });
-  return true;
 }
 
 /**

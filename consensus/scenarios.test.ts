@@ -85,7 +85,7 @@ describe('the scenarios of consensus', () => {
   });
 
   it('each stand there once, in order', () => {
-    const numbers = Array.from({ length: 147 }, (_, i) => `C${i + 1}`);
+    const numbers = Array.from({ length: 148 }, (_, i) => `C${i + 1}`);
     expect(scenarios.map(({ id }) => id)).toEqual(numbers);
   });
 

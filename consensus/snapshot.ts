@@ -2,11 +2,11 @@
  * A peer whose next entry is compacted gets the state itself. The core sees only the snapshot's
  * mark: the shell moves the data, and steps the message at the receiver once it has all of it.
  */
-import { type Core, progressOf, trace } from './core.ts';
+import { type Core, commitTo, progressOf, trace } from './core.ts';
 import { isMember } from './membership.ts';
 import type { Progress } from './progress.ts';
 import { switchMembership } from './reconfigure.ts';
-import { ackAppend, commitTo } from './replication.ts';
+import { ackAppend } from './replication.ts';
 import type { Membership, ServerId, Snapshot } from './types.ts';
 
 /**

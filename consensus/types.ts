@@ -401,6 +401,13 @@ export interface RaftConfig {
   readonly maxUncommittedBytes: number;
   /** This many bytes may be committed and not applied. */
   readonly maxCommittedBytesPerOutput: number;
+  /**
+   * If this is set, followers learn that a command is committed with the next append or heartbeat,
+   * and not by a message of its own. That saves half of the messages where commands come singly.
+   */
+  readonly delaysCommits?: boolean;
+  /** Ticks count on from this number. Groups whose counts are equal send their heartbeats together. */
+  readonly ticks?: number;
   /** Returns an even uint32 from a seed of the caller's. */
   readonly random: () => number;
   readonly trace?: (event: TraceEvent) => void;

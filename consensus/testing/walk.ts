@@ -65,6 +65,7 @@ export class Walk {
         maxCatchUpBytes: 32,
         maxCommittedBytesPerOutput: 1 + this.#below(16),
         maxUncommittedBytes: 256,
+        delaysCommits: options.seed % 2 === 1,
       }),
       nodes: () => ({ showEarly: this.#chance(2) }),
     });
@@ -235,7 +236,14 @@ export class Walk {
     const only = this.#chance(8) ? this.#node() : undefined;
     for (const node of this.cluster.nodes) {
       if (!node.alive || (only !== undefined && only !== node)) continue;
-      for (let i = 0; i < ticks; i++) node.raft.tick();
+      const { raft } = node;
+      const { role } = raft;
+      const quietTicks = raft.hasOutput() ? 0 : raft.ticksToSleep - 1;
+      for (let i = 0; i < ticks; i++) {
+        raft.tick();
+        if (i < quietTicks && (raft.hasOutput() || raft.role !== role))
+          throw new Error(`server ${node.id} would have slept through a tick that has work`);
+      }
     }
   }
 
