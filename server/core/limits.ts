@@ -36,12 +36,19 @@ export const FOLD_AGE_MS = 500;
  */
 export const FOLD_BUSY_BYTES = 64 << 10;
 export const FOLD_DELAYS_MAX = 3;
+/** The first of these waits takes only this much, because a small commit costs nearly as much as any. */
+export const FOLD_STEADY_BYTES = 2 << 10;
 /**
  * A far server's folds wait for a round of questions to all leaders (promotion/hold.ts). Rounds begin
  * at least HOLD_ROUND_MS_PER_UNIT apart for each unit, and HOLD_IDLE_ROUND_MS apart while no fold waits.
  */
 export const HOLD_ROUND_MS_PER_UNIT = 5;
 export const HOLD_IDLE_ROUND_MS = 250;
+/**
+ * While no peer's log grows, rounds are this much further apart. They don't end altogether, because a
+ * late ack can commit an entry that was written before.
+ */
+export const HOLD_STILL_ROUND_MS = 5_000;
 /**
  * If no round has ended for this long, a fold goes on without one once UNFOLDED_BYTES_SLOW are
  * unfolded.

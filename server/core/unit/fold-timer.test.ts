@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FOLD_BUSY_BYTES, FOLD_BYTES } from '../limits.ts';
+import { FOLD_BUSY_BYTES, FOLD_BYTES, FOLD_STEADY_BYTES } from '../limits.ts';
 import { FoldTimer } from './fold-timer.ts';
 
 /** The unit applies so many bytes in each half second, evenly, and nothing from `idleMs` on. */
@@ -11,8 +11,9 @@ function dueAfterMs(bytes: number, idleMs = Number.POSITIVE_INFINITY, seed = 0):
   return nowMs;
 }
 
-test('a quiet unit is folded after half a second, and a busy one after two', () => {
-  expect(dueAfterMs(FOLD_BUSY_BYTES - 1)).toBe(500);
+test('a quiet unit is folded after half a second, a steady one after one, and a busy one after two', () => {
+  expect(dueAfterMs(FOLD_STEADY_BYTES - 1)).toBe(500);
+  expect(dueAfterMs(FOLD_BUSY_BYTES - 1)).toBe(1_000);
   expect(dueAfterMs(FOLD_BUSY_BYTES)).toBe(2_000);
 });
 

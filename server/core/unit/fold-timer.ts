@@ -1,4 +1,10 @@
-import { FOLD_AGE_MS, FOLD_BUSY_BYTES, FOLD_BYTES, FOLD_DELAYS_MAX } from '../limits.ts';
+import {
+  FOLD_AGE_MS,
+  FOLD_BUSY_BYTES,
+  FOLD_BYTES,
+  FOLD_DELAYS_MAX,
+  FOLD_STEADY_BYTES,
+} from '../limits.ts';
 
 /** Decides when the books of a unit get their next commit. */
 export class FoldTimer {
@@ -19,7 +25,8 @@ export class FoldTimer {
   isDue(unfoldedBytes: number, nowMs: number): boolean {
     if (unfoldedBytes >= FOLD_BYTES) return true;
     if (unfoldedBytes === 0 || nowMs < this.#dueMs) return false;
-    const isBusy = unfoldedBytes - this.#delayedBytes >= FOLD_BUSY_BYTES;
+    const busyBytes = this.#delays === 0 ? FOLD_STEADY_BYTES : FOLD_BUSY_BYTES;
+    const isBusy = unfoldedBytes - this.#delayedBytes >= busyBytes;
     if (!isBusy || this.#delays === FOLD_DELAYS_MAX) return true;
     this.#dueMs = nowMs + this.#delayMs;
     this.#delays += 1;
