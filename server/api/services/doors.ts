@@ -9,8 +9,17 @@ import type { Caller } from '../access/caller.ts';
 export type { Door, Doors } from '../../core/gateway/doors.ts';
 
 export function openDoors(gateway: GatewayRoom, onWritten?: AdmissionOptions['onAnswered']): Doors {
-  const doors = new Doors(gateway, () => performance.now(), onWritten);
-  setInterval(() => doors.step(), LATE_LOOK_MS).unref();
+  let timer: NodeJS.Timeout | undefined;
+  const step = (): void => {
+    doors.step();
+    if (!doors.isIdle) return;
+    clearInterval(timer);
+    timer = undefined;
+  };
+  const onCaller = (): void => {
+    timer ??= setInterval(step, LATE_LOOK_MS).unref();
+  };
+  const doors = new Doors(gateway, () => performance.now(), onWritten, onCaller);
   return doors;
 }
 

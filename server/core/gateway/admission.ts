@@ -22,6 +22,8 @@ export interface AdmissionOptions {
   readonly small: { readonly each: number; readonly reserve: number };
   /** Is told how long each answered request has taken, its wait for a turn included. */
   readonly onAnswered?: ((tookMs: number, messages: number) => void) | undefined;
+  /** Is told when a caller comes who was not present. */
+  readonly onCaller?: (() => void) | undefined;
 }
 
 /** Room is shared among callers, and a caller's share among its connections. */
@@ -234,6 +236,7 @@ export class Admission {
       askedMs: this.#options.nowMs(),
       largeMs: Number.NEGATIVE_INFINITY,
     };
+    this.#options.onCaller?.();
     this.#shares.set(caller, share);
     return share;
   }

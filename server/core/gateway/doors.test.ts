@@ -128,3 +128,15 @@ it('has large requests go unit by unit only while a small caller is there', () =
   pass(100);
   expect(gateway.limitParts).toHaveBeenLastCalledWith(Number.POSITIVE_INFINITY);
 });
+
+it('is idle only while no caller is present', () => {
+  const { doors, ask, pass } = setUp();
+  expect(doors.isIdle).toBe(true);
+  const asked = ask('reader', 1, 1, doors.reads);
+  pass(2 * CALLER_PRESENT_MS);
+  expect(doors.isIdle).toBe(false);
+  asked.end();
+  pass(1);
+  pass(1);
+  expect(doors.isIdle).toBe(true);
+});

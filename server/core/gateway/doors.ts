@@ -111,11 +111,12 @@ export class Doors {
   readonly #admissions: Readonly<Record<'writes' | 'reads', Admission>>;
   readonly #gateway: GatewayRoom;
 
-  /** `onWritten` is told how long each answered write has taken. */
+  /** `onWritten` is told how long each answered write has taken, and `onCaller` of each new caller. */
   constructor(
     gateway: GatewayRoom,
     nowMs: () => number,
     onWritten?: AdmissionOptions['onAnswered'],
+    onCaller?: () => void,
   ) {
     this.#gateway = gateway;
     const writes = new Admission({
@@ -126,6 +127,7 @@ export class Doors {
       quantum: WRITES_QUANTUM_BYTES,
       small: WRITES_SMALL_BYTES,
       onAnswered: onWritten,
+      onCaller,
     });
     const reads = new Admission({
       nowMs,
@@ -134,10 +136,17 @@ export class Doors {
       waitingMax: GATEWAY_REQUESTS_MAX,
       quantum: READS_QUANTUM,
       small: READS_SMALL,
+      onCaller,
     });
     this.writes = new Door(gateway, writes, (bytes) => bytes);
     this.reads = new Door(gateway, reads, () => 1);
     this.#admissions = { writes, reads };
+  }
+
+  /** True if `step` has nothing to do until somebody asks. */
+  get isIdle(): boolean {
+    const { writes, reads } = this.#admissions;
+    return [...writes.callers, ...reads.callers].length === 0 && writes.spared === null;
   }
 
   /** Call this every LATE_LOOK_MS. It refuses requests that have waited too long. */
