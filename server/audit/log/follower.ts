@@ -104,6 +104,11 @@ export class Follower {
     };
   }
 
+  /** True until the log is level with the books. */
+  get hasNews(): boolean {
+    return this.#hasNews;
+  }
+
   /** Tells that the books have new commits. */
   news(): void {
     this.#hasNews = true;

@@ -46,6 +46,7 @@ export class Auditor {
   #heardGenerations: readonly number[] = [];
   #turn = 0;
   #shrunkMs = 0;
+  #isShrinking = false;
   #sealsAreDue = true;
 
   /** Throws `EvenkeelError` if the secret or the server's own key is not valid. */
@@ -129,6 +130,11 @@ export class Auditor {
     return false;
   }
 
+  /** True if `work` has left something for later. */
+  get hasWaiting(): boolean {
+    return this.#isShrinking || this.#sealsAreDue || this.#followers.some(({ hasNews }) => hasNews);
+  }
+
   /** Gives the sizes of the units' stores, but for those that are still being made from the books. */
   get pages(): Map<number, Pages> {
     const pages = new Map<number, Pages>();
@@ -192,7 +198,7 @@ export class Auditor {
   #shrink(): void {
     const { nowMs } = this.#deps;
     if (Math.abs(nowMs() - this.#shrunkMs) < SHRINK_PAUSE_MS) return;
-    this.#followers.some((follower) => follower.shrink());
+    this.#isShrinking = this.#followers.some((follower) => follower.shrink());
     this.#shrunkMs = nowMs();
   }
 

@@ -8,7 +8,9 @@ import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
 
 /** The audit thread of a server. It answers questions between two steps of its work. */
 const port = parentPort!;
+/** The thread looks for work that no message announces at the first interval while some waits. */
 const PROGRESS_MS = 100;
+const IDLE_MS = 2_000;
 
 workInBackground();
 
@@ -46,6 +48,7 @@ const answers: { [Name in keyof Questions]: (about: never) => unknown } = {
 
 let isWorking = false;
 let told = '';
+let timer: NodeJS.Timeout | undefined;
 
 port.on('message', (message: ToAudit) => {
   if (message.kind === 'news') {
@@ -62,22 +65,30 @@ task.feed.port.on('message', (commit: Commit) => {
   auditor.committed(commit);
   workOn();
 });
-setInterval(() => {
-  // A step that has failed is tried again, and a seal that is spread out goes on.
-  workOn();
-  tellProgress();
-}, PROGRESS_MS);
 workOn();
 
 function workOn(): void {
   if (isWorking) return;
   isWorking = true;
+  lookIn(PROGRESS_MS);
   const slice = (): void => {
     isWorking = auditor.work();
     if (isWorking) setImmediate(slice);
-    else tellProgress();
+    else {
+      tellProgress();
+      lookIn(auditor.hasWaiting ? PROGRESS_MS : IDLE_MS);
+    }
   };
   setImmediate(slice);
+}
+
+/** A step that has failed is tried again, and a seal that is spread out goes on. */
+function lookIn(ms: number): void {
+  clearInterval(timer);
+  timer = setInterval(() => {
+    workOn();
+    tellProgress();
+  }, ms);
 }
 
 function tellProgress(): void {
@@ -95,6 +106,8 @@ async function answer({ id, name, about }: ToAudit & { kind: 'ask' }): Promise<v
     const { code, message } = error as Error & { code?: unknown };
     post({ kind: 'failed', id, code: String(code), message });
   }
+  // A checkpoint may have been signed or kept.
+  tellProgress();
 }
 
 function post(message: FromAudit): void {
