@@ -45,10 +45,11 @@ function idleSecond(units: number, city: string): Sent[] {
 
 const SENT = idleSecond(UNITS, 'hz');
 
-it('idle groups say nothing but what one envelope a pair and heartbeat holds, and its answer', () => {
+it('idle groups say nothing but what one envelope a pair and heartbeat holds, answers included', () => {
   const sent = SENT;
   const messages = sent.flatMap(({ frame }) => frame);
   expect(new Set(messages.map(({ type }) => type))).toEqual(new Set(['envelope']));
+  expect(sent).toHaveLength(6 * 20);
   for (const [from, to] of [
     [1, 2],
     [2, 3],
@@ -80,15 +81,8 @@ it('all 257 groups beat in those envelopes, each 20 times a second, in less than
   for (const envelope of envelopes) expect(encodeFrame([envelope]).length).toBeLessThan(6_000);
 });
 
-it('a far server adds only its questions for the commits, four a second for each group at most', () => {
-  const units = 4;
-  const others = idleSecond(units, 'sh').flatMap(({ from, frame }) =>
-    frame.flatMap((one) =>
-      one.type === 'raft' ? [`${one.message.type} ${from === 3 ? 'out' : 'in'}`] : [],
-    ),
-  );
-  expect(new Set(others)).toEqual(new Set(['read out', 'readReply in']));
-  expect(others.filter((one) => one === 'read out').length).toBeLessThanOrEqual(4 * (units + 1));
+it('a far server adds nothing to that', () => {
+  expect(idleSecond(4, 'sh')).toHaveLength(6 * 20);
 });
 
 function wantsAnswer({ frame }: Sent): boolean {

@@ -49,8 +49,8 @@ export interface RegimeOptions
 
 const ACCOUNTS = 10_000;
 const WARM_UP_SECONDS = 3;
-/** The books get a fold when it is half a second old at most. */
-const SETTLE_MS = 1_000;
+/** The books of a unit that has fallen idle get their last fold within a second. */
+const SETTLE_MS = 1_500;
 const TICK_MS = 5;
 
 /**

@@ -23,8 +23,6 @@ import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import { AuditThread } from './thread/audit-thread.ts';
 import type { AuditTask, KnownHeads } from './thread/messages.ts';
 
-/** The audit logs look for new commits in the books this often. */
-const NEWS_MS = 50;
 const POLL_MS = 10;
 /** Other zones get this long to sign a new epoch before the seal fails. */
 const COVER_MS_MAX = 60_000;
@@ -69,7 +67,6 @@ export class Audit {
   readonly #missed: MissedCheckpoints;
   readonly #heads: SealHeads;
   readonly #calls: AuditCalls;
-  readonly #newsTimer: NodeJS.Timeout;
   readonly #sealTimer: NodeJS.Timeout;
   readonly #told: number[] = [];
   /** The books of each unit were last written for the seal of this epoch. */
@@ -154,7 +151,6 @@ export class Audit {
       seal: (epoch) => this.seal(epoch),
       assertEpochs: () => this.#assertEpochs(),
     });
-    this.#newsTimer = setInterval(() => this.#tellNews(), NEWS_MS);
     this.#sealTimer = setInterval(() => this.#sealIfDue(), audit.sealMs);
     this.#tellHeld();
   }
@@ -256,7 +252,6 @@ export class Audit {
 
   /** Nothing reads the books any more once this resolves. */
   async close(): Promise<void> {
-    clearInterval(this.#newsTimer);
     clearInterval(this.#sealTimer);
     this.#missed.close();
     this.#heads.close();
@@ -352,7 +347,8 @@ export class Audit {
     if (this.#heldLogs().join() !== this.#held) void this.followHoldings();
   }
 
-  #tellNews(): void {
+  /** Call this at least with each heartbeat. It tells the thread of new commits in the books. */
+  tellNews(): void {
     this.#tellHeld();
     const { topology } = this.#core.registry;
     if (topology !== null) this.#ledgers.keep(topology.ledgers);

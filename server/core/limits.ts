@@ -434,7 +434,7 @@ export const DISK_FULL_MS_MAX = 1_000;
 
 /**
  * At this interval the log looks whether to copy entries out of its oldest segment, and then copies
- * up to LOG_CLEAN_BYTES. A log that outgrows that does so in every tick.
+ * up to LOG_CLEAN_BYTES. A log that outgrows that does so in every step.
  */
 export const LOG_CLEAN_MS = 25;
 export const LOG_CLEAN_BYTES = 256 << 10;

@@ -131,12 +131,12 @@ describe('an arbiter', () => {
     says('both');
     for (const id of [1, 2, FAR]) world.bucket.faults.set(id, AWAY);
     expect(books()).toBe(true);
-    const { raft } = world.host(rooms.leaderOf(1)).server!.unit(1)!.group;
-    const usable = raft.membership.waiver! + 2;
+    const raft = () => world.host(rooms.leaderOf(1)).server!.unit(1)!.group.raft;
+    const usable = raft().membership.waiver! + 2;
     expect(rooms.change({ change: 'survive', survives: 'city' })).toBe('done');
     expect(rooms.change({ change: 'survive', survives: 'zone' })).toBe('change_in_flight');
     rooms.until('it is dropped', () => rooms.topology.layout!.arbiter === undefined);
-    expect(raft.waive(usable)).toMatchObject({ refused: 'membership_invalid' });
+    expect(raft().waive(usable)).toMatchObject({ refused: 'membership_invalid' });
     rooms.pause(0.5);
     world.bucket.faults.clear();
     world.kill(FAR);

@@ -152,9 +152,8 @@ describe('members', () => {
     world.startLater(1);
     const server = world.host(1).server!;
     const receive = server.receive.bind(server);
-    server.receive = (from, message) => {
-      if (message.type !== 'raft' || message.unit === REGISTRY_UNIT) receive(from, message);
-    };
+    server.receive = (from, message) =>
+      (message.type !== 'raft' || message.unit === REGISTRY_UNIT) && receive(from, message);
     expect(change(world, { change: 'addServer', server: place(1, 'hz1') })).toBe('done');
     run(world, 'its lead', () => server.registry.group.serving);
     pause(world, 1);

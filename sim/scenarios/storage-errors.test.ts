@@ -20,9 +20,10 @@ function setUp(
   const disk = new SimDisk((_kind, _bytes, done) => pending.push(done));
   const servers = Array.from({ length: size }, (_, i) => ({ id: i + 1, zone: ZONE.name }));
   const topology = { zones: [ZONE], servers, ledgers: [], units: 1 };
+  let nowMs = 0;
   const server = new Server(serverOptions(1, ZONE.name, topology), {
     disk,
-    clock: { monotonicMs: () => 0, wallNs: () => 0n },
+    clock: { monotonicMs: () => nowMs, wallNs: () => 0n },
     random: () => 0,
     randomWords: (count) => new Uint32Array(count),
     epoch: 1,
@@ -49,7 +50,11 @@ function setUp(
     disk,
     sent,
     errors,
-    work,
+    tick: () => {
+      nowMs += 5;
+      server.tick();
+      work();
+    },
     receive: (message: RaftMessage['message']) => {
       server.receive(message.from, { type: 'raft', unit: 1, message });
       work();
@@ -58,16 +63,13 @@ function setUp(
 }
 
 it('a server whose sync failed says nothing more, and asks for its end once', () => {
-  const { server, disk, sent, errors, work, receive } = setUp(3);
+  const { disk, sent, errors, tick, receive } = setUp(3);
   disk.failSyncs(1);
   receive({ type: 'vote', from: 2, to: 1, term: 1, lastIndex: 0, lastTerm: 0, forced: false });
   expect(errors).toEqual([expect.stringContaining('this process must stop')]);
   expect(sent).toEqual([]);
   // A living server would tell its peers so, and campaign.
-  for (let i = 0; i < 400; i++) {
-    server.tick();
-    work();
-  }
+  for (let i = 0; i < 400; i++) tick();
   expect(sent).toEqual([]);
   expect(errors).toHaveLength(1);
 });
@@ -82,14 +84,13 @@ it('entries reach the log before a hard state that commits them', () => {
 });
 
 it('a server whose books cannot be written asks for its end', () => {
-  const { server, errors, work } = setUp(1, (unit) => {
+  const { server, errors, tick } = setUp(1, (unit) => {
     const books = new SimulatedBooks(unit, () => {});
     books.commit = (_fold, done) => done(new Error('no space left'));
     return books;
   });
   for (let i = 0; i < 400 && errors.length === 0; i++) {
-    server.tick();
-    work();
+    tick();
     server.foldAll();
   }
   expect(errors).toEqual(['no space left']);

@@ -35,6 +35,8 @@ const BOOKS_BYTES_PER_US = 160;
 /** Books do so many steps of archiving once in so many ticks. */
 const ARCHIVE_STEPS = 16;
 const ARCHIVE_TICKS = [1, 3, 10, 25];
+/** A server makes up for no more ticks than lie between two heartbeats. */
+const TICKS_AT_ONCE_MAX = 10;
 /** Simulated wall clocks start at 2026-01-01T00:00:00Z, ns. */
 export const WALL_START_NS = 1_767_225_600_000_000_000n;
 
@@ -118,6 +120,8 @@ export class Host {
   #outbox: { to: ServerId; lane: Lane; frame: PeerMessage[] }[] = [];
   /** A turn is on its way. */
   #awake = false;
+  /** The next tick of the server makes up for these. */
+  #ticksSlept = 0;
   readonly #whats: Readonly<Record<What, number>>;
   /** Null means that there is no process, or that CPU is free. */
   #threads: Threads | null = null;
@@ -411,17 +415,16 @@ export class Host {
     const running = this.#server;
     if (running === null) return;
     this.#input(() => {
+      let needsTurn = false;
       for (const message of frame) {
         const problem = messageProblem(message);
         if (problem !== null) throw new Error(`server ${from} says what no peer takes: ${problem}`);
-        running.receive(from, message);
+        needsTurn = running.receive(from, message) || needsTurn;
       }
-      if (this.#threads === null) {
-        this.#turn();
-        return;
-      }
-      this.#threads.work.received(frame);
-      this.#wake();
+      this.#threads?.work.received(frame);
+      if (!needsTurn) return;
+      if (this.#threads === null) this.#turn();
+      else this.#wake();
     });
   }
 
@@ -595,14 +598,18 @@ export class Host {
   #tick(): void {
     this.#later(this.#clock.realUs(this.#options.server.tickMs * 1_000), this.#whats.tick, () => {
       this.counts.ticks += 1;
+      this.#ticksSlept = Math.min(this.#ticksSlept + 1, TICKS_AT_ONCE_MAX);
       this.#archive();
       const threads = this.#threads;
-      if (threads === null) {
-        this.#guard(() => {
-          this.#server?.tick();
-          this.#turn();
-        });
-      } else threads.tick((ticks) => this.#tickOn(threads, ticks));
+      if (this.#server?.isTickDue === true) {
+        if (threads !== null) threads.tick(() => this.#tickOn(threads));
+        else {
+          this.#guard(() => {
+            this.#server?.tick();
+            this.#turn();
+          });
+        }
+      }
       this.#tick();
     });
   }
@@ -617,9 +624,10 @@ export class Host {
     }
   }
 
-  #tickOn({ work }: Threads, ticks: number): void {
-    work.tickUnits += ticks * (this.#server?.units.length ?? 0);
-    for (let i = 0; i < ticks; i += 1) this.#server?.tick();
+  #tickOn({ work }: Threads): void {
+    work.tickUnits += this.#ticksSlept * (this.#server?.units.length ?? 0);
+    this.#ticksSlept = 0;
+    this.#server?.tick();
     this.#wake();
   }
 

@@ -3,9 +3,6 @@ import type { Costs } from './costs.ts';
 import { EventLoop } from './event-loop.ts';
 import { Work } from './work.ts';
 
-/** Late ticks are made up for as by server/node's Turns. */
-const TICKS_AT_ONCE_MAX = 2;
-
 export interface ThreadsOptions {
   readonly costs: Costs;
   readonly cores: Cores;
@@ -39,7 +36,7 @@ export class Threads {
   #inRound = false;
   /** Messages leave when the round ends. */
   #leaving: (() => void)[] = [];
-  #ticksDue = 0;
+  #hasTick = false;
 
   constructor(options: ThreadsOptions) {
     const { cores, whats } = options;
@@ -75,13 +72,12 @@ export class Threads {
   }
 
   /** Ticks that come due while the thread is busy reach `run` as one input. */
-  tick(run: (ticks: number) => void): void {
-    this.#ticksDue += 1;
-    if (this.#ticksDue > 1) return;
+  tick(run: () => void): void {
+    if (this.#hasTick) return;
+    this.#hasTick = true;
     this.push(() => {
-      const ticks = Math.min(this.#ticksDue, TICKS_AT_ONCE_MAX);
-      this.#ticksDue = 0;
-      run(ticks);
+      this.#hasTick = false;
+      run();
     });
   }
 

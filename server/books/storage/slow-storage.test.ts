@@ -70,7 +70,12 @@ afterEach(async () => {
 /** One server alone is its own majority. */
 function startServer(): Server {
   let started: Server | null = null;
-  turns = new Turns({ tickMs: 5, tick: () => started?.tick(), turn: () => started?.turn() });
+  turns = new Turns({
+    tickDueMs: () => started!.tickDueMs,
+    poll: () => {},
+    tick: () => started?.tick(),
+    turn: () => started?.turn(),
+  });
   started = new Server(
     {
       self: 1,

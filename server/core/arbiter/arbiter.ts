@@ -119,7 +119,7 @@ export class Arbiter implements ArbiterView {
     this.#questions = new MembersQuestions(options.router);
   }
 
-  /** Call this every tick, with a topology whose arbiter is of this generation. */
+  /** Call this every step, with a topology whose arbiter is of this generation. */
   step(nowMs: number, topology: Topology): void {
     this.#nowMs = nowMs;
     if (nowMs < this.#dueMs || this.#isEnded) return;

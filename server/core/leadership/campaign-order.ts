@@ -36,6 +36,10 @@ export class CampaignOrder {
     this.#down = this.#down.filter((id) => id !== server);
   }
 
+  get hasWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   /** Takes the groups that are to campaign now, because nobody else has won meanwhile. */
   due(nowMs: number): Group[] {
     if (this.#waiting.length === 0) return [];

@@ -6,7 +6,6 @@ import { PeerViews } from './peer-views.ts';
 import { type Ailment, isStall, type Symptoms, Watchdog } from './watchdog.ts';
 
 export interface HealthOptions {
-  readonly tickMs: number;
   readonly stallMs: number;
   readonly clock: Clock;
   /** A remote server leads only if no other can. */
@@ -45,7 +44,7 @@ export class Health {
 
   constructor(options: HealthOptions) {
     this.#options = options;
-    this.#watchdog = new Watchdog(options.tickMs, options.stallMs);
+    this.#watchdog = new Watchdog(options.stallMs);
   }
 
   /** This names what was wrong with this server lately; it is null if the server may lead. */
@@ -76,7 +75,7 @@ export class Health {
   }
 
   /**
-   * Call this first in each tick, so that a server that stood still notices. The result says
+   * Call this first in each step, so that a server that stood still notices. The result says
    * whether peers should hear of this server now.
    */
   tick(symptoms: Symptoms): boolean {
@@ -100,6 +99,10 @@ export class Health {
   /** The result is true if the peer runs another process than the one that was heard before. */
   heard(from: ServerId, message: EnvelopeMessage): boolean {
     return this.#peers.heard(from, message, this.#nowMs(), wallMs(this.#options.clock));
+  }
+
+  stillUntilMs(peers: readonly ServerId[], sinceMs: number): number {
+    return this.#peers.stillUntilMs(peers, sinceMs);
   }
 
   hasOlderLog(peer: ServerId, epoch: number, logEnd: number): boolean {

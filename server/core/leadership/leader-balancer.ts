@@ -52,6 +52,10 @@ export class LeaderBalancer {
     this.#options = options;
   }
 
+  get isMoving(): boolean {
+    return this.#current !== null;
+  }
+
   /** `isStopping` says that this server is about to stop. */
   step(nowMs: number, topology: Topology, units: readonly LedUnit[], isStopping = false): void {
     const leaves = isStopping || isDrained(topology, this.#options.self);

@@ -51,7 +51,7 @@ export class LeadershipTransfers {
     if (isUrgent) unit.group.raft.transferLeadership(to);
   }
 
-  /** Call this first in every tick: it ends the transfers that have happened. */
+  /** Call this first in every step: it ends the transfers that have happened. */
   endDone(): void {
     for (const transfer of this.#underWay.values()) {
       if (!isLeading(transfer)) this.#end(transfer);

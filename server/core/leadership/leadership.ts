@@ -22,7 +22,7 @@
  * Their voters campaign one after the other, in an order that avoids split votes
  * (campaign-order.ts).
  *
- * The server calls `Health.tick` and then `Leadership.step` in every tick, before the groups tick.
+ * The server calls `Health.tick` and then `Leadership.step` in each of its steps, before the groups tick.
  */
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../log-line.ts';
@@ -66,7 +66,7 @@ export class Leadership {
     this.#stepDown = new StepDown(this.#transfers, units);
   }
 
-  /** Call this every tick. `topology` is null while the registry is unknown. */
+  /** Call this every step. `topology` is null while the registry is unknown. */
   step(nowMs: number, topology: Topology | null): void {
     const { health, units } = this.#options;
     const { ailment } = health;
@@ -77,6 +77,12 @@ export class Leadership {
     else if (topology !== null)
       this.#balance.step(nowMs, topology, this.#leaving ?? units, this.#leaving !== null);
     this.#campaign(nowMs);
+  }
+
+  /** True while leadership is on the move, which must not wait for a heartbeat. */
+  get needsSteps(): boolean {
+    const isLeaving = this.#leaving !== null;
+    return this.#isSick || isLeaving || this.#balance.isMoving || this.#campaigns.hasWaiting;
   }
 
   /**

@@ -112,3 +112,24 @@ describe('a peer', () => {
     expect(peers.heard(2, answer(0, { epoch: 2 }), NOW_MS, WALL_MS)).toBe(true);
   });
 });
+
+it("the peers' logs have stood still until the one was heard who was heard longest ago", () => {
+  const peers = new PeerViews();
+  const hear = (peer: number, atMs: number, logEnd: number) =>
+    peers.heard(peer, answer(0, { logEnd, echoUs: atMs * 1_000 }), atMs, WALL_MS);
+  hear(2, 100, 7);
+  hear(3, 100, 9);
+  hear(2, 300, 7);
+  hear(3, 250, 9);
+  expect(peers.stillUntilMs([2, 3], 200)).toBe(250);
+  expect(peers.stillUntilMs([2, 3], 50)).toBe(50);
+  expect(peers.stillUntilMs([2, 3, 4], 200)).toBe(200);
+  hear(3, 400, 10);
+  expect(peers.stillUntilMs([2, 3], 200)).toBe(200);
+});
+
+it('an echo from the clock of an earlier process keeps no peer fresh', () => {
+  const peers = new PeerViews();
+  peers.heard(2, answer(0, { echoUs: 1e12 }), NOW_MS, WALL_MS);
+  expect(peers.isFit(2, NOW_MS + PEER_FRESH_MS + 1)).toBe(false);
+});

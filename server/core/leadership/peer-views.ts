@@ -35,6 +35,8 @@ export class PeerViews {
   /** All peers that were ever heard, ascending by server. */
   readonly all: PeerView[] = [];
   #sinceMs = Number.NEGATIVE_INFINITY;
+  /** A peer has last told of a longer log at this time. */
+  #grownMs = Number.NEGATIVE_INFINITY;
   readonly #offsets: number[] = [];
 
   /**
@@ -49,11 +51,13 @@ export class PeerViews {
     view.stallMs = message.stoodMs;
     view.ruleVersion = message.ruleVersion;
     view.isMemoryFull = message.isMemoryFull ?? view.isMemoryFull;
+    // A peer whose log is corrupt tells no end, and may write all the same.
+    if (message.logEnd !== view.logEnd || message.logEnd === 0) this.#grownMs = nowMs;
     view.logEnd = isAnother ? message.logEnd : Math.max(view.logEnd, message.logEnd);
     const sentMs = message.echoUs / 1_000;
     if (message.echoUs !== 0) view.answeredMs = nowMs;
     if (message.echoUs === 0 || sentMs < this.#sinceMs) return isAnother;
-    view.heardMs = Math.max(view.heardMs, sentMs);
+    view.heardMs = Math.max(view.heardMs, Math.min(sentMs, nowMs));
     const rttMs = nowMs - sentMs;
     // The offset is wrong by at most half of the round trip, so a slow answer says nothing of
     // clocks.
@@ -72,6 +76,16 @@ export class PeerViews {
   hasOlderLog(peer: ServerId, epoch: number, logEnd: number): boolean {
     const view = this.#view(peer);
     return view !== undefined && view.epoch !== epoch && logEnd !== 0 && logEnd < view.logEnd;
+  }
+
+  /**
+   * None of these peers has written to its log between `sinceMs` and the result, so nothing new was
+   * committed. The result is `sinceMs` if that is not known of any later time.
+   */
+  stillUntilMs(peers: readonly ServerId[], sinceMs: number): number {
+    if (this.#grownMs >= sinceMs || peers.length === 0) return sinceMs;
+    const heardMs = peers.map((peer) => this.#view(peer)?.heardMs ?? sinceMs);
+    return Math.max(sinceMs, Math.min(...heardMs));
   }
 
   /** After this server stood still, whatever its peers said before may be long out of date. */

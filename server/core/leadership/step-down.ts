@@ -27,7 +27,7 @@ export class StepDown {
   }
 
   /**
-   * Call this every tick while this server is sick. `better` lists the peers that may lead, the best
+   * Call this every step while this server is sick. `better` lists the peers that may lead, the best
    * first.
    */
   step(nowMs: number, better: readonly ServerId[]): void {

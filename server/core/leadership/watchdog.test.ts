@@ -3,7 +3,9 @@ import { SICK_STEADY_MS, STALL_LOOK_BACK_MS, STALL_MS } from '../limits.ts';
 import { Watchdog } from './watchdog.ts';
 
 const TICK_MS = 5;
-const WELL = { isDiskFull: false, areBooksLocked: false, isRegistryBehind: false };
+const WELL = { lateMs: 0, isDiskFull: false, areBooksLocked: false, isRegistryBehind: false };
+
+const late = (lateMs: number) => ({ ...WELL, lateMs });
 
 /** Ticks on time from `fromMs` to `toMs`. */
 function tick(watchdog: Watchdog, fromMs: number, toMs: number): void {
@@ -11,7 +13,7 @@ function tick(watchdog: Watchdog, fromMs: number, toMs: number): void {
 }
 
 it('finds nothing wrong while ticks and flushes take their usual time', () => {
-  const watchdog = new Watchdog(TICK_MS, STALL_MS);
+  const watchdog = new Watchdog(STALL_MS);
   for (let ms = 0; ms < 5_000; ms += TICK_MS) {
     watchdog.tick(ms, 0, WELL);
     if (ms % 100 === 0) watchdog.flushStarted(ms);
@@ -21,7 +23,7 @@ it('finds nothing wrong while ticks and flushes take their usual time', () => {
 });
 
 it('sees a flush that does not end while the ticks go on', () => {
-  const watchdog = new Watchdog(TICK_MS, STALL_MS);
+  const watchdog = new Watchdog(STALL_MS);
   watchdog.flushStarted(1_000);
   tick(watchdog, 1_000, 1_000 + STALL_MS - TICK_MS);
   expect(watchdog.ailment(1_000 + STALL_MS - TICK_MS)).toBe(null);
@@ -30,20 +32,21 @@ it('sees a flush that does not end while the ticks go on', () => {
 });
 
 it('takes a pause for one of the process, not of the disk whose answer could not be heard', () => {
-  const watchdog = new Watchdog(TICK_MS, STALL_MS);
+  const watchdog = new Watchdog(STALL_MS);
   tick(watchdog, 0, 1_000);
   watchdog.flushStarted(1_000);
-  expect(watchdog.tick(1_000 + STALL_MS + TICK_MS, 0, WELL)).toBe(true);
+  expect(watchdog.tick(1_000 + STALL_MS + TICK_MS, 0, late(STALL_MS))).toBe(true);
   expect(watchdog.ailment(1_200)).toBe('event loop stalled');
   expect(watchdog.stallMs(1_200)).toBe(STALL_MS);
 });
 
 it('does not blame the disk for the time in which the process was busy', () => {
-  const watchdog = new Watchdog(TICK_MS, STALL_MS);
+  const watchdog = new Watchdog(STALL_MS);
   const roundMs = STALL_MS / 3;
   watchdog.tick(0, 0, WELL);
   watchdog.flushStarted(0);
-  for (let ms = roundMs; ms <= 10 * roundMs; ms += roundMs) watchdog.tick(ms, 0, WELL);
+  for (let ms = roundMs; ms <= 10 * roundMs; ms += roundMs)
+    watchdog.tick(ms, 0, late(roundMs - TICK_MS));
   expect(watchdog.ailment(10 * roundMs)).toBe(null);
   // The disk now really hangs.
   tick(watchdog, 10 * roundMs + TICK_MS, 11 * roundMs + STALL_MS);
@@ -51,28 +54,28 @@ it('does not blame the disk for the time in which the process was busy', () => {
 });
 
 it('bears longer stalls of the process and of the disk if it is told to', () => {
-  const watchdog = new Watchdog(TICK_MS, 5_000);
+  const watchdog = new Watchdog(5_000);
   watchdog.tick(0, 0, WELL);
-  expect(watchdog.tick(5_000, 0, WELL)).toBe(false);
+  expect(watchdog.tick(5_000, 0, late(4_995))).toBe(false);
   watchdog.flushStarted(5_000);
   tick(watchdog, 5_005, 9_995);
   expect(watchdog.ailment(9_995)).toBe(null);
   tick(watchdog, 10_000, 10_000);
   expect(watchdog.ailment(10_000)).toBe('disk stalled');
-  expect(watchdog.tick(15_005, 0, WELL)).toBe(true);
+  expect(watchdog.tick(15_005, 0, late(5_000))).toBe(true);
 });
 
 it('is well again only after a steady time', () => {
-  const watchdog = new Watchdog(TICK_MS, STALL_MS);
+  const watchdog = new Watchdog(STALL_MS);
   watchdog.tick(0, 0, WELL);
-  watchdog.tick(1_000, 0, WELL);
+  watchdog.tick(1_000, 0, late(995));
   tick(watchdog, 1_005, 1_000 + SICK_STEADY_MS - TICK_MS);
   expect(watchdog.ailment(1_000 + SICK_STEADY_MS - 1)).not.toBe(null);
   expect(watchdog.ailment(1_000 + SICK_STEADY_MS)).toBe(null);
 });
 
 it('remembers the longest stop for a while', () => {
-  const watchdog = new Watchdog(TICK_MS, STALL_MS);
+  const watchdog = new Watchdog(STALL_MS);
   tick(watchdog, 0, 1_000);
   watchdog.flushStarted(1_000);
   tick(watchdog, 1_005, 1_080);

@@ -10,6 +10,8 @@ export type Ailment =
 
 /** What other parts of this server report about its health. */
 export interface Symptoms {
+  /** The tick has come this much after its time. */
+  readonly lateMs: number;
   readonly isDiskFull: boolean;
   /** True while another program keeps the books from being written. */
   readonly areBooksLocked: boolean;
@@ -32,9 +34,7 @@ const PART_MS = STALL_LOOK_BACK_MS / PARTS;
  * that hung.
  */
 export class Watchdog {
-  readonly #tickMs: number;
   readonly #stallLimitMs: number;
-  #lastTickMs: number | null = null;
   #flushSinceMs: number | null = null;
   #wellFromMs = Number.NEGATIVE_INFINITY;
   #ailment: Ailment = 'event loop stalled';
@@ -46,8 +46,7 @@ export class Watchdog {
   readonly #part = new Float64Array(PARTS).fill(-1);
 
   /** A stall of `stallLimitMs` or longer is an ailment. */
-  constructor(tickMs: number, stallLimitMs: number) {
-    this.#tickMs = tickMs;
+  constructor(stallLimitMs: number) {
     this.#stallLimitMs = stallLimitMs;
   }
 
@@ -56,8 +55,7 @@ export class Watchdog {
    * the event loop stood still until now.
    */
   tick(nowMs: number, clockErrorMs: number, symptoms: Symptoms): boolean {
-    const lateMs = this.#lastTickMs === null ? 0 : nowMs - this.#lastTickMs - this.#tickMs;
-    this.#lastTickMs = nowMs;
+    const { lateMs } = symptoms;
     const loopStalled = lateMs >= this.#stallLimitMs;
     // A flush may have ended while the event loop was busy, so that time doesn't count against the
     // disk.

@@ -22,7 +22,7 @@ export class DiskRoom {
     this.#log = log;
   }
 
-  /** Call this every tick. The result says whether `isLow` has changed. */
+  /** Call this every step. The result says whether `isLow` has changed. */
   step(nowMs: number): boolean {
     if (nowMs < this.#dueMs) return false;
     this.#dueMs = nowMs + DISK_ROOM_MS;

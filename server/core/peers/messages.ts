@@ -28,18 +28,18 @@ export const ACK_NUMBERS = 3;
 
 /**
  * One message with the heartbeats of all groups. Each server sends one to every peer with each
- * heartbeat, whatever it leads, and at once if read rounds or answers wait.
+ * heartbeat, whatever it leads, and at once for a round of reads.
  */
 export interface EnvelopeMessage {
   readonly type: 'envelope';
   /** The epoch changes with each process of the sender. */
   readonly epoch: number;
   /**
-   * The sender's monotonic clock in us, which the receiver echoes at once. A mere answer has 0
+   * The sender's monotonic clock in us, which the receiver echoes. A mere answer has 0
    * here, and is not answered.
    */
   readonly sentUs: number;
-  /** `sentUs` of the envelope that this one answers; 0 if there is none. */
+  /** `sentUs` of the envelope that this one answers, plus the time since that came; 0 for none. */
   readonly echoUs: number;
   /** The sender's wall clock, in ms since 1970. */
   readonly wallMs: number;

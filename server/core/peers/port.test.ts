@@ -22,6 +22,7 @@ it.each([
   const unused = () => expect.unreachable();
   const port = new PeerPort({
     self: 1,
+    heartbeatMs: 50,
     clock: { monotonicMs: () => 0, wallNs: () => 0n },
     cluster: { peers: [2, 3, 4], zoneOf: (id) => id },
     send: (id) => seen.push(`sent to ${id}`),

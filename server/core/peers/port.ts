@@ -2,7 +2,7 @@ import { invariant } from '../../../consensus/invariant.ts';
 import type { Message, ServerId } from '../../../consensus/types.ts';
 import type { Clock } from '../clock.ts';
 import { wallMs } from '../clock.ts';
-import { ISOLATED_MS } from '../limits.ts';
+import { ISOLATED_MS, PEER_FRESH_MS } from '../limits.ts';
 import { type EnvelopeHead, Envelopes, eachAck, eachBeat } from './envelopes.ts';
 import type {
   CopyMessage,
@@ -18,6 +18,7 @@ import { Silences } from './silences.ts';
 export interface PeerPortOptions {
   readonly self: ServerId;
   readonly clock: Clock;
+  readonly heartbeatMs: number;
   readonly cluster: RelayOptions['cluster'];
   /** Messages may be lost, late or doubled. */
   readonly send: (to: ServerId, message: PeerMessage) => void;
@@ -95,13 +96,16 @@ export class PeerPort {
   }
 
   #open(from: ServerId, message: EnvelopeMessage, handlers: PeerHandlers): void {
-    const { self } = this.#options;
+    const { self, clock, heartbeatMs, isInTouch } = this.#options;
     // The peer died and came back before its refused connection was noticed, so the groups that its
     // old process led have no leader.
     if (handlers.heard(from, message)) handlers.restarted(from, message.epoch);
     eachBeat(message, from, self, (unit, beat) => handlers.receiveRaft(unit, beat));
     eachAck(message, from, self, (unit, ack) => handlers.receiveRaft(unit, ack));
-    if (message.sentUs > 0) this.#envelopes.echo(from, message.sentUs);
+    if (message.sentUs === 0) return;
+    this.#envelopes.echo(from, message.sentUs, Math.round(clock.monotonicMs() * 1_000));
+    // Answers that ride on heartbeats may be two intervals apart, which must not look like silence.
+    if (3 * heartbeatMs > PEER_FRESH_MS || !isInTouch(from)) this.#envelopes.hurry(from);
   }
 
   sendRaft(unit: number, message: Message): void {
@@ -122,7 +126,7 @@ export class PeerPort {
   }
 
   /**
-   * Call this each tick. Messages to the peers in the result take another way from now on, and what
+   * Call this each step. Messages to the peers in the result take another way from now on, and what
    * was sent to them before may be lost.
    */
   step(nowMs: number): readonly ServerId[] {
@@ -132,6 +136,11 @@ export class PeerPort {
   /** With the next flush all peers hear from this server. */
   announce(): void {
     this.#envelopes.due();
+  }
+
+  /** True if `sendHeartbeats` has something to send. */
+  get hasUrgent(): boolean {
+    return this.#envelopes.hasUrgent;
   }
 
   /** Call this once a turn, so that the heartbeats of all groups go out together. */

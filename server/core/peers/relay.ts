@@ -33,7 +33,7 @@ export class Relay {
   }
 
   /**
-   * Call this each tick. Messages to the peers in the result take another way from now on, and what
+   * Call this each step. Messages to the peers in the result take another way from now on, and what
    * was sent to them before may be lost.
    */
   step(nowMs: number): readonly ServerId[] {

@@ -135,6 +135,7 @@ export class Router {
   /** Requests that were cancelled since the last flush. */
   #cancelled: PendingRequest[] = [];
   #hasNew = false;
+  #hasKept = false;
   #scanDueMs = 0;
   #resendScanDueMs = 0;
   /** When each server last sent a reply, whatever it said. */
@@ -220,14 +221,21 @@ export class Router {
     return this.#hasNew;
   }
 
+  /** True if requests wait for their time, for a leader, or for the next flush. */
+  get hasWaiting(): boolean {
+    return this.#hasNew || this.#hasKept;
+  }
+
   /** Sends what waits; proposals of one unit go together in one message. */
   sendWaiting(): void {
     this.#hasNew = false;
     this.#sendCancellations();
     this.#scan();
     this.#gathering.beginTurn();
+    this.#hasKept = false;
     for (const queue of this.#queues) {
       if (queue.waiting.length > 0) this.#flushQueue(queue);
+      this.#hasKept ||= queue.waiting.length > 0;
     }
   }
 
@@ -361,6 +369,7 @@ export class Router {
     pending.ref = null;
     pending.state = 'waiting';
     pending.dueMs = follow ? now : now + backoffMs;
+    this.#hasKept = true;
     this.#queue(pending.unit).waiting.push(pending);
   }
 

@@ -24,6 +24,7 @@ class FarServer {
   readonly units = new TwoUnits();
   isFolded = false;
   nowMs = 0;
+  stillUntilMs = 0;
   readonly #askers: ((index: number) => void)[] = [];
   readonly #group = {
     loggedCommit: 1,
@@ -40,6 +41,7 @@ class FarServer {
       groups: [this.#group],
       siteOf: () => undefined,
       nowMs: () => this.nowMs,
+      stillUntilMs: (sinceMs: number) => Math.max(sinceMs, this.stillUntilMs),
     } as unknown as HoldOptions);
     this.run(5);
     this.answer();

@@ -5,6 +5,7 @@ import {
   HOLD_IDLE_ROUND_MS,
   HOLD_ROUND_MS_PER_UNIT,
   HOLD_STALL_MS,
+  HOLD_STILL_ROUND_MS,
   UNFOLDED_BYTES_SLOW,
 } from '../limits.ts';
 import type { Group } from '../replication/group.ts';
@@ -32,6 +33,8 @@ export interface HoldOptions {
   readonly siteOf: SiteOf;
   readonly arbiter: () => ArbiterView | null;
   readonly nowMs: () => number;
+  /** Gives the time up to which no peer has written to its log since then (PeerViews). */
+  readonly stillUntilMs: (sinceMs: number) => number;
   /** A fold of so many bytes goes on once no round has ended for this long. */
   readonly limits?: { readonly bytes: number; readonly stallMs: number } | undefined;
 }
@@ -105,11 +108,16 @@ export class FoldHold implements FoldGate {
     if (this.#whole === null) return { state: 'promotable', lossMs: null };
     // While rounds follow each other, the length of one bounds how far the logs lag.
     const { beganMs, tookMs } = this.#whole;
-    const ageMs = nowMs() - beganMs;
+    const ageMs = nowMs() - this.#options.stillUntilMs(beganMs);
     // A process that stood still has begun no round that could stall.
     const overdueMs = tookMs + HOLD_ROUND_MS_PER_UNIT * groups.length + 2 * HOLD_IDLE_ROUND_MS;
     const lossMs = this.#isStalled(nowMs()) || ageMs >= overdueMs ? ageMs : tookMs;
     return { state: 'promotable', lossMs: Math.ceil(lossMs) };
+  }
+
+  /** True while a round is under way or wanted, which must not wait for a heartbeat. */
+  get needsSteps(): boolean {
+    return this.#round !== null || this.#held.size > 0;
   }
 
   /** True if a fold of the unit waits here. */
@@ -127,7 +135,7 @@ export class FoldHold implements FoldGate {
     this.#release(unit);
   }
 
-  /** Call this every tick, before the groups' ticks. */
+  /** Call this every step, before the groups' ticks. */
   step(nowMs: number): void {
     if (!this.#isHolding) {
       this.#round = null;
@@ -191,9 +199,14 @@ export class FoldHold implements FoldGate {
   }
 
   get #roundDueMs(): number {
-    const isWanted = this.#held.size > 0 && this.#whole?.number === this.#rounds;
+    const isWhole = this.#whole?.number === this.#rounds;
     const pauseMs = HOLD_ROUND_MS_PER_UNIT * this.#options.units.length;
-    return this.#beganMs + (isWanted ? pauseMs : Math.max(pauseMs, HOLD_IDLE_ROUND_MS));
+    if (isWhole && this.#held.size > 0) return this.#beganMs + pauseMs;
+    // The leaders would give the same answers again as long as no log grows.
+    const isAnswered = isWhole && this.#neededRound === 0;
+    const knownMs = isAnswered ? this.#options.stillUntilMs(this.#beganMs) : this.#beganMs;
+    const lastMs = Math.min(knownMs, this.#beganMs + HOLD_STILL_ROUND_MS);
+    return lastMs + Math.max(pauseMs, HOLD_IDLE_ROUND_MS);
   }
 
   #isStalled(nowMs: number): boolean {

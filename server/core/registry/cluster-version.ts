@@ -69,7 +69,7 @@ export class ClusterVersion {
     return { code: 'release_too_old', message };
   }
 
-  /** Call this every tick. A server without replicas learns here what the units have adopted. */
+  /** Call this every step. A server without replicas learns here what the units have adopted. */
   tick(nowMs: number): void {
     const { own, units, router } = this.#options;
     if (units.length > 0 || this.#adopted >= own || nowMs < this.#askDueMs) return;

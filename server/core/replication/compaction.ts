@@ -53,7 +53,7 @@ export class Compaction {
     this.#through = index;
   }
 
-  /** Call this every tick. */
+  /** Call this every step. */
   tick(nowMs: number): void {
     if (nowMs < this.#dueMs || this.#syncing) return;
     this.#dueMs = nowMs + COMPACT_MS;

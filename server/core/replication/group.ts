@@ -63,8 +63,17 @@ export interface GroupOptions {
   readonly candidacyTicksMax: number;
   readonly heartbeatTicks: number;
   readonly voteRefusalTicks: number;
+  /** The server has counted so many ticks. */
+  readonly ticks: number;
+  readonly delaysCommits: boolean;
   readonly random: () => number;
 }
+
+/** What was written needs no flush, one by the next heartbeat, or one at once. */
+export const FlushNeed = { none: 0, later: 1, now: 2 } as const;
+
+/** An append of more bytes is flushed at once, because the leader's window waits for its ack. */
+const LATER_BYTES_MAX = 32 << 10;
 
 export interface GroupEvents {
   send(message: Message): void;
@@ -99,6 +108,7 @@ export class Group {
   readonly unit: number;
   readonly raft: Raft;
   readonly #self: ServerId;
+  readonly #cityOf: GroupOptions['cityOf'];
   readonly #log: Log;
   readonly #machine: StateMachine;
   readonly #events: GroupEvents;
@@ -123,6 +133,7 @@ export class Group {
   constructor(options: GroupOptions, log: Log, machine: StateMachine, events: GroupEvents) {
     this.unit = options.unit;
     this.#self = options.self;
+    this.#cityOf = options.cityOf;
     this.#log = log;
     this.#machine = machine;
     this.#events = events;
@@ -148,6 +159,8 @@ export class Group {
         maxUncommittedBytes: 64 << 20,
         // An output is applied without a break, and packed entries unpack to six times their bytes.
         maxCommittedBytesPerOutput: 2 << 20,
+        delaysCommits: options.delaysCommits,
+        ticks: options.ticks,
         random: options.random,
       },
       stored,
@@ -224,23 +237,21 @@ export class Group {
     return this.#installing === 'no' ? this.raft.hasOutput() : this.#installing !== 'yes';
   }
 
-  /**
-   * Carries out what the consensus core has decided. The result says whether the log must be
-   * flushed for it.
-   */
-  collect(defer: (promised: AfterFlush) => void): boolean {
-    let mustSync = false;
+  /** Carries out what the consensus core has decided. The result is a FlushNeed. */
+  collect(defer: (promised: AfterFlush) => void): number {
+    let need: number = FlushNeed.none;
     // A leader may have stepped down without any output.
     this.#roleChange();
     while (this.hasOutput) {
       const output = this.#nextOutput(defer);
-      if (output === null) return true;
+      if (output === null) return FlushNeed.now;
       if (output.entries.length > 0) this.#log.append(this.unit, output.entries);
       if (output.hardState !== null) this.#log.setHardState(this.unit, output.hardState);
       // The end of a recovery is durable with the next flush. A start before that recovers once
       // more.
       if (output.recovered) this.#log.finishRecovery(this.unit);
-      mustSync ||= output.mustSync;
+      if (output.mustSync)
+        need = Math.max(need, this.#isUnawaited(output) ? FlushNeed.later : FlushNeed.now);
       this.#runOrDefer(output.mustSync, output.durable, output.sendAfterDurable, defer);
       for (const entry of output.committed) this.#committed.push(entry);
       for (const context of output.readsDropped) {
@@ -252,7 +263,22 @@ export class Group {
       this.#roleChange();
       this.advance();
     }
-    return mustSync;
+    return need;
+  }
+
+  /**
+   * True if nobody waits for this replica's disk: it is in another city than the leader, which has
+   * committed all earlier entries of its term, the last ones without this replica.
+   */
+  #isUnawaited({ entries }: Output): boolean {
+    const { commit, durableCommit, leader, term } = this.raft;
+    const before = (entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1;
+    if (commit < before || commit === durableCommit || leader === 0) return false;
+    return (
+      this.#cityOf(leader) !== this.#cityOf(this.#self) &&
+      this.#log.unit(this.unit).term(before) === term &&
+      entries.reduce((sum, { payload }) => sum + payload.length, 0) <= LATER_BYTES_MAX
+    );
   }
 
   /**
@@ -317,6 +343,12 @@ export class Group {
     }
     this.#roleChange();
     if (this.#reads.length > 0) this.#serveReads();
+  }
+
+  /** True if the step only tells this leader of its own entries, which no peer has acknowledged yet. */
+  awaitsPeer({ messages: [first, second] }: AfterFlush): boolean {
+    const isOwnAck = first?.type === 'appendReply' && first.to === this.#self;
+    return isOwnAck && second === undefined && this.raft.awaitsPeer(first.index);
   }
 
   /** Call this once the flush that covers `promised` is durable. */

@@ -74,7 +74,7 @@ export class Erasures {
     return units.length + Number(!this.#log.isPurged(this.#log.emptiedIn));
   }
 
-  /** Call this every tick. */
+  /** Call this every step. */
   step(nowMs: number): void {
     if (nowMs < this.#stepDueMs) return;
     this.#stepDueMs = nowMs + this.#times.stepMs;

@@ -1,5 +1,5 @@
 import type { Log, LogError } from '../log/log.ts';
-import type { AfterFlush } from '../replication/group.ts';
+import { type AfterFlush, FlushNeed } from '../replication/group.ts';
 
 /** A flush that has seen so many ticks has lasted for a whole one at least. */
 const SLOW_TICKS = 2;
@@ -26,8 +26,9 @@ export class Flushes {
   /** Steps that run after the next flush. */
   #steps: AfterFlush[] = [];
   #callbacks: (() => void)[] = [];
-  #isRequested = false;
+  #need: number = FlushNeed.none;
   #ticksSinceStart = 0;
+  #isUnawaited = false;
 
   constructor(log: Log, options: FlushesOptions) {
     this.#log = log;
@@ -44,7 +45,25 @@ export class Flushes {
 
   tick(): void {
     this.#ticksSinceStart += 1;
-    if (this.#ticksSinceStart === CLOSING_TICKS) this.#log.withdrawFlush();
+    if (this.#ticksSinceStart === CLOSING_TICKS && this.#need === FlushNeed.none)
+      this.#log.withdrawFlush();
+  }
+
+  /** True while a flush is started that makes nothing possible before a peer has acknowledged too. */
+  get isUnawaited(): boolean {
+    return this.#isUnawaited;
+  }
+
+  /** True while a flush takes so long that the disk must be watched in each tick. */
+  get isSlow(): boolean {
+    return this.#log.flushing && this.#ticksSinceStart >= CLOSING_TICKS;
+  }
+
+  /** The ticks before this many have passed have no work. */
+  get ticksToSleep(): number {
+    const left = CLOSING_TICKS - this.#ticksSinceStart;
+    const isFollowed = this.#need !== FlushNeed.none && !this.#log.flushing;
+    return left > 0 && !isFollowed ? left : Number.POSITIVE_INFINITY;
   }
 
   runAfter(step: AfterFlush): void {
@@ -52,8 +71,13 @@ export class Flushes {
   }
 
   /** Something was written that must become durable. */
-  request(): void {
-    this.#isRequested = true;
+  request(need: number = FlushNeed.now): void {
+    this.#need = Math.max(this.#need, need);
+  }
+
+  /** A flush that was put off is wanted now. Call this with each heartbeat, if not before. */
+  hurry(): void {
+    if (this.#need === FlushNeed.later) this.#need = FlushNeed.now;
   }
 
   /** `done` is called once all that was written so far is durable. */
@@ -64,16 +88,20 @@ export class Flushes {
 
   /** Call this once a turn. */
   startIfRequested(): void {
-    if (this.#isRequested && !this.#log.flushing) this.start();
+    if (this.#need === FlushNeed.now && !this.#log.flushing) this.start();
   }
 
   start(): void {
     const steps = this.#steps;
     const callbacks = this.#callbacks.splice(0);
     this.#steps = [];
-    this.#isRequested = false;
+    this.#need = FlushNeed.none;
     this.#ticksSinceStart = 0;
     this.#options.started();
+    this.#isUnawaited =
+      callbacks.length === 0 &&
+      steps.length > 0 &&
+      steps.every((step) => step.group.awaitsPeer(step));
     this.#log.flush((error) => {
       this.#options.ended();
       if (error !== null) {
@@ -82,9 +110,10 @@ export class Flushes {
       }
       // Steps that came meanwhile and need no sync of their own have waited for this flush only,
       // and no other may come.
-      if (!this.#isRequested) steps.push(...this.#steps.splice(0));
+      if (this.#need === FlushNeed.none) steps.push(...this.#steps.splice(0));
       this.#options.flushed(steps, callbacks);
     });
+    this.#isUnawaited = false;
     this.#log.announceFlush();
   }
 }

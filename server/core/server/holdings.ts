@@ -41,7 +41,12 @@ export class Holdings {
     for (const unit of units) if (log.unit(unit).copy === 'deleted') this.#delete(unit);
   }
 
-  /** Call this every tick. */
+  /** True while copies are still to be opened, one in each step. */
+  get needsSteps(): boolean {
+    return this.#registry.topology !== this.#completeFor;
+  }
+
+  /** Call this every step. */
   step(nowMs: number): void {
     const { topology } = this.#registry;
     // At a start the registry's log is applied anew, and passes through what held long ago.
@@ -55,7 +60,7 @@ export class Holdings {
     }
   }
 
-  /** Making books takes a few syncs, so each tick makes those of one unit. */
+  /** Making books takes a few syncs, so each step makes those of one unit. */
   #openNext(topology: Topology): void {
     const { replicas, log, flushes } = this.#shared;
     const units = Array.from({ length: topology.units }, (_, i) => i + 1);

@@ -36,14 +36,22 @@ export class Rounds {
     this.#work.mark(unit);
   }
 
-  run(options: RoundsOptions): void {
+  /** True if units are marked, because the last turn has ended before their work did. */
+  get hasWork(): boolean {
+    return !this.#work.isEmpty;
+  }
+
+  /** Gives the units that have taken part. */
+  run(options: RoundsOptions): readonly number[] {
     const { replicas, router } = options;
     let rounds = 0;
     do {
       this.#round(options);
       rounds += 1;
     } while (rounds < ROUNDS_MAX && (router.hasNew || !this.#work.isEmpty));
-    for (const unit of this.#touched.take()) replicas.unit(unit)?.endTurn();
+    const touched = this.#touched.take();
+    for (const unit of touched) replicas.unit(unit)?.endTurn();
+    return touched;
   }
 
   #round({ registry, replicas, flushes, gateway, router }: RoundsOptions): void {
@@ -59,7 +67,7 @@ export class Rounds {
     for (const unit of marked) {
       const group = replicas.group(unit);
       if (group === undefined) continue;
-      if (group.collect((promised) => flushes.runAfter(promised))) flushes.request();
+      flushes.request(group.collect((promised) => flushes.runAfter(promised)));
       if (hasMore(group, replicas.unit(unit))) this.#work.mark(unit);
       this.#touched.mark(unit);
     }

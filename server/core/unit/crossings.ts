@@ -100,7 +100,7 @@ export class Crossings {
   }
 
   /**
-   * Must be called every tick. What the far unit waits for may be hours away, and each question is
+   * Must be called every step. What the far unit waits for may be hours away, and each question is
    * an entry in its log.
    */
   tick(nowMs: number): void {
@@ -109,6 +109,10 @@ export class Crossings {
     for (const [farUnit, sequence] of this.#askAgain.splice(0)) {
       if (this.#state.machine.findOpen(farUnit, sequence) >= 0) this.#queue(farUnit, sequence);
     }
+  }
+
+  get hasToAskAgain(): boolean {
+    return this.#askAgain.length > 0;
   }
 
   /** Looks through an applied entry's results for crossings that it opened or completed. */

@@ -89,6 +89,8 @@ export class PeerLinks {
   readonly #self: Place;
   readonly #peers = new Map<ServerId, Peer>();
   #started = false;
+  /** Messages were queued since the last flush, or wait for their time. */
+  #hasQueued = false;
   readonly #versions = new PeerVersions();
   readonly #incoming: IncomingLanes;
   readonly #listener: PeerListener;
@@ -167,9 +169,12 @@ export class PeerLinks {
     // any message may be.
     if (peer === undefined || peer.isReplaced) return;
     peer.lanes[laneOf(message)].push(message, nowMs());
+    this.#hasQueued = true;
   }
 
   flush(): void {
+    if (!this.#hasQueued) return;
+    this.#hasQueued = false;
     const now = nowMs();
     for (const { lanes } of this.#peers.values()) {
       lanes.control.release(now);
@@ -302,7 +307,9 @@ export class PeerLinks {
     for (const { lanes } of this.#peers.values()) {
       dueMs = Math.min(dueMs, lanes.control.nextDueMs() ?? dueMs, lanes.bulk.nextDueMs() ?? dueMs);
     }
-    if (dueMs !== Number.POSITIVE_INFINITY) this.#timer.arm(dueMs);
+    if (dueMs === Number.POSITIVE_INFINITY) return;
+    this.#hasQueued = true;
+    this.#timer.arm(dueMs);
   }
 }
 

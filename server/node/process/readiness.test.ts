@@ -21,6 +21,7 @@ function server() {
     isDiskSpent: false,
     isCutOff: false,
     recovering: [] as { unit: number }[],
+    stillUntilMs: (sinceMs: number) => sinceMs,
     standbysOf: (): number[] => [],
   };
   const readiness = new Readiness(SELF, core as unknown as ReadinessCore, { isKnown: true });
@@ -91,4 +92,18 @@ it.each<[string | null, (core: Core) => unknown]>([
   answer();
   change(core);
   expect(readiness.whyNotReady(0)).toBe(why);
+});
+
+it('asks less often while no log grows, but in time to stay ready', () => {
+  const { core, readiness, answer } = server();
+  readiness.askLeaders(0);
+  answer();
+  const askedAt = (nowMs: number) => {
+    core.stillUntilMs = () => nowMs;
+    readiness.askLeaders(nowMs);
+    return core.registry.asked.length;
+  };
+  expect([LEVEL_ASK_MS, 3 * LEVEL_ASK_MS, LEVEL_MS_MAX - LEVEL_ASK_MS].map(askedAt)).toEqual([
+    0, 0, 1,
+  ]);
 });

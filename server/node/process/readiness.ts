@@ -7,10 +7,12 @@ import type { LedgerUnit } from '../../core/unit/unit.ts';
 export const LEVEL_MS_MAX = 5_000;
 /** A replica that is level asks its leader again after this long. */
 export const LEVEL_ASK_MS = 1_000;
+/** While no server writes to its log, the question is put off for at most this long. */
+export const LEVEL_STILL_MS = 2_500;
 
 export type ReadinessCore = Pick<
   Server,
-  'registry' | 'units' | 'isDiskSpent' | 'isCutOff' | 'recovering' | 'standbysOf'
+  'registry' | 'units' | 'isDiskSpent' | 'isCutOff' | 'recovering' | 'standbysOf' | 'stillUntilMs'
 >;
 
 /**
@@ -74,7 +76,9 @@ export class Readiness {
    */
   askLeaders(nowMs: number): void {
     for (const replica of [this.#core.registry, ...this.#core.units]) {
-      if (this.#asking.has(replica) || this.#ageMs(replica, nowMs) < LEVEL_ASK_MS) continue;
+      const levelMs = this.#levelAtMs.get(replica) ?? Number.NEGATIVE_INFINITY;
+      const knownMs = Math.min(this.#core.stillUntilMs(levelMs), levelMs + LEVEL_STILL_MS);
+      if (this.#asking.has(replica) || nowMs - knownMs < LEVEL_ASK_MS) continue;
       this.#asking.add(replica);
       replica.confirmCurrent((isCurrent) => {
         this.#asking.delete(replica);

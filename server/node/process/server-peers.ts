@@ -1,5 +1,7 @@
+import type { ServerId } from '../../../consensus/types.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
+import type { PeerMessage } from '../../core/peers/messages.ts';
 import type { Release } from '../../core/release.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { Topology } from '../../core/topology.ts';
@@ -28,6 +30,7 @@ export interface ServerPeersOptions {
   readonly core: () => Server;
   /** Runs a call into the core, and asks for a turn. */
   readonly input: (run: () => void) => void;
+  readonly receive: (from: ServerId, message: PeerMessage) => void;
   readonly fatal: (error: Error) => void;
   readonly onSuperseded: FenceOptions['onSuperseded'];
 }
@@ -123,7 +126,7 @@ export class ServerPeers {
       links,
       bulkQueueBytesMax: limits.peerQueueBytes,
       receive: (from, message) => {
-        if (!this.#former.has(from)) input(() => core().receive(from, message));
+        if (!this.#former.has(from)) this.#options.receive(from, message);
       },
       onPeerDown: (id) => input(() => core().serverDown(id)),
       onDisowned: (by, reason) =>

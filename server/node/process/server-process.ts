@@ -83,6 +83,7 @@ const FOLD_MS_MAX = 3_000;
 const ASK_MS_MAX = 2_000;
 const POLL_MS = 10;
 const HEALTH_MS = 500;
+/** This poll rides on ticks, because a timer of its own would wake an idle server more often. */
 const CUT_OFF_POLL_MS = 100;
 const PEERS_LOOK_MS = 5_000;
 
@@ -106,12 +107,11 @@ export class ServerProcess {
   readonly #archiver: Archiver;
   readonly #forecaster: Forecaster;
   readonly #calls: ServerCalls;
-  readonly #flushThread = new FlushThread();
+  readonly #flushThread = new FlushThread(() => this.#core.isFlushUnawaited);
   readonly #arbiter = new ArbiterThread();
   readonly #arbiterCheck: ArbiterCheck;
   readonly #disk: NodeDisk;
   readonly #healthTimer: NodeJS.Timeout;
-  readonly #cutOffTimer: NodeJS.Timeout;
   readonly #peers: ServerPeers;
   readonly #peersTimer: NodeJS.Timeout;
   /** The files of these copies are being deleted. */
@@ -121,6 +121,7 @@ export class ServerProcess {
   #console: Port | null = null;
   #http: JsonPort | null = null;
   #address = '';
+  #cutOffDueMs = 0;
   #stopping = false;
   /** The server is superseded. It tells its peers, and then exits with this error. */
   #superseded: Promise<Error> | null = null;
@@ -222,6 +223,8 @@ export class ServerProcess {
       log,
       core: () => this.#core,
       input: (run) => this.#input(run),
+      receive: (from, message) =>
+        this.#guarded(() => this.#core.receive(from, message) && this.#turns.soon()),
       fatal: (error) => this.#fatal(error),
       onSuperseded: (ending) => this.#supersede(ending),
     });
@@ -233,16 +236,10 @@ export class ServerProcess {
     this.#storage = new StorageThread({ log, takenIn, feed: audit?.sender ?? null });
     // The core may ask for a turn while it opens, so the turns exist before it.
     this.#turns = new Turns({
-      tickMs: config.consensus.tickMs,
-      tick: () => this.#guarded(() => this.#core.tick()),
-      turn: () =>
-        this.#guarded(() => {
-          // Leaders wait for the acks of a flush that has just ended, so these leave first.
-          this.links.flush();
-          this.#core.turn();
-          this.#peers.followRegistry();
-          this.links.flush();
-        }),
+      tickDueMs: () => this.#core.tickDueMs,
+      tick: () => this.#guarded(() => this.#tick()),
+      poll: () => this.#guarded(() => this.#flushThread.look()),
+      turn: () => this.#guarded(() => this.#turn()),
     });
     try {
       this.#core = new Server(
@@ -346,10 +343,6 @@ export class ServerProcess {
       isStopping: () => this.#stopping,
     };
     this.#healthTimer = setInterval(() => this.#lookAtHealth(), HEALTH_MS);
-    this.#cutOffTimer = setInterval(
-      () => this.#input(() => this.#core.sendClientsAwayIfCutOff()),
-      CUT_OFF_POLL_MS,
-    );
     this.#peersTimer = setInterval(() => this.#peers.look(), PEERS_LOOK_MS);
   }
 
@@ -373,11 +366,30 @@ export class ServerProcess {
     }
   }
 
+  #turn(): void {
+    // Leaders wait for the acks of a flush that has just ended, so these leave first.
+    this.links.flush();
+    this.#core.turn();
+    this.#peers.followRegistry();
+    this.links.flush();
+  }
+
+  #tick(): void {
+    this.#flushThread.look();
+    this.#core.tick();
+    this.#audit?.tellNews();
+    const nowMs = performance.now();
+    if (nowMs < this.#cutOffDueMs) return;
+    // Heartbeats are not exact, and one that comes a little early must count.
+    this.#cutOffDueMs = nowMs + CUT_OFF_POLL_MS - this.#config.consensus.tickMs;
+    this.#core.sendClientsAwayIfCutOff();
+  }
+
   #lookAtHealth(): void {
     if (isPromotionDue(this.#core)) this.#guarded(() => assertNoStopRequest(this.#folder.path));
     void this.#arbiterCheck.look(this.#core.arbiter);
     this.#services.setServing(this.#readiness.whyNotServing() === null);
-    if (this.#metrics !== null) this.#input(() => this.#readiness.askLeaders(performance.now()));
+    if (this.#metrics !== null) this.#guarded(() => this.#readiness.askLeaders(performance.now()));
   }
 
   /**
@@ -401,12 +413,12 @@ export class ServerProcess {
     });
     await within(ANSWER_MS_MAX, () => (this.#http?.drain() ?? true) && answered);
     this.#http?.close();
-    clearInterval(this.#cutOffTimer);
     this.links.close();
     this.#clientServer.forceShutdown();
     await this.#services.jobs.close();
     await within(FOLD_MS_MAX, () => this.#core.foldAll());
     this.#turns.stop();
+    this.#flushThread.look();
     this.#core.stop();
     this.#disk.stopCompressing();
     // Nothing may still be written when the next process takes the folder.

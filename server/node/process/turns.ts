@@ -1,40 +1,32 @@
 import { performance } from 'node:perf_hooks';
 
-/**
- * After a stall only this many ticks are made up for at once, because the messages that wait in the
- * sockets must be heard first.
- */
-const TICKS_AT_ONCE_MAX = 2;
-
 export interface TurnsOptions {
-  readonly tickMs: number;
+  /** Gives the time of the core's next tick, on the clock of `performance.now`. */
+  tickDueMs(): number;
   tick(): void;
+  /** Hands the core the inputs that have asked for no turn. */
+  poll(): void;
   turn(): void;
 }
 
 /**
- * Decides when the server core works: once after all inputs of an event-loop round, and on every
- * tick. Each input calls `soon`, so that many inputs make one turn.
+ * Decides when the server core works: once after all inputs of an event-loop round, and when it
+ * wants a tick. Each input calls `soon`, so that many inputs make one turn.
  */
 export class Turns {
   readonly #options: TurnsOptions;
-  readonly #timer: NodeJS.Timeout;
+  #timer: NodeJS.Timeout | undefined;
+  #armedForMs = Number.POSITIVE_INFINITY;
   #immediate: NodeJS.Immediate | null = null;
-  #nextTickMs: number;
+  #isStopped = false;
   #turns = 0;
 
   constructor(options: TurnsOptions) {
     this.#options = options;
-    this.#nextTickMs = performance.now() + options.tickMs;
-    this.#timer = setInterval(() => this.#tick(), options.tickMs);
   }
 
   soon(): void {
-    this.#immediate ??= setImmediate(() => {
-      this.#immediate = null;
-      this.#turns += 1;
-      this.#options.turn();
-    });
+    this.#immediate ??= setImmediate(this.#turn);
   }
 
   /** Counts the turns since the start. */
@@ -43,20 +35,28 @@ export class Turns {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
     if (this.#immediate !== null) clearImmediate(this.#immediate);
     this.#immediate = null;
   }
 
-  #tick(): void {
-    const nowMs = performance.now();
-    const { tickMs } = this.#options;
-    let ticks = 0;
-    while (this.#nextTickMs <= nowMs) {
-      this.#nextTickMs += tickMs;
-      ticks += 1;
-    }
-    for (let i = 0; i < Math.min(ticks, TICKS_AT_ONCE_MAX); i += 1) this.#options.tick();
+  readonly #turn = (): void => {
+    this.#options.poll();
+    this.#immediate = null;
+    this.#turns += 1;
+    this.#options.turn();
+    const dueMs = this.#options.tickDueMs();
+    if (dueMs === this.#armedForMs || this.#isStopped) return;
+    this.#armedForMs = dueMs;
+    clearTimeout(this.#timer);
+    if (dueMs === Number.POSITIVE_INFINITY) return;
+    this.#timer = setTimeout(this.#tick, Math.max(1, Math.ceil(dueMs - performance.now())));
+  };
+
+  readonly #tick = (): void => {
+    this.#armedForMs = Number.POSITIVE_INFINITY;
+    this.#options.tick();
     this.soon();
-  }
+  };
 }

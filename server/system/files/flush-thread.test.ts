@@ -79,3 +79,20 @@ it.runIf(process.platform === 'linux')('tells of a sync that fails', async () =>
   expect(String(await failureOf(fd, at(0, 'b')))).toMatch(/EINVAL.*fdatasync/);
   closeSync(fd);
 });
+
+it('tells of the end of an unawaited flush only once it is asked', async () => {
+  const quiet = new FlushThread(() => true);
+  await quiet.ready;
+  const fd = openSync(join(folder, 'a'), 'w');
+  const { promise, resolve } = Promise.withResolvers();
+  const done = vi.fn(resolve);
+  expect(quiet.tryFlush(fd, [at(0, 'a')], done)).toBe(true);
+  await vi.waitUntil(() => text('a') === 'a');
+  // By the end of another flush the first has had time for its sync.
+  expect(await failureOf(fd, at(1, 'b'))).toBeNull();
+  expect(done).not.toHaveBeenCalled();
+  quiet.look();
+  expect(await promise).toBeNull();
+  await quiet.close();
+  closeSync(fd);
+});

@@ -21,8 +21,16 @@ export class FlushThread {
   });
   #done: DiskDone | null = null;
   #isGone = false;
+  readonly #isUnawaited: () => boolean;
+  /** Nothing wakes this thread when the flush under way ends. */
+  #isUnwatched = false;
 
-  constructor() {
+  /**
+   * While `isUnawaited` is true, the end of a flush that begins wakes nobody. The caller then owes a
+   * call of `look`.
+   */
+  constructor(isUnawaited: () => boolean = () => false) {
+    this.#isUnawaited = isUnawaited;
     this.ready = once(this.#worker, 'message');
     this.#worker.on('error', (error: Error) => {
       this.#isGone = true;
@@ -44,8 +52,16 @@ export class FlushThread {
     this.#worker.ref();
     Atomics.store(phase, 0, Phase.asked);
     Atomics.notify(phase, 0);
-    this.#await();
+    this.#isUnwatched = this.#isUnawaited();
+    if (!this.#isUnwatched) this.#await();
     return true;
+  }
+
+  /** Ends an unwatched flush now if it is done, and otherwise as soon as it is. */
+  look(): void {
+    if (!this.#isUnwatched) return;
+    this.#isUnwatched = false;
+    this.#look();
   }
 
   /** No flush may be under way. */
