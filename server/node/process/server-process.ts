@@ -71,6 +71,7 @@ import { ServerPeers } from './server-peers.ts';
 import { noteStart, refuseSkippedRelease } from './skipped-release.ts';
 import { topologyOf } from './status.ts';
 import { Turns } from './turns.ts';
+import { warmUp } from './warm-up.ts';
 
 /**
  * A stopping server waits at most this long for another leader, for the last answers, and for the
@@ -359,11 +360,26 @@ export class ServerProcess {
     let told: string | null = null;
     while (!this.#stopping) {
       const text = this.#readiness.whyNotServing();
-      if (text === null) return this.#lookAtHealth();
+      if (text === null) {
+        this.#lookAtHealth();
+        this.#warmUp();
+        return;
+      }
       if (text !== told) tell(text);
       told = text;
       await sleep(POLL_MS);
     }
+  }
+
+  /** Real work warms a server up better, and must not wait. */
+  #warmUp(): void {
+    const core = this.#core;
+    const hasWorked = () =>
+      core.requestEnds.answered > 0 || core.units.some(({ transfersLed }) => transfersLed > 0);
+    warmUp(() => !this.#stopping && !hasWorked()).catch((error: unknown) => {
+      const text = 'the warm-up has failed, so the first requests are slower';
+      this.#parts.log('warn', text, { error: String(error) });
+    });
   }
 
   #turn(): void {
