@@ -261,7 +261,8 @@ export class Group {
         if (!this.#tellCommit(read.context, read.index)) this.#reads.push(read);
       }
       this.#roleChange();
-      this.advance();
+      // Nobody waits for a follower's machine, so it applies once its flush has begun (rounds.ts).
+      if (this.raft.role === 'leader' || this.#reads.length > 0) this.advance();
     }
     return need;
   }

@@ -28,4 +28,6 @@ export interface Environment extends UnitEnvironment {
    * changed.
    */
   send(to: ServerId, message: PeerMessage): void;
+  /** What was sent so far may leave now. Otherwise it leaves at the end of the turn. */
+  transmit?(): void;
 }

@@ -9,6 +9,8 @@ export interface RoundsOptions {
   readonly registry: RegistryUnit;
   readonly replicas: Replicas;
   readonly flushes: Flushes;
+  /** Sends what the rounds have said, and begins their flush. */
+  readonly release: () => void;
   readonly gateway: { runDue(): void };
   readonly router: { sendWaiting(): void; readonly hasNew: boolean };
 }
@@ -50,7 +52,13 @@ export class Rounds {
       rounds += 1;
     } while (rounds < ROUNDS_MAX && (router.hasNew || !this.#work.isEmpty));
     const touched = this.#touched.take();
-    for (const unit of touched) replicas.unit(unit)?.endTurn();
+    options.release();
+    for (const unit of touched) {
+      const group = replicas.group(unit);
+      group?.advance();
+      replicas.unit(unit)?.endTurn();
+      if (group?.hasOutput === true) this.#work.mark(unit);
+    }
     return touched;
   }
 

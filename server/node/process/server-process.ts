@@ -509,6 +509,7 @@ export class ServerProcess {
         this.#removals.add(removal);
       },
       send: (to, message) => this.links.send(to, message),
+      transmit: () => this.links.flush(),
       wake: () => this.#turns.soon(),
       log,
       fatal: (error) => this.#fatal(error),
