@@ -13,7 +13,7 @@ interface Flags {
   readonly topology: string;
   readonly units: string;
   readonly batch: string;
-  readonly crossings: string;
+  readonly crossings?: string;
   readonly p99: string;
   readonly duration: string;
   readonly seed: string;
@@ -40,7 +40,10 @@ export function register(drill: Command): void {
     )
     .option('--units <n>', 'number of units (shards)', '4')
     .option('--batch <n>', 'transfers a request, up to 8190', '1')
-    .option('--crossings <share>', 'share of transfers between units, 0 to 1', '0.1')
+    .option(
+      '--crossings <share>',
+      'share of transfers between units, 0 to 1 (default: random pairs)',
+    )
     .option('--p99 <time>', 'the limit for the 99th percentile of latency', '500ms')
     .option('--duration <time>', 'how long each rate is tried', '2s')
     .option('--seed <n>', 'seed for all random choices', '1')
@@ -69,6 +72,8 @@ function run(flags: Flags): void {
     // A rate of less than a few requests a second would show nothing.
     fromPerSecond: Math.max(FROM_PER_SECOND, options.batch * REQUESTS_PER_SECOND_MIN),
     toPerSecond: TO_PER_SECOND,
+    durationMs: options.durationMs,
+    batch: options.batch,
   });
   const easy = knee === null ? null : at(Math.round(knee.offeredPerSecond * LATENCY_LOAD));
   const { seed, topology, units, cores, batch, crossings } = options;
@@ -93,8 +98,9 @@ function optionsOf(flags: Flags) {
     const known = Object.keys(TOPOLOGIES).join(' or ');
     throw new MisuseError(`--topology takes ${known}, got '${flags.topology}'`);
   }
-  const crossings = parseShare('--crossings', flags.crossings);
   const units = parseWhole('--units', flags.units, 256, 1);
+  const crossings =
+    flags.crossings === undefined ? 1 - 1 / units : parseShare('--crossings', flags.crossings);
   return {
     seed: parseWhole('--seed', flags.seed, 0xffff_ffff),
     topology: flags.topology as TopologyName,

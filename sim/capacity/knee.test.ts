@@ -1,8 +1,15 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { findKnee, type Probe } from './knee.ts';
+import { findKnee, keepsUp, type Probe } from './knee.ts';
 
-const BOUNDS = { p99MsMax: 100, stepShare: 0.05, fromPerSecond: 1_000, toPerSecond: 1_000_000 };
+const BOUNDS = {
+  p99MsMax: 100,
+  stepShare: 0.05,
+  fromPerSecond: 1_000,
+  toPerSecond: 1_000_000,
+  durationMs: 1_000,
+  batch: 1,
+};
 
 /** These servers take so much and no more. */
 function upTo(capacity: number): (perSecond: number) => Probe {
@@ -31,4 +38,12 @@ test('no knee is found where nothing keeps up', () => {
 test('late answers do not keep up, however many there are', () => {
   const late = (perSecond: number): Probe => ({ ...upTo(1e6)(perSecond), p99Ms: perSecond / 100 });
   expect(findKnee(late, BOUNDS)!.offeredPerSecond).toBeLessThanOrEqual(10_000);
+});
+
+test('a large request that is answered just after the end is no backlog, but a growing queue is', () => {
+  const bounds = { ...BOUNDS, p99MsMax: 500, batch: 1_000 };
+  const probe = { offeredPerSecond: 32_000, answeredPerSecond: 31_000, p50Ms: 30, p99Ms: 54 };
+  expect(keepsUp(probe, bounds)).toBe(true);
+  const queued = { offeredPerSecond: 110_000, answeredPerSecond: 100_000, p50Ms: 180, p99Ms: 230 };
+  expect(keepsUp(queued, bounds)).toBe(false);
 });

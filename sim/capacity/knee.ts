@@ -12,14 +12,20 @@ export interface KneeBounds {
   readonly stepShare: number;
   readonly fromPerSecond: number;
   readonly toPerSecond: number;
+  /** A probe counts answers for this long, in whole requests of `batch` transfers. */
+  readonly durationMs: number;
+  readonly batch: number;
 }
 
 /** Answers that keep up fall short of what was asked by this share at the most. */
 const SHORT_SHARE = 0.02;
 
-export function keepsUp(probe: Probe, { p99MsMax }: KneeBounds): boolean {
-  const { offeredPerSecond, answeredPerSecond, p99Ms } = probe;
-  return p99Ms <= p99MsMax && answeredPerSecond >= offeredPerSecond * (1 - SHORT_SHARE);
+export function keepsUp(probe: Probe, { p99MsMax, durationMs, batch }: KneeBounds): boolean {
+  const { offeredPerSecond, answeredPerSecond, p50Ms, p99Ms } = probe;
+  // The count misses a request that its end cuts in two, and those that are slower than usual just then.
+  const missed = batch + (offeredPerSecond * (p99Ms - p50Ms)) / 1_000;
+  const perSecond = answeredPerSecond + (missed * 1_000) / durationMs;
+  return p99Ms <= p99MsMax && perSecond >= offeredPerSecond * (1 - SHORT_SHARE);
 }
 
 /**
