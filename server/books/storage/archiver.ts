@@ -4,7 +4,7 @@ import type { LogLine } from '../../core/log-line.ts';
 import { SqliteReading } from '../copy/thread.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 
-const LOOK_MS = 1_000;
+const LOOK_MS = 250;
 /** Work that has failed, for example on a full disk, is tried again after this time. */
 const RETRY_MS = 60_000;
 /** A step may have waited long for another program's lock. */
