@@ -2,6 +2,7 @@ import type { EvenkeelClient } from '../client/index.ts';
 import { clientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster, LocalClusterOptions } from '../live/cluster/local-cluster.ts';
 import { type WithClusterOptions, withCluster } from '../live/cluster/with-cluster.ts';
+import { until } from '../live/until.ts';
 import { isMemoryFileSystem } from '../server/system/files/data-folder.ts';
 
 /** The options that all benches on servers of their own have. */
@@ -37,4 +38,13 @@ export function mustBeOnDisk(dataDir: string): void {
       `${dataDir} is in memory: a sync costs nothing there. Name a folder on a disk`,
     );
   }
+}
+
+/** A change of the cluster is refused while the one before is under way, or a new server is starting. */
+export function whenAllowed(change: () => Promise<unknown>): Promise<number> {
+  const passes = (error: Error): false => {
+    if (/\b(change_in_flight|server_silent|quorum_at_risk):/.test(error.message)) return false;
+    throw error;
+  };
+  return until('a change of the cluster', SETTLE_MS_MAX, () => change().then(() => true, passes));
 }

@@ -5,19 +5,18 @@ import { booksFilesOf } from '../../live/checks/books-files.ts';
 import { Views } from '../../live/checks/views.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import { procStat } from '../../live/faults/proc-stat.ts';
 import { until } from '../../live/until.ts';
 import { storeFile } from '../../server/audit/log/store.ts';
 import { openToRead } from '../../server/books/file/connection.ts';
 import { pagesOf } from '../../server/books/file/pages.ts';
 import { refuseNone } from '../accounts.ts';
-import { type Started, startTimed } from '../command.ts';
-import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from '../on-cluster.ts';
+import { type Cost, costOfCommands, type Started, startTimed } from '../command.ts';
+import { type OnClusterOptions, onCluster, SETTLE_MS_MAX, whenAllowed } from '../on-cluster.ts';
 import { BATCH_MAX, drawTransfer, type Load, openLoad } from '../runner/load.ts';
 import { closedLoop } from '../runner/loops.ts';
 import { round, timed } from '../runner/timings.ts';
 import { NO_TIMED_SEALS } from '../settle.ts';
-import { cpuSeconds, TICKS_PER_SECOND } from '../usage.ts';
+import { cpuSeconds } from '../usage.ts';
 
 export interface YearsOptions extends OnClusterOptions {
   readonly windows: number;
@@ -26,11 +25,6 @@ export interface YearsOptions extends OnClusterOptions {
   readonly accounts: number;
   /** This command runs `evenkeel`. */
   readonly evenkeel: readonly string[];
-}
-
-export interface Cost {
-  readonly seconds: number;
-  readonly cpu_seconds: number;
 }
 
 /** These are taken once all windows before this one are archived and deleted. */
@@ -144,9 +138,11 @@ class Years {
     const stores = Array.from({ length: cluster.units + 1 }, (_, log) => storeFile(data, log));
     const bytes = [...files, ...stores].reduce((sum, file) => sum + bytesOf(file), 0);
     const restored = join(this.#options.dataDir, 'restored');
-    const restore = await ofCommands(() => this.#run('restore', this.#place, '--into', restored));
+    const restore = await costOfCommands(() =>
+      this.#run('restore', this.#place, '--into', restored),
+    );
     rmSync(restored, { recursive: true });
-    const verify_books = await ofCommands(async () => {
+    const verify_books = await costOfCommands(async () => {
       for (const file of files) await this.#run('verify-books', file);
     });
     return {
@@ -172,25 +168,16 @@ class Years {
     const cluster = this.#cluster;
     const { result: server, seconds } = await timed(async () => {
       const [joiner] = await cluster.startJoiners([ZONES.at(-1)!]);
-      await this.#change(() => this.#operator.addServer(joiner!.member));
+      await whenAllowed(() => this.#operator.addServer(joiner!.member));
       await joiner!.ready();
       await cluster.seal(SETTLE_MS_MAX);
       return joiner!;
     });
     const cost = { seconds: round(seconds), cpu_seconds: cpuSeconds(server.pid!) };
-    await this.#change(() => this.#operator.removeServers([server.id]));
+    await whenAllowed(() => this.#operator.removeServers([server.id]));
     await cluster.switchOff(server.id);
     rmSync(join(server.folder, 'data'), { recursive: true });
     return cost;
-  }
-
-  /** A change is refused while the one before is under way, or a new server is still starting. */
-  #change(ask: () => Promise<unknown>): Promise<number> {
-    const passes = (error: Error): false => {
-      if (/\b(change_in_flight|server_silent|quorum_at_risk):/.test(error.message)) return false;
-      throw error;
-    };
-    return until('a change of servers', SETTLE_MS_MAX, () => ask().then(() => true, passes));
   }
 
   #backUp(): Promise<unknown> {
@@ -200,15 +187,6 @@ class Years {
   #run(...args: string[]): Started['ended'] {
     return startTimed([...this.#options.evenkeel, ...args], this.#options.signal).ended;
   }
-}
-
-/** Times commands that have ended when `work` has. */
-async function ofCommands(work: () => Promise<unknown>): Promise<Cost> {
-  // Fields 16 and 17 are the user and system time of the children that have ended.
-  const ticks = () => Number(procStat(process.pid)[13]) + Number(procStat(process.pid)[14]);
-  const before = ticks();
-  const { seconds } = await timed(work);
-  return { seconds: round(seconds), cpu_seconds: (ticks() - before) / TICKS_PER_SECOND };
 }
 
 /** The WAL is left out: it has a limit of its own, and would only blur small books. */
