@@ -184,8 +184,9 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
     'salvage /mnt/hz1/data --report report.json --bundle lost --secret audit-secret.txt',
   ],
   'verify-books': [
-    "check a unit's books on disk",
-    'Recompute the books of one unit from its transfers, and report the first difference. It only reads, so the server may be running. Exits with 1 if there is a difference, and with 3 if the file could not be read.',
+    'check books on disk',
+    "Recompute the books of one unit from its transfers, and report the first difference. Given a server's data folder instead of a file, it checks all units there, on all cores. It only reads, so the server may be running. Exits with 1 if there is a difference, and with 3 if a file could not be read.",
+    'verify-books /var/lib/evenkeel',
     'verify-books /var/lib/evenkeel/books/unit-1.sqlite',
   ],
   feed: [

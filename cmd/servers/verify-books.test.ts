@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
@@ -32,63 +32,79 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-function run(...args: string[]): void {
+function run(...args: string[]): Promise<unknown> {
   const program = new Command('evenkeel').exitOverride();
   register(program);
-  program.parse(['node', 'evenkeel', 'verify-books', ...args]);
+  return program.parseAsync(['node', 'evenkeel', 'verify-books', ...args]);
 }
 
-test('sound books exit 0 and say what they hold', () => {
-  run(file);
+test('sound books exit 0 and say what they hold', async () => {
+  await run(file);
   expect(out).toBe(
     'The books of unit 1 are consistent at entry 1: 4 accounts, 30 transfer rows.\n',
   );
   expect(process.exitCode).toBe(undefined);
 });
 
-test('a difference exits 1 and names table, row, what was expected and what was found', () => {
+test('a difference exits 1 and names table, row, what was expected and what was found', async () => {
   const database = new Sqlite(file);
   database.exec('UPDATE pending_row SET deadline = deadline + 1');
   database.close();
-  run(file, '--json');
+  await run(file, '--json');
   expect(process.exitCode).toBe(EXIT_FAILED);
   const { sound, difference } = JSON.parse(out) as Record<string, Record<string, string>>;
   expect(sound).toBe(false);
   expect(difference).toMatchObject({ table: 'pending_row' });
   out = '';
-  run(file);
+  await run(file);
   expect(out).toContain('  table     pending_row\n');
   expect(out).toMatch(/found +row \d+ fails its CRC-32/);
 });
 
-test('what is not the books of a unit is misuse', () => {
+test('what is not the books of a unit is misuse', async () => {
   const other = join(folder, 'other.sqlite');
   const database = new Sqlite(other);
   database.exec('CREATE TABLE other (x)');
+  mkdirSync(join(folder, 'empty'));
   database.close();
-  for (const path of [other, folder, join(folder, 'none')]) {
-    expect(() => run(path)).toThrow(MisuseError);
+  for (const path of [other, join(folder, 'empty'), join(folder, 'none')]) {
+    await expect(run(path)).rejects.toThrow(MisuseError);
   }
 });
 
-test('what could not be read gets no verdict', () => {
+test('a folder has all its units verified, and one that is no books fails the run', async () => {
+  copyFileSync(file, join(folder, 'unit-10.sqlite'));
+  await run(folder);
+  expect(out.match(/are consistent/g)).toHaveLength(2);
+  expect(process.exitCode).toBe(undefined);
+  writeFileSync(join(folder, 'unit-2.sqlite'), 'no database, and long enough to be read');
+  out = '';
+  await run(folder, '--json');
+  expect(JSON.parse(out)).toMatchObject({
+    ok: false,
+    units: [{ ok: true, rows: 30 }, { ok: false, error: { code: 'books_unread' } }, { ok: true }],
+  });
+  expect(process.exitCode).toBe(EXIT_UNREAD);
+});
+
+test('what could not be read gets no verdict', async () => {
   const error = vi.spyOn(console, 'error');
   const holder = new Sqlite(file);
   holder.pragma('locking_mode = EXCLUSIVE');
   holder.exec('BEGIN EXCLUSIVE');
-  run(file);
+  await run(file);
   expect(error).toHaveBeenLastCalledWith(expect.stringContaining('another program has locked it'));
   holder.close();
   expect(process.exitCode).toBe(EXIT_UNREAD);
   process.exitCode = undefined;
   writeFileSync(file, 'these are no books, and long enough to be some'.repeat(20));
-  run(file);
+  await run(file);
   expect(error).toHaveBeenLastCalledWith(expect.stringContaining('it is not an SQLite database'));
   expect(process.exitCode).toBe(EXIT_UNREAD);
   expect(out).toBe('');
 });
 
-test('a copy of books in use holds all commits if made as docs/operate/monitor.md says', () => {
+test('a copy of books in use holds all commits if made as docs/operate/monitor.md says', async () => {
   rmSync(file);
   prepareFile(file, 1, 'c');
   const writer = new BooksWriter(file, 1);
@@ -96,7 +112,7 @@ test('a copy of books in use holds all commits if made as docs/operate/monitor.m
   const copy = (name: string) => join(folder, `${name}.sqlite`);
   const reader = new Sqlite(file, { readonly: true });
   reader.exec(`VACUUM INTO '${copy('vacuum')}'`);
-  run(copy('vacuum'));
+  await run(copy('vacuum'));
   expect(out).toBe(
     'The books of unit 1 are consistent at entry 1: 4 accounts, 30 transfer rows.\n',
   );

@@ -1,10 +1,13 @@
-import { statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
+import { booksFile } from '../../server/books/file/connection.ts';
+import { verifyAll } from '../../server/books/verify/threads.ts';
 import { type Difference, type Verified, verifyBooks } from '../../server/books/verify/verify.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
-import { Progress } from '../../tools/terminal/progress.ts';
+import { Progress, withProgress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { exitWith } from '../exit-with.ts';
 
@@ -32,21 +35,62 @@ export function register(program: Command): void {
   program.command('verify-books <file>').option('--json', 'print JSON', false).action(run);
 }
 
-function run(file: string, { json }: Flags): void {
-  if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) {
-    throw new MisuseError(
-      `${file} is not a file; the books of unit 1 are DATA/books/unit-1.sqlite`,
-    );
-  }
+function run(file: string, { json }: Flags): Promise<void> | undefined {
+  if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return runAll(file, json);
   const progress = new Progress();
   const verified = verifying(file, progress, json);
   if (verified === null) return;
   const ok = verified.difference === null;
   if (ok) progress.done();
   else progress.stop();
-  if (json) console.log(toJson({ ...verified, sound: ok, unitId: verified.unit, ok }));
+  if (json) console.log(toJson(jsonOf(verified)));
   else for (const line of linesOf(verified)) console.log(line);
   if (!ok) process.exitCode = EXIT_FAILED;
+}
+
+/** Verifies all books in a server's data folder, or in its `books`. A difference decides the exit code first. */
+async function runAll(path: string, json: boolean): Promise<void> {
+  const files = [join(path, 'books'), path].flatMap(booksIn);
+  if (files.length === 0) {
+    throw new MisuseError(
+      `${path} is not a file, nor a folder with books; the books of unit 1 are DATA/books/unit-1.sqlite`,
+    );
+  }
+  const rows = files.map(() => 0);
+  const results = await withProgress((progress) => {
+    progress.step(`the books of ${files.length} units`);
+    return verifyAll(files, (i, step, done) => {
+      if (step === 'rows') rows[i] = done;
+      progress.update(`${STEPS.rows}: ${rows.reduce((sum, count) => sum + count)}`);
+    });
+  });
+  const units = results.map((result, i) =>
+    result instanceof EvenkeelError
+      ? { file: files[i], ok: false, error: { code: result.code, message: result.message } }
+      : jsonOf(result),
+  );
+  const ok = units.every((unit) => unit.ok);
+  if (json) console.log(toJson({ ok, units }));
+  for (const result of json ? [] : results) {
+    if (result instanceof EvenkeelError) console.error(result.message);
+    else for (const line of linesOf(result)) console.log(line);
+  }
+  const differs = results.some((result) => 'difference' in result && result.difference !== null);
+  if (!ok) process.exitCode = differs ? EXIT_FAILED : EXIT_UNREAD;
+}
+
+function booksIn(folder: string): string[] {
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
+  const units = readdirSync(folder).flatMap((name) => /^unit-(\d+)\.sqlite$/.exec(name)?.[1] ?? []);
+  return units
+    .map(Number)
+    .sort((a, b) => a - b)
+    .map((unit) => booksFile(folder, unit));
+}
+
+function jsonOf(verified: Verified): Verified & { sound: boolean; unitId: number; ok: boolean } {
+  const ok = verified.difference === null;
+  return { ...verified, sound: ok, unitId: verified.unit, ok };
 }
 
 /** Gives null if the file could not be read, after printing the reason. */

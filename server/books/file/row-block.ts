@@ -1,5 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { TRANSFER_ROW_WORDS, TransferRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { crc32OfWords } from './crc32.ts';
+import { crcChange } from './row-crcs.ts';
 import { wordsOf } from './with-crc.ts';
 
 // Transfers that are booked one after the other share most words of their rows. A block holds such
@@ -29,6 +31,9 @@ export function blockWords(count: number, width: number): number {
 const ALL_SHARED = Uint8Array.from({ length: TRANSFER_ROW_WORDS }, (_, word) => word + 1);
 const TIMESTAMP = TransferRowWord.rowTimestamp;
 const ROW_WORDS = TRANSFER_ROW_WORDS;
+
+const firstRow = new Uint32Array(ROW_WORDS);
+const crcs = new Uint32Array(BLOCK_ROWS_MAX);
 
 /** Reads the rows of a block, which ascend by their timestamps. */
 export class RowBlock {
@@ -88,9 +93,55 @@ export class RowBlock {
     for (let word = 0; word < ROW_WORDS; word += 1) to[at + word] = this.#word(row, word);
   }
 
+  /** Copies `count` rows from `begin` on. Going word by word is several times as fast as `copyRow`. */
+  copyRows(begin: number, count: number, to: Uint32Array, at: number): void {
+    const words = this.#words;
+    const end = at + count * ROW_WORDS;
+    for (let word = 0; word < ROW_WORDS; word += 1) {
+      const step = this.#stepOf(word);
+      let from = this.#origin + this.#places[word]! + begin * step;
+      for (let i = at + word; i < end; i += ROW_WORDS, from += step) to[i] = words[from]!;
+    }
+  }
+
+  get rows(): Uint32Array {
+    const rows = new Uint32Array(this.count * ROW_WORDS);
+    this.copyRows(0, this.count, rows, 0);
+    return rows;
+  }
+
+  /** Gives what `transfersSum` gives for the rows, without unpacking them. */
+  get crcSum(): number {
+    const { count } = this;
+    const words = this.#words;
+    this.copyRow(0, firstRow, 0);
+    crcs.fill(crc32OfWords(firstRow, 0, TransferRowWord.crc), 0, count);
+    for (let word = 0; word < TransferRowWord.crc; word += 1) {
+      const step = this.#stepOf(word);
+      if (step === 0) continue;
+      const first = firstRow[word]!;
+      let from = this.#origin + this.#places[word]!;
+      for (let row = 0; row < count; row += 1, from += step) {
+        crcs[row]! ^= crcChange(word, words[from]! ^ first);
+      }
+    }
+    let sum = 0;
+    for (let row = 0; row < count; row += 1) sum += crcs[row]!;
+    return sum;
+  }
+
+  /** True if any row has one of these bits in that word. */
+  hasBits(word: number, bits: number): boolean {
+    for (let row = 0; row < this.count; row += 1) if (this.#word(row, word) & bits) return true;
+    return false;
+  }
+
+  /** The word of the next row lies so much further on. */
+  #stepOf(word: number): number {
+    return this.#places[word]! > ROW_WORDS - this.#width ? this.#width : 0;
+  }
+
   #word(row: number, word: number): number {
-    const place = this.#places[word]!;
-    const further = place > ROW_WORDS - this.#width ? row * this.#width : 0;
-    return this.#words[this.#origin + place + further]!;
+    return this.#words[this.#origin + this.#places[word]! + row * this.#stepOf(word)]!;
   }
 }

@@ -66,11 +66,22 @@ export class StoredRows {
     const rows = new Uint32Array(Math.min(count, span.limit) * TRANSFER_ROW_WORDS);
     let at = 0;
     for (const { block, begin, end } of parts) {
-      for (let i = 0; i < end - begin && at < rows.length; i += 1, at += TRANSFER_ROW_WORDS) {
-        block.copyRow(span.reversed ? end - 1 - i : begin + i, rows, at);
+      const taken = Math.min(end - begin, (rows.length - at) / TRANSFER_ROW_WORDS);
+      if (!span.reversed) block.copyRows(begin, taken, rows, at);
+      else {
+        for (let i = 0; i < taken; i += 1)
+          block.copyRow(end - 1 - i, rows, at + i * TRANSFER_ROW_WORDS);
       }
+      at += taken * TRANSFER_ROW_WORDS;
     }
     return rows;
+  }
+
+  /** Yields the values from the one that has a row after this time, each as it is stored and read. */
+  *valuesAfter(timestamp: bigint): Generator<[key: bigint, value: Buffer, block: RowBlock]> {
+    for (const stored of this.#from.iterate(timestamp + 1n) as Iterable<[bigint, Buffer]>) {
+      yield [...stored, this.#unpack(stored)];
+    }
   }
 
   /** Counting looks at each block after the time. */

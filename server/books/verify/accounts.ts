@@ -108,6 +108,12 @@ export class VerifiedAccounts {
     at: number,
   ): boolean {
     const from = handle * STATE_WORDS + Word.balances + column;
+    const lowest = this.#states[from]! + sign * words[at]!;
+    const isSmall = (words[at + 1]! | words[at + 2]! | words[at + 3]!) === 0;
+    if (isSmall && lowest >= 0 && lowest < 2 ** 32) {
+      this.#states[from] = lowest;
+      return true;
+    }
     let carry = 0;
     for (let word = 0; word < 4; word++) {
       const sum = this.#states[from + word]! + sign * words[at + word]! + carry;

@@ -7,14 +7,16 @@ import {
 } from '../../../ledger/layout.ts';
 import { isChained } from '../../../ledger/leg.ts';
 import { legOf } from '../../core/books/row.ts';
+import { addSums, transfersSum } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
+import { BLOCK_ROWS_MAX } from '../file/row-block.ts';
 import { StoredRows, TIMESTAMP_MAX } from '../read/stored-rows.ts';
 import { differ } from './difference.ts';
 
-/** Chunks are this long so that their ids, in order, meet each page of the id table once. */
-const CHUNK_ROWS = 65_536;
+/** So many rows stay in the processor's cache while one check after the other reads them. */
+const CHUNK_ROWS = 4_096;
 
 /**
  * Gives the timestamp after which rows are checked. Without a base that is below every integer key, so
@@ -26,7 +28,10 @@ export function checkedAfter(file: CheckedFile): bigint {
 
 /** A run of transfer rows in the order of their timestamps. */
 export interface RowChunk {
+  /** These are valid until the next chunk is read. */
   readonly rows: Uint32Array;
+  /** This is their `transfersSum`. */
+  readonly sum: number;
   /**
    * Maps the offset of a post or a void in `rows` to the row of the pending transfer that it
    * resolves.
@@ -37,13 +42,25 @@ export interface RowChunk {
 /** Yields the transfer rows after the base in time order, after checking each by itself. */
 export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
   const stored = new StoredRows(file);
-  for (let from = checkedAfter(file) + 1n; ; ) {
-    const rows = stored.within({ from, to: TIMESTAMP_MAX, limit: CHUNK_ROWS });
-    if (rows.length === 0) return;
-    for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) checkRow(rows, at);
-    yield { rows, resolves: new Map() };
-    const last = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
-    from = BigInt.asIntN(64, last) + 1n;
+  const all = new Uint32Array((CHUNK_ROWS + BLOCK_ROWS_MAX) * TRANSFER_ROW_WORDS);
+  for (let after = checkedAfter(file); after < TIMESTAMP_MAX; ) {
+    let [end, sum] = [0, 0];
+    file.reading('transfer_row', () => {
+      for (const [key, , block] of stored.valuesAfter(after)) {
+        // Only the block in which the base ends has rows to leave out.
+        const begin = end === 0 ? block.countBefore(after + 1n) : 0;
+        block.copyRows(begin, block.count - begin, all, end);
+        const from = end;
+        end += (block.count - begin) * TRANSFER_ROW_WORDS;
+        sum = addSums(sum, begin === 0 ? block.crcSum : transfersSum(all.subarray(from, end)));
+        after = key;
+        if (end >= CHUNK_ROWS * TRANSFER_ROW_WORDS) return;
+      }
+    });
+    if (end === 0) return;
+    const rows = all.subarray(0, end);
+    for (let at = 0; at < end; at += TRANSFER_ROW_WORDS) checkRow(rows, at);
+    yield { rows, sum, resolves: new Map() };
   }
 }
 

@@ -24,16 +24,12 @@ const TABLE = 'transfer_id';
 const BURNT = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id
   WHERE id > ? ORDER BY id LIMIT ${NUMBERS}`;
 
-/** Checks that every transfer is found by its id, and that every other id is burnt. */
+/** Checks that every transfer is found by its id, and that the index has no other. */
 export class IdCheck {
-  readonly #file: CheckedFile;
   readonly #runs: RunCheck;
   #expected = 0;
-  /** The sum of the burnt ids' checksums, known after `finish`. */
-  burntSum = 0;
 
-  constructor(file: CheckedFile, runs: RunCheck) {
-    this.#file = file;
+  constructor(runs: RunCheck) {
     this.#runs = runs;
   }
 
@@ -49,38 +45,35 @@ export class IdCheck {
     }
   }
 
-  finish(burntCount: number): void {
+  finish(): void {
     mustEqual(TABLE, 'number of transfers', this.#expected, this.#runs.count(IDS));
-    this.#checkBurnt(burntCount);
   }
+}
 
-  #checkBurnt(burntCount: number): void {
-    const next = this.#file.database.prepare(BURNT).raw();
-    const withCrc = new Uint32Array(BURNT_ROW_WORDS);
-    let count = 0;
-    let last: Uint8Array = new Uint8Array(0);
-    for (;;) {
-      const all = this.#file.reading(TABLE, () => next.all(last)) as [
-        Uint8Array,
-        number,
-        number,
-        number,
-      ][];
-      if (all.length === 0) break;
-      for (const [id, burnt, lo, hi] of all) {
-        withCrc.set(idWords(id), BurntRowWord.id);
-        withCrc.set([lo, hi], BurntRowWord.timestamp);
-        mustEqual(
-          TABLE,
-          `burnt id ${Buffer.from(id).toString('hex')} CRC-32`,
-          burntCrc(withCrc, 0),
-          burnt,
-        );
-        this.burntSum = addSums(this.burntSum, burntSum(withCrc));
-        last = id;
-      }
-      count += all.length;
+/** Gives the sum of the burnt ids' checksums. */
+export function checkBurntIds(file: CheckedFile, burntCount: number): number {
+  let sum = 0;
+  const next = file.database.prepare(BURNT).raw();
+  const withCrc = new Uint32Array(BURNT_ROW_WORDS);
+  let count = 0;
+  let last: Uint8Array = new Uint8Array(0);
+  for (;;) {
+    const all = file.reading(TABLE, () => next.all(last)) as [Uint8Array, number, number, number][];
+    if (all.length === 0) break;
+    for (const [id, burnt, lo, hi] of all) {
+      withCrc.set(idWords(id), BurntRowWord.id);
+      withCrc.set([lo, hi], BurntRowWord.timestamp);
+      mustEqual(
+        TABLE,
+        `burnt id ${Buffer.from(id).toString('hex')} CRC-32`,
+        burntCrc(withCrc, 0),
+        burnt,
+      );
+      sum = addSums(sum, burntSum(withCrc));
+      last = id;
     }
-    mustEqual('meta', 'burnt_count', count, burntCount);
+    count += all.length;
   }
+  mustEqual('meta', 'burnt_count', count, burntCount);
+  return sum;
 }

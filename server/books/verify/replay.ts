@@ -36,7 +36,8 @@ export class Replay {
   play({ rows, resolves }: RowChunk): void {
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
       this.#crossings.check(rows, at);
-      const [debit, credit] = this.#sidesOf(rows, at);
+      const debit = this.#debitOf(rows, at);
+      const credit = this.#creditOf(rows, at);
       this.#post(rows, at, debit, credit, resolves.get(at) ?? null);
       this.#link(rows, at, debit, TransferRowWord.previousDebit, 'previousDebit');
       this.#link(rows, at, credit, TransferRowWord.previousCredit, 'previousCredit');
@@ -46,30 +47,20 @@ export class Replay {
   /** Takes these rows off the counts of their accounts, as if they were not booked yet. */
   uncount({ rows }: RowChunk): void {
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
-      for (const handle of this.#sidesOf(rows, at)) this.#accounts.addToCount(handle, -1);
+      this.#accounts.addToCount(this.#debitOf(rows, at), -1);
+      this.#accounts.addToCount(this.#creditOf(rows, at), -1);
     }
   }
 
-  /** Gives the handles of this unit's two accounts that the row moves money between. */
-  #sidesOf(rows: Uint32Array, at: number): [debit: AccountHandle, credit: AccountHandle] {
-    const debit = clearsDebit(rows, at) ? this.#clearing(rows, at) : null;
-    const credit = clearsCredit(rows, at) ? this.#clearing(rows, at) : null;
-    return [
-      this.#find(
-        rows,
-        at,
-        'debit',
-        debit ?? rows,
-        debit === null ? at + TransferWord.debitAccountId : 0,
-      ),
-      this.#find(
-        rows,
-        at,
-        'credit',
-        credit ?? rows,
-        credit === null ? at + TransferWord.creditAccountId : 0,
-      ),
-    ];
+  /** Gives the account of this unit that the row takes money from. */
+  #debitOf(rows: Uint32Array, at: number): AccountHandle {
+    if (clearsDebit(rows, at)) return this.#find(rows, at, 'debit', this.#clearing(rows, at), 0);
+    return this.#find(rows, at, 'debit', rows, at + TransferWord.debitAccountId);
+  }
+
+  #creditOf(rows: Uint32Array, at: number): AccountHandle {
+    if (clearsCredit(rows, at)) return this.#find(rows, at, 'credit', this.#clearing(rows, at), 0);
+    return this.#find(rows, at, 'credit', rows, at + TransferWord.creditAccountId);
   }
 
   #clearing(rows: Uint32Array, at: number): Uint32Array {

@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import Sqlite from 'better-sqlite3';
 import { SLOT_COUNT, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
-import { addSums, transfersSum } from '../../core/books/sum.ts';
+import { addSums } from '../../core/books/sum.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
@@ -18,7 +18,7 @@ import { CrossingCheck } from './crossings.ts';
 import { type Difference, DifferenceError, differ, mustEqual } from './difference.ts';
 import { checkEvents } from './events.ts';
 import { HistoryCheck } from './history.ts';
-import { IdCheck } from './ids.ts';
+import { checkBurntIds, IdCheck } from './ids.ts';
 import { PendingCheck } from './pendings.ts';
 import { Replay } from './replay.ts';
 import { RequestedCheck } from './requested.ts';
@@ -132,22 +132,19 @@ export function checkContents(
     for (const chunk of rowChunks(file)) replay.uncount(chunk);
   }
   const transferCount = meta.transferCount - (base?.transferCount ?? 0);
-  const ids = new IdCheck(file, runs);
-  const userData = new UserDataCheck(runs);
   const pendings = new PendingCheck(file);
   const blocking = new BlockingCheck(file);
   const requested = new RequestedCheck(file);
   let lastTimestamp = 0n;
   let rowSum = base?.rowSum ?? 0;
   for (const chunk of rowChunks(file)) {
-    ids.check(chunk);
-    userData.check(chunk);
+    runs.sums.addRows(chunk.rows);
     pendings.check(chunk);
     blocking.check(chunk);
     requested.check(chunk);
     replay.play(chunk);
     const { rows } = chunk;
-    rowSum = addSums(rowSum, transfersSum(rows));
+    rowSum = addSums(rowSum, chunk.sum);
     seen.rows += rows.length / TRANSFER_ROW_WORDS;
     lastTimestamp = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
     onProgress('rows', seen.rows, transferCount);
@@ -158,8 +155,8 @@ export function checkContents(
     differ('meta', 'last_timestamp', `at least ${lastTimestamp}`, meta.lastTimestamp);
   }
   onProgress('tables', 0, 0);
-  ids.finish(meta.burntCount);
-  userData.finish();
+  if (!runs.fitRows) lookUpRows(file, runs);
+  const burntSum = checkBurntIds(file, meta.burntCount);
   pendings.finish();
   blocking.finish();
   requested.finish(meta.requestedCount - (base?.requestedCount ?? 0));
@@ -169,7 +166,14 @@ export function checkContents(
   const events = checkEvents(file, meta, base, accounts);
   const sum = addSums(rowSum, requested.sum, history.sum, events);
   mustEqual('meta', 'row_sum', sum, meta.rowSum);
-  mustEqual('meta', 'burnt_sum', ids.burntSum, meta.burntSum);
+  mustEqual('meta', 'burnt_sum', burntSum, meta.burntSum);
+}
+
+/** This takes longer than all the rest, and names the row whose entry in an index is wrong. */
+function lookUpRows(file: CheckedFile, runs: RunCheck): void {
+  const checks = [new IdCheck(runs), new UserDataCheck(runs)];
+  for (const chunk of rowChunks(file)) for (const check of checks) check.check(chunk);
+  for (const check of checks) check.finish();
 }
 
 /** Checks what the checksum of the one row can't show. */

@@ -8,7 +8,7 @@ import {
   HEADER_WORDS,
   WIDTH_BYTE,
 } from '../file/row-block.ts';
-import { crcChange } from './row-crcs.ts';
+import { crcChange } from '../file/row-crcs.ts';
 
 /** Two full blocks fill a page, with what SQLite adds to each. */
 const BLOCK_WORDS_MAX = 1_018;

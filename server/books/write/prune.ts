@@ -116,9 +116,7 @@ function rowsOf(database: Database, key: bigint, value: Uint8Array): Uint32Array
   const block = unpackStored(key, value);
   if (block === null)
     throw new BooksDamage(database.name, 'transfer_row', `row ${key} fails its CRC-32`);
-  const rows = new Uint32Array(block.count * TRANSFER_ROW_WORDS);
-  for (let i = 0; i < block.count; i += 1) block.copyRow(i, rows, i * TRANSFER_ROW_WORDS);
-  return rows;
+  return block.rows;
 }
 
 /** Goes through `range` of a table by its key, and deletes the rows for which `isGone` is true. */

@@ -1,5 +1,5 @@
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
-import { crc32OfWords } from '../file/crc32.ts';
+import { crc32OfWords } from './crc32.ts';
 
 // A CRC-32 is linear: a bit that changes in a row always changes the same bits of the row's CRC.
 // Rows of a block differ from the first in a few words, so only these need any work.

@@ -1,0 +1,53 @@
+import { HISTORY, type Index, transferEntries } from './entries.ts';
+
+/**
+ * Compares the indexes of transfers with their rows, without looking any entry up: the hashes of the
+ * entries that the rows should have are added up, and those of the entries that are there are taken
+ * off again. Two sums of 32 bits must come to 0.
+ */
+export class EntrySums {
+  readonly #sums = new Map<Index, Int32Array>();
+
+  addRows(rows: Uint32Array): void {
+    for (const [index, entries] of transferEntries(rows))
+      this.#add(index, entries, 1, 0n, 2n ** 63n);
+  }
+
+  /** Only entries of rows later than `after`, and not later than `upTo`, count. */
+  takeEntries(index: Index, entries: Uint32Array, after: bigint, upTo: bigint): void {
+    // The history does not follow from single rows, and is part of the books' `rowSum`.
+    if (index !== HISTORY) this.#add(index, entries, -1, after < 0n ? 0n : after, upTo);
+  }
+
+  agrees(index: Index): boolean {
+    return this.#sums.get(index)?.every((sum) => sum === 0) ?? true;
+  }
+
+  #add(index: Index, entries: Uint32Array, sign: number, after: bigint, upTo: bigint): void {
+    const { entryWords, valueWords } = index;
+    const [afterHi, afterLo] = [Number(after >> 32n), Number(after & 0xffff_ffffn)];
+    const [upToHi, upToLo] = [Number(upTo >> 32n), Number(upTo & 0xffff_ffffn)];
+    const sums = this.#sums.get(index) ?? new Int32Array(2);
+    this.#sums.set(index, sums);
+    let sumA = 0;
+    let sumB = 0;
+    for (let at = 0; at < entries.length; at += entryWords) {
+      const hi = entries[at + valueWords]!;
+      const lo = entries[at + valueWords + 1]!;
+      if (hi < afterHi || (hi === afterHi && lo <= afterLo)) continue;
+      if (hi > upToHi || (hi === upToHi && lo > upToLo)) continue;
+      let a = 1;
+      let b = 1;
+      for (let word = at; word < at + entryWords; word++) {
+        a = Math.imul(a ^ entries[word]!, 0x85eb_ca6b);
+        a ^= a >>> 15;
+        b = Math.imul(b ^ entries[word]!, 0x9e37_79b1);
+        b ^= b >>> 13;
+      }
+      sumA = (sumA + Math.imul(a, 0xc2b2_ae35)) | 0;
+      sumB = (sumB + Math.imul(b, 0x27d4_eb2f)) | 0;
+    }
+    sums[0]! += sign * sumA;
+    sums[1]! += sign * sumB;
+  }
+}

@@ -1,0 +1,15 @@
+import { parentPort, workerData } from 'node:worker_threads';
+import { EvenkeelError } from '../../core/error.ts';
+import type { FromVerify } from './threads.ts';
+import { verifyBooks } from './verify.ts';
+
+// This thread verifies the books of one unit, and ends.
+
+const post = (message: FromVerify): void => parentPort!.postMessage(message);
+
+try {
+  post({ verified: verifyBooks(workerData as string, (...progress) => post({ progress })) });
+} catch (error) {
+  if (!(error instanceof EvenkeelError)) throw error;
+  post({ code: error.code, message: error.message });
+}
