@@ -138,6 +138,8 @@ describe('responses that protobufjs encodes', () => {
       openCrossings: 2 ** 26,
       oldestCrossingAgeMs: 2 ** 42,
       standstill: 'disk full',
+      corruption: 'a row fails its CRC-32',
+      snapshot: { fromServerId: 2, bytesPerSecond: 2 ** 33, secondsLeft: 9 },
       timeAheadMs: 2 ** 41,
       booksBytes: 2 ** 40,
       placement: { servers: [2, 1, 4], zones: ['hz1'], before: [2, 1, 3], goal: [] },

@@ -436,6 +436,17 @@ export interface TopologyUnit {
    * it is not ahead.
    */
   readonly timeAheadMs: number;
+  /** What the answering server has found corrupt in its books of the unit, until it has new ones. */
+  readonly corruption?: string;
+  /** This is there while the answering server receives a snapshot of the unit's books. */
+  readonly snapshot?:
+    | {
+        readonly fromServerId: number;
+        readonly bytesPerSecond: number;
+        /** This is 0 while there is no estimate. */
+        readonly secondsLeft: number;
+      }
+    | undefined;
 }
 
 /** An extrapolation from the growth of a server's replicas. */

@@ -60,6 +60,11 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "The replica of unit {{ $labels.unit }} on {{ $labels.instance }} differs from its leader"
+      - alert: EvenkeelBooksCorrupt
+        expr: max_over_time(evenkeel_unit_books_corrupt[1h]) == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has found its books of unit {{ $labels.unit }} corrupt and fetches them again; check its disk"
       - alert: EvenkeelDiskFull
         expr: increase(evenkeel_requests_total{outcome="disk_full"}[5m]) > 0
         labels: { severity: page }

@@ -5,10 +5,22 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { isAbsolute, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
-import { AUDIT_WORKER, BUNDLER, SERVER_BUNDLE, SERVER_MAIN, STORAGE_WORKER } from './files.ts';
+import {
+  AUDIT_WORKER,
+  BUNDLER,
+  COPY_WORKER,
+  SERVER_BUNDLE,
+  SERVER_MAIN,
+  STORAGE_WORKER,
+} from './files.ts';
 import { DIGESTS_FILE, digestOf } from './server-bundle.ts';
 
-const THREADS = { server: SERVER_MAIN, storage: STORAGE_WORKER, audit: AUDIT_WORKER };
+const THREADS = {
+  server: SERVER_MAIN,
+  storage: STORAGE_WORKER,
+  audit: AUDIT_WORKER,
+  copy: COPY_WORKER,
+};
 const digests: Record<string, string> = {};
 
 mkdirSync(SERVER_BUNDLE, { recursive: true });

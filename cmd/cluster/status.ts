@@ -6,6 +6,7 @@ import type {
   TopologyUnit,
 } from '../../client/index.ts';
 import { farServerOf } from '../../server/console/wire/far-server.ts';
+import { bytesText, durationText } from '../../tools/doctor/forecast.ts';
 import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
 import { certificateNotes, expiredTexts } from '../../tools/health/certificates.ts';
 import {
@@ -122,6 +123,7 @@ export function describe(answers: readonly Answer[]): string {
         answer.topology.program?.version ?? '?',
       ]);
       if (unit.differsIndex !== 0) problems.push(differenceText(serverId, unit));
+      if (unit.corruption) problems.push(corruptionText(serverId, unit));
     }
   }
   const topologies = topologiesOf(answers);
@@ -129,6 +131,7 @@ export function describe(answers: readonly Answer[]): string {
   const layout = topologies.length === 0 ? null : layoutReport(topologies);
   const notes = [
     ...(layout?.warnings ?? []),
+    ...topologies.flatMap(snapshotTexts),
     upgradeText(topologies),
     aheadText(topologies),
     ...certificateNotes(topologies),
@@ -224,6 +227,23 @@ export function upgradeText(
     return `rules ${version}: server ${ids.map(({ serverId }) => serverId).join(', ')}`;
   });
   return `the servers support different cluster versions (${who.join('; ')}); units switch to the newest once all servers support it`;
+}
+
+function snapshotTexts({ serverId, units }: Topology): string[] {
+  return units.flatMap(({ id, snapshot }) => {
+    if (snapshot === undefined) return [];
+    const { fromServerId, bytesPerSecond, secondsLeft } = snapshot;
+    const from = fromServerId === 0 ? '' : ` from server ${fromServerId}`;
+    const left = secondsLeft === 0 ? '' : `, about ${durationText(secondsLeft)} left`;
+    return `server ${serverId} fetches the books of unit ${id}${from}: ${bytesText(bytesPerSecond)}/s${left}`;
+  });
+}
+
+function corruptionText(server: number, { id, corruption, snapshot }: TopologyUnit): string {
+  const todo = snapshot
+    ? 'check its disk'
+    : 'to fetch them again it needs another server that leads the unit with sound books, and free disk space of their size';
+  return `server ${server} has corrupt books of unit ${id} (${corruption}): ${todo}`;
 }
 
 function differenceText(

@@ -37,6 +37,7 @@ const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null
   'bit rot': DISK,
   'lost write': DISK,
   'misdirected write': DISK,
+  'corrupt books': DISK,
   'slow books': DISK,
   'clock jump': CLOCK,
   'clock drift': CLOCK,

@@ -355,9 +355,15 @@ export const CAMPAIGN_REMOTE_MS = 100;
  */
 export const ISOLATED_MS = 300;
 
-/**
- * A copy of books has at most this many chunks of 256 KiB under way, which makes 2 MiB at each end.
- */
+/** A server sends at most so many copies of books at a time, and receives as many, each in a thread. */
+export const COPIES_AT_ONCE_MAX = 4;
+/** The default of `limits.snapshotBytesPerSecond`. */
+export const COPY_BYTES_PER_SECOND = 128 << 20;
+/** A copy that waits for its limit goes on with the next heartbeat, so it may be this far ahead. */
+export const COPY_BURST_MS = 100;
+/** The pause after a repair that has come to nothing doubles up to this. */
+export const REPAIR_AGAIN_MS_MAX = 3_600_000;
+/** The copies that a server sends have about this many chunks of 256 KiB under way, which makes 2 MiB. */
 export const COPY_WINDOW_CHUNKS = 8;
 /** If nothing came of a copy for this long, the leader is asked again. */
 export const COPY_AGAIN_MS = 1_000;
@@ -368,7 +374,7 @@ export const COPY_AGAIN_MS = 1_000;
 export const COPY_SILENCE_MS_MAX = 20_000;
 /**
  * A leader that refuses a copy is asked again after this time. Mostly another server has a copy
- * under way, perhaps for hours.
+ * under way, perhaps for hours. A source that is out of touch is waited for no longer than this.
  */
 export const COPY_REFUSED_MS = 5_000;
 /**

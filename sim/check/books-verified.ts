@@ -23,7 +23,7 @@ export const booksVerified: Checker<Pick<CheckedRun, 'world'>> = {
   },
 };
 
-function problemOf({ file, database }: BooksTables): string | null {
+export function problemOf({ file, database }: BooksTables): string | null {
   const opened = new CheckedFile(file, { numbers: false, open: () => database });
   try {
     checkContents(opened, readMeta(database), () => {});

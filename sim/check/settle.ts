@@ -65,6 +65,7 @@ export function settle({ world, load, balances }: CheckedRun): Settled {
       done: () => allRun(world) && membersAreThere(world),
       amiss: () => misplaced(world),
     },
+    { what: 'all books repaired', seconds: SETTLED_SECONDS, done: () => allSound(world) },
     { what: 'all leaders home', seconds: homeSeconds, done: () => leadersAreHome(world) },
     { what: 'all expired that was pending', seconds: endedSeconds, done: () => allEnded(world) },
     { what: 'all books equal', seconds: SETTLED_SECONDS, done: () => settled(world) },
@@ -80,6 +81,10 @@ export function settle({ world, load, balances }: CheckedRun): Settled {
   ];
   world.followRegistry();
   return { findings: steps.flatMap((step) => take(world, step)), made: steps.length };
+}
+
+function allSound({ members }: World): boolean {
+  return members.every(({ books }) => [...books.values()].every(({ flaw }) => flaw === null));
 }
 
 /** Each replica has the registry's horizon, and has deleted what lies behind it. */

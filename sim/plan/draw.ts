@@ -26,6 +26,7 @@ const SPLIT_SHARE = 0.12;
 const NOTES_SHARE = 0.5;
 /** This share of plans with faults and a steady load has horizons. */
 const HORIZONS_SHARE = 0.4;
+const CORRUPTION_SHARE = 0.3;
 /** A surge is short, for each request is work for the checks too. */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
@@ -35,7 +36,7 @@ const SURGE_MS = 700;
  * a fault of ours. The plan is a function of the seed alone.
  */
 export function drawPlan(seed: number): Plan {
-  return withHorizons(withNotes(drawAnyPlan(seed)), HORIZONS_SHARE);
+  return withCorruption(withHorizons(withNotes(drawAnyPlan(seed)), HORIZONS_SHARE));
 }
 
 function drawAnyPlan(seed: number): Plan {
@@ -57,8 +58,8 @@ function drawAnyPlan(seed: number): Plan {
 export const SMALL_PLANS = {
   contended: (seed: number) => withNotes(drawContendedPlan(seed)),
   promotions: (seed: number) => withNotes(drawPromotionPlan(seed)),
-  splits: (seed: number) => withNotes(drawSplitPlan(seed)),
-  horizons: (seed: number) => withHorizons(withNotes(drawAgingPlan(seed)), 1),
+  splits: (seed: number) => withCorruption(withNotes(drawSplitPlan(seed))),
+  horizons: (seed: number) => withCorruption(withHorizons(withNotes(drawAgingPlan(seed)), 1)),
 } as const;
 export type SmallPlans = keyof typeof SMALL_PLANS;
 
@@ -74,6 +75,16 @@ function withNotes(plan: Plan): Plan {
 
 export function withoutNotes(plan: Plan): Plan {
   return { ...plan, load: { ...plan.load, notes: 0, erasures: 0, blocks: 0 } };
+}
+
+/** So is corruption of the books. */
+function withCorruption(plan: Plan): Plan {
+  const random = new Random(plan.seed, 'corruption');
+  if (plan.faults.length === 0 || !random.chance(CORRUPTION_SHARE)) return plan;
+  const at = { server: random.pick(TOPOLOGIES[plan.topology]).id };
+  const atMs = random.below(plan.durationMs);
+  const more = withFaults(plan, [{ atMs, forMs: 0, what: { kind: 'corrupt books', at } }]);
+  return unsurvivable(more) === null ? more : plan;
 }
 
 /** Horizons are drawn last and apart too. */

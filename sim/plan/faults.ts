@@ -79,6 +79,8 @@ const DISKS = [
   // The next write to the log is acknowledged, but never happens or lands in another block.
   fault('lost write', AT),
   fault('misdirected write', AT),
+  // A row in the books of one unit is changed or lost, where no request reads it.
+  fault('corrupt books', AT),
   // Each commit of the books takes longer.
   fault('slow books', { ...AT, times: TIMES }),
 ] as const;

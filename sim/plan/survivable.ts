@@ -13,6 +13,7 @@ export const DAMAGE: readonly FaultKind[] = [
   'lost write',
   'misdirected write',
   'lying disk',
+  'corrupt books',
 ];
 /**
  * No server falls silent by these faults, and no leader changes, so they may come beside one that
@@ -62,7 +63,9 @@ export function unsurvivable(
     plan.survives === 'city' ||
     faults.some(({ what }) => what.kind === 'survive' && what.survives === 'city');
   const staysInThree = plan.topology === FIVE_ROOMS && !faults.some(({ what }) => isOrder(what));
-  if (victims.size > 0 && needsTwoCities && !staysInThree)
+  const isForgetful = ({ what }: TimedFault) =>
+    DAMAGE.includes(what.kind) && what.kind !== 'corrupt books';
+  if (faults.some(isForgetful) && needsTwoCities && !staysInThree)
     return `server ${[...victims][0]} loses its votes and acknowledged entries, and may be all of a second city`;
   const lying = faults.find(({ what }) => what.kind === 'lying disk');
   return lying === undefined ? null : besideLying(faults, lying, [...victims][0]!);

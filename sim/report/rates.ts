@@ -46,6 +46,7 @@ function ownClass(fault: Fault): FaultClass {
     case 'bit rot':
     case 'lost write':
     case 'misdirected write':
+    case 'corrupt books':
       return CLASSES.disk;
     case 'clock jump':
     case 'clock drift':

@@ -66,7 +66,7 @@ function sizesOf(plan: Plan): Partial<ServerOptions> {
   return {
     residentTransfersMax: random.pick([0, 8, 64, 512]),
     idFilterWindow: 64,
-    copyPartRows: 64,
+    copyPartRows: seed % 2 === 0 ? 64 : 16,
     segmentBytes: (16 << 10) << random.below(6),
     logCacheBytes: (4 << 10) << random.below(8),
     logKeepBytes: (4 << 10) << (3 * random.below(5)),

@@ -197,7 +197,7 @@ test('its books are not replaced before its log says, durably, that they may be'
 
 test.each([
   ['when it has begun', 'receiving a snapshot of the books', 'lost'],
-  ['when a part is there', 'received a part of the snapshot', 'kept'],
+  ['when a part is there', 'received the sorted runs of the snapshot', 'kept'],
   ['when its core has taken the state, before the switch', 'installing books', 'kept'],
   ['when the books are new and the log is old', 'books installed', 'lost'],
 ] as const)('it dies %s', (_when, line, short) => {

@@ -1,26 +1,24 @@
 import { describe, expect, test } from 'vitest';
 import { FoldMaker } from '../../server/core/books/books.fixture.ts';
-import {
-  asciiBytes,
-  asciiText,
-  decodeState,
-  encodeState,
-  type SentState,
-} from '../../server/core/catch-up/state-text.ts';
+import { COPY_CHUNK_BYTES } from '../../server/core/books/copy.ts';
+import { decodeState, encodeState } from '../../server/core/catch-up/state-text.ts';
 import {
   COPY_REFUSED_MS,
   COPY_SILENCE_MS_MAX,
   COPY_WHOLE_MS_MAX,
   COPY_WINDOW_CHUNKS,
 } from '../../server/core/limits.ts';
-import { CopyKind } from '../../server/core/peers/messages.ts';
-import { CopyPair, someFolds, TRANSFERS } from '../testing/copy-pair.ts';
+import { CopyKind, type CopyMessage } from '../../server/core/peers/messages.ts';
+import { CopyPair, someFolds } from '../testing/copy-pair.ts';
 import { Random } from '../world/random.ts';
 
-/** The older release writes a state like this. */
-function withoutParts({ state }: SentState): Uint8Array {
-  const { parts: _, ...rest } = JSON.parse(asciiText(encodeState({ state, parts: false })));
-  return asciiBytes(JSON.stringify(rest));
+/** The previous release neither reads nor writes these fields, and sends whatever state it has. */
+function asPreviousRelease(message: CopyMessage): CopyMessage[] {
+  const sent = message.kind <= CopyKind.opened ? decodeState(message.body) : null;
+  if (sent === null) return [message];
+  const index = message.kind === CopyKind.open ? 0 : sent.state.index;
+  const state = { ...sent.state, index, lacksRuns: undefined };
+  return [{ ...message, body: encodeState({ state, parts: sent.parts }) }];
 }
 
 describe('a copy of books', () => {
@@ -63,15 +61,12 @@ describe('a copy of books', () => {
     pair.expectSame();
   });
 
-  test('comes in one cut between servers of which one has a release that knows no parts, and goes on from parts that are there', () => {
+  test('comes in whole rows from the previous release, and anew if it had begun without indexes', () => {
     let isOlder = false;
     const pair = new CopyPair({
       seed: 3,
-      partRows: 5_000,
-      disturb: (message) => {
-        const state = isOlder ? decodeState(message.body) : null;
-        return [state === null ? message : { ...message, body: withoutParts(state) }];
-      },
+      partRows: 2_000,
+      disturb: (message) => (isOlder ? asPreviousRelease(message) : [message]),
     });
     pair.book(...someFolds(3));
     pair.run(60, () => {
@@ -80,12 +75,63 @@ describe('a copy of books', () => {
       pair.changeLeader();
     });
     pair.expectSame();
-    expect(pair.lines.filter((line) => line.includes('a part of the snapshot'))).toHaveLength(1);
-    expect(pair.sentTransfers).toBeLessThan(TRANSFERS + 5_000);
+    expect(pair.lines.join('\n')).toContain('the source does not send its sorted runs');
+  });
+
+  test.each([
+    ['a follower in the same city', [1, 3], 3],
+    ['the leader if only that is in the same city', [1], 1],
+  ])('takes nearly all from %s', (_whom, near, source) => {
+    const pair = new CopyPair({ seed: 13, partRows: 2_000 });
+    pair.near = near;
+    pair.book(...someFolds(13));
+    pair.run(30);
+    pair.expectSame();
+    const all = [...pair.sentBytes.values()].reduce((sum, bytes) => sum + bytes);
+    expect(pair.sentBytes.get(source)).toBeGreaterThan(0.9 * all);
+  });
+
+  test.each([
+    ['a corrupt block', { place: 0, isLost: false }],
+    ['a corrupt index', { place: 1, isLost: false }],
+    ['lost a block', { place: 0, isLost: true }],
+    ['lost a part of an index', { place: 2, isLost: true }],
+  ])('is made from another source if the first has %s', (_what, flaw) => {
+    const pair = new CopyPair({ seed: 14, partRows: 2_000 });
+    pair.near = [1, 3];
+    pair.book(...someFolds(14));
+    pair.booksOf(3).flaw = flaw;
+    pair.run(60);
+    pair.expectSame();
+    expect(pair.lines.join()).toMatch(/server 3 refuses|given up: copy_differs/);
+  });
+
+  test('keeps to its limit, and tells its rate and the time left', () => {
+    const pair = new CopyPair({ seed: 15, bytesPerSecond: 200_000 });
+    pair.book(...someFolds(15));
+    pair.run(8);
+    const { bytesPerSecond, secondsLeft } = pair.progress!;
+    expect(bytesPerSecond / 200_000).toBeCloseTo(1, 0);
+    expect(secondsLeft).toBeGreaterThan(0);
+    pair.run(120);
+    pair.expectSame();
+    const allowed = (pair.nowMs / 1_000) * 200_000 + 2 * COPY_CHUNK_BYTES;
+    expect(pair.sentBytes.get(1)).toBeLessThan(allowed);
+    expect(pair.sentBytes.get(1)).toBeGreaterThan(allowed / 2);
+  });
+
+  test('leaves the rows of a replica aside that lacks most of them', () => {
+    const pair = new CopyPair({ seed: 16, partRows: 2_000 });
+    const made = someFolds(16);
+    pair.book(...made);
+    pair.fold(pair.target, made.slice(0, 1));
+    pair.run(30);
+    pair.expectSame();
+    expect(pair.lines.join('\n')).toContain('received the sorted runs');
   });
 
   test('over own rows that are not those of the leader is made anew from nothing', () => {
-    const pair = new CopyPair({ seed: 5, partRows: 5_000 });
+    const pair = new CopyPair({ seed: 5, partRows: 25_000 });
     const made = someFolds(5);
     pair.book(...made);
     const other = structuredClone(made[0]!);
@@ -119,13 +165,14 @@ describe('a copy of books', () => {
       disturb: (message) => (message.kind === CopyKind.chunk ? [] : [message]),
     });
     pair.book(...someFolds(6));
+    pair.fold(pair.target, someFolds(6).slice(0, 3));
     pair.run(COPY_SILENCE_MS_MAX / 1_000 + 5);
-    expect(pair.lines.join('\n')).toContain('the leader has stopped sending');
+    expect(pair.lines.join('\n')).toContain('server 1 has stopped sending');
     expect(pair.installs).toBe(0);
     pair.leads = false;
     pair.run(5);
     expect(pair.lines.join('\n')).toContain('refuses: ');
-    expect(pair.target.index()).toBe(0);
+    expect(pair.target.index()).toBe(3);
   });
 });
 
@@ -139,8 +186,9 @@ const BREAKS: readonly [what: string, happen: (pair: CopyPair) => void][] = [
 ];
 
 describe('a copy that takes longer than a quarter of an hour', () => {
+  // Whole rows take the longest.
   const begun = (seed: number) => {
-    const pair = new CopyPair({ seed, ...SLOW });
+    const pair = new CopyPair({ seed, ...SLOW, disturb: asPreviousRelease });
     const maker = new FoldMaker(1, { seed });
     pair.book(maker.next({ accounts: 50, transfers: SLOW.transfers }));
     return { pair, maker };

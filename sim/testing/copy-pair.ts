@@ -1,13 +1,17 @@
 import { expect } from 'vitest';
 import { votersOnly } from '../../consensus/membership.ts';
 import type { ServerId, Snapshot } from '../../consensus/types.ts';
+import { valuesIn } from '../../server/books/copy/stored-values.ts';
+import { unpackStored } from '../../server/books/file/stored-row.ts';
+import { wordsOf } from '../../server/books/file/with-crc.ts';
 import { FoldMaker } from '../../server/core/books/books.fixture.ts';
 import { COPY_ROW_WORDS, CopyTable } from '../../server/core/books/copy.ts';
 import { CopyReceiver } from '../../server/core/catch-up/copy-receiver.ts';
 import { CopySender, isForSender } from '../../server/core/catch-up/copy-sender.ts';
-import type { ReceivingUnit } from '../../server/core/catch-up/incoming-copy.ts';
+import type { ReceivingUnit } from '../../server/core/catch-up/receiving-unit.ts';
 import { CopyKind, type CopyMessage } from '../../server/core/peers/messages.ts';
 import { SimulatedBooks } from '../books/books.ts';
+import { problemOf } from '../check/books-verified.ts';
 import { Random } from '../world/random.ts';
 
 type Fold = ReturnType<FoldMaker['next']>;
@@ -26,6 +30,7 @@ export interface CopyPairOptions {
   /** These messages arrive in place of the one that was sent. */
   readonly disturb?: (message: CopyMessage) => readonly CopyMessage[];
   readonly partRows?: number;
+  readonly bytesPerSecond?: number;
   /** The disks at both ends take so long for anything. */
   readonly diskMs?: number;
 }
@@ -46,6 +51,10 @@ export class CopyPair {
   /** Two servers have the same books, and this one leads. */
   leader: ServerId = 1;
   leads = true;
+  /** These servers are in the city of the one that copies. It hears no other follower. */
+  near: ServerId[] = [];
+  /** Each server has sent so many bytes in chunks. */
+  readonly sentBytes = new Map<ServerId, number>();
   /** The disk is that of the server that copies. */
   isDiskFull = false;
   installs = 0;
@@ -76,6 +85,7 @@ export class CopyPair {
       this.restartSource(server);
     }
     const { target } = this;
+    let isInstalling = false;
     this.#unit = {
       unit: UNIT,
       books: target,
@@ -85,21 +95,36 @@ export class CopyPair {
       get lastLogIndex() {
         return target.index();
       },
-      isInstalling: false,
+      get isInstalling() {
+        return isInstalling;
+      },
+      others: { leader: 0, voters: [] },
+      pauseApplying: () => target.index(),
+      replaceBooks: () => false,
       wantsState: (message: Snapshot) => message.index > target.index(),
       knowsRules: () => true,
       step: () => {},
-      install: (_message, build) =>
+      install: (_message, build) => {
+        isInstalling = true;
         build.install((error) => {
           expect(error).toBe(null);
           this.installs += 1;
-        }),
+        });
+      },
     };
     this.#pull = this.#newPull();
   }
 
   get source(): SimulatedBooks {
     return this.#books.get(this.leader)!;
+  }
+
+  booksOf(server: ServerId): SimulatedBooks {
+    return this.#books.get(server)!;
+  }
+
+  get progress() {
+    return this.#pull.progressOf(UNIT);
   }
 
   /** The folds go into the books of both that may lead. */
@@ -125,7 +150,7 @@ export class CopyPair {
     books.crash();
     const source = new CopySender({
       ...this.#common(server),
-      unit: () => ({ books, leads: this.leads && this.leader === server }),
+      unit: () => ({ books, leads: this.leads && this.leader === server, isInstalling: false }),
       partRows: this.#options.partRows ?? 1_000_000,
     });
     this.#sources.set(server, source);
@@ -147,7 +172,6 @@ export class CopyPair {
   restartTarget(): void {
     this.target.crash();
     this.#pull = this.#newPull();
-    this.#pull.opened(this.#unit);
   }
 
   /** The copy runs until the books are installed, or the time is over. */
@@ -174,14 +198,21 @@ export class CopyPair {
       return { accounts: [...accounts], timeouts: [...timeouts], ...rest };
     });
     expect(target).toEqual(source);
+    expect(problemOf(this.target.tables)).toBe(null);
   }
 
   #newPull(): CopyReceiver {
-    return new CopyReceiver({
+    const receiver = new CopyReceiver({
       ...this.#common(LATE),
       random: () => this.random.next(),
       isDiskFull: () => this.isDiskFull,
+      spareBytes: () => Infinity,
+      isNear: (server) => this.near.includes(server),
+      isInTouch: (server) =>
+        server !== LATE && (server === this.leader || this.near.includes(server)),
     });
+    receiver.opened(this.#unit);
+    return receiver;
   }
 
   #common(self: ServerId) {
@@ -189,6 +220,7 @@ export class CopyPair {
       send: (to: ServerId, message: CopyMessage) => this.#send(self, to, message),
       nowMs: () => this.nowMs,
       wake: () => {},
+      bytesPerSecond: this.#options.bytesPerSecond ?? Infinity,
       log: (_level: string, text: string) => this.lines.push(text),
     };
   }
@@ -199,6 +231,11 @@ export class CopyPair {
     if (kind === CopyKind.chunk) {
       this.windowMax = Math.max(this.windowMax, sequence + 1 - this.#taken);
       if (table === CopyTable.transfers) this.sentTransfers += body.byteLength / ROW_BYTES;
+      if (table === CopyTable.transferBlocks) {
+        for (const value of valuesIn(wordsOf(body)))
+          this.sentTransfers += unpackStored(...value)!.count;
+      }
+      this.sentBytes.set(from, (this.sentBytes.get(from) ?? 0) + body.byteLength);
     }
     const { disturb = (sent: CopyMessage) => [sent] } = this.#options;
     for (const arriving of disturb(message)) this.#messages.push({ from, to, message: arriving });
@@ -215,7 +252,7 @@ export class CopyPair {
       logTerm: 3,
       membership: votersOnly([1, 2, 3]),
     };
-    this.#pull.offered(this.leader, this.#unit, offer);
+    this.#pull.offered(this.#unit, offer);
   }
 
   #work(): void {

@@ -34,6 +34,8 @@ const BOOKS_US = 2_000;
 const BOOKS_BYTES_PER_US = 160;
 /** Books do so many steps of archiving once in so many ticks. */
 const ARCHIVE_STEPS = 16;
+/** A check of each unit's books begins at this interval. */
+const CHECK_MS = 1_500;
 const ARCHIVE_TICKS = [1, 3, 10, 25];
 /** A server makes up for no more ticks than lie between two heartbeats. */
 const TICKS_AT_ONCE_MAX = 10;
@@ -133,6 +135,8 @@ export class Host {
   diskSlowness = 1;
   /** Each commit of the books takes this many times longer than usual. */
   booksSlowness = 1;
+  /** Checks take much of a run's time, so servers make them only once any books have a flaw. */
+  checksBooks = false;
   /** The wall clock is off by so much. */
   clockOffsetMs = 0;
   /** An attempt to connect gets no answer, not even a refusal. */
@@ -600,6 +604,7 @@ export class Host {
       this.counts.ticks += 1;
       this.#ticksSlept = Math.min(this.#ticksSlept + 1, TICKS_AT_ONCE_MAX);
       this.#archive();
+      if (this.checksBooks) this.#checkBooks();
       const threads = this.#threads;
       if (this.#server?.isTickDue === true) {
         if (threads !== null) threads.tick(() => this.#tickOn(threads));
@@ -622,6 +627,11 @@ export class Host {
       if (this.counts.ticks % ARCHIVE_TICKS[pace.below(ARCHIVE_TICKS.length)]! === 0)
         books.archive(ARCHIVE_STEPS);
     }
+  }
+
+  #checkBooks(): void {
+    const begins = this.counts.ticks % Math.ceil(CHECK_MS / this.#options.server.tickMs) === 0;
+    for (const { unit } of this.#server?.units ?? []) this.#books.get(unit)!.check(begins);
   }
 
   #tickOn({ work }: Threads): void {

@@ -426,7 +426,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'copy-unchecked',
       fault: 'Copied books are put in force by their index alone, whatever they hold.',
-      in: 'CopyTotals.finish',
+      in: 'mustAgree',
       find: 'if (is !== should)',
       test: 'not at all if a row is damaged, lost, doubled, or from elsewhere',
       testFile: 'books.test.ts',
@@ -435,9 +435,26 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'half-built-of-another-state',
       fault:
         'A copy goes on from half-built books that are ahead of the state that the leader gives.',
-      in: 'CopyReceiver.#opened',
-      find: 'if (state.index < copy.rowsIndex)',
+      in: 'IncomingCopy.#problemOf',
+      find: 'state.index < this.#has!.index',
+      replace: 'false',
       test: 'goes on from its parts when another leads whose books lag',
+    },
+    {
+      name: 'runs-taken-unchecked',
+      fault: 'A snapshot is kept although blocks of its sorted runs are missing.',
+      in: 'CopiedRuns.#walk',
+      find: 'throw differs(',
+      replace: 'void differs(',
+      test: 'nothing is kept if one of the',
+    },
+    {
+      name: 'wrong-index-unseen',
+      fault: 'The background check does not compare the indexes with the rows.',
+      in: 'checkIndexes',
+      find: '!sums.agrees(index)',
+      replace: 'false',
+      test: 'an index that fits its checksums but not the rows is found, and verify-books names the row',
     },
     {
       name: 'copy-of-several-times',

@@ -34,7 +34,9 @@ export function isHealthy(answers: readonly Answer[]): boolean {
       answer.topology.refusedPeers.length === 0 &&
       answer.topology.auditTroubles.every(({ error }) => error === '') &&
       answer.topology.units.length > 0 &&
-      answer.topology.units.every(({ differsIndex }) => differsIndex === 0) &&
+      answer.topology.units.every(
+        ({ differsIndex, corruption }) => differsIndex === 0 && !corruption,
+      ) &&
       !lacksLeader(answer.topology),
   );
 }

@@ -71,6 +71,8 @@ export class StoppedFolder {
         install: refuseWrite,
         scrub: refuseWrite,
         archive: refuseWrite,
+        holdRuns: refuseWrite,
+        log: () => {},
         isLocked: () => false,
         close: () => {},
         closed: Promise.resolve(),

@@ -105,6 +105,9 @@ function troublesOf(topology: GetTopologyResponse): string[] {
       .map(
         ({ id }) => `its books of unit ${id} differ from the leader's: run 'evenkeel verify-books'`,
       ),
+    ...units
+      .filter(({ corruption }) => corruption !== '')
+      .map(({ id, corruption }) => `its books of unit ${id} are corrupt: ${corruption}`),
     ...(ailment === '' ? [] : [`it is unhealthy and hands over its units: ${ailment}`]),
     ...topology.refusedPeers.map(
       ({ serverId, reason }) => `it and server ${serverId} refuse each other: ${reason}`,

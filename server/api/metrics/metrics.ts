@@ -73,6 +73,11 @@ export const METRICS = {
     help: '1 if this replica has computed different results from its leader.',
     ...ofUnits(({ differsIndex }) => Number(differsIndex !== 0n)),
   },
+  evenkeel_unit_books_corrupt: {
+    type: 'gauge',
+    help: "1 from the moment that this replica's books are found corrupt until it has fetched them again.",
+    ...ofUnits(({ corruption }) => Number(corruption !== '')),
+  },
   evenkeel_unit_transfers_total: {
     type: 'counter',
     help: "Transfers that this server has applied as the unit's leader, including rejected ones.",

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import type { BooksBuild, BooksChunk, BooksState } from '../../core/books/copy.ts';
 import { removeGeneration } from '../file/generation.ts';
 import type { CopyTask, FromCopy } from './messages.ts';
@@ -23,6 +24,10 @@ export class SqliteBuild implements BooksBuild {
   constructor(plan: BuildPlan) {
     this.#plan = plan;
     this.closed = plan.free;
+  }
+
+  get bytes(): number {
+    return statSync(this.#plan.task.file, { throwIfNoEntry: false })?.size ?? 0;
   }
 
   open(done: (error: Error | null, has: BooksState | null) => void): void {

@@ -1,4 +1,4 @@
-import type { BooksChunk, BooksOffer, BooksState } from '../../core/books/copy.ts';
+import type { BooksChunk, BooksOffer, BooksState, CopyForm } from '../../core/books/copy.ts';
 
 /** Tells a thread which copy to make or to read. `file` is the one file that the thread opens. */
 export type CopyTask =
@@ -7,7 +7,10 @@ export type CopyTask =
       readonly file: string;
       readonly have: BooksState | null;
       readonly partRows: number | null;
+      readonly form: CopyForm;
     }
+  /** Gives an empty chunk after some steps of `checkBooks`, wherever a pause may follow. */
+  | { readonly kind: 'check'; readonly file: string }
   /** Gives the chunks of `newBase`. */
   | { readonly kind: 'base'; readonly file: string; readonly saltKey: Uint8Array }
   | {

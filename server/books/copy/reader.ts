@@ -13,10 +13,12 @@ import {
   type BooksChunk,
   type BooksOffer,
   type BooksState,
+  type CopyForm,
   CopyTable,
   chunksOf,
   copyRowsMax,
   isPartNext,
+  takesRuns,
 } from '../../core/books/copy.ts';
 import { partChunks } from '../../core/books/new-base.ts';
 import { EvenkeelError } from '../../core/error.ts';
@@ -33,11 +35,16 @@ import {
 } from '../read/image-reader.ts';
 import { Kept } from '../read/kept.ts';
 import { PendingReader } from '../read/pending-reader.ts';
+import { type RunList, readList } from '../runs/list.ts';
 import { CopyRows } from './rows.ts';
+import { runChunks } from './runs.ts';
 
 const BURNT = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id ORDER BY id`;
 
 const LAST = 2n ** 63n - 1n;
+
+/** Rows that are not indexed take a fraction of the time, so a part has this many times more. */
+const UNINDEXED_PART_TIMES = 4;
 
 type BurntColumns = [Uint8Array, number, number, number];
 
@@ -55,8 +62,16 @@ export class CopyReader {
   readonly #after: bigint;
   readonly #afterEvent: number;
   readonly #partRows: number;
+  readonly #form: CopyForm;
+  /** The receiver's runs are to be those of a source: this list's, or that of a later part. */
+  readonly #runs: RunList | 'later' | null = null;
 
-  constructor(path: string, have: BooksState | null, partRows: number | null) {
+  constructor(
+    path: string,
+    have: BooksState | null,
+    partRows: number | null,
+    form: CopyForm = 'rows',
+  ) {
     const file = new CheckedFile(path);
     this.#file = file;
     this.#archive = new BaseReader(file.database);
@@ -67,14 +82,23 @@ export class CopyReader {
     const [row, baseRow] = [have?.lastRowTimestamp ?? 0n, this.#archive.row];
     this.#after = row > baseRow ? row : baseRow;
     this.#afterEvent = Math.max(have?.eventCount ?? 0, this.#base?.eventCount ?? 0);
-    const isPart = isPartNext(have, state, partRows);
-    if (isPart) file.database.exec('COMMIT');
-    this.offer = { state, isPart };
-    this.#partRows = partRows ?? 0;
+    this.#form = form;
+    const withRuns = takesRuns(have, form) && state.transferCount > 0;
+    const rowsMax = partRows && partRows * (withRuns ? UNINDEXED_PART_TIMES : 1);
+    const isLarge = isPartNext(have, state, rowsMax);
+    this.#partRows = isLarge ? rowsMax! : Number.POSITIVE_INFINITY;
+    this.offer = { state, isPart: isLarge || withRuns };
+    if (withRuns && isLarge) this.#runs = 'later';
+    else if (withRuns) {
+      this.#runs = file.reading('run_list', () => readList(file.database));
+      this.offer = { ...this.offer, runsBelow: this.#runs.nextNumber };
+    }
+    if (this.offer.isPart) file.database.exec('COMMIT');
   }
 
   *chunks(): Generator<BooksChunk> {
     try {
+      if (this.#runs !== null) yield { table: CopyTable.withoutRuns, rows: new Uint32Array(0) };
       if (this.#isBaseNew) yield* this.#baseChunks();
       yield* this.offer.isPart ? this.#part() : this.#whole();
     } catch (error) {
@@ -113,11 +137,18 @@ export class CopyReader {
     const { lastRowTimestamp, eventCount } = this.offer.state;
     const [after, events] = [this.#after, this.#afterEvent];
     const rows = new CopyRows(this.#file);
-    const upTo = yield* rows.transfers(after, lastRowTimestamp, this.#partRows);
+    const upTo = yield* this.#transfers(lastRowTimestamp);
     yield* rows.requested(after, upTo);
-    yield* rows.history(after, upTo);
+    if (this.#runs === null) yield* rows.history(after, upTo);
     const end = Math.min(events + this.#partRows, eventCount);
     yield* rows.events(BigInt(events), BigInt(end));
+    if (this.#runs !== null && this.#runs !== 'later') yield* runChunks(this.#file, this.#runs);
+  }
+
+  #transfers(upTo: bigint): Generator<BooksChunk, bigint> {
+    const rows = new CopyRows(this.#file);
+    if (this.#form === 'rows') return rows.transfers(this.#after, upTo, this.#partRows);
+    return rows.blocks(this.#after, upTo, this.#partRows);
   }
 
   *#whole(): Generator<BooksChunk> {
@@ -127,7 +158,7 @@ export class CopyReader {
     for (const accounts of readAccounts(file, () => {})) {
       yield* chunksOf(CopyTable.accounts, accounts);
     }
-    yield* rows.transfers(after, LAST, Number.POSITIVE_INFINITY);
+    yield* this.#transfers(LAST);
     for (const pendings of new PendingReader(file).all(copyRowsMax(CopyTable.pendings))) {
       yield { table: CopyTable.pendings, rows: pendings };
     }

@@ -11,11 +11,13 @@ import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../core/bo
 import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { requestedBetween } from '../file/requested-rows.ts';
+import { WHOLE_ROW_BYTES } from '../file/stored-row.ts';
 import { stripCrc } from '../file/with-crc.ts';
 import { NoteReader } from '../read/note-reader.ts';
 import { StoredRows } from '../read/stored-rows.ts';
 import { HISTORY, historyRows, keyAfter, timestampOf } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';
+import { firstValues, packValues } from './stored-values.ts';
 
 const EVENTS = `SELECT sequence, row FROM event
   WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ${copyRowsMax(CopyTable.events)}`;
@@ -48,6 +50,32 @@ export class CopyRows {
       last = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
       count += rows.length / TRANSFER_ROW_WORDS;
       yield { table: CopyTable.transfers, rows };
+    }
+    return last;
+  }
+
+  /**
+   * Works as `transfers`, but leaves blocks as they are, and may pass `rowsMax` by a block. Rows that
+   * older books store singly, and those of a block that reaches beyond either end, are unpacked.
+   */
+  *blocks(after: bigint, upTo: bigint, rowsMax: number): Generator<BooksChunk, bigint> {
+    const stored = new StoredRows(this.#file);
+    let last = after;
+    for (let count = 0; count < rowsMax && last < upTo; ) {
+      const read = this.#file.reading('transfer_row', () => firstValues(stored.valuesAfter(last)));
+      const fits = read.map(
+        ([key, { length }, block]) =>
+          length > WHOLE_ROW_BYTES && block.timestampOf(0) > last && key <= upTo,
+      );
+      let taken = 0;
+      for (; taken < read.length && fits[taken] === fits[0] && count < rowsMax; taken += 1) {
+        count += read[taken]![2].count;
+      }
+      if (taken === 0) break;
+      const [values, [key]] = [read.slice(0, taken), read[taken - 1]!];
+      if (fits[0]) yield { table: CopyTable.transferBlocks, rows: packValues(values) };
+      else yield* this.transfers(last, key < upTo ? key : upTo, Number.POSITIVE_INFINITY);
+      last = key < upTo ? key : upTo;
     }
     return last;
   }
@@ -109,8 +137,7 @@ export class CopyRows {
     const rows = this.#file.reading(table, read).map((columns) => {
       const row = decode(columns as Columns);
       if (row !== null) return row;
-      const name = (columns as Columns).join(' ');
-      throw this.#file.damage(table, `row ${name} fails its CRC-32`);
+      throw this.#file.damage(table, `row ${String((columns as Columns)[0])} fails its CRC-32`);
     });
     return joinRows(rows);
   }

@@ -62,32 +62,41 @@ export class CopyThread {
   }
 }
 
+export type ReadTask = Exclude<CopyTask, { readonly kind: 'build' }>;
+
 /** Reads one state of a unit's file in a thread of its own. */
 export class SqliteReading implements BooksReading {
   readonly #thread: CopyThread;
+  readonly #onCorrupt: (corruption: string) => void;
   /** After `close`, this resolves once the thread has ended. */
   closed = Promise.resolve();
 
-  constructor(task: CopyTask & { readonly kind: 'read' | 'base' }) {
+  constructor(task: ReadTask, onCorrupt: (corruption: string) => void = () => {}) {
     this.#thread = new CopyThread(task);
+    this.#onCorrupt = onCorrupt;
   }
 
   open(done: (error: Error | null, offer: BooksOffer | null) => void): void {
     this.#thread.ask({ kind: 'open' }, [], (answer) => {
       if (answer.error === null) done(null, answer.offer ?? null);
-      else done(errorOf(answer.error), null);
+      else done(this.#errorOf(answer.error), null);
     });
   }
 
   next(done: (error: Error | null, chunk: BooksChunk | null) => void): void {
     this.#thread.ask({ kind: 'next' }, [], (answer) => {
       if (answer.error === null) done(null, answer.chunk ?? null);
-      else done(errorOf(answer.error), null);
+      else done(this.#errorOf(answer.error), null);
     });
   }
 
   close(): void {
     this.closed = this.#thread.close();
+  }
+
+  #errorOf(error: { code: string; message: string }): Error {
+    if (error.code === 'books_rotten') this.#onCorrupt(error.message);
+    return errorOf(error);
   }
 }
 

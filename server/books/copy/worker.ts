@@ -1,7 +1,9 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { BooksChunk } from '../../core/books/copy.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { COPY_PART_ROWS } from '../../core/limits.ts';
 import { workInBackground } from '../../system/priority.ts';
+import { checkBooks, isCorruption } from './check.ts';
 import type { CopyTask, FromCopy, ToCopy } from './messages.ts';
 import { newBase } from './new-base.ts';
 import { CopyReader } from './reader.ts';
@@ -10,10 +12,15 @@ import { CopyWriter } from './writer.ts';
 /** This thread reads or builds one copy of a unit's books. */
 const port = parentPort!;
 const task = workerData as CopyTask;
-let chunks: Generator<BooksChunk> | null = null;
+let chunks: Generator<BooksChunk> | null = task.kind === 'check' ? checkSteps() : null;
 let writer: CopyWriter | null = null;
 /** Answers must come in the order of the messages, so each message waits for those before it. */
 let last = Promise.resolve();
+
+/** The thread checks for this long before it answers. */
+const CHECK_MS = 50;
+
+workInBackground();
 
 port.on('message', (message: ToCopy | 'close') => {
   if (message === 'close') process.exit(0);
@@ -50,21 +57,32 @@ async function answerTo(message: ToCopy): Promise<FromCopy> {
 
 async function open(): Promise<FromCopy> {
   if (task.kind === 'base') {
-    workInBackground();
     chunks = newBase(task.file, task.saltKey);
     return { error: null };
   }
   if (task.kind === 'read') {
-    const reader = new CopyReader(task.file, task.have, task.partRows);
+    const reader = new CopyReader(task.file, task.have, task.partRows, task.form);
     chunks = reader.chunks();
     return { error: null, offer: reader.offer };
   }
+  if (task.kind === 'check') return { error: null };
   writer = await CopyWriter.begin(task);
   return { error: null, has: writer.has };
 }
 
+function* checkSteps(): Generator<BooksChunk> {
+  let startMs = performance.now();
+  for (const mayPause of checkBooks(task.file, COPY_PART_ROWS)) {
+    if (!mayPause || performance.now() - startMs < CHECK_MS) continue;
+    yield { table: 0, rows: new Uint32Array(0) };
+    startMs = performance.now();
+  }
+}
+
 function describe(error: unknown): { code: string; message: string } {
   if (!(error instanceof Error)) return { code: 'copy_failed', message: String(error) };
+  if (task.kind !== 'build' && isCorruption(error))
+    return { code: 'books_rotten', message: error.message };
   const code = error instanceof EvenkeelError ? error.code : 'copy_failed';
   return { code, message: error.message };
 }

@@ -1,4 +1,5 @@
 import type { Database } from 'better-sqlite3';
+import { BLOCKING } from '../../../ledger/block.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import {
   CHANNEL_ROW_WORDS,
@@ -6,14 +7,16 @@ import {
   SEAL_ROW_WORDS,
   SealRowWord,
   TRANSFER_ROW_WORDS,
+  TransferWord,
 } from '../../../ledger/layout.ts';
 import { partsIn } from '../../core/books/base.ts';
 import { type BooksChunk, type BooksState, CopyTable } from '../../core/books/copy.ts';
-import { CopyTotals } from '../../core/books/copy-totals.ts';
+import { CopyTotals, differs } from '../../core/books/copy-totals.ts';
 import { erasuresIn, hasAskedErasure } from '../../core/books/notes.ts';
-import { u64At } from '../../core/words.ts';
+import { concat, u64At } from '../../core/words.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
 import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
+import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, openToBuild } from '../file/connection.ts';
 import { insertRequested } from '../file/requested-rows.ts';
@@ -25,6 +28,7 @@ import {
   readMeta,
   writeMeta,
 } from '../file/schema.ts';
+import { unpackStored } from '../file/stored-row.ts';
 import { appendCrc } from '../file/with-crc.ts';
 import { putErasedIndex, putNotes } from '../notes/writer.ts';
 import { readLastRowTimestamp } from '../read/image-reader.ts';
@@ -33,9 +37,11 @@ import { BulkTables } from '../write/bulk.ts';
 import { BulkCrossings } from '../write/bulk-crossings.ts';
 import { BulkIndexes } from '../write/bulk-indexes.ts';
 import { BulkPending } from '../write/bulk-pending.ts';
-import { BulkTransfers } from '../write/bulk-transfers.ts';
+import { BulkTransfers, insertBlock } from '../write/bulk-transfers.ts';
 import type { CopyTask } from './messages.ts';
 import { readState } from './reader.ts';
+import { CopiedRuns } from './runs.ts';
+import { valuesIn } from './stored-values.ts';
 
 /** A backup of the file in force copies this many pages at a time. */
 const BACKUP_PAGES = 8_192;
@@ -47,6 +53,9 @@ const CHANGING = ['pending_row', 'opened', 'decision', 'channel', 'seal', 'trans
 const DROP_LIFTED_BLOCKS = `DELETE FROM blocking_row
   WHERE timestamp <= ? AND timestamp NOT IN (SELECT timestamp FROM pending_row)`;
 
+/** No reader takes a list with this count, so books that lack their runs can't be used by mistake. */
+const LACKS_RUNS = -1;
+
 const ACCOUNTS_ARE_DENSE = 'SELECT count(*) = coalesce(max(rowid), 0) FROM account_row';
 
 /**
@@ -57,13 +66,17 @@ export class CopyWriter {
   readonly #file: string;
   readonly #clusterId: string;
   readonly #database: Database;
-  readonly #groupRows: number;
+  readonly #sizes: WriteSizes;
   readonly #totals: CopyTotals;
   readonly #bulk: BulkTables;
   readonly #rows: BulkTransfers;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
-  readonly #indexes: BulkIndexes;
+  /** This is null while the books wait for the runs of a source. */
+  #indexes: BulkIndexes | null;
+  #runs: CopiedRuns | null = null;
+  /** The part under way has begun with `CopyTable.withoutRuns`. */
+  #isWithoutRuns = false;
   #transfers: Uint32Array[] = [];
   #transferRows = 0;
   #has: BooksState;
@@ -94,7 +107,7 @@ export class CopyWriter {
     database: Database,
     sizes: WriteSizes = WRITE_SIZES,
   ) {
-    this.#groupRows = sizes.snapshotRows;
+    this.#sizes = sizes;
     this.#file = file;
     this.#clusterId = clusterId;
     this.#database = database;
@@ -106,7 +119,8 @@ export class CopyWriter {
     this.#rows = new BulkTransfers(database);
     this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
-    this.#indexes = new BulkIndexes(database, sizes);
+    const listed = database.prepare('SELECT transfer_count FROM run_list').pluck().get();
+    this.#indexes = listed === LACKS_RUNS ? null : new BulkIndexes(database, sizes);
     database.exec('BEGIN');
     this.#dropChanging();
     this.keep(this.#has);
@@ -120,9 +134,12 @@ export class CopyWriter {
   /** Makes all rows that have come durable. `state` must have all of them. */
   keep(state: BooksState): BooksState {
     this.#insertTransfers();
+    this.#takeRuns(state);
+    this.#isWithoutRuns = false;
     this.#has = {
       ...state,
       ...this.#totals.rows,
+      lacksRuns: this.#indexes === null || undefined,
       burntCount: 0,
       burntSum: 0,
       decisionCount: 0,
@@ -140,14 +157,30 @@ export class CopyWriter {
   add(chunk: BooksChunk): void {
     this.#totals.add(chunk);
     const { table, rows } = chunk;
+    if (table === CopyTable.withoutRuns) this.#beginWithoutRuns();
+    else if (!this.#isWithoutRuns) this.#assertIndexed();
     switch (table) {
+      case CopyTable.withoutRuns:
+        break;
+      case CopyTable.transferBlocks:
+        this.#addBlocks(rows);
+        break;
+      case CopyTable.runList:
+        this.#runs = new CopiedRuns(this.#database, rows);
+        break;
+      case CopyTable.runSegments:
+        this.#runs!.addSegments(rows);
+        break;
+      case CopyTable.runBlocks:
+        this.#runs!.addBlocks(rows);
+        break;
       case CopyTable.accounts:
         this.#bulk.putAccounts(rows);
         break;
       case CopyTable.transfers:
         this.#transfers.push(rows);
         this.#transferRows += rows.length / TRANSFER_ROW_WORDS;
-        if (this.#transferRows >= this.#groupRows) this.#insertTransfers();
+        if (this.#transferRows >= this.#sizes.snapshotRows) this.#insertTransfers();
         break;
       case CopyTable.pendings:
         this.#pending.insertPendings(rows);
@@ -156,10 +189,10 @@ export class CopyWriter {
         insertRequested(this.#database, rows);
         break;
       case CopyTable.history:
-        this.#indexes.insertHistory(rows);
+        this.#indexes!.insertHistory(rows);
         break;
       case CopyTable.burnt:
-        this.#indexes.insertBurnt(rows);
+        this.#indexes!.insertBurnt(rows);
         break;
       case CopyTable.opened:
         this.#crossings.insertOpened(rows);
@@ -186,25 +219,66 @@ export class CopyWriter {
     }
   }
 
+  #beginWithoutRuns(): void {
+    const { transferCount, lacksRuns } = this.#has;
+    invariant(transferCount === 0 || lacksRuns === true, 'books with runs are to take others');
+    this.#indexes = null;
+    this.#isWithoutRuns = true;
+  }
+
+  #assertIndexed(): void {
+    if (this.#indexes === null) throw differs('the source does not send its sorted runs');
+  }
+
+  #addBlocks(chunk: Uint32Array): void {
+    for (const [key, stored] of valuesIn(chunk)) {
+      const block = unpackStored(key, stored);
+      if (block === null) throw differs(`the block up to row ${key} fails its CRC-32`);
+      if (this.#indexes !== null) {
+        this.add({ table: CopyTable.transfers, rows: block.rows });
+        continue;
+      }
+      this.#insertTransfers();
+      this.#totals.addBlock(block.count, block.crcSum, block.timestampOf(0), key);
+      insertBlock(this.#database, key, stored);
+      if (block.hasBits(TransferWord.codeAndFlags, BLOCKING << 16))
+        indexBlockingRows(this.#database, block.rows);
+    }
+  }
+
+  /** The part that has the runs has all rows of its state too, so the sums must be the source's. */
+  #takeRuns(state: BooksState): void {
+    if (this.#runs === null) return;
+    this.#totals.addToSum(this.#runs.finish(new BaseReader(this.#database).row));
+    this.#totals.finishRows(state);
+    this.#runs.save(readMeta(this.#database).transferCount);
+    this.#runs = null;
+    this.#indexes = new BulkIndexes(this.#database, this.#sizes);
+  }
+
   /** A copy that has the rows up to the base needs only its parts, and the index of kept rows. */
   #addToBase({ table, rows }: BooksChunk): void {
     const database = this.#database;
     const { base } = this.#totals;
     invariant(base !== null, 'parts of a base come before it');
+    // The runs that are to come have no history behind their base, which the sum of the rows needs.
+    if (this.#indexes === null && !base.isStart) throw differs('more rows were archived meanwhile');
     if (table === CopyTable.base) putBase(database, base);
     if (table === CopyTable.baseParts) putParts(database, partsIn(rows));
     if (table === CopyTable.keptTransfers) indexKeptRows(database, rows, base.horizon);
     if (!base.isStart) return;
     if (table === CopyTable.keptTransfers) {
       this.#rows.insert(rows);
-      this.#indexes.insertKept(rows, base.horizon);
+      if (this.#indexes === null) indexBlockingRows(database, rows);
+      else this.#indexes.insertKept(rows, base.horizon);
     }
     if (table === CopyTable.keptRequested) insertRequested(this.#database, rows);
-    if (table === CopyTable.keptIds) this.#indexes.insertKeptIds(rows);
+    if (table === CopyTable.keptIds) this.#indexes?.insertKeptIds(rows);
     if (table === CopyTable.keptNotes) putNotes(this.#database, rows);
   }
 
   finish(state: BooksState): void {
+    this.#assertIndexed();
     this.#insertTransfers();
     this.#totals.finish(state);
     this.#writeMeta(state);
@@ -218,15 +292,21 @@ export class CopyWriter {
     syncPath(this.#file);
   }
 
+  /** SQLite rolls back what has come since the last `keep`. */
+  close(): void {
+    this.#database.close();
+  }
+
   #writeMeta(state: BooksState): void {
-    const { lastRowTimestamp, baseEpoch: _, horizon, slots, ...meta } = state;
+    const { lastRowTimestamp, baseEpoch: _, lacksRuns, horizon, slots, ...meta } = state;
     const written = readLastRowTimestamp({
       database: this.#database,
       reading: (_, read) => read(),
     });
     invariant(written === lastRowTimestamp, 'rows of a copy were counted and not written');
     const epoch = this.#database.prepare('SELECT coalesce(max(epoch), 0) FROM seal').pluck();
-    this.#indexes.save(state.transferCount);
+    if (lacksRuns) this.#database.exec(`UPDATE run_list SET transfer_count = ${LACKS_RUNS}`);
+    else this.#indexes!.save(state.transferCount);
     if (horizon !== undefined) {
       putHorizon(this.#database, horizon);
       // The source may not have deleted as much as this replica.
@@ -252,16 +332,13 @@ export class CopyWriter {
   }
 
   #insertTransfers(): void {
-    const rows = new Uint32Array(this.#transferRows * TRANSFER_ROW_WORDS);
-    let at = 0;
-    for (const piece of this.#transfers) {
-      rows.set(piece, at);
-      at += piece.length;
-    }
+    if (this.#transferRows === 0) return;
+    const rows = concat(this.#transfers);
     this.#transfers = [];
     this.#transferRows = 0;
     this.#rows.insert(rows);
-    this.#indexes.insertTransfers(rows);
+    if (this.#indexes === null) indexBlockingRows(this.#database, rows);
+    else this.#indexes.insertTransfers(rows);
   }
 
   /** Inserts rows of a table whose key is one or two words of the row. */

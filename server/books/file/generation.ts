@@ -11,6 +11,7 @@ import {
 import { readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { syncPath } from '../../system/files/sync-path.ts';
+import { CHECKED_ENDING } from './last-check.ts';
 
 /**
  * Names the generation that is built beside the one in force.
@@ -55,7 +56,8 @@ export function dropOtherGenerations(file: string): void {
     const former = name.startsWith(prefix) && !name.startsWith(current) && !name.startsWith(next);
     // Once a later generation is in force, the WAL of the first one is of no use.
     const ofFirst =
-      current !== basename(file) && [`-wal`, `-shm`].includes(name.slice(basename(file).length));
+      current !== basename(file) &&
+      ['-wal', '-shm', CHECKED_ENDING].includes(name.slice(basename(file).length));
     if (former || (ofFirst && name.startsWith(basename(file))))
       rmSync(join(dirname(file), name), { force: true });
   }

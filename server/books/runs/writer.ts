@@ -24,6 +24,7 @@ const WORD_MAX = 0xffff_ffff;
 export class RunWriter {
   readonly #database: Database;
   readonly #sizes: WriteSizes;
+  readonly #heldBelow: number;
   readonly #list: RunList;
   readonly #store: RunStore;
   readonly #putBlock: Statement;
@@ -31,7 +32,9 @@ export class RunWriter {
   readonly #dropBlock: Statement;
   readonly #dropSegments: Statement;
 
-  constructor(database: Database, sizes: WriteSizes = WRITE_SIZES) {
+  /** Runs with a number below `heldBelow` are not merged. */
+  constructor(database: Database, sizes: WriteSizes = WRITE_SIZES, heldBelow = 0) {
+    this.#heldBelow = heldBelow;
     this.#sizes = sizes;
     this.#database = database;
     this.#list = readList(database);
@@ -61,7 +64,9 @@ export class RunWriter {
     this.#beginMerges(runs);
     const { sliceBlocksMin, mergePace, blockEntries } = this.#sizes;
     const blocks = Math.max(sliceBlocksMin, (mergePace * added.count) / blockEntries);
-    for (const run of runs) if (run.inputs.length > 1) this.#merge(index, run, blocks);
+    for (const run of runs) {
+      if (run.inputs.length > 1 && run.number >= this.#heldBelow) this.#merge(index, run, blocks);
+    }
   }
 
   /**
@@ -169,6 +174,7 @@ export class RunWriter {
    */
   #beginMerges(runs: Run[]): void {
     for (let at = runs.length - 1, level = 0, count = 0; at >= 0; at--) {
+      if (runs[at]!.number < this.#heldBelow) return;
       const own = levelOf(runs[at]!, this.#sizes);
       if (own > level) [level, count] = [own, 0];
       count = runs[at]!.inputs.length > 0 ? 0 : count + 1;

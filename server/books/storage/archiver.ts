@@ -87,6 +87,7 @@ export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<
   for (let isDone = false; !isDone; ) {
     const startMs = performance.now();
     isDone = await books.prune(generation);
-    await sleep(Math.min(performance.now() - startMs, PAUSE_MS_MAX));
+    const tookMs = books.holdsRuns ? PAUSE_MS_MAX : performance.now() - startMs;
+    await sleep(Math.min(tookMs, PAUSE_MS_MAX));
   }
 }

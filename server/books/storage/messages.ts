@@ -15,6 +15,7 @@ export type ToStorage =
   | { readonly kind: 'commit'; readonly id: number; readonly unit: number; readonly fold: Fold }
   | { readonly kind: 'sync'; readonly id: number; readonly unit: number; readonly file: string }
   | { readonly kind: 'scrub'; readonly id: number; readonly unit: number }
+  | { readonly kind: 'hold'; readonly id: number; readonly unit: number; readonly below: number }
   /** Adds the chunk to the next base, or prunes one step if it is null. */
   | {
       readonly kind: 'archive';

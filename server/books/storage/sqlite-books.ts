@@ -10,15 +10,23 @@ import type {
   LookUp,
   ScanQuery,
 } from '../../core/books/books.ts';
-import type { BooksBuild, BooksChunk, BooksReading, BooksState } from '../../core/books/copy.ts';
+import type {
+  BooksBuild,
+  BooksChunk,
+  BooksReading,
+  BooksState,
+  CopyForm,
+} from '../../core/books/copy.ts';
 import {
   hasAskedErasure,
   type ReferencePage,
   type ReferenceQuery,
 } from '../../core/books/notes.ts';
+import type { LogLine } from '../../core/log-line.ts';
 import { SqliteBuild } from '../copy/build.ts';
-import { SqliteReading } from '../copy/thread.ts';
+import { type ReadTask, SqliteReading } from '../copy/thread.ts';
 import { dropOtherGenerations, nextGeneration } from '../file/generation.ts';
+import { type LastCheck, noteCheck, readLastCheck } from '../file/last-check.ts';
 import type { Pages } from '../file/pages.ts';
 import { BooksReader } from '../read/reader.ts';
 
@@ -29,10 +37,12 @@ export interface UnitStorage {
   /** Makes all commits durable. */
   sync(done: (error: Error | null) => void): void;
   scrub: Books['scrub'];
+  holdRuns(below: number, done: () => void): void;
   /** Adds the chunk to the next base, or prunes one step. Gives false if there is more to prune. */
   archive(chunk: BooksChunk | null): Promise<boolean>;
   /** Puts another generation of the file in force. No commit may be under way. */
   install(generation: string, done: (error: Error | null) => void): void;
+  readonly log: LogLine;
   isLocked(): boolean;
   close(): void;
   /** Resolves when the storage thread has closed the file. */
@@ -52,6 +62,8 @@ export class SqliteBooks implements Books {
   /** The epoch of the horizon that the file has, or 0. */
   horizonEpoch = 0;
   archivedIndex = 0;
+  /** Nothing is pruned while this is true. */
+  holdsRuns = false;
   readonly #clusterId: string;
   #reader: BooksReader;
   readonly #storage: UnitStorage;
@@ -62,6 +74,7 @@ export class SqliteBooks implements Books {
   #index: number;
   #transferCount: number;
   #erasedIndex: number;
+  #lastCheck: LastCheck | null;
   #state: 'idle' | 'committing' | 'installing' | 'closed' = 'idle';
 
   constructor(unit: number, clusterId: string, reader: BooksReader, storage: UnitStorage) {
@@ -73,6 +86,7 @@ export class SqliteBooks implements Books {
     this.#transferCount = reader.transferCount();
     this.#erasedIndex = reader.notes.erasedIndex();
     this.isArchiving = this.#hasArchived();
+    this.#lastCheck = readLastCheck(this.file);
   }
 
   /** The file holds this many rows of transfers. */
@@ -82,6 +96,10 @@ export class SqliteBooks implements Books {
 
   get pages(): Pages {
     return this.#reader.pages();
+  }
+
+  get bytes(): number {
+    return this.pages.usedBytes;
   }
 
   get file(): string {
@@ -218,10 +236,45 @@ export class SqliteBooks implements Books {
     return this.#reader.idsAfter(id, limit);
   }
 
-  copy(have: BooksState | null, partRows: number | null): BooksReading {
+  copy(have: BooksState | null, partRows: number | null, form: CopyForm = 'rows'): BooksReading {
     this.#reading?.close();
-    this.#reading = new SqliteReading({ kind: 'read', file: this.file, have, partRows });
+    this.#reading = this.#read({ kind: 'read', file: this.file, have, partRows, form });
     return this.#reading;
+  }
+
+  holdRuns(below: number, done: () => void = () => {}): void {
+    this.holdsRuns = below > 0;
+    if (this.#state !== 'closed') this.#storage.holdRuns(below, done);
+  }
+
+  /** Each `next` does some steps of `checkBooks`. The caller must close the reading. */
+  check(): SqliteReading {
+    return this.#read({ kind: 'check', file: this.file });
+  }
+
+  /** The books in force were last read to their end at this time of the wall clock, or 0. */
+  get checkedMs(): number {
+    return this.#lastCheck?.endedMs ?? 0;
+  }
+
+  get corruption(): string | null {
+    return this.#lastCheck?.corruption ?? null;
+  }
+
+  checked(corruption: string | null): void {
+    const { unit } = this;
+    if (this.corruption !== null) return;
+    this.#lastCheck = noteCheck(this.file, corruption);
+    if (corruption === null) return;
+    const text = `unit ${unit}: the books are corrupt, and are fetched again from another replica: ${corruption}`;
+    this.#storage.log('error', text, { unit });
+  }
+
+  #read(task: ReadTask): SqliteReading {
+    const { generation } = this;
+    return new SqliteReading(task, (corruption) => {
+      if (generation === this.generation) this.checked(corruption);
+    });
   }
 
   get hasBuild(): boolean {
@@ -264,6 +317,7 @@ export class SqliteBooks implements Books {
         this.#erasedIndex = this.#reader.notes.erasedIndex();
         this.isArchiving = this.#hasArchived();
         this.#build = null;
+        this.#lastCheck = null;
         dropOtherGenerations(file);
       } catch (cause) {
         done(cause as Error);

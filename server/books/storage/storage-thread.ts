@@ -142,12 +142,16 @@ export class StorageThread {
         commit: (fold, done) => this.#commit(unit, fold, done),
         sync: (done) => this.#sync(unit, file, done),
         scrub: (done) => this.#scrub(unit, done),
+        holdRuns: (below, done) => this.#holdRuns(unit, below, done),
         archive: (chunk) => this.#archive(unit, chunk),
         install: (generation, done) => this.#install(unit, file, generation, done),
+        log: this.#log,
         isLocked: () => this.#units.get(unit)?.lock?.isTold === true,
         close: () => this.#post({ kind: 'close', unit }),
         closed: closed.promise,
       });
+      // There is nothing to check in new books.
+      if (books.index() === 0) books.checked(null);
       this.#units.set(unit, { books, release, failure: null, lock: null });
       this.#post({ kind: 'open', unit, file });
       return books;
@@ -195,6 +199,11 @@ export class StorageThread {
   #scrub(unit: number, done: (error: Error | null, isDone: boolean) => void): void {
     const id = this.#begin(unit, 0, (error, isPostponed) => done(error, !error && !isPostponed));
     if (id !== null) this.#post({ kind: 'scrub', id, unit });
+  }
+
+  #holdRuns(unit: number, below: number, done: () => void): void {
+    const id = this.#begin(unit, 0, done);
+    if (id !== null) this.#post({ kind: 'hold', id, unit, below });
   }
 
   #archive(unit: number, chunk: BooksChunk | null): Promise<boolean> {

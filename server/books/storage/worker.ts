@@ -75,6 +75,9 @@ function handle(message: ToStorage): void {
     case 'scrub':
       scrub(message.unit, message.id);
       break;
+    case 'hold':
+      hold(message);
+      break;
     case 'archive':
       archive(message);
       break;
@@ -119,6 +122,12 @@ function commit(unit: number, id: number, fold: Fold): void {
   if (feed === null || !handOn(feed, fold)) freeRows(fold.transfers);
   post({ kind: 'done', id, error: null });
   keepUpWal(unit, writer);
+}
+
+function hold({ id, unit, below }: ToStorage & { kind: 'hold' }): void {
+  const writer = writers.get(unit);
+  if (writer !== undefined) writer.runsHeldBelow = below;
+  post({ kind: 'done', id, error: null });
 }
 
 function archive({ id, unit, chunk }: ToStorage & { kind: 'archive' }): void {

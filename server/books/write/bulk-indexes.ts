@@ -23,9 +23,9 @@ export class BulkIndexes {
   readonly #database: Database;
   readonly #runs: RunWriter;
 
-  constructor(database: Database, sizes: WriteSizes) {
+  constructor(database: Database, sizes: WriteSizes, heldBelow = 0) {
     this.#database = database;
-    this.#runs = new RunWriter(database, sizes);
+    this.#runs = new RunWriter(database, sizes, heldBelow);
   }
 
   insertTransfers(rows: Uint32Array): void {

@@ -38,14 +38,18 @@ export class BulkTransfers {
   }
 }
 
+/** Takes a block as other books have stored it. No stored row may lie among its rows. */
+export function insertBlock(database: Database, key: bigint, block: Uint8Array): void {
+  prepared(database, INSERT_BLOCK).run(key, block);
+}
+
 /** No stored row may lie among these. Gives the sum of their CRC-32s. */
 export function insertBlocks(database: Database, rows: Uint32Array): number {
-  const insert = prepared(database, INSERT_BLOCK);
   let sum = 0;
   for (let at = 0; at < rows.length; ) {
     const block = packer.pack(rows, at);
     at += packer.count * TRANSFER_ROW_WORDS;
-    insert.run(u64At(rows, at - TRANSFER_ROW_WORDS + rowTimestamp), block);
+    insertBlock(database, u64At(rows, at - TRANSFER_ROW_WORDS + rowTimestamp), block);
     sum = addSums(sum, packer.crcSum);
   }
   return sum;

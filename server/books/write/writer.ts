@@ -51,6 +51,8 @@ export class BooksLocked extends Error {
 
 /** Writes one unit's file, in the storage thread. */
 export class BooksWriter {
+  /** See `Books.holdRuns`. */
+  runsHeldBelow = 0;
   readonly #unit: number;
   readonly #sizes: WriteSizes;
   readonly #database: Database;
@@ -112,6 +114,7 @@ export class BooksWriter {
 
   /** Deletes some more of what lies behind the base. Gives true once all is done. */
   prune(): boolean {
+    if (this.runsHeldBelow > 0) return false;
     const database = this.#database;
     if (this.#pruning === null) {
       const file = new CheckedFile(database.name);
@@ -176,7 +179,7 @@ export class BooksWriter {
     this.#bulk.putAccounts(fold.accounts);
     const sum = this.#rows.insert(fold.transfers);
     const transferCount = meta.transferCount + fold.transfers.length / TRANSFER_ROW_WORDS;
-    const indexes = new BulkIndexes(this.#database, this.#sizes);
+    const indexes = new BulkIndexes(this.#database, this.#sizes, this.runsHeldBelow);
     indexes.insertTransfers(fold.transfers);
     indexes.insertBurnt(fold.burnt);
     indexes.insertHistory(fold.history);

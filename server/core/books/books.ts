@@ -28,7 +28,7 @@
 
 import type { BooksImage, Fold } from '../../../ledger/fold.ts';
 import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
-import type { BooksBuild, BooksReading, BooksState } from './copy.ts';
+import type { BooksBuild, BooksReading, BooksState, CopyForm } from './copy.ts';
 import type { ReferencePage, ReferenceQuery } from './notes.ts';
 
 /**
@@ -129,7 +129,19 @@ export interface Books {
    * Reads the current books for a replica that has those of `have`, or none if that is null.
    * `partRows` is explained at `isPartNext`.
    */
-  copy(have: BooksState | null, partRows: number | null): BooksReading;
+  copy(have: BooksState | null, partRows: number | null, form?: CopyForm): BooksReading;
+  /**
+   * Sorted runs with a number below this one are neither merged nor pruned until the next call, so
+   * that a copy can read them at leisure. `done` comes later, once that holds.
+   */
+  holdRuns(below: number, done?: () => void): void;
+  /** The books take about this much of the disk. */
+  readonly bytes: number;
+  /**
+   * Says what a copy or a check has found corrupt in the books in force, and is null otherwise. They
+   * go on as long as nothing needs that place.
+   */
+  readonly corruption: string | null;
   /**
    * Begins a new generation of the books, or goes on with one that was kept in part. A new one
    * begins from the rows in force or from nothing. There is only one at a time.

@@ -95,6 +95,18 @@ export class CopyTotals {
     }
   }
 
+  /** Counts a block of transfers with these timestamps. */
+  addBlock(count: number, sum: number, first: bigint, last: bigint): void {
+    if (first <= this.#lastRowTimestamp) throw differs(`row ${first} comes twice or late`);
+    this.#lastRowTimestamp = last;
+    this.#transferCount += count;
+    this.addToSum(sum);
+  }
+
+  addToSum(sum: number): void {
+    this.#rowSum = addSums(this.#rowSum, sum);
+  }
+
   /** The totals of the rows that never change. Throws `copy_differs` if anything is missing. */
   get rows(): Pick<BooksState, RowsField> {
     this.#assertComplete();
@@ -107,21 +119,25 @@ export class CopyTotals {
     };
   }
 
-  finish(state: BooksState): void {
+  /** Throws `copy_differs` unless the rows that never change are all those of `state`. */
+  finishRows(state: BooksState): void {
     this.#assertComplete();
-    const found: readonly [string, number | bigint, number | bigint][] = [
+    mustAgree([
       ['transfers', this.#transferCount, state.transferCount],
       ['last row timestamp', this.#lastRowTimestamp, state.lastRowTimestamp],
       ['requested amounts', this.#requestedCount, state.requestedCount],
-      ['burnt ids', this.#burntCount, state.burntCount],
-      ['decisions', this.#decisionCount, state.decisionCount],
       ['events', this.#eventCount, state.eventCount],
       ['sum of rows', this.#rowSum, state.rowSum],
+    ]);
+  }
+
+  finish(state: BooksState): void {
+    this.finishRows(state);
+    mustAgree([
+      ['burnt ids', this.#burntCount, state.burntCount],
+      ['decisions', this.#decisionCount, state.decisionCount],
       ['sum of burnt ids', this.#burntSum, state.burntSum],
-    ];
-    for (const [what, is, should] of found) {
-      if (is !== should) throw differs(`${what}: ${is}, the source has ${should}`);
-    }
+    ]);
   }
 
   #oweNotes(events: Uint32Array): void {
@@ -178,6 +194,12 @@ export class CopyTotals {
   }
 }
 
-function differs(what: string): EvenkeelError {
+function mustAgree(found: readonly [string, number | bigint, number | bigint][]): void {
+  for (const [what, is, should] of found) {
+    if (is !== should) throw differs(`${what}: ${is}, the source has ${should}`);
+  }
+}
+
+export function differs(what: string): EvenkeelError {
   return new EvenkeelError('copy_differs', `copy_differs: ${what}`);
 }

@@ -38,6 +38,22 @@ export interface BooksState extends RowSums {
   readonly horizon?: Uint32Array | undefined;
   /** The epoch of the base's horizon, if these books have a base. Replicas differ in this. */
   readonly baseEpoch?: number | undefined;
+  /** True for new books that have rows, and wait for their sorted runs. `rowSum` lacks the history then. */
+  readonly lacksRuns?: true | undefined;
+}
+
+/**
+ * What a receiver takes:
+ * - rows: whole rows only, as release 0.3.0 does and as a base has them.
+ * - blocks: transfers in the blocks in which they are stored. It makes its own indexes of them.
+ * - runs: if it has no transfers yet, the source's sorted runs too, in a part after all large ones.
+ */
+export const COPY_FORMS = ['rows', 'blocks', 'runs'] as const;
+export type CopyForm = (typeof COPY_FORMS)[number];
+
+/** True if the receiver's sorted runs are to be those of a source. */
+export function takesRuns(have: BooksState | null, form: CopyForm): boolean {
+  return form === 'runs' && (have === null || have.transferCount === 0 || have.lacksRuns === true);
 }
 
 /** These numbers are part of the protocol between servers, so one is never used again. */
@@ -60,6 +76,12 @@ export const CopyTable = {
   keptRequested: 16,
   keptIds: 17,
   keptNotes: 18,
+  transferBlocks: 19,
+  /** An empty chunk begins each part whose rows come without history, and are not to be indexed. */
+  withoutRuns: 20,
+  runList: 21,
+  runSegments: 22,
+  runBlocks: 23,
 } as const;
 
 /** A row of each table has this many words, in the forms of layout.ts. */
@@ -83,6 +105,12 @@ export const COPY_ROW_WORDS: Readonly<Record<number, number>> = {
   [CopyTable.keptRequested]: REQUESTED_ROW_WORDS,
   [CopyTable.keptIds]: KEPT_ID_WORDS,
   [CopyTable.keptNotes]: 1,
+  /** These are stored values (server/books/copy/stored-values.ts). */
+  [CopyTable.transferBlocks]: 1,
+  [CopyTable.withoutRuns]: 1,
+  [CopyTable.runList]: 1,
+  [CopyTable.runSegments]: 1,
+  [CopyTable.runBlocks]: 1,
 };
 
 /** Whole rows of one table. The receiver owns the buffer. */
@@ -99,6 +127,8 @@ export interface BooksOffer {
    * everything in one cut.
    */
   readonly isPart: boolean;
+  /** If the part has the sorted runs, these are all with a lower number. */
+  readonly runsBelow?: number;
 }
 
 /**
@@ -144,6 +174,8 @@ export function isPartNext(
  * a time; each `done` comes later.
  */
 export interface BooksBuild {
+  /** The new books take about this much of the disk so far. */
+  readonly bytes: number;
   /** Call this first. It gives the state whose never-changing rows are here already. */
   open(done: (error: Error | null, has: BooksState | null) => void): void;
   /** Takes over the chunk's buffer. */

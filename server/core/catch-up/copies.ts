@@ -5,12 +5,13 @@
  * peers/messages.ts) while the leader goes on booking.
  *
  * The receiver says which rows it has, and builds new books beside those in force
- * (copy-receiver.ts). If it lacks many of the rows that never change, these come first, in parts,
- * and each part is kept: a copy that breaks off goes on from there, even from another leader or
- * after a restart. The rest comes from one state of the leader's books, and the leader keeps its
- * log from that index on for a while (copy-sender.ts). Chunks are numbered, chained by a CRC and
- * sent within a window. A server sends one copy and receives one at a time, which bounds the memory
- * and disk traffic.
+ * (incoming-copy.ts). If it lacks many of the rows that never change, these come first, in parts,
+ * from the nearest replica (sources.ts). Each part is kept: a copy that breaks off goes on from there,
+ * even from another source or after a restart. Transfers come in the blocks in which they are stored.
+ * A new replica does not index them, but gets the sorted runs of its source with its last such part.
+ * The rest comes from one state of the leader's books, and the leader keeps its log from that index
+ * on for a while (copy-sender.ts). Chunks are numbered, chained by a CRC and sent within a window. A
+ * server sends and receives a few copies at a time, within a limit of bytes a second.
  *
  * Consensus is given a snapshot to install only when the new books are whole, checked against the
  * leader's counts and sums, and durable. The group then announces them in the log and flushes, one
@@ -21,6 +22,10 @@
  * files were put back from an older copy. The server may then have forgotten votes and
  * acknowledgements, so it refuses to start.
  *
+ * Books that are found corrupt are repaired by the same copy, while the replica goes on voting. Only
+ * its machine pauses for the last cut. Its log has the entries up to that state, so consensus needs
+ * no snapshot: the group passes over them, and the rename follows. Nothing is deleted before.
+ *
  * The server passes offers and copy messages to `Copies`, ticks it, and tells it of each replica
  * that is opened or closed for good.
  */
@@ -28,7 +33,8 @@ import type { ServerId, Snapshot } from '../../../consensus/types.ts';
 import type { CopyMessage } from '../peers/messages.ts';
 import { CopyReceiver, type ReceiverOptions } from './copy-receiver.ts';
 import { CopySender, isForSender, type SenderOptions, type SendingUnit } from './copy-sender.ts';
-import type { ReceivingUnit } from './incoming-copy.ts';
+import type { CopyProgress } from './incoming-copy.ts';
+import type { ReceivingUnit } from './receiving-unit.ts';
 
 /**
  * All copies of books: those that this server sends to others, and those that it receives for
@@ -39,8 +45,18 @@ export class Copies {
   readonly #receiver: CopyReceiver;
 
   constructor(options: SenderOptions & ReceiverOptions) {
-    this.#sender = new CopySender(options);
     this.#receiver = new CopyReceiver(options);
+    this.#sender = new CopySender({
+      ...options,
+      unit: (unit) => {
+        const replica = options.unit(unit);
+        // A leader with corrupt books has found no better one, and the receiver may not need that place.
+        const isBest = replica?.books.corruption === null || replica?.leads === true;
+        return isBest && !replica.isInstalling && !this.#receiver.isCopying(unit)
+          ? replica
+          : undefined;
+      },
+    });
   }
 
   /** Call this for each replica that is opened: it may go on with a copy that broke off. */
@@ -51,12 +67,17 @@ export class Copies {
   /** Call this before a replica is closed for good. */
   forget(unit: ReceivingUnit): void {
     this.#receiver.forget(unit);
-    this.#sender.tick();
+    this.#sender.forget(unit.unit);
   }
 
   /** A leader offers a newer state, whose books must be copied first. */
   offered(unit: ReceivingUnit, offer: Snapshot): void {
-    this.#receiver.offered(offer.from, unit, offer);
+    this.#receiver.offered(unit, offer);
+    if (this.#receiver.isCopying(unit.unit)) this.#sender.forget(unit.unit);
+  }
+
+  progressOf(unit: number): CopyProgress | null {
+    return this.#receiver.progressOf(unit);
   }
 
   /**

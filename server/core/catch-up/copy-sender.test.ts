@@ -33,12 +33,17 @@ it('keeps the log from the copied index on, until the copier had time to go on f
   };
   let nowMs = 1_000;
   const source = new CopySender({
-    unit: () => ({ leads: true, books: { copy: () => reading } as unknown as Books }),
+    unit: () => ({
+      leads: true,
+      isInstalling: false,
+      books: { copy: () => reading, index: () => 10 } as unknown as Books,
+    }),
     send: () => {},
     nowMs: () => nowMs,
     wake: () => {},
     log: () => {},
     partRows: 100,
+    bytesPerSecond: Infinity,
   });
   const say = (kind: number): void => {
     const body = new Uint8Array(0);

@@ -1,8 +1,9 @@
 import { crc32 } from 'node:zlib';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { Books } from '../books/books.ts';
-import type { BooksChunk, BooksReading } from '../books/copy.ts';
+import { type BooksChunk, type BooksOffer, type BooksReading, takesRuns } from '../books/copy.ts';
 import {
+  COPIES_AT_ONCE_MAX,
   COPY_PIN_MS,
   COPY_SILENCE_MS_MAX,
   COPY_WHOLE_MS_MAX,
@@ -10,32 +11,40 @@ import {
 } from '../limits.ts';
 import type { LogLine } from '../log-line.ts';
 import { CopyKind, type CopyMessage } from '../peers/messages.ts';
+import { Pace } from './pace.ts';
 import { asciiBytes, decodeState, encodeState, type SentState } from './state-text.ts';
 
 export interface SendingUnit {
   readonly books: Books;
-  /** Only the unit's leader gives copies, because it keeps its log for the receiver. */
+  /** Only the unit's leader gives the last cut of a copy. It keeps its log for the receiver. */
   readonly leads: boolean;
+  readonly isInstalling: boolean;
 }
 
 export interface SenderOptions {
+  /** The result is undefined if this server has no books of the unit that it may send. */
   unit(unit: number): SendingUnit | undefined;
   send(to: ServerId, message: CopyMessage): void;
-  nowMs(): number;
+  readonly nowMs: () => number;
   /** Call this when there is something new to send. */
   wake(): void;
   readonly log: LogLine;
   /** A part has this many rows (COPY_PART_ROWS). */
   readonly partRows: number;
+  /** All copies together get no more than this. */
+  readonly bytesPerSecond: number;
 }
 
 interface OutgoingCopy {
   readonly unit: number;
   readonly to: ServerId;
   readonly id: number;
+  readonly books: Books;
   readonly reading: BooksReading;
+  readonly pace: Pace;
   /** The copy is given up at this time, however far it is. */
-  readonly endMs: number;
+  endMs: number;
+  holdsRuns: boolean;
   heardMs: number;
   opened: CopyMessage | null;
   /**
@@ -57,14 +66,17 @@ interface OutgoingCopy {
 }
 
 const NO_BODY = new Uint8Array(0);
+const NO_BOOKS = 'this server has no sound books of the unit';
+const NO_LEADER = 'this server does not lead the unit';
 
 /**
- * Sends a unit's books to a replica that lags too far for the log. There is one copy at a time for
- * the whole server, and a window of chunks at a time, so that everything else goes on.
+ * Sends books to replicas that lag too far for the log, or whose own are corrupt. There is one copy
+ * of a unit at a time, and a window of chunks at a time, so that everything else goes on.
  */
 export class CopySender {
   readonly #options: SenderOptions;
-  #copy: OutgoingCopy | null = null;
+  /** The map is by unit. */
+  readonly #copies = new Map<number, OutgoingCopy>();
   /**
    * The logs of units whose books were just copied keep the entries after `index` until `untilMs`,
    * because the receiver goes on from there.
@@ -77,8 +89,7 @@ export class CopySender {
 
   /** The log must keep all entries after this index; null if nothing is kept for a copy. */
   pinnedAt(unit: number): number | null {
-    const copy = this.#copy;
-    const copied = copy?.unit === unit ? copy.pinned : null;
+    const copied = this.#copies.get(unit)?.pinned ?? null;
     const pin = this.#pins.get(unit);
     const kept = pin !== undefined && pin.untilMs > this.#options.nowMs() ? pin.index : null;
     if (copied === null) return kept;
@@ -87,74 +98,80 @@ export class CopySender {
 
   receive(from: ServerId, message: CopyMessage): void {
     const { kind, unit, session: id, sequence } = message;
-    if (kind === CopyKind.open) {
-      this.#open(from, message);
-      return;
-    }
-    const copy = this.#copy;
-    if (copy === null || copy.to !== from || copy.id !== id || copy.unit !== unit) {
-      if (kind !== CopyKind.close)
+    const copy = this.#copies.get(unit);
+    if (copy?.to !== from || copy.id !== id) {
+      if (kind === CopyKind.open) this.#open(from, message);
+      else if (kind !== CopyKind.close)
         this.#refuse(from, message, 'the snapshot is no longer available');
       return;
     }
     copy.heardMs = this.#options.nowMs();
     if (kind === CopyKind.close) this.#close(copy);
-    else if (kind === CopyKind.next || kind === CopyKind.again) {
+    else if (kind === CopyKind.open) {
+      if (copy.opened !== null) this.#options.send(from, copy.opened);
+    } else {
       this.#acknowledged(copy, sequence);
       if (kind === CopyKind.again) for (const sent of copy.sent) this.#options.send(from, sent);
       this.#read(copy);
     }
   }
 
-  /** Gives up a copy that nobody asks for any more, or whose unit this server no longer leads. */
+  /** Gives up copies that nobody asks for any more, or that this server may no longer send. */
   tick(): void {
-    const copy = this.#copy;
-    if (copy === null) return;
     const nowMs = this.#options.nowMs();
-    const silent = nowMs - copy.heardMs > COPY_SILENCE_MS_MAX;
-    if (silent || nowMs > copy.endMs) this.#close(copy);
-    else if (this.#options.unit(copy.unit)?.leads !== true) {
-      this.#options.send(copy.to, refusalOf(copy, 'the leader has changed'));
-      this.#close(copy);
+    for (const copy of this.#copies.values()) {
+      const source = this.#options.unit(copy.unit);
+      if (nowMs - copy.heardMs > COPY_SILENCE_MS_MAX || nowMs > copy.endMs) this.#close(copy);
+      else if (source === undefined) this.forget(copy.unit);
+      else if (copy.pinned !== null && !source.leads) this.#end(copy, 'the leader has changed');
+      else if (copy.first + copy.sent.length > 0) this.#read(copy);
     }
+  }
+
+  /** Call this before the unit's books are closed or replaced. */
+  forget(unit: number): void {
+    const copy = this.#copies.get(unit);
+    if (copy !== undefined) this.#end(copy, NO_BOOKS);
   }
 
   /** Call this when the process ends. */
   stop(): void {
-    this.#copy?.reading.close();
-    this.#copy = null;
+    for (const { reading } of this.#copies.values()) reading.close();
+    this.#copies.clear();
   }
 
   #open(from: ServerId, message: CopyMessage): void {
-    const { unit, session: id, body } = message;
+    const { unit, body } = message;
     const source = this.#options.unit(unit);
-    const current = this.#copy;
-    if (current !== null && current.to === from && current.id === id) {
-      if (current.opened !== null) this.#options.send(from, current.opened);
-      return;
-    }
+    const former = this.#copies.get(unit);
+    if (former?.to === from) this.#close(former);
     const have = decodeState(body);
-    if (source?.leads !== true) this.#refuse(from, message, 'this server does not lead the unit');
-    else if (body.byteLength > 0 && have === null) {
-      this.#refuse(from, message, 'the state to start the snapshot from is invalid');
-    } else if (current !== null && current.to !== from) {
-      this.#refuse(from, message, 'another snapshot transfer is under way');
-    } else {
-      if (current !== null) this.#close(current);
-      this.#begin(source, from, message, have);
-    }
+    const refuse = (reason: string) => this.#refuse(from, message, reason);
+    if (source === undefined) refuse(NO_BOOKS);
+    else if (body.byteLength > 0 && have === null)
+      refuse('the state to start the snapshot from is invalid');
+    else if (this.#copies.has(unit) || this.#copies.size >= COPIES_AT_ONCE_MAX)
+      refuse('another snapshot transfer is under way');
+    else if (source.books.index() >= (have?.state.index ?? 0))
+      this.#begin(source.books, from, message, have);
+    // A leader's books are about to have these rows too, and the question comes again.
+    else if (!source.leads) refuse(NO_LEADER);
   }
 
-  #begin(source: SendingUnit, to: ServerId, asked: CopyMessage, have: SentState | null): void {
-    const nowMs = this.#options.nowMs();
-    const takesParts = have?.parts === true;
+  #begin(books: Books, to: ServerId, asked: CopyMessage, have: SentState | null): void {
+    const { state = null, parts = false, form: wanted = 'rows' } = have ?? {};
+    // A receiver notices any corrupt row, but an index that is merely wrong only after it has voted.
+    const form = wanted === 'runs' && books.corruption !== null ? 'blocks' : wanted;
     const copy: OutgoingCopy = {
       unit: asked.unit,
       to,
       id: asked.session,
-      reading: source.books.copy(have?.state ?? null, takesParts ? this.#options.partRows : null),
-      endMs: takesParts ? Number.POSITIVE_INFINITY : nowMs + COPY_WHOLE_MS_MAX,
-      heardMs: nowMs,
+      books,
+      reading: books.copy(state, parts ? this.#options.partRows : null, form),
+      pace: new Pace(),
+      endMs: Number.POSITIVE_INFINITY,
+      holdsRuns: takesRuns(state, form),
+      heardMs: this.#options.nowMs(),
       opened: null,
       pinned: null,
       busy: false,
@@ -163,23 +180,38 @@ export class CopySender {
       crc: 0,
       ended: false,
     };
-    this.#copy = copy;
-    copy.reading.open((error, offer) => {
-      if (this.#copy !== copy) return;
-      if (error !== null || offer === null) this.#fail(copy, error);
-      else {
-        const { state, isPart } = offer;
-        const body = encodeState({ state, parts: isPart });
-        copy.opened = messageOf(copy, { kind: CopyKind.opened, body });
-        if (!isPart) copy.pinned = state.index;
-        this.#options.send(to, copy.opened);
-      }
-      this.#options.wake();
-    });
-    this.#options.log('info', `unit ${asked.unit}: sending a snapshot of the books`, {
-      to,
-      rowsThere: have?.state.transferCount ?? 0,
-    });
+    this.#copies.set(copy.unit, copy);
+    const open = (): void => {
+      if (!this.#isOpen(copy)) return;
+      copy.reading.open((error, offer) => {
+        if (error === null) this.#opened(copy, offer!, parts);
+        else this.#fail(copy, error);
+        this.#options.wake();
+      });
+    };
+    // It is not known yet which runs the reading will find, so all are held until then.
+    if (copy.holdsRuns) books.holdRuns(Number.POSITIVE_INFINITY, open);
+    else open();
+  }
+
+  #opened(copy: OutgoingCopy, offer: BooksOffer, takesParts: boolean): void {
+    const { state, isPart, runsBelow = 0 } = offer;
+    const { unit, to, books } = copy;
+    if (copy.holdsRuns) books.holdRuns(runsBelow);
+    if (!isPart && this.#options.unit(unit)?.leads !== true) {
+      this.#end(copy, NO_LEADER);
+      return;
+    }
+    if (!isPart) copy.pinned = state.index;
+    if (!isPart && !takesParts) copy.endMs = this.#options.nowMs() + COPY_WHOLE_MS_MAX;
+    const body = encodeState({ state, parts: isPart, bytes: books.bytes });
+    copy.opened = messageOf(copy, { kind: CopyKind.opened, body });
+    this.#options.send(to, copy.opened);
+    this.#options.log('info', `unit ${unit}: sending a snapshot of the books`, { to });
+  }
+
+  #isOpen(copy: OutgoingCopy): boolean {
+    return this.#copies.get(copy.unit) === copy;
   }
 
   /** Chunks below `sequence` have arrived. */
@@ -191,11 +223,11 @@ export class CopySender {
   }
 
   #read(copy: OutgoingCopy): void {
-    const full = copy.sent.length >= COPY_WINDOW_CHUNKS;
+    const full = copy.sent.length >= Math.ceil(COPY_WINDOW_CHUNKS / this.#copies.size);
     if (copy.busy || copy.ended || full || copy.opened === null) return;
+    if (!copy.pace.allows(this.#options.nowMs())) return;
     copy.busy = true;
     copy.reading.next((error, chunk) => {
-      if (this.#copy !== copy) return;
       copy.busy = false;
       if (error !== null) this.#fail(copy, error);
       else {
@@ -215,6 +247,8 @@ export class CopySender {
     } else {
       const { table, rows } = chunk;
       const body = new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength);
+      const { bytesPerSecond, nowMs } = this.#options;
+      copy.pace.spend(body.byteLength, bytesPerSecond / this.#copies.size, nowMs());
       copy.crc = crc32(body, copy.crc);
       message = messageOf(copy, {
         kind: CopyKind.chunk,
@@ -228,19 +262,23 @@ export class CopySender {
     this.#options.send(copy.to, message);
   }
 
-  #fail(copy: OutgoingCopy, error: Error | null): void {
+  #fail(copy: OutgoingCopy, { message: reason }: Error): void {
     const { unit, to } = copy;
-    const reason = error?.message ?? 'no books';
     this.#options.log('error', `unit ${unit}: can't send a snapshot of the books: ${reason}`, {
       to,
     });
-    this.#options.send(to, refusalOf(copy, reason));
+    this.#end(copy, reason);
+  }
+
+  #end(copy: OutgoingCopy, reason: string): void {
+    this.#options.send(copy.to, refusalOf(copy, reason));
     this.#close(copy);
   }
 
   #close(copy: OutgoingCopy): void {
     copy.reading.close();
-    this.#copy = null;
+    if (copy.holdsRuns) copy.books.holdRuns(0);
+    this.#copies.delete(copy.unit);
     if (copy.pinned === null) return;
     const untilMs = this.#options.nowMs() + COPY_PIN_MS;
     this.#pins.set(copy.unit, { index: copy.pinned, untilMs });

@@ -1,7 +1,7 @@
 import { decodeMembership } from '../../../consensus/membership.ts';
 import { HORIZON_WORDS } from '../../../ledger/horizon.ts';
 import { SLOT_COUNT } from '../../../ledger/layout.ts';
-import type { BooksState } from '../books/copy.ts';
+import { type BooksState, COPY_FORMS, type CopyForm } from '../books/copy.ts';
 
 const U64S = ['lastTimestamp', 'lastRowTimestamp'] as const;
 const COUNTS = [
@@ -24,13 +24,17 @@ export interface SentState {
   readonly state: BooksState;
   /** In a question this says that the receiver takes rows in parts; in an answer, that this is one. */
   readonly parts: boolean;
+  /** A question says what the receiver takes. Release 0.3.0 does not, and takes rows. */
+  readonly form?: CopyForm | undefined;
+  /** An answer gives the size of the source's books, unless it is of release 0.3.0. */
+  readonly bytes?: number | undefined;
 }
 
 /** The state is sent as ASCII bytes of JSON, which people can read; it is sent only once a part. */
-export function encodeState({ state, parts }: SentState): Uint8Array {
+export function encodeState({ state, ...more }: SentState): Uint8Array {
   const text = JSON.stringify({
     ...state,
-    parts,
+    ...more,
     lastTimestamp: String(state.lastTimestamp),
     lastRowTimestamp: String(state.lastRowTimestamp),
     membership: state.membership && [...state.membership],
@@ -84,8 +88,14 @@ export function decodeState(bytes: Uint8Array): SentState | null {
     slots,
     horizon: horizon && Uint32Array.from(horizon),
     baseEpoch,
+    lacksRuns: found.lacksRuns === true || undefined,
   };
-  return { state, parts: found.parts === true };
+  return {
+    state,
+    parts: found.parts === true,
+    form: COPY_FORMS.find((form) => form === found.form),
+    bytes: Number.isSafeInteger(found.bytes) ? (found.bytes as number) : undefined,
+  };
 }
 
 export function asciiBytes(text: string): Uint8Array {

@@ -3,7 +3,13 @@ import { SICK_STEADY_MS, STALL_LOOK_BACK_MS, STALL_MS } from '../limits.ts';
 import { Watchdog } from './watchdog.ts';
 
 const TICK_MS = 5;
-const WELL = { lateMs: 0, isDiskFull: false, areBooksLocked: false, isRegistryBehind: false };
+const WELL = {
+  lateMs: 0,
+  isDiskFull: false,
+  areBooksLocked: false,
+  areBooksCorrupt: false,
+  isRegistryBehind: false,
+};
 
 const late = (lateMs: number) => ({ ...WELL, lateMs });
 

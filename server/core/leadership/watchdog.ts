@@ -6,6 +6,7 @@ export type Ailment =
   | 'disk full'
   | 'clock off'
   | 'books locked by another program'
+  | 'books corrupt'
   | 'registry behind';
 
 /** What other parts of this server report about its health. */
@@ -15,6 +16,8 @@ export interface Symptoms {
   readonly isDiskFull: boolean;
   /** True while another program keeps the books from being written. */
   readonly areBooksLocked: boolean;
+  /** A leader's books can't be replaced. */
+  readonly areBooksCorrupt: boolean;
   /** True if this server doesn't know all that the registry says of its groups. */
   readonly isRegistryBehind: boolean;
 }
@@ -68,6 +71,7 @@ export class Watchdog {
     else if (flushMs >= this.#stallLimitMs) this.#fellIll('disk stalled', nowMs);
     else if (symptoms.isDiskFull) this.#fellIll('disk full', nowMs);
     else if (symptoms.areBooksLocked) this.#fellIll('books locked by another program', nowMs);
+    else if (symptoms.areBooksCorrupt) this.#fellIll('books corrupt', nowMs);
     else if (symptoms.isRegistryBehind) this.#fellIll('registry behind', nowMs);
     else if (Math.abs(clockErrorMs) > CLOCK_OFF_MS_MAX) this.#fellIll('clock off', nowMs);
     return loopStalled;

@@ -47,6 +47,11 @@ export class DiskRoom {
     return this.#isLow;
   }
 
+  /** So much is free beyond the reserve. */
+  get spareBytes(): number {
+    return this.#freeBytes - this.#reserveBytes;
+  }
+
   get isSpent(): boolean {
     return this.#freeBytes < this.#reserveBytes / 2;
   }

@@ -88,6 +88,11 @@ export interface GroupEvents {
   onReadDropped(context: number): void;
 }
 
+interface Passing {
+  readonly index: number;
+  readonly done: () => void;
+}
+
 /** A group must take these steps after the next flush of the log, and not before. */
 export interface AfterFlush {
   readonly group: Group;
@@ -129,6 +134,8 @@ export class Group {
   #installing: 'no' | 'yes' | Output = 'no';
   /** While earlier outputs wait for a flush, later messages must wait too. */
   #unflushed = 0;
+  /** The machine waits for a state at this index, so the entries up to there are not applied. */
+  #passing: Passing | null = null;
 
   constructor(options: GroupOptions, log: Log, machine: StateMachine, events: GroupEvents) {
     this.unit = options.unit;
@@ -322,10 +329,33 @@ export class Group {
   }
 
   /**
+   * Has the machine install the state at a committed index, which was prepared for it, in place of
+   * the entries up to there. The log must hold these durably, and it stays as it is.
+   */
+  replaceState(index: number, done: () => void): void {
+    this.#passing = { index, done };
+    this.advance();
+  }
+
+  /** Consensus must count the entries as applied before the new books let the log drop them. */
+  #passOver({ index, done }: Passing): void {
+    const passed = this.#committed.filter((entry) => entry.index <= index);
+    this.#committed.splice(0, passed.length);
+    const last = passed.at(-1)?.index ?? this.#machine.index;
+    if (passed.length > 0) this.raft.appliedTo(last);
+    if (last < index) return;
+    this.#passing = null;
+    this.#membership = this.membershipAt(index);
+    const term = this.#log.unit(this.unit).term(index);
+    this.#machine.install({ index, term, membership: this.#membership }, done);
+  }
+
+  /**
    * Hands committed entries to the machine as far as it is ready, then serves the reads that this
    * allows.
    */
   advance(): void {
+    if (this.#passing !== null) this.#passOver(this.#passing);
     let applied = 0;
     for (const entry of this.#committed) {
       if (!this.#machine.ready) break;

@@ -70,6 +70,8 @@ export class AppliedState implements StateMachine {
   readonly books: Books;
   /** The membership that the books had at start. */
   readonly membership: Membership | null;
+  /** The machine takes no entries for now. */
+  isPaused = false;
   readonly #options: AppliedStateOptions;
   readonly #env: UnitEnvironment;
   readonly #log: Log;
@@ -116,7 +118,13 @@ export class AppliedState implements StateMachine {
 
   /** This turns false before rows that the books don't hold yet fill the memory. */
   get ready(): boolean {
-    return this.#machine.unfoldedBytes < UNFOLDED_BYTES_MAX;
+    const isHeld = this.isPaused || this.isInstalling;
+    return !isHeld && this.#machine.unfoldedBytes < UNFOLDED_BYTES_MAX;
+  }
+
+  /** True from `prepare` until the copied books are in force. */
+  get isInstalling(): boolean {
+    return this.#copied !== null;
   }
 
   /** True while nothing is written to the books, and no copied ones wait. */

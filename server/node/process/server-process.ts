@@ -30,6 +30,7 @@ import { BooksDamage } from '../../books/file/checked-file.ts';
 import { booksFile } from '../../books/file/connection.ts';
 import { waitForLocks } from '../../books/file/wait-for-locks.ts';
 import { Archiver } from '../../books/storage/archiver.ts';
+import { Checker } from '../../books/storage/checker.ts';
 import { openFeed } from '../../books/storage/commit-feed.ts';
 import { StorageThread } from '../../books/storage/storage-thread.ts';
 import { convertAtStart } from '../../books/upgrade/at-start.ts';
@@ -106,6 +107,7 @@ export class ServerProcess {
   readonly #readiness: Readiness;
   readonly #audit: Audit | null;
   readonly #archiver: Archiver;
+  readonly #checker: Checker | null;
   readonly #forecaster: Forecaster;
   readonly #calls: ServerCalls;
   readonly #flushThread = new FlushThread(() => this.#core.isFlushUnawaited);
@@ -273,6 +275,9 @@ export class ServerProcess {
           : (unit) => AuditKeys.read(secretFile).saltKey(originOf(config.clusterId, unit)),
       log,
     });
+    const periodMs = config.limits.booksCheckMs;
+    this.#checker =
+      periodMs > 0 ? new Checker({ books: () => this.#storage.books, periodMs, log }) : null;
     const archiving = new Archiving(
       this.#core,
       this.#audit,
@@ -446,6 +451,7 @@ export class ServerProcess {
     this.#arbiter.close();
     await this.#access.close();
     const archived = this.#archiver.close();
+    await this.#checker?.close();
     await this.#forecaster.close();
     await this.#audit?.close();
     await this.#storage.close();

@@ -12,6 +12,7 @@ import type { Access } from '../../api/access/access.ts';
 import { consoleAddressOf } from '../../api/console/addresses.ts';
 import { arbiterStatusOf } from '../../arbiter/host.ts';
 import type { AuditTrouble } from '../../audit/troubles.ts';
+import type { CopyProgress } from '../../core/catch-up/incoming-copy.ts';
 import type { Release } from '../../core/release.ts';
 import type { Group } from '../../core/replication/group.ts';
 import type { Server } from '../../core/server/server.ts';
@@ -140,6 +141,7 @@ function replicaView(unit: LedgerUnit, self: number, core: Server) {
   const standbys = core.standbysOf(unit.group);
   const status = unit.group.raft.status();
   const { count, ageNs } = unit.openCrossings;
+  const progress = core.copyProgressOf(unit.unit);
   return {
     hasCopy: true,
     survives: unit.group.membership.inTwoCities ? Survives.CITY : Survives.ZONE,
@@ -161,7 +163,17 @@ function replicaView(unit: LedgerUnit, self: number, core: Server) {
     openCrossings: BigInt(count),
     oldestCrossingAgeMs: ageNs / 1_000_000n,
     standstill: standstillOf(unit, core.isDiskSpent),
+    corruption: unit.books.corruption ?? '',
+    ...(progress && { snapshot: snapshotView(progress) }),
     timeAheadMs: BigInt(Math.max(0, Number(unit.machine.lastTimestamp / 1_000_000n) - Date.now())),
+  };
+}
+
+function snapshotView({ from, bytesPerSecond, secondsLeft }: CopyProgress) {
+  return {
+    fromServerId: from,
+    bytesPerSecond: BigInt(Math.round(bytesPerSecond)),
+    secondsLeft: BigInt(secondsLeft === null ? 0 : Math.floor(secondsLeft) + 1),
   };
 }
 

@@ -35,6 +35,7 @@ export function coreOptions(
     segmentBytes: limits.segmentBytes,
     logCacheBytes: limits.logCacheBytes,
     logKeepBytes: limits.logKeepBytes,
+    copyBytesPerSecond: limits.snapshotBytesPerSecond,
     diskReserveBytes: limits.diskReserveBytes,
     accountsMax: accountsMaxOf(memoryOf(config)),
     residentTransfersMax: limits.residentTransfersMax,

@@ -2,7 +2,12 @@ import { z } from 'zod';
 import { SERVER_ID_MAX } from '../../../consensus/types.ts';
 import { ISSUER_LABEL } from '../../core/access/grant.ts';
 import { isAddress, isCertName, PORT_MAX } from '../../core/address.ts';
-import { HORIZON_DAYS_MIN, LEDGERS_MAX, STALL_MS } from '../../core/limits.ts';
+import {
+  COPY_BYTES_PER_SECOND,
+  HORIZON_DAYS_MIN,
+  LEDGERS_MAX,
+  STALL_MS,
+} from '../../core/limits.ts';
 import { LEDGER_SCALE_MAX } from '../../core/registry/ledger-definition.ts';
 import { COPIES_BY_DEFAULT, ZONE_NAME } from '../../core/topology.ts';
 
@@ -170,6 +175,21 @@ const limitsSchema = z.strictObject({
       'How much log, for all units together, is kept for servers that are away. A server that falls further behind fetches a snapshot of the books.',
     unit: 'bytes',
   }),
+  snapshotBytesPerSecond: bytes(MIB, 1_048_576 * MIB, COPY_BYTES_PER_SECOND).meta({
+    description:
+      'The server sends no more than this of snapshots in a second, for all units together, and receives no more.',
+    unit: 'bytes',
+  }),
+  booksCheckMs: z
+    .int()
+    .min(0)
+    .max(366 * 86_400_000)
+    .default(7 * 86_400_000)
+    .meta({
+      description:
+        'The server reads all its books within this time, in the background, and fetches those that are corrupt again. With 0 it does not.',
+      unit: 'ms',
+    }),
   diskReserveBytes: bytes(0, 1_048_576 * MIB, 512 * MIB).meta({
     description:
       "With less free space on the log's disk, the server stops leading. With less than half of it, the server also stops accepting log entries, but still votes.",

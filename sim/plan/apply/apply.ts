@@ -10,7 +10,7 @@ import { type Link, linksOf, type Standing, serversOf, unitsLedBy } from '../tar
 import { faultText } from '../text.ts';
 import { type ActiveFault, activeAt, sum } from './active.ts';
 import { Archiving } from './archiving.ts';
-import { misdirect, rot } from './damage.ts';
+import { corruptBooks, misdirect, rot } from './damage.ts';
 import { countOfDamage, countOfHost, setHosts } from './hosts.ts';
 import { countOfLinks, reconnect, setLinks } from './links.ts';
 import { Orders } from './orders.ts';
@@ -213,6 +213,10 @@ export class PlanFaults {
         return;
       case 'misdirected write':
         this.#damage(servers, ({ disk }) => misdirect(disk, random));
+        return;
+      case 'corrupt books':
+        for (const id of servers) corruptBooks(this.#world.host(id), random);
+        for (const host of this.#world.machines) host.checksBooks = true;
         return;
       default:
         return;

@@ -1,6 +1,7 @@
 import { BLOCK_BYTES, RECORDS_OFFSET } from '../../../server/core/log/format.ts';
 import { VOTES_FILE, VOTES_SLOT_BYTES } from '../../../server/core/log/votes.ts';
 import type { SimDisk } from '../../world/disk.ts';
+import type { Host } from '../../world/host.ts';
 import type { Random } from '../../world/random.ts';
 
 const TRIES = 200;
@@ -28,6 +29,13 @@ export function misdirect(disk: SimDisk, random: Random): void {
   if (name === null) return;
   const block = random.below(Math.ceil(disk.size(name) / BLOCK_BYTES));
   disk.misdirectNextWrite(name, block * BLOCK_BYTES, true);
+}
+
+/** Gives the books of one unit a flaw, if any has a transfer. */
+export function corruptBooks({ books }: Host, random: Random): void {
+  const all = [...books.values()].filter((one) => one.tables.transferCount() > 0);
+  const one = all[random.below(all.length)];
+  if (one !== undefined) one.flaw ??= { place: random.next(), isLost: random.chance(0.3) };
 }
 
 function segmentOf(disk: SimDisk, random: Random): string | null {

@@ -95,6 +95,9 @@ export function countOfDamage({ kind }: Fault): ((host: Host) => number) | null 
     case 'lost write':
     case 'misdirected write':
       return ({ disk }) => disk.counts.damagedReads;
+    case 'corrupt books':
+      return ({ books }) =>
+        [...books.values()].reduce((sum, { flawsFound }) => sum + flawsFound, 0);
     default:
       return null;
   }

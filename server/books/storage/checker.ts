@@ -1,0 +1,96 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import type { LogLine } from '../../core/log-line.ts';
+import type { SqliteBooks } from './sqlite-books.ts';
+
+/** A server that has just started, or has just received books, has more urgent work for this long. */
+const LOOK_MS_MAX = 60_000;
+/** A check that has failed without a finding is tried again after so many looks. */
+const RETRY_LOOKS = 10;
+/** A check works for this share of the time, or more if it would not end in time otherwise. */
+const WORK_SHARE_MIN = 0.05;
+/** A slow core checks about so many bytes of the books in a millisecond. */
+const BYTES_PER_MS = 25_000;
+const PAUSE_MS_MAX = 5_000;
+
+export interface CheckerOptions {
+  /** Gives the books of the units that the server holds now. */
+  readonly books: () => readonly SqliteBooks[];
+  /** All books are read within this time. Half of it is for waiting, and half for reading. */
+  readonly periodMs: number;
+  readonly log: LogLine;
+}
+
+/** Reads the books of a server's units in the background, one after the other, to find corruption. */
+export class Checker {
+  readonly #options: CheckerOptions;
+  readonly #lookMs: number;
+  readonly #failedMs = new WeakMap<SqliteBooks, number>();
+  readonly #closing = new AbortController();
+  readonly #timer: NodeJS.Timeout;
+  #work: Promise<void> | null = null;
+
+  constructor(options: CheckerOptions) {
+    this.#options = options;
+    this.#lookMs = Math.min(LOOK_MS_MAX, options.periodMs / 4);
+    this.#timer = setInterval(() => {
+      this.#work ??= this.#look().finally(() => {
+        this.#work = null;
+      });
+    }, this.#lookMs).unref();
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#closing.abort();
+    await this.#work;
+  }
+
+  async #look(): Promise<void> {
+    const { books: all, log } = this.#options;
+    for (const books of all().toSorted((a, b) => a.checkedMs - b.checkedMs)) {
+      if (!this.#isDue(books)) continue;
+      const { unit, generation } = books;
+      try {
+        await this.#check(books);
+      } catch (error) {
+        const isOver = books.generation !== generation || this.#closing.signal.aborted;
+        if (isOver || books.corruption !== null) continue;
+        this.#failedMs.set(books, performance.now());
+        log('warn', `unit ${unit}: the books were not checked: ${(error as Error).message}`);
+      }
+    }
+  }
+
+  #isDue(books: SqliteBooks): boolean {
+    const { books: all, periodMs } = this.#options;
+    const failedMs = this.#failedMs.get(books) ?? Number.NEGATIVE_INFINITY;
+    if (performance.now() - failedMs < RETRY_LOOKS * this.#lookMs) return false;
+    if (this.#closing.signal.aborted || !all().includes(books)) return false;
+    // The clock may have been set back.
+    return books.corruption === null && Math.abs(Date.now() - books.checkedMs) >= periodMs / 2;
+  }
+
+  async #check(books: SqliteBooks): Promise<void> {
+    const { books: all, periodMs } = this.#options;
+    const { generation } = books;
+    const workMs = all().reduce((sum, { bytes }) => sum + bytes, 0) / BYTES_PER_MS;
+    const share = Math.min(1, Math.max(WORK_SHARE_MIN, workMs / (periodMs / 2)));
+    const check = books.check();
+    const next = promisify(check.next.bind(check));
+    try {
+      for (let isMore = true; isMore; ) {
+        const startMs = performance.now();
+        isMore = (await next()) !== null;
+        if (books.generation !== generation) return;
+        const pauseMs = (performance.now() - startMs) * (1 / share - 1);
+        const { signal } = this.#closing;
+        await sleep(isMore ? Math.min(pauseMs, PAUSE_MS_MAX) : 0, undefined, { signal });
+      }
+      if (books.generation === generation) books.checked(null);
+    } finally {
+      check.close();
+      await check.closed;
+    }
+  }
+}
