@@ -1,5 +1,4 @@
-import { closeSync, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { draw, repay } from '../../bank/index.ts';
 import { drawTransfer, loadCount, openLoad } from '../../bench/runner/load.ts';
@@ -9,45 +8,15 @@ import { Views } from '../../live/checks/views.ts';
 import type { LocalServer } from '../../live/cluster/local-server.ts';
 import { until } from '../../live/until.ts';
 import { verifyBooks } from '../../server/books/verify/verify.ts';
-import { CompressedSegment } from '../../server/system/files/compressed-segment.ts';
 import { newBank } from '../bank-setup.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
+import { ERASED_MS_MAX, filesWith, untilErased } from './support/erased.ts';
 
 const BUDGET_MS = 180_000;
-const ERASED_MS_MAX = 90_000;
 const [KILLED, AWAY] = [2, 3];
 const NOTES = 16;
-
-/** Lists the files that have the text, as they are or decompressed. */
-function filesWith(text: string, { folder }: Pick<LocalServer, 'folder'>): string[] {
-  const found: string[] = [];
-  for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile()) continue;
-    const path = join(entry.parentPath, entry.name);
-    try {
-      const fd = openSync(path, 'r');
-      const segment = fstatSync(fd).size > 0 ? CompressedSegment.of(fd) : null;
-      const bytes =
-        segment === null ? readFileSync(fd) : Buffer.from(segment.read(0, segment.plainBytes));
-      closeSync(fd);
-      if (bytes.includes(text))
-        found.push(`${relative(folder, path)}${segment ? ' compressed' : ''}`);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    }
-  }
-  return found;
-}
-
-async function untilErased(server: LocalServer, text = 'Erika'): Promise<void> {
-  await until(`no pending erasure on server ${server.plan.id}`, ERASED_MS_MAX, async () => {
-    const answer = await fetch(`http://${server.plan.config.metricsListen}/metrics`);
-    return /^evenkeel_erasures_pending 0$/m.test(await answer.text());
-  });
-  expect(filesWith(text, server)).toEqual([]);
-}
 
 test(
   'an erased note is in no file of any server, though one was away and another is killed',
