@@ -1,3 +1,4 @@
+import { CopyTable } from '../../core/books/copy.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
 
 /** Shorter messages save too little for a call of lz4 and a frame of their own. */
@@ -19,8 +20,9 @@ export class LaneCompression {
     if (waitMs >= BACKED_UP_MS) this.#untilMs = nowMs + HOLD_MS;
   }
 
-  /** A copy of books takes whatever room a line has, and appends wait behind it. */
-  pays(type: PeerMessage['type'], bytes: number, nowMs: number): boolean {
-    return bytes >= COMPRESSED_BYTES_MIN && (type === 'copy' || nowMs < this.#untilMs);
+  /** Whole rows of a snapshot shrink to a fraction, but its stored blocks are packed already. */
+  pays(message: PeerMessage, bytes: number, nowMs: number): boolean {
+    const isRows = message.type === 'copy' && message.table < CopyTable.transferBlocks;
+    return bytes >= COMPRESSED_BYTES_MIN && (isRows || nowMs < this.#untilMs);
   }
 }

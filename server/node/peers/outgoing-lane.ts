@@ -195,7 +195,7 @@ export class OutgoingLane {
     const { bandwidthBytesPerSecond: bandwidth, delayMs } = this.#link;
     if (bandwidth > 0)
       this.#compression.waited((this.#queue.bytes / bandwidth) * 1e3 - delayMs, nowMs);
-    if (!this.#compression.pays(message.type, bytes, nowMs)) return null;
+    if (!this.#compression.pays(message, bytes, nowMs)) return null;
     const plain = encodePrefixedFrame([message]);
     return { type: 'frame', bytes: compressed(plain) };
   }
