@@ -242,7 +242,7 @@ function snapshotTexts({ serverId, units }: Topology): string[] {
 function corruptionText(server: number, { id, corruption, snapshot }: TopologyUnit): string {
   const todo = snapshot
     ? 'check its disk'
-    : 'to fetch them again it needs another server that leads the unit with sound books, and free disk space of their size';
+    : 'to fetch them again it needs another server with sound books that can lead the unit, and free disk space of their size';
   return `server ${server} has corrupt books of unit ${id} (${corruption}): ${todo}`;
 }
 

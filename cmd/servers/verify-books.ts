@@ -53,12 +53,12 @@ async function runAll(path: string, json: boolean): Promise<void> {
   const files = [join(path, 'books'), path].flatMap(booksIn);
   if (files.length === 0) {
     throw new MisuseError(
-      `${path} is not a file, nor a folder with books; the books of unit 1 are DATA/books/unit-1.sqlite`,
+      `${path} is not a file, nor a folder with books that this user can read; the books of unit 1 are DATA/books/unit-1.sqlite`,
     );
   }
   const rows = files.map(() => 0);
   const results = await withProgress((progress) => {
-    progress.step(`the books of ${files.length} units`);
+    progress.step('the books of all units');
     return verifyAll(files, (i, step, done) => {
       if (step === 'rows') rows[i] = done;
       progress.update(`${STEPS.rows}: ${rows.reduce((sum, count) => sum + count)}`);

@@ -361,8 +361,10 @@ export const COPIES_AT_ONCE_MAX = 4;
 export const COPY_BYTES_PER_SECOND = 128 << 20;
 /** A copy that waits for its limit goes on with the next heartbeat, so it may be this far ahead. */
 export const COPY_BURST_MS = 100;
-/** The pause after a repair that has come to nothing doubles up to this. */
-export const REPAIR_AGAIN_MS_MAX = 3_600_000;
+/** The pause after a repair that has come to nothing doubles up to this, and is drawn up to twice as long. */
+export const REPAIR_AGAIN_MS_MAX = 1_800_000;
+/** Once that pause is this long, a repair that gets no further deletes what it has. */
+export const REPAIR_STUCK_MS = 40_000;
 /** The copies that a server sends have about this many chunks of 256 KiB under way, which makes 2 MiB. */
 export const COPY_WINDOW_CHUNKS = 8;
 /** If nothing came of a copy for this long, the leader is asked again. */

@@ -34,7 +34,7 @@ const SAID: readonly [RarePath, RegExp][] = [
   ['books copied', /^unit \d+: books installed$/],
   ['part of books copied', /^unit \d+: received a part of the snapshot$/],
   ['sorted runs copied', /^unit \d+: received the sorted runs of the snapshot$/],
-  ['corrupt books found', /^unhealthy: books corrupt/],
+  ['corrupt books found', /, which are corrupt here$/],
   ['copy of books broken off', /^unit \d+: the snapshot transfer (was interrupted|is given up)/],
   ['log rotten, fetched from peers', /; the lost entries are fetched from the other servers/],
   ['newer rules in force', /^unit \d+: all replicas support a newer cluster version$/],

@@ -77,12 +77,28 @@ test('a replica that is being repaired still votes, so that the unit survives th
 });
 
 test('nothing is deleted while no replica has sound books', () => {
-  const { world, run, booksOf, has, corrupt, end } = rehearsal(3);
+  const { world, load, run, booksOf, has, corrupt, end } = rehearsal(3);
   for (const id of [1, 2, 3]) corrupt(id);
   run(10, 'the findings', () => [1, 2, 3].every((id) => booksOf(id).corruption !== null));
   world.scheduler.run(world.scheduler.nowUs + 8 * SECOND_US);
   expect(has('refuses: a row is corrupt')).toBe(true);
   expect(has('books installed')).toBe(false);
+  const isCleared = () => [1, 2, 3].every((id) => !booksOf(id).hasBuild);
+  load.stop();
+  run(400, 'stuck repairs to delete their files', isCleared);
+  end();
+});
+
+test('two servers that each lead a corrupt unit repair them without a third', () => {
+  const { world, run, end } = rehearsal(5);
+  const leaders = [1, 2].map((unit) => world.hosts.find((host) => host.server!.unit(unit)!.leads)!);
+  expect(leaders.map(({ id }) => id).sort((a, b) => a - b)).toEqual([1, 2]);
+  world.kill(3);
+  const corrupt = leaders.map((host, i) => host.books.get(i + 1)!);
+  for (const books of corrupt) books.flaw = { place: 0, isLost: false };
+  for (const host of leaders) host.checksBooks = true;
+  run(120, 'both repairs', () => corrupt.every(({ flaw }) => flaw === null));
+  world.restart(3);
   end();
 });
 

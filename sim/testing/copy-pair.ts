@@ -98,6 +98,7 @@ export class CopyPair {
       get isInstalling() {
         return isInstalling;
       },
+      leads: false,
       others: { leader: 0, voters: [] },
       pauseApplying: () => target.index(),
       replaceBooks: () => false,

@@ -87,11 +87,11 @@ test('a new server copies its units side by side from a follower, through kills 
 }, 300_000);
 
 test('a server finds a corrupt block in the background, reports it, and fetches the unit again', async () => {
-  const limits = { booksCheckMs: 4_000, snapshotBytesPerSecond: 2 ** 20 };
+  const limits = { booksCheckMs: 12_000, snapshotBytesPerSecond: 2 ** 20 };
   const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished), { limits });
   const client = connect(onTestFinished, cluster.addresses);
   const load = await openLoad([client], { accounts: 400, batch: 4_000 });
-  await loadCount(load, 160_000);
+  await loadCount(load, 120_000);
   await new Views(cluster).untilLevel(WAIT_MS);
   const victim = cluster.server((await client.topology()).units[0]!.leaderServerId);
   const file = booksFilesOf(victim, UNITS)[0]!;
@@ -111,7 +111,10 @@ test('a server finds a corrupt block in the background, reports it, and fetches 
   expect(status.stdout).toMatch(/has corrupt books of unit 1 \(.*transfer_row.*fails its CRC-32\)/);
   expect(status.code).toBe(1);
 
-  while (!isCopied(file)) await loadAtRate({ ...load, batch: 1 }, 50, 1);
+  await until('the repair', WAIT_MS, async () => {
+    await loadAtRate({ ...load, batch: 1 }, 50, 1);
+    return isCopied(file);
+  });
   await new Views(cluster).untilLevel(WAIT_MS);
   await until('a check of the new books', WAIT_MS, () =>
     existsSync(`${realpathSync(file)}-checked`),

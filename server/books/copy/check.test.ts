@@ -1,5 +1,6 @@
 import Sqlite from 'better-sqlite3';
 import { expect, test } from 'vitest';
+import { BooksDamage } from '../file/checked-file.ts';
 import { packBlock } from '../runs/block.ts';
 import { IDS } from '../runs/entries.ts';
 import { readList, spansOf } from '../runs/list.ts';
@@ -78,5 +79,6 @@ test('a lock or a lack of memory is no corruption', () => {
   for (const code of ['SQLITE_BUSY', 'SQLITE_NOMEM', 'SQLITE_CANTOPEN', 'copy_failed']) {
     expect(isCorruption(Object.assign(new Error('failed'), { code }))).toBe(false);
   }
-  expect(isCorruption(new TypeError('a bug'))).toBe(false);
+  const cause = new RangeError('Array buffer allocation failed');
+  expect(isCorruption(new BooksDamage('file', 'event', cause.message, cause))).toBe(false);
 });

@@ -45,10 +45,9 @@ export function* checkBooks(path: string, partRows: number): Generator<boolean> 
 
 /** False if an error of reading the books says nothing about them, as a lock or a lack of memory. */
 export function isCorruption(error: Error): boolean {
-  const { code } = (error instanceof BooksDamage ? (error.cause ?? {}) : error) as {
-    code?: string;
-  };
-  if (code === undefined) return error instanceof BooksDamage;
+  if (error instanceof BooksDamage)
+    return error.cause === undefined || isCorruption(error.cause as Error);
+  const { code = '' } = error as { code?: string };
   return /^(books_rotten|copy_differs|SQLITE_(CORRUPT|NOTADB|IOERR_(SHORT_)?READ))/.test(code);
 }
 

@@ -9,7 +9,7 @@ export type CopyTask =
       readonly partRows: number | null;
       readonly form: CopyForm;
     }
-  /** Gives an empty chunk after some steps of `checkBooks`, wherever a pause may follow. */
+  /** Gives an empty chunk after some steps of `checkBooks`. */
   | { readonly kind: 'check'; readonly file: string }
   /** Gives the chunks of `newBase`. */
   | { readonly kind: 'base'; readonly file: string; readonly saltKey: Uint8Array }
@@ -22,6 +22,9 @@ export type CopyTask =
       /** A new generation starts with the rows of these books, or empty if this is null. */
       readonly own: string | null;
     };
+
+/** The chunk of a check has this table number if no transaction is open. */
+export const MAY_PAUSE = 1;
 
 /** The thread answers each message once, and in order. */
 export type ToCopy =

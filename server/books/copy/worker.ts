@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { COPY_PART_ROWS } from '../../core/limits.ts';
 import { workInBackground } from '../../system/priority.ts';
 import { checkBooks, isCorruption } from './check.ts';
-import type { CopyTask, FromCopy, ToCopy } from './messages.ts';
+import { type CopyTask, type FromCopy, MAY_PAUSE, type ToCopy } from './messages.ts';
 import { newBase } from './new-base.ts';
 import { CopyReader } from './reader.ts';
 import { CopyWriter } from './writer.ts';
@@ -73,8 +73,8 @@ async function open(): Promise<FromCopy> {
 function* checkSteps(): Generator<BooksChunk> {
   let startMs = performance.now();
   for (const mayPause of checkBooks(task.file, COPY_PART_ROWS)) {
-    if (!mayPause || performance.now() - startMs < CHECK_MS) continue;
-    yield { table: 0, rows: new Uint32Array(0) };
+    if (performance.now() - startMs < CHECK_MS) continue;
+    yield { table: mayPause ? MAY_PAUSE : 0, rows: new Uint32Array(0) };
     startMs = performance.now();
   }
 }

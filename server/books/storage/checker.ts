@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { LogLine } from '../../core/log-line.ts';
+import { MAY_PAUSE } from '../copy/messages.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 
 /** A server that has just started, or has just received books, has more urgent work for this long. */
@@ -48,8 +49,10 @@ export class Checker {
 
   async #look(): Promise<void> {
     const { books: all, log } = this.#options;
-    for (const books of all().toSorted((a, b) => a.checkedMs - b.checkedMs)) {
-      if (!this.#isDue(books)) continue;
+    for (;;) {
+      const due = all().filter((books) => this.#isDue(books));
+      const [books] = due.sort((a, b) => a.checkedMs - b.checkedMs);
+      if (books === undefined) return;
       const { unit, generation } = books;
       try {
         await this.#check(books);
@@ -63,10 +66,10 @@ export class Checker {
   }
 
   #isDue(books: SqliteBooks): boolean {
-    const { books: all, periodMs } = this.#options;
+    const { periodMs } = this.#options;
     const failedMs = this.#failedMs.get(books) ?? Number.NEGATIVE_INFINITY;
     if (performance.now() - failedMs < RETRY_LOOKS * this.#lookMs) return false;
-    if (this.#closing.signal.aborted || !all().includes(books)) return false;
+    if (this.#closing.signal.aborted || books.isClosed) return false;
     // The clock may have been set back.
     return books.corruption === null && Math.abs(Date.now() - books.checkedMs) >= periodMs / 2;
   }
@@ -79,13 +82,13 @@ export class Checker {
     const check = books.check();
     const next = promisify(check.next.bind(check));
     try {
-      for (let isMore = true; isMore; ) {
+      for (;;) {
         const startMs = performance.now();
-        isMore = (await next()) !== null;
-        if (books.generation !== generation) return;
-        const pauseMs = (performance.now() - startMs) * (1 / share - 1);
-        const { signal } = this.#closing;
-        await sleep(isMore ? Math.min(pauseMs, PAUSE_MS_MAX) : 0, undefined, { signal });
+        const step = await next();
+        if (step === null || books.generation !== generation) break;
+        const pauseMs =
+          step.table === MAY_PAUSE ? (performance.now() - startMs) * (1 / share - 1) : 0;
+        await sleep(Math.min(pauseMs, PAUSE_MS_MAX), undefined, { signal: this.#closing.signal });
       }
       if (books.generation === generation) books.checked(null);
     } finally {

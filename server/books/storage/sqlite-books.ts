@@ -318,6 +318,8 @@ export class SqliteBooks implements Books {
         this.isArchiving = this.#hasArchived();
         this.#build = null;
         this.#lastCheck = null;
+        // A check may have begun on the former file meanwhile.
+        this.generation += 1;
         dropOtherGenerations(file);
       } catch (cause) {
         done(cause as Error);
@@ -325,6 +327,10 @@ export class SqliteBooks implements Books {
       }
       done(null);
     });
+  }
+
+  get isClosed(): boolean {
+    return this.#state === 'closed';
   }
 
   get isLocked(): boolean {

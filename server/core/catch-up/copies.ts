@@ -23,7 +23,7 @@
  * acknowledgements, so it refuses to start.
  *
  * Books that are found corrupt are repaired by the same copy, while the replica goes on voting. Only
- * its machine pauses for the last cut. Its log has the entries up to that state, so consensus needs
+ * its machine pauses for the last cut, for which it gives the lead away. Its log has the entries up to that state, so consensus needs
  * no snapshot: the group passes over them, and the rename follows. Nothing is deleted before.
  *
  * The server passes offers and copy messages to `Copies`, ticks it, and tells it of each replica
@@ -50,11 +50,9 @@ export class Copies {
       ...options,
       unit: (unit) => {
         const replica = options.unit(unit);
-        // A leader with corrupt books has found no better one, and the receiver may not need that place.
-        const isBest = replica?.books.corruption === null || replica?.leads === true;
-        return isBest && !replica.isInstalling && !this.#receiver.isCopying(unit)
-          ? replica
-          : undefined;
+        const isSound = replica?.books.corruption === null && !this.#receiver.isCopying(unit);
+        // The last cut can come from nobody but the leader, and may not meet what is corrupt there.
+        return (isSound || replica?.leads) && !replica.isInstalling ? replica : undefined;
       },
     });
   }
@@ -74,6 +72,11 @@ export class Copies {
   offered(unit: ReceivingUnit, offer: Snapshot): void {
     this.#receiver.offered(unit, offer);
     if (this.#receiver.isCopying(unit.unit)) this.#sender.forget(unit.unit);
+  }
+
+  /** True while a repair needs this server not to lead. */
+  get mustFollow(): boolean {
+    return this.#receiver.mustFollow;
   }
 
   progressOf(unit: number): CopyProgress | null {

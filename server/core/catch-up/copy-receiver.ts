@@ -1,5 +1,10 @@
 import type { ServerId, Snapshot } from '../../../consensus/types.ts';
-import { COPIES_AT_ONCE_MAX, COPY_REFUSED_MS, REPAIR_AGAIN_MS_MAX } from '../limits.ts';
+import {
+  COPIES_AT_ONCE_MAX,
+  COPY_REFUSED_MS,
+  REPAIR_AGAIN_MS_MAX,
+  REPAIR_STUCK_MS,
+} from '../limits.ts';
 import type { CopyMessage } from '../peers/messages.ts';
 import {
   type CopyEnd,
@@ -66,6 +71,10 @@ export class CopyReceiver {
     return this.#copies.get(unit)?.progress ?? null;
   }
 
+  get mustFollow(): boolean {
+    return this.#copies.size > 0 && [...this.#copies.values()].some((copy) => copy.mustFollow);
+  }
+
   isCopying(unit: number): boolean {
     return this.#copies.has(unit);
   }
@@ -96,12 +105,10 @@ export class CopyReceiver {
       else copy.tick();
     }
     for (const [unit, receiving] of this.#units) {
-      if (receiving.interrupted !== null && (isDiskFull || isUnneeded(unit, receiving))) {
-        receiving.interrupted = null;
-        unit.books.build('own').abandon();
-      }
+      if (receiving.interrupted !== null && (isDiskFull || isUnneeded(unit, receiving)))
+        this.#drop(unit, receiving);
       const needsRepair = unit.books.corruption !== null && !unit.isInstalling;
-      if (needsRepair && unit.others.leader !== 0) this.#begin(unit, null);
+      if (needsRepair && unit.others.voters.length > 1) this.#begin(unit, null);
     }
   }
 
@@ -153,14 +160,27 @@ export class CopyReceiver {
   #ended(unit: ReceivingUnit, how: CopyEnd, source: ServerId): void {
     const receiving = this.#units.get(unit)!;
     const nowMs = this.#options.nowMs();
+    const { hasKeptPart } = this.#copies.get(unit.unit)!;
+    const isKept = how === 'interrupted' || how === 'refused';
     this.#copies.delete(unit.unit);
     if (how === 'installed') this.#units.set(unit, this.#fresh());
     if (how === 'anew') receiving.isFromNothing = true;
     if (how === 'refused') receiving.refusedUntilMs.set(source, nowMs + COPY_REFUSED_MS);
-    receiving.repairDueMs = nowMs + receiving.repairPauseMs;
-    if (how === 'interrupted' || how === 'refused') receiving.interrupted = positionOf(unit);
-    // A repair that comes to nothing may have read all of the books.
-    else receiving.repairPauseMs = Math.min(2 * receiving.repairPauseMs, REPAIR_AGAIN_MS_MAX);
+    if (isKept) receiving.interrupted = positionOf(unit);
+    if (unit.books.corruption === null) return;
+    // Two servers that wait for each other to lead must not try again together.
+    const pauseMs = receiving.repairPauseMs;
+    receiving.repairDueMs = nowMs + pauseMs * (1 + this.#options.random() / 2 ** 32);
+    if (isKept && hasKeptPart) return;
+    receiving.repairPauseMs = Math.min(2 * pauseMs, REPAIR_AGAIN_MS_MAX);
+    // A repair that is stuck must not keep notes that were erased meanwhile.
+    if (isKept && pauseMs >= REPAIR_STUCK_MS) this.#drop(unit, receiving);
+  }
+
+  /** Deletes what is left of a copy that has broken off. */
+  #drop(unit: ReceivingUnit, receiving: Receiving): void {
+    receiving.interrupted = null;
+    unit.books.build('own').abandon();
   }
 }
 

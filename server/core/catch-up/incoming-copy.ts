@@ -47,6 +47,7 @@ export interface CopyProgress {
  * A copy goes through these phases:
  *
  * - building: the new books are prepared, with the rows that the replica has already.
+ * - yielding: a repair has all parts, and waits until another server leads the unit.
  * - opening: a source was asked for a copy.
  * - copying: chunks come.
  * - keeping: all chunks of a part have come and are made durable; the next part is asked for after
@@ -54,7 +55,15 @@ export interface CopyProgress {
  * - finishing: the last cut has come and is checked.
  * - ready: the books are installed once a leader offers a state, or the log of a repair reaches it.
  */
-type Phase = 'building' | 'opening' | 'copying' | 'keeping' | 'finishing' | 'ready' | 'ended';
+type Phase =
+  | 'building'
+  | 'yielding'
+  | 'opening'
+  | 'copying'
+  | 'keeping'
+  | 'finishing'
+  | 'ready'
+  | 'ended';
 
 const NO_BODY = new Uint8Array(0);
 /** A last cut may be this many parts large if the parts never catch up. */
@@ -69,6 +78,8 @@ export class IncomingCopy {
   readonly #pace = new Pace();
   /** These followers have no more parts for this copy. */
   readonly #passed = new Set<ServerId>();
+  /** These servers have sent the parts that were kept. */
+  readonly #givers = new Set<ServerId>();
   /** The newest offer of a leader. */
   #offer: Snapshot | null;
   #from: ServerId = 0;
@@ -97,13 +108,24 @@ export class IncomingCopy {
     this.#progressMs = options.nowMs();
     this.#askedMs = this.#progressMs;
     this.#build = plan.unit.books.build(plan.from);
-    options.log('info', `unit ${plan.unit.unit}: receiving a snapshot of the books`);
+    const why = plan.offer === null ? ', which are corrupt here' : '';
+    options.log('info', `unit ${plan.unit.unit}: receiving a snapshot of the books${why}`);
     this.#build.open((error, has) => this.#kept(error, has));
   }
 
   /** True once nothing more has to come. */
   get isWhole(): boolean {
     return this.#phase === 'finishing' || this.#phase === 'ready';
+  }
+
+  get hasKeptPart(): boolean {
+    return this.#givers.size > 0;
+  }
+
+  /** True while a repair needs another server to lead the unit, because this one's machine must pause. */
+  get mustFollow(): boolean {
+    if (this.#offer !== null) return false;
+    return this.#phase === 'yielding' ? this.unit.leads : this.#part.opened?.parts === false;
   }
 
   /** The time left is that which the new books need to grow to the size of the source's. */
@@ -149,7 +171,10 @@ export class IncomingCopy {
     // Another leader may have sent the entries meanwhile.
     if (this.#offer !== null && opened !== null && this.unit.commit >= opened.state.index)
       this.end('given up', 'the replica has caught up from the log meanwhile');
-    else if (isSilent && this.#isWaiting) {
+    else if (this.#phase === 'yielding') {
+      if (this.#leader !== 0) this.#ask();
+      else if (isSilent) this.end('interrupted', 'no other server leads the unit');
+    } else if (isSilent && this.#isWaiting) {
       this.#plan.sources.failed(this.#from);
       this.end('interrupted', `server ${this.#from} has stopped sending`);
     } else if (this.#phase === 'ready' && this.#offer === null) this.#install();
@@ -205,21 +230,18 @@ export class IncomingCopy {
     const hasParts = !this.#takesAll && this.#lacking > 0;
     const followers = hasParts ? voters.filter((server) => !this.#passed.has(server)) : [];
     this.#from = this.#plan.sources.choose(leader, followers);
-    if (this.#from === 0) {
-      this.end('interrupted', 'no other server leads the unit');
-      return;
-    }
+    this.#part = new IncomingPart(this.#options.random());
+    this.#progressMs = this.#options.nowMs();
+    this.#askedMs = this.#progressMs;
+    this.#phase = this.#from === 0 ? 'yielding' : 'opening';
+    if (this.#from === 0) return;
     // Repaired books take the place of the machine's, so they must not be behind it.
     const applied = this.unit.pauseApplying(offer === null && this.#from === leader);
     const index = Math.max(this.#has!.index, this.#from === leader ? applied : 0);
     // A repair is in no hurry, and makes its own indexes, in case it is these that are wrong.
     const form = offer === null && this.#has!.lacksRuns !== true ? 'blocks' : 'runs';
     const body = encodeState({ state: { ...this.#has!, index }, parts: !this.#takesAll, form });
-    this.#phase = 'opening';
-    this.#part = new IncomingPart(this.#options.random());
     this.#part.asked = this.#send(CopyKind.open, 0, body);
-    this.#progressMs = this.#options.nowMs();
-    this.#askedMs = this.#progressMs;
   }
 
   #refused(reason: string): void {
@@ -350,6 +372,7 @@ export class IncomingCopy {
     const isBehind = lacking > 0 && lacking >= this.#lacking;
     this.#takesAll = isBehind && lacking <= PARTS_AT_ONCE_MAX * part;
     this.#lacking = lacking;
+    this.#givers.add(this.#from);
     const fields = { from: this.#from, rows: has.transferCount, of: state.transferCount };
     const isRuns = lacking === 0 && has.lacksRuns !== true;
     const what = isRuns ? 'the sorted runs' : 'a part';
@@ -376,7 +399,9 @@ export class IncomingCopy {
 
   /** The new books can't be made, or their rows are not the source's, so nothing of them is of use. */
   #failed(error: Error): void {
-    this.#plan.sources.failed(this.#from);
+    // A row that a part has left out shows only in the sums at the end.
+    for (const source of this.hasKeptPart ? this.#givers : [this.#from])
+      this.#plan.sources.failed(source);
     this.end('anew', error.message);
   }
 

@@ -15,6 +15,7 @@ export interface ReceivingUnit {
    * durable, or while corrupt books are being replaced.
    */
   readonly isInstalling: boolean;
+  readonly leads: boolean;
   /** The leader is 0 unless it is known to be another server. */
   readonly others: { readonly leader: ServerId; readonly voters: readonly ServerId[] };
   /** True if the consensus core would take this state in place of its own. */

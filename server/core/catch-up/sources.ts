@@ -21,13 +21,13 @@ export class Sources {
     this.#failures.set(server, (this.#failures.get(server) ?? 0) + 1);
   }
 
-  /** The line between cities is spared first, and then the leader. */
+  /** The line between cities is spared first, and then the leader. Gives 0 if there is nobody to ask. */
   choose(leader: ServerId, followers: readonly ServerId[]): ServerId {
     const { isNear, isInTouch } = this.#options;
     const cost = (server: ServerId): number =>
       4 * (this.#failures.get(server) ?? 0) + (isNear(server) ? 0 : 2) + Number(server === leader);
     return followers
       .filter((server) => isInTouch(server))
-      .reduce((best, server) => (cost(server) < cost(best) ? server : best), leader);
+      .reduce((best, server) => (best === 0 || cost(server) < cost(best) ? server : best), leader);
   }
 }

@@ -159,6 +159,7 @@ function emptyBooks(unit: number): Books {
     erasedIndex: 0,
     archivedIndex: 0,
     isLocked: false,
+    corruption: null,
     hasBuild: false,
   };
   return books as Books;

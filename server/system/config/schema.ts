@@ -184,10 +184,11 @@ const limitsSchema = z.strictObject({
     .int()
     .min(0)
     .max(366 * 86_400_000)
+    .refine((ms) => ms === 0 || ms >= 1_000, 'must be 0, or at least 1000 ms')
     .default(7 * 86_400_000)
     .meta({
       description:
-        'The server reads all its books within this time, in the background, and fetches those that are corrupt again. With 0 it does not.',
+        'The server reads all its books within this time, in the background, and fetches those that are corrupt again. With 0 it checks none, not even the indexes that a snapshot has brought.',
       unit: 'ms',
     }),
   diskReserveBytes: bytes(0, 1_048_576 * MIB, 512 * MIB).meta({
