@@ -14,6 +14,8 @@ export interface BuildPlan {
 
 /** Builds a new generation of the books in a thread of its own. */
 export class SqliteBuild implements BooksBuild {
+  /** SQLite keeps new pages in memory for a while, so chunks count as they come. */
+  bytes = 0;
   readonly #plan: BuildPlan;
   /** The thread is null before `open`. */
   #thread: CopyThread | null = null;
@@ -26,20 +28,17 @@ export class SqliteBuild implements BooksBuild {
     this.closed = plan.free;
   }
 
-  get bytes(): number {
-    return statSync(this.#plan.task.file, { throwIfNoEntry: false })?.size ?? 0;
-  }
-
   open(done: (error: Error | null, has: BooksState | null) => void): void {
     void this.#plan.free.then(() => {
       if (this.#isOver) return;
       this.#thread = new CopyThread(this.#plan.task);
-      this.#thread.ask({ kind: 'open' }, [], (answer) => tellHas(answer, done));
+      this.#thread.ask({ kind: 'open' }, [], (answer) => this.#tellHas(answer, done));
     });
   }
 
   add(chunk: BooksChunk, done: (error: Error | null) => void): void {
     const { table, rows } = chunk;
+    this.bytes += rows.byteLength;
     // A whole buffer moves to the thread, so a part of a buffer is copied first.
     const whole = rows.byteLength === rows.buffer.byteLength ? rows : rows.slice();
     const buffer = whole.buffer as ArrayBuffer;
@@ -49,7 +48,7 @@ export class SqliteBuild implements BooksBuild {
   }
 
   keep(state: BooksState, done: (error: Error | null, has: BooksState | null) => void): void {
-    this.#open.ask({ kind: 'keep', state }, [], (answer) => tellHas(answer, done));
+    this.#open.ask({ kind: 'keep', state }, [], (answer) => this.#tellHas(answer, done));
   }
 
   finish(state: BooksState, done: (error: Error | null) => void): void {
@@ -78,12 +77,10 @@ export class SqliteBuild implements BooksBuild {
     if (this.#thread === null) throw new Error(`${this.#plan.task.file} is not open`);
     return this.#thread;
   }
-}
 
-function tellHas(
-  answer: FromCopy,
-  done: (error: Error | null, has: BooksState | null) => void,
-): void {
-  if (answer.error === null) done(null, answer.has ?? null);
-  else done(errorOf(answer.error), null);
+  #tellHas(answer: FromCopy, done: (error: Error | null, has: BooksState | null) => void): void {
+    this.bytes = statSync(this.#plan.task.file, { throwIfNoEntry: false })?.size ?? 0;
+    if (answer.error === null) done(null, answer.has ?? null);
+    else done(errorOf(answer.error), null);
+  }
 }
