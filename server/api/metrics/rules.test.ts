@@ -213,6 +213,23 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelBooksCorrupt: [
+    {
+      what: 'a replica that has found corruption',
+      series: { [`evenkeel_unit_books_corrupt{${a},unit="1"}`]: '1' },
+      sounds: [
+        [
+          { ...AT_A, ...UNIT, ...TICKET },
+          'a has found its books of unit 1 corrupt and fetches them again; check its disk',
+        ],
+      ],
+    },
+    {
+      what: 'sound books',
+      series: { [`evenkeel_unit_books_corrupt{${a},unit="1"}`]: '0' },
+      sounds: [],
+    },
+  ],
   EvenkeelDiskFull: [
     {
       what: 'requests that no disk had room for',

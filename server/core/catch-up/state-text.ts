@@ -88,7 +88,7 @@ export function decodeState(bytes: Uint8Array): SentState | null {
     slots,
     horizon: horizon && Uint32Array.from(horizon),
     baseEpoch,
-    lacksRuns: found.lacksRuns === true || undefined,
+    ...(found.lacksRuns === true && { lacksRuns: true }),
   };
   return {
     state,
