@@ -9,6 +9,8 @@ import { setPriority } from 'node:os';
  * still get enough of a full machine to keep up, or their leader would have to pause.
  */
 const WORK_NICENESS = 5;
+/** A server has up to eight threads for snapshots, which together should weigh less than its logic. */
+const SNAPSHOT_NICENESS = 12;
 const COMPILER_NICENESS = 10;
 const LOWEST_NICENESS = 19;
 const CALLING_THREAD = 0;
@@ -17,6 +19,11 @@ const THREADS = '/proc/self/task';
 /** Lowers the priority of the calling thread. */
 export function workInBackground(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, WORK_NICENESS));
+}
+
+/** Lowers the priority of the calling thread below that of books and audit log. */
+export function copyInBackground(): void {
+  if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, SNAPSHOT_NICENESS));
 }
 
 /** Gives the calling thread the lowest priority, which counts within its control group alone. */

@@ -21,7 +21,7 @@ import { until } from '../../live/until.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
-import { filesWith, untilErased } from './support/erased.ts';
+import { filesWith } from './support/erased.ts';
 import { Installation, lackOfRelease, RELEASE_0_3 } from './support/releases.ts';
 
 const WAIT_MS = 90_000;
@@ -44,7 +44,7 @@ async function bookNotes(client: EvenkeelClient, load: Load, name: string) {
 test('a new server copies its units side by side from a follower, through kills and an erasure', async () => {
   const limits = { logKeepBytes, snapshotBytesPerSecond: 2 ** 20 };
   const dataDir = tempFolder(onTestFinished);
-  const cluster = await startCluster(onTestFinished, dataDir, { limits }, { metrics: true });
+  const cluster = await startCluster(onTestFinished, dataDir, { limits });
   const client = connect(onTestFinished, cluster.addresses);
   const load = await openLoad([client], { accounts: 400, batch: 4_000 });
   const erased = await bookNotes(client, load, 'Erika');
@@ -77,12 +77,13 @@ test('a new server copies its units side by side from a follower, through kills 
   }
   await until('the snapshots', WAIT_MS, () => booksFilesOf(joiner, UNITS).every(isCopied));
   await new Views(cluster).untilLevel(WAIT_MS);
-  await untilErased(joiner);
+  await until('the erasure', WAIT_MS, () => filesWith('Erika', joiner).length === 0);
   expect(filesWith('Konrad', joiner)).not.toEqual([]);
   expect(logOf(joiner)).toContain('received the sorted runs');
   // The new server signs the same roots, which it has computed from its own rows.
   await cluster.seal(WAIT_MS);
   await cluster.stop();
+  expect(filesWith('Erika', joiner)).toEqual([]);
   expect(verifyFiles(cluster)).toEqual([]);
 }, 300_000);
 

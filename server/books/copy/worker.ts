@@ -2,7 +2,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import type { BooksChunk } from '../../core/books/copy.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { COPY_PART_ROWS } from '../../core/limits.ts';
-import { workInBackground } from '../../system/priority.ts';
+import { copyInBackground, workInBackground } from '../../system/priority.ts';
 import { checkBooks, isCorruption } from './check.ts';
 import { type CopyTask, type FromCopy, MAY_PAUSE, type ToCopy } from './messages.ts';
 import { newBase } from './new-base.ts';
@@ -20,7 +20,8 @@ let last = Promise.resolve();
 /** The thread checks for this long before it answers. */
 const CHECK_MS = 50;
 
-workInBackground();
+if (task.kind === 'base') workInBackground();
+else copyInBackground();
 
 port.on('message', (message: ToCopy | 'close') => {
   if (message === 'close') process.exit(0);
