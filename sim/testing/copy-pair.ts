@@ -72,6 +72,7 @@ export class CopyPair {
   #messages: { readonly from: ServerId; readonly to: ServerId; readonly message: CopyMessage }[] =
     [];
   #taken = 0;
+  #term = 9;
 
   constructor(options: CopyPairOptions) {
     this.#options = options;
@@ -159,6 +160,7 @@ export class CopyPair {
 
   changeLeader(): void {
     this.leader = this.leader === 1 ? 3 : 1;
+    this.#term += 1;
   }
 
   /** Another server has a copy under way, or goes on with it, but takes nothing. */
@@ -249,7 +251,7 @@ export class CopyPair {
       type: 'snapshot',
       from: this.leader,
       to: LATE,
-      term: 9,
+      term: this.#term,
       index: this.source.index(),
       logTerm: 3,
       membership: votersOnly([1, 2, 3]),

@@ -449,6 +449,22 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'nothing is kept if one of the',
     },
     {
+      name: 'held-runs-merged',
+      fault: 'A source merges the sorted runs that it is sending.',
+      in: 'RunWriter.add',
+      find: '&& run.number >= this.#heldBelow',
+      replace: '',
+      test: 'held runs stay as they are while the source books on, and are merged afterwards',
+    },
+    {
+      name: 'repair-skips-an-entry',
+      fault: 'After a repair the first entry beyond the new books is passed over too.',
+      in: 'Group.#passOver',
+      find: 'entry.index <= index',
+      replace: 'entry.index <= index + 1',
+      test: 'a leader with corrupt books hands over, repairs them under load, and leads again',
+    },
+    {
       name: 'wrong-index-unseen',
       fault: 'The background check does not compare the indexes with the rows.',
       in: 'checkIndexes',

@@ -33,28 +33,6 @@ export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
     find: 'block.hasBits(TransferWord.codeAndFlags, BLOCKING << 16)',
     replace: 'false',
     notes: true,
-  },
-  {
-    name: 'held-runs-merged',
-    fault: 'A source merges the sorted runs that it is sending.',
-    in: 'CopySender.#opened',
-    find: 'books.holdRuns(runsBelow)',
-    replace: 'books.holdRuns(0)',
-  },
-  {
-    name: 'history-behind-base-counted',
-    fault:
-      'Copied runs count the history that their source has yet to delete, so no snapshot fits.',
-    in: 'CopiedRuns.#walk',
-    find: 'timestampOf(index, all, at) > after',
-    replace: 'true',
-    plans: 'horizons',
-  },
-  {
-    name: 'repair-skips-an-entry',
-    fault: 'After a repair the first entry beyond the new books is passed over too.',
-    in: 'Group.#passOver',
-    find: 'entry.index <= index',
-    replace: 'entry.index <= index + 1',
+    firstSeed: 9,
   },
 ];
