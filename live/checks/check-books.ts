@@ -92,7 +92,7 @@ function readCopy(files: readonly string[]): CopyOfBooks {
     ownDebits += sums.own;
     for (const { rows } of rowChunks(opened)) {
       digest.update(rows);
-      countTransfers(Buffer.from(rows.buffer), seen);
+      countTransfers(Buffer.from(rows.buffer, rows.byteOffset, rows.byteLength), seen);
     }
     books.close();
   }
