@@ -1,5 +1,5 @@
 /**
- * A replica that lags behind the start of its leader's log gets the leader's books instead. This is
+ * A replica that lags behind the start of its leader's log gets a copy of the books instead. This is
  * Raft's InstallSnapshot, but the snapshot message is only an offer and carries no data. Books may
  * be far larger than memory, so the receiver pulls them in a protocol of its own (`CopyKind` in
  * peers/messages.ts) while the leader goes on booking.
