@@ -5,7 +5,8 @@ export type Role =
   | 'auditor'
   | 'administrator'
   | 'lender'
-  | 'compliance';
+  | 'compliance'
+  | 'overdrawer';
 
 /** Codes of accounts, from 1 to 65535. The range includes both of its ends. */
 export interface CodeRange {
@@ -17,9 +18,9 @@ export interface NewGrant {
   /** As `whoami` gives it, such as `cert:cards`, `uri:spiffe://…`, `token:ann` or `local`. */
   readonly name: string;
   readonly role: Role;
-  /** Limits `reader`, `writer`, `lender` or `compliance` to these ledgers, at least one. @default all */
+  /** Limits `reader`, `writer`, `lender`, `compliance` or `overdrawer` to these ledgers, at least one. @default all */
   readonly ledgers?: readonly number[] | undefined;
-  /** Limits a reader or writer to accounts in these ranges, at least one. @default all */
+  /** Limits a reader, writer or overdrawer to accounts in these ranges, at least one. @default all */
   readonly codes?: readonly CodeRange[] | undefined;
   /** The transfers a second that each server accepts from this name. @default no limit */
   readonly transfersPerSecond?: number | undefined;

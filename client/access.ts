@@ -23,6 +23,7 @@ const ROLES = [
   'administrator',
   'lender',
   'compliance',
+  'overdrawer',
 ] as const;
 
 export interface RightsChange<Output extends DescMessage>

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { currencyOf as wordOf } from '../proto/currency.ts';
 import { ClientError } from './error.ts';
-import type { Ledger } from './types.ts';
+import type { Balances, Ledger } from './types.ts';
 
 const SCALE_MAX = 18;
 
@@ -50,4 +50,13 @@ function checkScale(scale: number): void {
  */
 export function currencyOf(ledger: Ledger): string {
   return wordOf(ledger);
+}
+
+/**
+ * Gives the available balance: what an ordinary debit can take from an account that must not be
+ * overdrawn. Holds and blocked amounts are not available. It is never below 0.
+ */
+export function availableOf({ creditsPosted, debitsPosted, debitsPending }: Balances): bigint {
+  const rest = creditsPosted - debitsPosted - debitsPending;
+  return rest > 0n ? rest : 0n;
 }

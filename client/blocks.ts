@@ -6,7 +6,7 @@ import type { Note } from './note.ts';
 import { type PendingTransfer, pending, voidOf } from './transfers.ts';
 import { AccountFlag, type NewAccount, type NewTransfer, TransferFlag } from './types.ts';
 
-const { blockingDebit, blockingCredit } = TransferFlag;
+const { blockingDebit, blockingCredit, blockingAmount } = TransferFlag;
 const FLAGS = new Map<NewBlock['sides'], number>([
   ['debits', blockingDebit],
   ['credits', blockingCredit],
@@ -26,6 +26,10 @@ export interface NewBlock {
   readonly reference?: string | undefined;
   /** The block ends after so many seconds. Without this, or with 0, it stands until it is lifted. */
   readonly timeout?: number | undefined;
+}
+
+export interface NewAmountBlock extends Omit<NewBlock, 'sides'> {
+  readonly amount: bigint;
 }
 
 /**
@@ -52,18 +56,30 @@ export function blockAccount(ledger: number): NewAccount {
  * ```
  */
 export function block(of: NewBlock): NewTransfer {
-  const { id, accountId, ledger, sides, reason, reference, timeout } = of;
-  const flags = FLAGS.get(sides);
+  const flags = FLAGS.get(of.sides);
   if (flags === undefined) {
-    const text = `sides: ${inspect(sides)}, must be 'debits', 'credits' or 'both'`;
+    const text = `sides: ${inspect(of.sides)}, must be 'debits', 'credits' or 'both'`;
     throw new ClientError('invalid_argument', text);
   }
+  return blockOf(of, flags, 0n);
+}
+
+/**
+ * Makes the transfer that blocks an amount, which may be more than the account has. Ordinary debits
+ * can then use only what exceeds it. It needs the role `compliance`, and `liftOf` lifts it.
+ */
+export function blockAmount(of: NewAmountBlock): NewTransfer {
+  return blockOf(of, blockingAmount, of.amount);
+}
+
+function blockOf(of: Omit<NewBlock, 'sides'>, flags: number, amount: bigint): NewTransfer {
+  const { id, accountId, ledger, reason, reference, timeout } = of;
   if (typeof reason !== 'string' || reason.trim() === '') {
     throw new ClientError('invalid_argument', 'reason: is missing, a block needs one');
   }
   const accounts = { debitAccountId: accountId, creditAccountId: blockAccount(ledger).id };
   const note = { text: reason, ...(reference !== undefined && { reference }) };
-  return pending({ id, ...accounts, amount: 0n, ledger, code: BLOCK_CODE, flags, note }, timeout);
+  return pending({ id, ...accounts, amount, ledger, code: BLOCK_CODE, flags, note }, timeout);
 }
 
 /** Makes the void that lifts a block. `of` comes from `block`, or from a read. */
@@ -71,7 +87,7 @@ export function liftOf(
   of: PendingTransfer & Pick<NewTransfer, 'flags'>,
   options: { readonly id: bigint; readonly note?: Note | undefined },
 ): NewTransfer {
-  const blocking = (of.flags ?? 0) & (blockingDebit | blockingCredit);
+  const blocking = (of.flags ?? 0) & (blockingDebit | blockingCredit | blockingAmount);
   if (blocking === 0) throw new ClientError('invalid_argument', 'liftOf: the transfer is no block');
   return { ...voidOf(of, options), flags: TransferFlag.voidPendingTransfer | blocking };
 }

@@ -1,7 +1,14 @@
 export { limitAccountId } from '../proto/statement.ts';
 export * from './access-types.ts';
-export { currencyOf, formatAmount, parseAmount } from './amount.ts';
-export { block, blockAccount, liftOf, type NewBlock } from './blocks.ts';
+export { availableOf, currencyOf, formatAmount, parseAmount } from './amount.ts';
+export {
+  block,
+  blockAccount,
+  blockAmount,
+  liftOf,
+  type NewAmountBlock,
+  type NewBlock,
+} from './blocks.ts';
 export { EvenkeelClient } from './client.ts';
 export type { OpenCrossing, OpenCrossings, OpenCrossingsQuery } from './crossings.ts';
 export { ArchivedError, ClientError, type ClientErrorCode } from './error.ts';

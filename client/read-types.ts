@@ -68,6 +68,10 @@ export interface AccountTransfersQuery extends Omit<AccountQuery, 'ledger' | 'un
   readonly blocks?: boolean;
   /** Adds the transfers' notes. A page then has at most 2,000 rows. */
   readonly notes?: boolean;
+  /** Gives only transfers of at least this amount. */
+  readonly amountMin?: bigint;
+  /** Gives only transfers of at most this amount. */
+  readonly amountMax?: bigint;
 }
 
 export interface BookedTransfer extends Transfer {

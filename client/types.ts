@@ -58,6 +58,8 @@ export const AccountFlag = {
   debitsBlocked: 1 << 7,
   /** A block refuses new credits. Only the server sets this. */
   creditsBlocked: 1 << 8,
+  /** A block of an amount stands. Only the server sets this. */
+  amountBlocked: 1 << 9,
 } as const;
 
 export const TransferFlag = {
@@ -90,6 +92,10 @@ export const TransferFlag = {
   blockingDebit: 1 << 10,
   /** Blocks the debit account for credits. `block` sets this flag. */
   blockingCredit: 1 << 11,
+  /** Books the transfer even if the debit account lacks the money. It needs the role `overdrawer`. */
+  overdrawing: 1 << 12,
+  /** Blocks the amount on the debit account. `blockAmount` sets this flag. */
+  blockingAmount: 1 << 13,
 } as const;
 
 export interface Balances {

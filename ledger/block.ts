@@ -3,11 +3,24 @@
  * `blockingDebit`, `blockingCredit` or both. It stands until it is voided or expires. So it has an
  * id, a timeout and an audit record like any transfer, and never crosses between units. Its void
  * has the same blocking flags, which lets a gateway judge the caller's rights by the record alone.
+ *
+ * A block with `blockingAmount` stops no side. It reserves its amount instead, whether the account
+ * has that much or not, and the account's limit then keeps ordinary debits away from that money.
  */
-import { AccountFlag, TransferFlag, TransferWord } from './layout.ts';
+import { AccountFlag, RuleVersion, TransferFlag, TransferWord } from './layout.ts';
 
-export const BLOCKING = TransferFlag.blockingDebit | TransferFlag.blockingCredit;
-export const BLOCKED = AccountFlag.debitsBlocked | AccountFlag.creditsBlocked;
+export const BLOCKING_SIDES = TransferFlag.blockingDebit | TransferFlag.blockingCredit;
+export const BLOCKING = BLOCKING_SIDES | TransferFlag.blockingAmount;
+export const BLOCKED =
+  AccountFlag.debitsBlocked | AccountFlag.creditsBlocked | AccountFlag.amountBlocked;
+/** The debit account's limit does not hold for a transfer with one of these flags. */
+export const PAST_LIMIT = TransferFlag.overdrawing | TransferFlag.blockingAmount;
+
+/** Gives the blocking flags that these rules know. */
+export function blockingIn(ruleVersion: number): number {
+  if (ruleVersion >= RuleVersion.overdrawing) return BLOCKING;
+  return ruleVersion >= RuleVersion.blocks ? BLOCKING_SIDES : 0;
+}
 
 /** The transfer record at `at` sets or lifts a block, or is that of a block that has expired. */
 export function isBlocking(record: Uint32Array, at = 0): boolean {
@@ -19,6 +32,7 @@ export function blockedBy(record: Uint32Array): number {
   const flags = record[TransferWord.codeAndFlags]! >>> 16;
   return (
     (flags & TransferFlag.blockingDebit ? AccountFlag.debitsBlocked : 0) |
-    (flags & TransferFlag.blockingCredit ? AccountFlag.creditsBlocked : 0)
+    (flags & TransferFlag.blockingCredit ? AccountFlag.creditsBlocked : 0) |
+    (flags & TransferFlag.blockingAmount ? AccountFlag.amountBlocked : 0)
   );
 }

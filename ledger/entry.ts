@@ -90,6 +90,12 @@ export function readEntry(payload: Uint32Array): Entry {
     if (ruleVersion < RuleVersion.notes && concernsNotes(subBatch)) {
       malformed(`rule version ${ruleVersion} has no notes`);
     }
+    if (
+      ruleVersion < RuleVersion.overdrawing &&
+      (subBatch.flags & SubBatchFlag.overdrawing) !== 0
+    ) {
+      malformed(`rule version ${ruleVersion} has no overdrawing`);
+    }
     if (ruleVersion < RuleVersion.horizon && subBatch.kind === SubBatchKind.horizon) {
       malformed(`rule version ${ruleVersion} has no horizon`);
     }
@@ -191,7 +197,9 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     SubBatchFlag.balances |
     (isClients ? SubBatchFlag.imported : 0) |
     (isClients ? SubBatchFlag.overUnits : 0) |
-    (kind === SubBatchKind.createTransfers ? SubBatchFlag.long | SubBatchFlag.notes : 0) |
+    (kind === SubBatchKind.createTransfers
+      ? SubBatchFlag.long | SubBatchFlag.notes | SubBatchFlag.overdrawing
+      : 0) |
     (kind === SubBatchKind.createAccounts ? SubBatchFlag.parts : 0) |
     (mayAddAccounts(kind, flags) ? SubBatchFlag.memoryFull : 0) |
     (kind === SubBatchKind.complete ? SubBatchFlag.amounts : 0);

@@ -70,9 +70,10 @@ export const AccountFlag = {
   imported: 1 << 4,
   closed: 1 << 5,
   spread: 1 << 6,
-  /** These two follow from the blocks that stand on the account. */
+  /** These three follow from the blocks that stand on the account. */
   debitsBlocked: 1 << 7,
   creditsBlocked: 1 << 8,
+  amountBlocked: 1 << 9,
 } as const;
 
 export const TransferFlag = {
@@ -90,6 +91,10 @@ export const TransferFlag = {
   /** Both flags block the transfer's debit account: for debits, and for credits. */
   blockingDebit: 1 << 10,
   blockingCredit: 1 << 11,
+  /** The debit account's limit does not hold for this transfer. */
+  overdrawing: 1 << 12,
+  /** The transfer blocks its amount on its debit account, also beyond that account's limit. */
+  blockingAmount: 1 << 13,
 } as const;
 
 /**
@@ -145,10 +150,11 @@ export const RuleVersion = {
   /** Old rows may be archived (horizon.ts). */
   horizon: 24,
   /**
-   * Money moves as before. A horizon may keep remote notes (horizon.ts), and units search the notes
-   * behind it for erasures.
+   * A horizon may keep remote notes (horizon.ts), and units search the notes behind it for erasures.
    */
   keptNotes: 25,
+  /** Transfers may be `overdrawing`, and amounts may be blocked. */
+  overdrawing: 25,
   /** This release can apply no newer rules. */
   last: 25,
 } as const;
@@ -261,6 +267,11 @@ export const SubBatchFlag = {
    * new ones. The unit's leader sets this, from RuleVersion.horizon on.
    */
   memoryFull: 1 << 8,
+  /**
+   * A transfer of a `createTransfers` has a flag of RuleVersion.overdrawing. Its gateway has found
+   * that all servers support that version, so the unit's leader adopts it first.
+   */
+  overdrawing: 1 << 9,
 } as const;
 
 /** A gateway gives these hints about the transfers of a sub-batch. */

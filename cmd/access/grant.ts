@@ -20,6 +20,7 @@ const PURPOSES: Readonly<Record<Role, string>> = {
   administrator: 'grant and revoke roles, and change the audit keys; cannot book',
   lender: 'keep loans through the service Bank; cannot create accounts or transfers directly',
   compliance: 'set and lift blocks, and erase notes; cannot move money',
+  overdrawer: 'debit an account past its limit; this needs the role writer too',
 };
 
 const CALLS_CHARS_MAX = 74;

@@ -13,7 +13,9 @@ export const BackupFormat = {
   notes: 2,
   /** The cluster has a horizon. */
   horizon: 3,
-  last: 3,
+  /** The cluster has grants of the role `overdrawer`. */
+  overdrawer: 4,
+  last: 4,
 } as const;
 
 /** The backup so far is of this cluster, and ends with this epoch; with 0 there is none yet. */

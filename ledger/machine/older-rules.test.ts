@@ -33,3 +33,17 @@ it('the blocking flags are reserved by the rules that have no blocks', () => {
   unit.ruleVersion = RuleVersion.blocks;
   expect(ask()).toEqual([TransferStatus.block_must_be_pending_and_zero]);
 });
+
+it('overdrawing and blocking an amount are reserved by the rules before them', () => {
+  const unit = new Units(0, RuleVersion.overdrawing - 1).of(1);
+  const events = [TransferFlag.overdrawing, TransferFlag.blockingAmount].map((flags, i) =>
+    transferOf({ id: BigInt(i + 1), debit: accountIn(1, 0), credit: accountIn(1, 1), flags }),
+  );
+  const ask = () => unit.statuses({ kind: 'transfers', events, balances: false });
+  expect(ask()).toEqual([TransferStatus.reserved_flag, TransferStatus.reserved_flag]);
+  unit.ruleVersion = RuleVersion.overdrawing;
+  expect(ask()).toEqual([
+    TransferStatus.debit_account_not_found,
+    TransferStatus.amount_block_must_be_pending_and_positive,
+  ]);
+});

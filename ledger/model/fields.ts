@@ -82,9 +82,11 @@ export const Flag = {
   imported: 1 << 8,
   blockingDebit: 1 << 10,
   blockingCredit: 1 << 11,
+  overdrawing: 1 << 12,
+  blockingAmount: 1 << 13,
 } as const;
-export const BLOCKS = Flag.blockingDebit | Flag.blockingCredit;
-export const TRANSFER_FLAGS = ((1 << 9) - 1) | BLOCKS;
+export const BLOCKS = Flag.blockingDebit | Flag.blockingCredit | Flag.blockingAmount;
+export const TRANSFER_FLAGS = ((1 << 9) - 1) | BLOCKS | Flag.overdrawing;
 
 export const AccountBit = {
   linked: 1 << 0,
@@ -96,7 +98,10 @@ export const AccountBit = {
   spread: 1 << 6,
   debitsBlocked: 1 << 7,
   creditsBlocked: 1 << 8,
+  amountBlocked: 1 << 9,
 } as const;
+export const BLOCKED =
+  AccountBit.debitsBlocked | AccountBit.creditsBlocked | AccountBit.amountBlocked;
 /** An account may be created with these. */
 export const ACCOUNT_FLAGS = (1 << 7) - 1;
 

@@ -1,4 +1,11 @@
-import { AccountBit, type AccountFields, Flag, has, type TransferFields } from './fields.ts';
+import {
+  AccountBit,
+  type AccountFields,
+  BLOCKED,
+  Flag,
+  has,
+  type TransferFields,
+} from './fields.ts';
 
 export type PendingName = 'pending' | 'posted' | 'voided' | 'expired';
 
@@ -70,9 +77,10 @@ export class ModelState {
     const blocks = stands ? [...others, block] : others;
     this.set(this.blocks, block.debit, blocks);
     const account = this.accounts.get(block.debit)!;
-    let flags = account.flags & ~(AccountBit.debitsBlocked | AccountBit.creditsBlocked);
+    let flags = account.flags & ~BLOCKED;
     if (blocks.some((one) => has(one, Flag.blockingDebit))) flags |= AccountBit.debitsBlocked;
     if (blocks.some((one) => has(one, Flag.blockingCredit))) flags |= AccountBit.creditsBlocked;
+    if (blocks.some((one) => has(one, Flag.blockingAmount))) flags |= AccountBit.amountBlocked;
     this.set(this.accounts, block.debit, { ...account, flags });
   }
 

@@ -2,6 +2,7 @@ import { TransferStatus as S } from '../status.ts';
 import {
   AccountBit,
   type AccountFields,
+  BLOCKED,
   BLOCKS,
   Flag,
   has,
@@ -114,7 +115,11 @@ function statusOfFields(event: TransferFields): number | null {
   const { debit, credit } = event;
   const sweeps =
     Flag.balancingDebit | Flag.balancingCredit | Flag.closingDebit | Flag.closingCredit;
-  if (has(event, BLOCKS) && has(event, sweeps | Flag.imported))
+  if (has(event, BLOCKS) && has(event, sweeps | Flag.imported | Flag.overdrawing))
+    return S.flags_are_mutually_exclusive;
+  if (has(event, Flag.blockingAmount) && has(event, Flag.blockingDebit | Flag.blockingCredit))
+    return S.flags_are_mutually_exclusive;
+  if (has(event, Flag.overdrawing) && has(event, Flag.balancingDebit))
     return S.flags_are_mutually_exclusive;
   if (debit === 0n) return S.debit_account_id_must_not_be_zero;
   if (debit >= RESERVED_IDS_FROM) return S.debit_account_id_must_not_be_int_max;
@@ -128,7 +133,9 @@ function statusOfFields(event: TransferFields): number | null {
     return S.closing_transfer_must_be_pending;
   }
   if (has(event, BLOCKS)) {
-    if (!isPending || event.amount !== 0n) return S.block_must_be_pending_and_zero;
+    if (has(event, Flag.blockingAmount)) {
+      if (!isPending || event.amount === 0n) return S.amount_block_must_be_pending_and_positive;
+    } else if (!isPending || event.amount !== 0n) return S.block_must_be_pending_and_zero;
     if (isSpread(debit) || !isSpread(credit)) return S.block_has_wrong_accounts;
   }
   if (event.ledger === 0) return S.ledger_must_not_be_zero;
@@ -157,6 +164,8 @@ function statusOfAccounts(
     }
     if (event.timeout !== 0) return S.imported_event_timeout_must_be_zero;
   }
+  if (has(event, Flag.blockingAmount) && !has(debit, AccountBit.debitsLimited))
+    return S.amount_block_needs_debit_limit;
   // An account that may be opened again can be blocked.
   const asTested = has(event, BLOCKS) ? { flags: state.firstFlags.get(debit.id)! } : debit;
   if (has(asTested, AccountBit.closed)) return S.debit_account_already_closed;
@@ -168,7 +177,7 @@ function statusOfAccounts(
   const overflow = overflowStatus(debit, credit, amount, has(event, Flag.pending));
   if (overflow !== null) return overflow;
   if (timestamp + BigInt(event.timeout) * SECOND_NS > TIMESTAMP_MAX) return S.overflows_timeout;
-  return limitStatus(debit, credit, amount);
+  return limitStatus(event, debit, credit);
 }
 
 /** A block stops what may move money on its side, and any block stops the account's closing. */
@@ -178,8 +187,8 @@ function isStopped(
   blocked: number,
   closing: number,
 ): boolean {
-  if (has(event, closing))
-    return has(account, AccountBit.debitsBlocked | AccountBit.creditsBlocked);
+  if (has(event, BLOCKS)) return false;
+  if (has(event, closing)) return has(account, BLOCKED);
   const mayMove = event.amount > 0n || has(event, Flag.balancingDebit | Flag.balancingCredit);
   return mayMove && has(account, blocked);
 }
@@ -200,9 +209,16 @@ function overflowStatus(
   return null;
 }
 
-function limitStatus(debit: AccountFields, credit: AccountFields, amount: bigint): number | null {
+/** An account that is past its limit refuses only debits that would take it further. */
+function limitStatus(
+  event: TransferFields,
+  debit: AccountFields,
+  credit: AccountFields,
+): number | null {
+  const { amount } = event;
+  const isExempt = amount === 0n || has(event, Flag.overdrawing | Flag.blockingAmount);
   const debits = debit.debitsPending + debit.debitsPosted + amount;
-  if (has(debit, AccountBit.debitsLimited) && debits > debit.creditsPosted) {
+  if (has(debit, AccountBit.debitsLimited) && debits > debit.creditsPosted && !isExempt) {
     return S.exceeds_credits;
   }
   const credits = credit.creditsPending + credit.creditsPosted + amount;

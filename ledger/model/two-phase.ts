@@ -69,7 +69,7 @@ export function inherited(event: TransferFields, pending: TransferFields): Trans
 }
 
 function statusOfFields(event: TransferFields): number | null {
-  const others = Flag.pending | Flag.balancingDebit | Flag.balancingCredit;
+  const others = Flag.pending | Flag.balancingDebit | Flag.balancingCredit | Flag.overdrawing;
   const closing = Flag.closingDebit | Flag.closingCredit;
   if (has(event, others | closing)) return S.flags_are_mutually_exclusive;
   if (has(event, Flag.post) && has(event, Flag.void)) return S.flags_are_mutually_exclusive;

@@ -1,13 +1,15 @@
+import { BLOCKED } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { AccountFlag, TRANSFER_ROW_WORDS, TransferFlag, TransferWord } from '../layout.ts';
 import { type AccountStore, HotWord } from './account-store.ts';
 
-/** The blocks of one account by their ids, and how many of them block each side. */
+/** The blocks of one account by their ids, and how many of them block each side or an amount. */
 interface Standing {
   readonly rows: Map<string, Uint32Array>;
   debits: number;
   credits: number;
+  amounts: number;
 }
 
 interface Change {
@@ -16,7 +18,7 @@ interface Change {
   readonly sign: 1 | -1;
 }
 
-const { debitsBlocked, creditsBlocked } = AccountFlag;
+const { debitsBlocked, creditsBlocked, amountBlocked } = AccountFlag;
 
 /**
  * The blocks that stand on the unit's accounts. A block is a pending transfer, so the books have it
@@ -61,7 +63,12 @@ export class Blocks {
   }
 
   #apply({ handle, row, sign }: Change): void {
-    const standing = this.#standing.get(handle) ?? { rows: new Map(), debits: 0, credits: 0 };
+    const standing = this.#standing.get(handle) ?? {
+      rows: new Map(),
+      debits: 0,
+      credits: 0,
+      amounts: 0,
+    };
     const id = row.subarray(TransferWord.id, TransferWord.id + 4).join();
     invariant(standing.rows.has(id) === (sign === -1), 'a block is set twice, or lifted unset');
     if (sign === 1) standing.rows.set(id, row);
@@ -69,12 +76,16 @@ export class Blocks {
     const flags = row[TransferWord.codeAndFlags]! >>> 16;
     if ((flags & TransferFlag.blockingDebit) !== 0) standing.debits += sign;
     if ((flags & TransferFlag.blockingCredit) !== 0) standing.credits += sign;
+    if ((flags & TransferFlag.blockingAmount) !== 0) standing.amounts += sign;
     if (standing.rows.size === 0) this.#standing.delete(handle);
     else this.#standing.set(handle, standing);
 
-    const blocked = (standing.debits && debitsBlocked) | (standing.credits && creditsBlocked);
+    const blocked =
+      (standing.debits && debitsBlocked) |
+      (standing.credits && creditsBlocked) |
+      (standing.amounts && amountBlocked);
     const page = this.#accounts.pageOf(handle);
     const at = this.#accounts.offsetOf(handle) + HotWord.codeAndFlags;
-    page[at] = (page[at]! & ~((debitsBlocked | creditsBlocked) << 16)) | (blocked << 16);
+    page[at] = (page[at]! & ~(BLOCKED << 16)) | (blocked << 16);
   }
 }

@@ -1,7 +1,7 @@
-import { BLOCKING } from '../block.ts';
+import { blockingIn } from '../block.ts';
 import { addToTally, hintOf, TALLY_WORDS } from '../earlier.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
-import { RuleVersion, TransferWord } from '../layout.ts';
+import { TransferWord } from '../layout.ts';
 import { resolves } from '../leg.ts';
 import type { AccountStore } from './account-store.ts';
 
@@ -36,7 +36,7 @@ export class Deferred {
       const handle = accounts.find(record, at + (isDebit ? W.debitAccountId : W.creditAccountId));
       if (handle === NO_ACCOUNT) continue;
       const tally = this.#tallies.get(handle) ?? new Int32Array(TALLY_WORDS);
-      addToTally(tally, 0, record, at, isDebit, ruleVersion < RuleVersion.blocks ? 0 : BLOCKING);
+      addToTally(tally, 0, record, at, isDebit, blockingIn(ruleVersion));
       this.#tallies.set(handle, tally);
     }
   }

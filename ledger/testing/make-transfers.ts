@@ -14,6 +14,7 @@ export function makeTransfer(pool: Pool): TransferFields {
     [10, 'balancing'],
     [3, 'closing'],
     [6, 'block'],
+    [4, 'overdrawing'],
   ] as const);
   switch (kind) {
     case 'plain':
@@ -22,6 +23,10 @@ export function makeTransfer(pool: Pool): TransferFields {
       return { ...makePlain(pool), flags: Flag.pending, timeout: timeout(random) };
     case 'block':
       return makeBlocking(pool);
+    case 'overdrawing': {
+      const more = random.pick([0, 0, 0, Flag.pending, Flag.balancingCredit]);
+      return { ...makePlain(pool), flags: Flag.overdrawing | more };
+    }
     case 'post':
       return resolving(pool, Flag.post);
     case 'void':
@@ -56,8 +61,10 @@ export function makeBlocking(pool: Pool): TransferFields {
     return resolving(pool, Flag.void, random.pick(standing).record);
   const plain = makePlain(pool);
   const credit = accounts.find(isSpread) ?? plain.credit;
-  const flags = Flag.pending | random.pick([Flag.blockingDebit, Flag.blockingCredit, BLOCKS]);
-  return { ...plain, credit, amount: 0n, flags, timeout: timeout(random) };
+  const { blockingDebit: debits, blockingCredit: credits, blockingAmount } = Flag;
+  const kind = random.pick([debits, credits, debits | credits, blockingAmount, blockingAmount]);
+  const amount = kind === blockingAmount ? BigInt(random.below(30)) : 0n;
+  return { ...plain, credit, amount, flags: Flag.pending | kind, timeout: timeout(random) };
 }
 
 export function makePlain(pool: Pool): TransferFields {

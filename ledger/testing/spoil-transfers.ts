@@ -42,6 +42,9 @@ const ORDINARY: readonly Spoiler[] = [
     flags: (flags & ~Flag.pending) | random.pick([Flag.closingDebit, Flag.closingCredit]),
   }),
   ({ random }) => ({ flags: Flag.pending | Flag.blockingDebit, amount: BigInt(random.below(2)) }),
+  ({ random }, { flags }) => ({
+    flags: flags | random.pick([Flag.overdrawing, Flag.blockingAmount]),
+  }),
   ({ accounts }) => ({ debit: accounts.at(-1)! }),
   ({ accounts }) => ({ credit: accounts.at(-2)! }),
   (pool) => withAccount(pool, 'debit', (account) => has(account, 1 << 5)),

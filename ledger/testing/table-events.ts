@@ -24,6 +24,8 @@ const TRANSFER_FLAGS = [
   'noted',
   'blocking_debit',
   'blocking_credit',
+  'overdrawing',
+  'blocking_amount',
 ];
 
 /** The names in a table stand for this at a moment of the run. */

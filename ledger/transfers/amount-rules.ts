@@ -4,7 +4,7 @@ import { HotWord } from '../state/account-store.ts';
 import { noteBurnt } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
 import { TransferStatus } from '../status.ts';
-import { copy, limitToRest, sum3Exceeds, sum3Overflows, sumOverflows } from '../u128.ts';
+import { copy, isZero, limitToRest, sum3Exceeds, sum3Overflows, sumOverflows } from '../u128.ts';
 import { copyRecord } from '../words.ts';
 
 /** No rule failed. No public status is 0. */
@@ -61,6 +61,7 @@ export function overflowStatus(
   return OK;
 }
 
+/** An account may be past its limit (PAST_LIMIT). A transfer of 0 passes then too. */
 export function debitLimitStatus(
   page: Uint32Array,
   account: number,
@@ -76,7 +77,7 @@ export function debitLimitStatus(
     amount,
     account + HotWord.creditsPosted,
   );
-  return exceeds ? TransferStatus.exceeds_credits : OK;
+  return exceeds && !isZero(words, amount) ? TransferStatus.exceeds_credits : OK;
 }
 
 export function creditLimitStatus(

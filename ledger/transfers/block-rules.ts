@@ -15,7 +15,8 @@ const F = TransferFlag;
  *
  * A block stops money, so a transfer of 0 passes, and with it every further block. One that balances
  * does not, whatever it would book. A blocked account can't be closed. A closed one can be blocked,
- * because a void may open it again, unless it was closed from the start.
+ * because a void may open it again, unless it was closed from the start. Without a limit
+ * nothing would keep debits away from a blocked amount.
  */
 export function admissionStatus(
   debitPage: Uint32Array,
@@ -27,6 +28,10 @@ export function admissionStatus(
   amount: number,
 ): number {
   if ((flags & BLOCKING) !== 0) {
+    const limit =
+      (debitPage[debit + HotWord.codeAndFlags]! >>> 16) & AccountFlag.debitsMustNotExceedCredits;
+    if ((flags & F.blockingAmount) !== 0 && limit === 0)
+      return TransferStatus.amount_block_needs_debit_limit;
     return wasClosedFirst(debitPage, debit) ? TransferStatus.debit_account_already_closed : OK;
   }
   const closed = closedStatus(debitPage, debit, creditPage, credit);

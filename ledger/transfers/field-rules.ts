@@ -1,4 +1,4 @@
-import { BLOCKING } from '../block.ts';
+import { BLOCKING, BLOCKING_SIDES, blockingIn } from '../block.ts';
 import { RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
 import { isSpreadId } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -10,7 +10,7 @@ import { timestampStatus } from './import-rules.ts';
 const F = TransferFlag;
 const KNOWN_FLAGS = 0x1ff;
 const CLOSES = F.closingDebit | F.closingCredit;
-const NOT_OF_BLOCKS = CLOSES | F.balancingDebit | F.balancingCredit | F.imported;
+const NOT_OF_BLOCKS = CLOSES | F.balancingDebit | F.balancingCredit | F.imported | F.overdrawing;
 
 /** No account of a client can have that id. */
 export function isNobodys(words: Uint32Array, at: number): boolean {
@@ -30,8 +30,11 @@ export function statusOfHead(
   const hi = words[at + W.timestamp + 1]!;
   const timestamp = timestampStatus(state, isImported, lo, hi, TransferStatus);
   if (timestamp !== OK) return timestamp;
-  const blocking = state.ruleVersion >= RuleVersion.blocks ? BLOCKING : 0;
-  if ((flags & ~(KNOWN_FLAGS | state.notedFlag | blocking)) !== 0)
+  const overdrawing = state.ruleVersion >= RuleVersion.overdrawing ? F.overdrawing : 0;
+  if (
+    (flags & ~(KNOWN_FLAGS | state.notedFlag | blockingIn(state.ruleVersion) | overdrawing)) !==
+    0
+  )
     return TransferStatus.reserved_flag;
   if (isZero(words, at + W.id)) return TransferStatus.id_must_not_be_zero;
   if (isMax(words, at + W.id)) return TransferStatus.id_must_not_be_int_max;
@@ -44,7 +47,7 @@ export function statusOfFields(words: Uint32Array, at: number, flags: number): n
   const debit = at + W.debitAccountId;
   const credit = at + W.creditAccountId;
   const isBlock = (flags & BLOCKING) !== 0;
-  if (isBlock && (flags & NOT_OF_BLOCKS) !== 0) return TransferStatus.flags_are_mutually_exclusive;
+  if (excludeEachOther(flags)) return TransferStatus.flags_are_mutually_exclusive;
   if (isZero(words, debit)) return TransferStatus.debit_account_id_must_not_be_zero;
   if (isHighHalfMax(words, debit)) return TransferStatus.debit_account_id_must_not_be_int_max;
   if (isZero(words, credit)) return TransferStatus.credit_account_id_must_not_be_zero;
@@ -65,10 +68,20 @@ export function statusOfFields(words: Uint32Array, at: number, flags: number): n
   return isOfSpread ? TransferStatus.spread_account_must_not_balance_or_close : OK;
 }
 
+function excludeEachOther(flags: number): boolean {
+  if ((flags & BLOCKING) === 0)
+    return (flags & F.overdrawing) !== 0 && (flags & F.balancingDebit) !== 0;
+  const others = flags & F.blockingAmount ? NOT_OF_BLOCKS | BLOCKING_SIDES : NOT_OF_BLOCKS;
+  return (flags & others) !== 0;
+}
+
 function statusOfBlock(words: Uint32Array, at: number, flags: number): number {
   const { amount, debitAccountId, creditAccountId } = TransferWord;
-  if ((flags & F.pending) === 0 || !isZero(words, at + amount)) {
-    return TransferStatus.block_must_be_pending_and_zero;
+  const ofAmount = (flags & F.blockingAmount) !== 0;
+  if ((flags & F.pending) === 0 || isZero(words, at + amount) === ofAmount) {
+    return ofAmount
+      ? TransferStatus.amount_block_must_be_pending_and_positive
+      : TransferStatus.block_must_be_pending_and_zero;
   }
   const isWrong =
     isSpreadId(words, at + debitAccountId) || !isSpreadId(words, at + creditAccountId);

@@ -13,7 +13,8 @@
  * An account has four balances: debits and credits, each pending and posted. Posted ones only grow.
  * A pending transfer adds to the pending ones, and ends once: by a post, a void
  * (resolve-pending.ts) or its timeout (expire.ts). Limits count pending amounts as spent, so what was
- * reserved still fits when it is posted. An event whose result could depend on a transfer between
+ * reserved still fits when it is posted. Only an `overdrawing` transfer or the block of an amount takes
+ * an account past its limit. An event whose result could depend on a transfer between
  * units that is not decided yet has to wait (undecided.ts).
  *
  * posting.ts changes balances and writes rows. Rows ascend strictly by their timestamp, and each
@@ -24,7 +25,7 @@
  * changes a row must look there too. docs/develop/transfers.md describes the rules for users.
  */
 
-import { BLOCKING } from '../block.ts';
+import { BLOCKING, PAST_LIMIT } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
 import { Leg, TransferFlag, TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
@@ -113,7 +114,7 @@ export function bookHere(
   if (overflow !== OK) return overflow;
   if (isPending && !setDeadline(state, words, at, flags)) return TransferStatus.overflows_timeout;
   const debitLimit = debitLimitStatus(debitPage, debitAt, amountWords, amountAt);
-  if (debitLimit !== OK) return debitLimit;
+  if (debitLimit !== OK && (flags & PAST_LIMIT) === 0) return debitLimit;
   const creditLimit = creditLimitStatus(creditPage, creditAt, amountWords, amountAt);
   if (creditLimit !== OK) return creditLimit;
   if (state.chain.open) {

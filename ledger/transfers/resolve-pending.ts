@@ -35,7 +35,12 @@ const POST_AND_VOID = F.postPendingTransfer | F.voidPendingTransfer;
 /** This flag is in a record's codeAndFlags. */
 const POSTS = F.postPendingTransfer << 16;
 const EXCLUDED =
-  F.pending | F.balancingDebit | F.balancingCredit | F.closingDebit | F.closingCredit;
+  F.pending |
+  F.balancingDebit |
+  F.balancingCredit |
+  F.closingDebit |
+  F.closingCredit |
+  F.overdrawing;
 /** A block is never posted, and never lifted in the past. */
 const NOT_OF_LIFTS = F.postPendingTransfer | F.imported;
 

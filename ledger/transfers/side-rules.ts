@@ -1,3 +1,4 @@
+import { PAST_LIMIT } from '../block.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { TransferFlag, TransferWord } from '../layout.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -45,5 +46,6 @@ export function statusOfSide(
     return TransferStatus.overflows_timeout;
   }
   const debitLimit = debitLimitStatus(debitPage, debitAt, words, amount);
-  return debitLimit !== OK ? debitLimit : creditLimitStatus(creditPage, creditAt, words, amount);
+  if (debitLimit !== OK && (flags & PAST_LIMIT) === 0) return debitLimit;
+  return creditLimitStatus(creditPage, creditAt, words, amount);
 }

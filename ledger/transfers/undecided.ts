@@ -175,7 +175,7 @@ function isPlainlyDecided(
   const [funds, lowers] = [row + limited.funds, place + limited.lowers];
   const areSmall = isSmall(page, funds) && isSmall(words, lowers) && isSmall(amount, at);
   if (!areSmall || words[lowers + 4] !== 0 || exponent > 52) return false;
-  // The limit holds, so the account's other two numbers are small too.
+  if (!isSmall(page, posted) || !isSmall(page, pending)) return false;
   const room = smallValue(page, funds) - smallValue(page, posted) - smallValue(page, pending);
   const needed = (limited === side ? smallValue(amount, at) : 0) + (exponent && 2 ** exponent);
   return room - smallValue(words, lowers) >= needed;
@@ -195,9 +195,10 @@ function isUndecided(
   const isResolution = (flags & RESOLVES) !== 0;
   const isQuiet = count(E.sides) === 0 && hint === 0;
   if (kindIn(hint) === Earlier.exclusive || count(E.closers) > 0) return true;
+  if (count(E.sweeps) > 0 && amount > 0n) return true;
   // A block must not overtake what has passed this account, nor a lift let earlier events in.
   if ((flags & side.blocking) !== 0) return isResolution ? hint !== 0 : !isQuiet;
-  if (count(E.sweeps) > 0 && (amount > 0n || isResolution)) return true;
+  if (count(E.sweeps) > 0 && isResolution) return true;
   if ((accountFlags & AccountFlag.closed) !== 0) {
     // A void that opens the account again must not let earlier events in.
     if ((flags & F.voidPendingTransfer) !== 0) return !isQuiet;
@@ -221,7 +222,9 @@ function isUndecided(
     if (within(least, asked) !== within(most, asked)) return true;
   }
   if (amount === 0n || amount <= least) return false;
-  return limited === side ? amount <= most : count(side.floors) > 0;
+  if (limited !== side) return count(side.floors) > 0;
+  // An overdrawing debit passes in any case, but would take the room that others were found to have.
+  return side.isDebit && (flags & F.overdrawing) !== 0 ? !isQuiet : amount <= most;
 }
 
 interface Bounds {

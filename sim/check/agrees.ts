@@ -11,7 +11,11 @@ import { accountText, idText } from './serial/story.ts';
 import { copiesOf, unitNumbers } from './unit-copies.ts';
 
 const SUMS = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPosted'] as const;
-const STATES = AccountBit.closed | AccountBit.debitsBlocked | AccountBit.creditsBlocked;
+const STATES =
+  AccountBit.closed |
+  AccountBit.debitsBlocked |
+  AccountBit.creditsBlocked |
+  AccountBit.amountBlocked;
 
 /**
  * After the order that explains the history, the model has the balances, closed and blocked accounts and states

@@ -1,7 +1,7 @@
 import { TransferWord } from '../../ledger/layout.ts';
 import { isTransfer } from '../../ledger/leg.ts';
 import { AccountBit, type AccountFields, Flag, has } from '../../ledger/model/fields.ts';
-import { getWords } from '../../ledger/model/unpack.ts';
+import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
 import { STATEMENT_ROWS } from '../load/calls.ts';
 import type { SeenAccount } from '../load/readings.ts';
 import { RequestKind } from '../load/requests.ts';
@@ -23,7 +23,7 @@ interface Read extends Span {
 }
 
 /**
- * No account is ever beyond its limit, and each plain read shows its account as it was after one of
+ * Only what may overdraw takes an account beyond its limit, and each plain read shows its account as it was after one of
  * its rows: with all that was acknowledged or read before the read began, and with nothing that was
  * asked for after it ended.
  */
@@ -61,7 +61,7 @@ export const reads: Checker<CheckedHistory> = {
     );
     for (const account of accounts) {
       const own = versions.get(account.id)!;
-      const beyond = own.find((version) => isBeyondLimit(account, version));
+      const beyond = own.find((version, i) => i > 0 && breaksLimit(account, own[i - 1]!, version));
       if (beyond !== undefined)
         wrong.push(`after ${idText(beyond.row!.id)} ${accountText({ ...account, ...beyond })}`);
       wrong.push(...wrongReads(history, own, byAccount.get(account.id) ?? []));
@@ -70,10 +70,13 @@ export const reads: Checker<CheckedHistory> = {
   },
 };
 
-function isBeyondLimit(account: AccountFields, version: Version): boolean {
+function breaksLimit(account: AccountFields, before: Version, version: Version): boolean {
   const { debitsPending, debitsPosted, creditsPending, creditsPosted } = version;
-  if (has(account, AccountBit.debitsLimited)) return debitsPending + debitsPosted > creditsPosted;
-  return has(account, AccountBit.creditsLimited) && creditsPending + creditsPosted > debitsPosted;
+  if (!has(account, AccountBit.debitsLimited))
+    return has(account, AccountBit.creditsLimited) && creditsPending + creditsPosted > debitsPosted;
+  const debits = debitsPending + debitsPosted;
+  if (debits <= creditsPosted || debits <= before.debitsPending + before.debitsPosted) return false;
+  return !has(unpackTransfer(version.row!.words, 0), Flag.overdrawing | Flag.blockingAmount);
 }
 
 /** The oldest version that fits a read leaves the most room for all others, so one pass decides. */
@@ -148,7 +151,8 @@ function hasBlocks(seen: SeenAccount, { blocks }: Version): boolean {
   const isBlocked = (side: number) => blocks.some((block) => has(block, side));
   return (
     has(seen, AccountBit.debitsBlocked) === isBlocked(Flag.blockingDebit) &&
-    has(seen, AccountBit.creditsBlocked) === isBlocked(Flag.blockingCredit)
+    has(seen, AccountBit.creditsBlocked) === isBlocked(Flag.blockingCredit) &&
+    has(seen, AccountBit.amountBlocked) === isBlocked(Flag.blockingAmount)
   );
 }
 

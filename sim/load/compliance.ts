@@ -115,11 +115,12 @@ export class ComplianceMix implements RequestSource {
   #block(debit: number, member: number): NewEvent {
     const credit = this.#accounts.partIn(this.#accounts.unitOf[debit]!);
     const timeout = this.#random.chance(0.8) ? TIMEOUT_S : 0;
+    const ofAmount = (this.#plan.load.overdrawing ?? 0) > 0 && this.#random.chance(0.5);
     const block = {
       debit,
       credit,
-      amount: 0,
-      flags: Flag.pending | this.#random.pick(SIDES),
+      amount: ofAmount ? this.#random.pick([10, 50, 200]) : 0,
+      flags: Flag.pending | (ofAmount ? Flag.blockingAmount : this.#random.pick(SIDES)),
       timeout,
     };
     if (timeout === 0 || this.#random.chance(0.8))

@@ -192,11 +192,13 @@ export class ContendedMix {
   }
 
   #transfer(): NewEvent {
-    const { special = 0, twoPhase, popularity } = this.#plan;
+    const { special = 0, overdrawing = 0, twoPhase, popularity } = this.#plan;
     if (popularity === 'one hot') return this.#payOrSweep(special);
     const plain = { ...this.#sides(), amount: this.#amount(), flags: 0, timeout: 0 };
     const timeout = this.#chance(0.7) ? TIMEOUT_S : 0;
     const transfer = this.#chance(twoPhase) ? { ...plain, flags: Flag.pending, timeout } : plain;
+    if (overdrawing > 0 && this.#chance(overdrawing))
+      return { ...transfer, flags: transfer.flags | Flag.overdrawing };
     if (!this.#chance(special)) return transfer;
     if (this.#chance(0.15)) {
       const flags = Flag.pending | this.#random.pick([Flag.closingDebit, Flag.closingCredit]);

@@ -233,6 +233,7 @@ function drawContendedPlan(seed: number): Plan {
       nobodys: share(0.2),
       batches: share(0.3),
       consistent: share(0.8),
+      overdrawing: share(0.2),
     },
     faults: drawFaults(new Random(seed, 'faults'), frame),
   };

@@ -21,7 +21,7 @@ const PATIENCE_MS_MAX = 60_000;
 
 /** One consistent read asks for the statements of all of them. */
 const CONTENDED_ACCOUNTS_MAX = 256;
-const CONTENDED_ONLY = ['batches', 'consistent'] as const;
+const CONTENDED_ONLY = ['overdrawing', 'batches', 'consistent'] as const;
 const NOT_CONTENDED = [
   'wideChains',
   'newAccounts',
@@ -57,6 +57,7 @@ const loadPlan = z.strictObject({
   notes: SHARE.optional(),
   erasures: SHARE.optional(),
   blocks: SHARE.optional(),
+  overdrawing: SHARE.optional(),
   old: SHARE.optional(),
   repeats: SHARE,
   shape: z.enum(['steady', 'bank day']),

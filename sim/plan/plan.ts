@@ -91,6 +91,8 @@ export interface LoadPlan {
   /** With `notes`, these shares of requests erase notes, and set or lift a block. */
   readonly erasures?: number;
   readonly blocks?: number;
+  /** In a contended load this share of transfers is overdrawing, and half of all blocks are of an amount. */
+  readonly overdrawing?: number;
   /** This share of requests is about transfers of any age (load/old.ts). Some ids then have no time. */
   readonly old?: number;
   /** This share of answered transfers is sent again with the same id. */

@@ -81,6 +81,7 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
       'imports',
       'batches',
       'consistent',
+      'overdrawing',
       'erasures',
       'blocks',
       'notes',

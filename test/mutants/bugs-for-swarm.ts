@@ -373,7 +373,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault:
         'Money comes into an account whose sweep is under way, so opposite sweeps miss each other.',
       in: 'isUndecided',
-      find: 'if (count(E.sweeps) > 0 &&',
+      find: 'if (count(E.sweeps) > 0 && amount',
       plans: 'contended',
     },
     {

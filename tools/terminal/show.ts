@@ -1,4 +1,4 @@
-import { currencyOf } from '../../client/amount.ts';
+import { availableOf, currencyOf } from '../../client/amount.ts';
 import type { Balances, Ledger } from '../../client/index.ts';
 import { jsonReplacer } from '../../client/json.ts';
 import { formatMoney } from './money.ts';
@@ -27,6 +27,9 @@ export function balanceLines(of: Balances, amount: (minor: bigint) => string): s
     `  debits   posted ${amount(of.debitsPosted)}, pending ${amount(of.debitsPending)}`,
     `  credits  posted ${amount(of.creditsPosted)}, pending ${amount(of.creditsPending)}`,
     `  balance  ${amount(of.creditsPosted - of.debitsPosted)} (credits - debits)`,
+    ...(of.debitsPending > 0n
+      ? [`  available ${amount(availableOf(of))} (less holds and blocked amounts)`]
+      : []),
   ];
 }
 

@@ -579,6 +579,8 @@ const FLAG = {
   noted: 512,
   blockingDebit: 1024,
   blockingCredit: 2048,
+  overdrawing: 4096,
+  blockingAmount: 8192,
 };
 
 const STATE_BYTES = 128;
@@ -1458,6 +1460,8 @@ function transferText(entry) {
     [FLAG.noted, ', noted'],
     [FLAG.blockingDebit, ', blocking_debit'],
     [FLAG.blockingCredit, ', blocking_credit'],
+    [FLAG.overdrawing, ', overdrawing'],
+    [FLAG.blockingAmount, ', blocking_amount'],
   ].map(([flag, name]) => ((flags & flag) === 0 ? '' : name));
   return `transfer ${id} ${what} ${big(entry, AT.amount, 4)} minor units ${where}: debit ${debit}, credit ${credit}, ${booked} ${timeText(big(entry, AT.time, 2))}${marks.join('')}`;
 }

@@ -83,9 +83,12 @@ export class Caller {
   /** Gives the books as far as the caller may see and change them. Throws as `rights` does. */
   gateway(): LedgerGateway {
     const rights = this.rights();
+    if (this.#gateway !== null) return this.#gateway;
     const { gateway, isInside } = this.#deps;
-    const isFree = rights.reads.isAll && rights.writes.isAll && rights.complies.isAll;
-    this.#gateway ??= isFree ? gateway : new ScopedGateway(gateway, isInside, this.name, rights);
+    const isFree = [rights.reads, rights.writes, rights.complies, rights.overdraws].every(
+      ({ isAll }) => isAll,
+    );
+    this.#gateway = isFree ? gateway : new ScopedGateway(gateway, isInside, this.name, rights);
     return this.#gateway;
   }
 

@@ -91,5 +91,6 @@ function detailOf(records: Uint32Array, at: number): string {
     return `lift block ${idAt(pendingId)} by transfer ${idAt(id)}: ${what}`;
   }
   const seconds = records[at + timeout]!;
-  return `set block ${idAt(id)}: ${what}${seconds === 0 ? '' : ` for ${seconds} s`}`;
+  const minor = toBigInt(records, at + TransferWord.amount);
+  return `set block ${idAt(id)}: ${what}${minor === 0n ? '' : ` (${minor} minor units)`}${seconds === 0 ? '' : ` for ${seconds} s`}`;
 }

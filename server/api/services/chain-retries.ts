@@ -1,3 +1,4 @@
+import { BLOCKED } from '../../../ledger/block.ts';
 // A chain stops at its first member that exists, so the ledger answers a retry with `exists` and then
 // `linked_event_failed`. Here the other members are looked up, so that the caller learns that they exist too.
 import {
@@ -30,8 +31,7 @@ export type Lookups = Pick<Gateway, 'lookupAccounts' | 'lookupTransfers'>;
 const { id: ID, codeAndFlags: CODE_AND_FLAGS, timestamp: TIMESTAMP } = TransferWord;
 const LINKED = TransferFlag.linked << 16;
 const RESOLVING = (TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer) << 16;
-const CHANGING =
-  (AccountFlag.closed | AccountFlag.debitsBlocked | AccountFlag.creditsBlocked) << 16;
+const CHANGING = (AccountFlag.closed | BLOCKED) << 16;
 
 const KINDS = {
   lookupAccounts: { exists: AccountStatus.exists, words: RECORD_WORDS, isSame: isSameAccount },

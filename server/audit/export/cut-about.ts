@@ -49,7 +49,12 @@ export const horizonSchema = z.strictObject({
 
 /** The file cut.json of a backup's cut. */
 export const cutAboutSchema = z.strictObject({
-  format: z.literal([BackupFormat.first, BackupFormat.notes, BackupFormat.horizon]),
+  format: z.literal([
+    BackupFormat.first,
+    BackupFormat.notes,
+    BackupFormat.horizon,
+    BackupFormat.overdrawer,
+  ]),
   cluster: z.string(),
   /** The cut before this one has this epoch; 0 if there is none. */
   fromEpoch: count,

@@ -1,7 +1,7 @@
 /**
  * This folder is the model of rights, as plain data and functions. A `Grant` gives a name a role.
- * For readers and writers it may be limited to a ledger and to ranges of account codes, and for
- * `lender` and `compliance` to a ledger. Grants only
+ * For readers, writers and overdrawers it may be limited to a ledger and to ranges of account
+ * codes, and for `lender` and `compliance` to a ledger. Grants only
  * allow and never deny: a name may do what any of its grants allows. Limits on rate and connections
  * go the other way, and the lowest counts. rights.ts adds up the grants of one name.
  *
@@ -21,7 +21,9 @@ import { CODE_RANGES_MAX, GRANTS_PER_NAME_MAX, NAME_CHARS_MAX } from '../limits.
 
 /** Releases up to 0.2.0 knew no other roles, and their entries must replay so. */
 export const FIRST_ROLES = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
-export const ROLES = [...FIRST_ROLES, 'lender', 'compliance'] as const;
+/** The same goes for these and release 0.3.0. */
+export const SECOND_ROLES = [...FIRST_ROLES, 'lender', 'compliance'] as const;
+export const ROLES = [...SECOND_ROLES, 'overdrawer'] as const;
 export type Role = (typeof ROLES)[number];
 
 /** Whoever speaks plaintext from a server's own machine has this name. */
@@ -116,7 +118,7 @@ export function grantsProblem(grants: Grants): string | null {
 
 function codesProblem({ role, codes }: Grants): string | null {
   if (codes.length > 0 && !hasCodes(role)) {
-    return 'codes: only readers and writers can be limited to codes; leave it out';
+    return 'codes: only readers, writers and overdrawers can be limited to codes; leave it out';
   }
   if (codes.length > CODE_RANGES_MAX) return `codes: at most ${CODE_RANGES_MAX} ranges`;
   for (const { first, last } of codes) {
@@ -136,7 +138,7 @@ export function hasScope(role: Role): boolean {
 
 /** Tells whether a grant of the role can be limited to codes of accounts. */
 export function hasCodes(role: Role): boolean {
-  return role === 'reader' || role === 'writer';
+  return role === 'reader' || role === 'writer' || role === 'overdrawer';
 }
 
 function isWithin(value: number, min: number, max: number): boolean {

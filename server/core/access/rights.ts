@@ -11,6 +11,8 @@ export interface Rights {
   readonly lends: Scope;
   /** The ledgers of the role `compliance`. */
   readonly complies: Scope;
+  /** A writer may debit these accounts past their limit. */
+  readonly overdraws: Scope;
   /** The lowest limit of all grants counts; 0 is no limit. */
   readonly transfersPerSecond: number;
   readonly connections: number;
@@ -24,6 +26,7 @@ export function rightsOf(grants: readonly Grant[]): Rights {
     writes: Scope.of(grants.filter(({ role }) => role === 'writer')),
     lends: Scope.of(grants.filter(({ role }) => role === 'lender')),
     complies: Scope.of(grants.filter(({ role }) => role === 'compliance')),
+    overdraws: Scope.of(grants.filter(({ role }) => role === 'overdrawer')),
     transfersPerSecond: lowest(grants.map(({ transfersPerSecond }) => transfersPerSecond)),
     connections: lowest(grants.map(({ connections }) => connections)),
   };

@@ -85,7 +85,7 @@ export function encodeEvents(
 }
 
 function writeRecord(writer: Writer, tag: number, account: Uint32Array | null): void {
-  if (account !== null) writeAccount(writer, tag, account, 0);
+  if (account !== null) writeAccount(writer, tag, account, 0, false);
 }
 
 /** An account without money has balances, all 0. One that another unit holds has none. */

@@ -32,4 +32,5 @@ export const AccountTag = {
   code: 0x50,
   flags: 0x58,
   timestamp: 0x61,
+  available: 0x6a,
 } as const;

@@ -20,6 +20,7 @@ import type {
   AccountQuery,
   AccountsRequest,
   AccountTransfersRequest,
+  AmountBounds,
   TransferQuery,
 } from '../reads/query.ts';
 import { decodeRequest } from './messages.ts';
@@ -108,18 +109,11 @@ export function decodeQueryAccounts(bytes: Uint8Array): AccountsRequest {
 
 export function decodeQueryTransfers(bytes: Uint8Array): TransferQuery {
   const request = decodeRequest(QueryTransfersRequestSchema, bytes);
-  const { ifAmountMin, ifAmountMax, pendingState } = request;
-  const amountMin = ifAmountMin.case && u128Of(ifAmountMin.value, 'amount_min');
-  const amountMax = ifAmountMax.case && u128Of(ifAmountMax.value, 'amount_max');
-  if (amountMin !== undefined && amountMax !== undefined && amountMin > amountMax) {
-    throw invalid('amount_min: above amount_max');
-  }
   return {
     ...queryOf(request),
     ...ledgerOf(request),
-    ...(amountMin !== undefined && { amountMin }),
-    ...(amountMax !== undefined && { amountMax }),
-    pendingState: pendingState as PendingState,
+    ...amountsOf(request),
+    pendingState: request.pendingState as PendingState,
     ...notesOf(request),
     ...(request.ifReference.case && { reference: referenceOf(request.ifReference.value) }),
   };
@@ -143,9 +137,25 @@ function accountTransfersOf(request: GetAccountTransfersRequest): AccountTransfe
     ...queryOf(request),
     accountId: wordsOf(request.accountId, 'account_id'),
     balances: request.balances,
+    ...amountsOf(request),
     ...(request.blocks && { blocks: true }),
     ...notesOf(request),
     ...(side !== undefined && { side }),
+  };
+}
+
+function amountsOf({
+  ifAmountMin,
+  ifAmountMax,
+}: GetAccountTransfersRequest | QueryTransfersRequest): AmountBounds {
+  const amountMin = ifAmountMin.case && u128Of(ifAmountMin.value, 'amount_min');
+  const amountMax = ifAmountMax.case && u128Of(ifAmountMax.value, 'amount_max');
+  if (amountMin !== undefined && amountMax !== undefined && amountMin > amountMax) {
+    throw invalid('amount_min: above amount_max');
+  }
+  return {
+    ...(amountMin !== undefined && { amountMin }),
+    ...(amountMax !== undefined && { amountMax }),
   };
 }
 

@@ -122,6 +122,7 @@ describe('responses of reads that protobufjs decodes', () => {
       balances: balancesOf([1n, 2n, 3n, 0x1_ffff_ffffn]),
       ledger: 978,
       final: true,
+      available: 0xffff_ffffn + 2n ** 32n - 3n,
     });
   });
 });
@@ -143,7 +144,10 @@ function shared(fields: RecordFields): Record<string, unknown> {
 }
 
 function account(fields: RecordFields): Record<string, unknown> {
-  return { ...shared(fields), id: fields.wide[0]!, ...balancesOf(fields.wide, 1) };
+  const [id, debitsPending, debitsPosted, , creditsPosted] = fields.wide as bigint[];
+  const rest = creditsPosted! - debitsPosted! - debitsPending!;
+  const available = rest > 0n ? rest : 0n;
+  return { ...shared(fields), id, ...balancesOf(fields.wide, 1), available };
 }
 
 function transfer({ fields, state }: Row): Record<string, unknown> {

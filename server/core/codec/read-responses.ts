@@ -11,6 +11,7 @@ import {
   BALANCES_BYTES_MAX,
   TRANSFER_BYTES_MAX,
   writeAccount,
+  writeAvailable,
   writeBalances,
   writeTransfer,
 } from './records.ts';
@@ -126,10 +127,11 @@ export function encodeStatements(
 
 /** Writes a GetAccountBalanceResponse of BALANCE_WORDS. */
 export function encodeAccountBalance(words: Uint32Array): Buffer {
-  const writer = new Writer(BALANCES_BYTES_MAX + 6 + 2);
+  const writer = new Writer(BALANCES_BYTES_MAX + 6 + 2 + 18);
   writeBalances(writer, 0x0a, words, BalanceWord.balances);
   writer.uint32(0x10, words[BalanceWord.ledger]!);
   writer.uint32(0x18, words[BalanceWord.final]!);
+  writeAvailable(writer, 0x22, words, BalanceWord.balances);
   return writer.finish();
 }
 

@@ -4,20 +4,28 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
+import { limitToRest } from '../../../ledger/u128.ts';
 import { u64At } from '../words.ts';
 import { AccountTag, TransferTag } from './fields.ts';
 import { writeNote } from './note.ts';
 import type { Writer } from './writer.ts';
 
 /** With tag and length a u128 takes up to 18 bytes, a u64 9, a u32 6, a u16 4. */
-export const ACCOUNT_BYTES_MAX = 3 + 6 * 18 + 2 * 9 + 2 * 6 + 2 * 4;
+export const ACCOUNT_BYTES_MAX = 3 + 7 * 18 + 2 * 9 + 2 * 6 + 2 * 4;
 export const TRANSFER_BYTES_MAX = 3 + 6 * 18 + 3 * 9 + 3 * 6 + 3 * 4;
 export const BALANCES_BYTES_MAX = 2 + 4 * 18;
 
 const NS_PER_SECOND = 1_000_000_000n;
+const AVAILABLE = new Uint32Array(4);
 
 /** An account record begins at `base`. */
-export function writeAccount(writer: Writer, tag: number, words: Uint32Array, base: number): void {
+export function writeAccount(
+  writer: Writer,
+  tag: number,
+  words: Uint32Array,
+  base: number,
+  withAvailable = true,
+): void {
   const start = writer.open(tag);
   writer.u128(AccountTag.id, words, base + AccountWord.id);
   writer.u128(AccountTag.debitsPending, words, base + AccountWord.debitsPending);
@@ -32,7 +40,20 @@ export function writeAccount(writer: Writer, tag: number, words: Uint32Array, ba
   writer.uint32(AccountTag.code, codeAndFlags & 0xffff);
   writer.uint32(AccountTag.flags, codeAndFlags >>> 16);
   writer.fixed64(AccountTag.timestamp, words, base + AccountWord.timestamp);
+  if (withAvailable)
+    writeAvailable(writer, AccountTag.available, words, base + AccountWord.debitsPending);
   writer.close(start);
+}
+
+/** BALANCES_WORDS begin at `base`. */
+export function writeAvailable(
+  writer: Writer,
+  tag: number,
+  words: Uint32Array,
+  base: number,
+): void {
+  limitToRest(AVAILABLE.fill(0xffff_ffff), words, base + 12, base + 4, base);
+  writer.u128(tag, AVAILABLE, 0);
 }
 
 /** A transfer row with its pending state begins at `base`. The bytes of a packed `note` come on top of TRANSFER_BYTES_MAX. */

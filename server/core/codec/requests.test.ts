@@ -54,7 +54,7 @@ function pack(events: readonly RecordFields[]): Uint32Array {
 }
 
 /** Only a note sets the flag `noted`, and a block needs one. */
-const unnoted = recordFields.map((fields) => ({ ...fields, flags: fields.flags & ~0xe00 }));
+const unnoted = recordFields.map((fields) => ({ ...fields, flags: fields.flags & ~0x2e00 }));
 const events = fc.array(unnoted, { minLength: 1, maxLength: 4 });
 
 function refusal(decode: () => unknown): string {
@@ -222,7 +222,7 @@ describe('malformed requests are refused by field and event', () => {
     [hex('0a 00 0a 03 50 ff ff'), 'accounts[1].code: truncated'],
     [hex('0a 04 50 ff ff 04'), 'accounts[0].code: 81919, at most 65535'],
     [hex('0a 04 58 ff ff 04'), 'accounts[0].flags: 81919, at most 65535'],
-    [hex('0a 02 6a 00'), `accounts[0]: unknown field 13${newer}`],
+    [hex('0a 02 72 00'), `accounts[0]: unknown field 14${newer}`],
     [hex('10 01'), `unknown field 2${newer}`],
     [hex(''), 'accounts: none, at least 1'],
   ])('accounts %#: %s', (bytes, message) => {

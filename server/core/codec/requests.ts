@@ -328,6 +328,10 @@ function readAccount(reader: Reader, records: Uint32Array, base: number): void {
       case AccountTag.timestamp:
         reader.fixed64(records, base + AccountWord.timestamp);
         break;
+      case AccountTag.available:
+        // A program may send an account as it has read it.
+        reader.u128(new Uint32Array(4), 0);
+        break;
       default:
         reader.skipUnknown(ACCOUNT.wireTypes);
     }

@@ -1,5 +1,11 @@
 import { isBlocking } from '../../../ledger/block.ts';
-import { AccountFlag, AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
+import {
+  AccountFlag,
+  AccountWord,
+  RECORD_WORDS,
+  TransferFlag,
+  TransferWord,
+} from '../../../ledger/layout.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { BLOCK_ACCOUNT_MARK, BLOCK_CODE } from '../../../proto/block.ts';
 import type { Rights } from '../access/rights.ts';
@@ -13,14 +19,31 @@ export function scopeOfTransfer(rights: Rights, records: Uint32Array, at: number
   return isBlocking(records, at) ? rights.complies : rights.writes;
 }
 
-/** Gives the first transfer that needs a role which the caller lacks altogether, or -1. */
-export function firstWithoutRole({ roles }: Rights, records: Uint32Array, count: number): number {
-  const [mayBlock, mayBook] = [roles.has('compliance'), roles.has('writer')];
-  if (mayBlock && mayBook) return -1;
-  for (let i = 0; i < count; i += 1) {
-    if (!(isBlocking(records, i * RECORD_WORDS) ? mayBlock : mayBook)) return i;
+export function isOverdrawing(records: Uint32Array, at: number): boolean {
+  return (records[at + TransferWord.codeAndFlags]! & (TransferFlag.overdrawing << 16)) !== 0;
+}
+
+/** Finds the first transfer that needs a role which the caller lacks altogether. */
+export function firstWithoutRole(
+  { roles }: Rights,
+  records: Uint32Array,
+  count: number,
+): { readonly event: number; readonly what: string } | null {
+  const [mayBlock, mayBook, mayOverdraw] = [
+    roles.has('compliance'),
+    roles.has('writer'),
+    roles.has('overdrawer'),
+  ];
+  for (let event = 0, at = 0; event < count; event += 1, at += RECORD_WORDS) {
+    if (isBlocking(records, at)) {
+      if (!mayBlock)
+        return { event, what: 'may not set or lift a block without the role compliance' };
+    } else if (!mayBook)
+      return { event, what: 'may only set and lift blocks without the role writer' };
+    else if (!mayOverdraw && isOverdrawing(records, at))
+      return { event, what: 'may not overdraw an account without the role overdrawer' };
   }
-  return -1;
+  return null;
 }
 
 /** The account record has the id of the spread account that some ledger's blocks stand against. */

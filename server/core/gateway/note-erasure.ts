@@ -15,7 +15,7 @@ import { EvenkeelError } from '../error.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { isArchived } from '../reads/notes.ts';
 import { rowTimestampOf } from '../reads/row.ts';
-import type { ClusterVersion } from '../registry/cluster-version.ts';
+import { type ClusterVersion, tooOldError } from '../registry/cluster-version.ts';
 import { concat, u64At } from '../words.ts';
 import {
   type ErasureDone,
@@ -136,10 +136,9 @@ export class NoteErasure implements RequestHandle {
       then();
     };
     const what = 'ids: erasing an archived note';
-    const refusal = this.#version.refusal(RuleVersion.keptNotes, what);
-    if (refusal !== null) {
-      const text = `release_too_old: ${refusal.message}`;
-      fail(new EvenkeelError('release_too_old', text, { nothingDone: true }));
+    const tooOld = tooOldError(this.#version.refusal(RuleVersion.keptNotes, what));
+    if (tooOld !== null) {
+      fail(tooOld);
       return;
     }
     const ids = concat(old.map(({ id }) => id));

@@ -22,6 +22,7 @@ import type { GatewayDone, LedgerGateway, PageDone, RequestHandle, StatementsDon
 import {
   firstWithoutRole,
   isBlockAccountId,
+  isOverdrawing,
   mayCreateBlockAccount,
   scopeOfTransfer,
 } from './block-rights.ts';
@@ -86,13 +87,9 @@ export class ScopedGateway implements LedgerGateway {
     if (balances && !this.#rights.roles.has('reader')) {
       return refused(done, this.#denied('balances', 'is not a reader'));
     }
-    const event = firstWithoutRole(this.#rights, records, count);
-    if (event >= 0) {
-      const what = isBlocking(records, event * RECORD_WORDS)
-        ? 'may not set or lift a block without the role compliance'
-        : 'may only set and lift blocks without the role writer';
-      return refused(done, this.#denied(`transfers[${event}].flags`, what));
-    }
+    const lacking = firstWithoutRole(this.#rights, records, count);
+    if (lacking !== null)
+      return refused(done, this.#denied(`transfers[${lacking.event}].flags`, lacking.what));
     const create = () =>
       this.#gateway.createTransfers(records, count, balances, done, isBundle, messages);
     if (this.#firstOutside(records, count, balances, this.#isInside) < 0) return create();
@@ -258,18 +255,35 @@ export class ScopedGateway implements LedgerGateway {
     const isAll = writes.isAll && (complies.isAll || !roles.has('compliance'));
     const scopeOf = (at: number) => scopeOfTransfer(this.#rights, records, at);
     const at = isAll ? -1 : firstOutside(scopeOf, records, count, isInside);
-    if (at >= 0 || !balances || reads.isAll) return at;
-    return firstOutside(() => reads, records, count, isInside);
+    if (at >= 0) return at;
+    const unseen =
+      balances && !reads.isAll ? firstOutside(() => reads, records, count, isInside) : -1;
+    if (unseen >= 0 || !roles.has('overdrawer')) return unseen;
+    for (let record = 0; record < count * RECORD_WORDS; record += RECORD_WORDS)
+      if (this.#overdrawsOutside(records, record, isInside))
+        return record + TransferWord.debitAccountId;
+    return -1;
+  }
+
+  /** Only the debit account must lie within the grants of the role `overdrawer`. */
+  #overdrawsOutside(records: Uint32Array, at: number, isInside: IsInside): boolean {
+    const { overdraws } = this.#rights;
+    if (overdraws.isAll || !isOverdrawing(records, at)) return false;
+    return isInside(overdraws, records, at + TransferWord.debitAccountId) !== true;
   }
 
   #sideDenied(records: Uint32Array, at: number, isInside: IsInside): EvenkeelError {
-    const writes = scopeOfTransfer(this.#rights, records, at - (at % RECORD_WORDS));
+    const record = at - (at % RECORD_WORDS);
+    const writes = scopeOfTransfer(this.#rights, records, record);
     const side = at % RECORD_WORDS === TransferWord.debitAccountId ? 'debit' : 'credit';
     const field = `transfers[${Math.floor(at / RECORD_WORDS)}].${side}_account_id`;
     if (isZero(records, at)) {
       return this.#denied(field, 'must name both accounts, also in a post or void');
     }
-    const verb = writes.isAll || isInside(writes, records, at) ? 'see the balances of' : 'book on';
+    let verb = 'see the balances of';
+    if (!writes.isAll && !isInside(writes, records, at)) verb = 'book on';
+    else if (side === 'debit' && this.#overdrawsOutside(records, record, isInside))
+      verb = 'overdraw';
     return this.#denied(field, `may not ${verb} this account, or there is none`);
   }
 

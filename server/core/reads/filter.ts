@@ -14,6 +14,7 @@ import type {
   AccountQuery,
   AccountsRequest,
   AccountTransfersRequest,
+  AmountBounds,
   TransferQuery,
 } from './query.ts';
 import { isTransfer, sideOfAccount } from './row.ts';
@@ -75,6 +76,8 @@ export const FilterBit = {
   brief: 1 << 12,
   /** Releases before RuleVersion.keptNotes overlook this bit, and answer `archived`. */
   pastHorizon: 1 << 13,
+  /** An account's transfers must have an amount in the range. This needs RuleVersion.overdrawing. */
+  amounts: 1 << 14,
   blocks: 1 << 16,
   reference: 1 << 20,
 } as const;
@@ -85,7 +88,8 @@ const CONDITIONS =
   FilterBit.ledger |
   FilterBit.code |
   FilterBit.onlyDebits |
-  FilterBit.onlyCredits;
+  FilterBit.onlyCredits |
+  FilterBit.amounts;
 
 export function packAccountTransfers(query: AccountTransfersRequest): Uint32Array {
   const words = packShared(query);
@@ -95,14 +99,21 @@ export function packAccountTransfers(query: AccountTransfersRequest): Uint32Arra
   if (query.balances === true) words[FilterWord.bits]! |= FilterBit.balances;
   if (query.blocks === true) words[FilterWord.bits]! |= FilterBit.blocks;
   if (query.isBrief === true) words[FilterWord.bits]! |= FilterBit.brief;
+  if ((query.amountMin ?? query.amountMax) !== undefined)
+    words[FilterWord.bits]! |= FilterBit.amounts;
+  putAmounts(words, query);
   return words;
+}
+
+function putAmounts(words: Uint32Array, query: AmountBounds): void {
+  putU128(words, FilterWord.amountMin, query.amountMin ?? 0n);
+  if (query.amountMax !== undefined) putU128(words, FilterWord.amountMax, query.amountMax);
 }
 
 export function packTransferQuery(query: TransferQuery): Uint32Array {
   const words = packShared(query);
   words[FilterWord.pendingState] = query.pendingState ?? PendingState.none;
-  putU128(words, FilterWord.amountMin, query.amountMin ?? 0n);
-  if (query.amountMax !== undefined) putU128(words, FilterWord.amountMax, query.amountMax);
+  putAmounts(words, query);
   if (query.pastHorizon === true) words[FilterWord.bits]! |= FilterBit.pastHorizon;
   if (query.reference === undefined) return words;
   words[FilterWord.bits]! |= FilterBit.reference;
@@ -216,6 +227,12 @@ export function meetsTransfer(filter: Uint32Array, row: Uint32Array): boolean {
   return (
     meetsShared(filter, row) &&
     (state === PendingState.none || row[TransferRowWord.pendingState] === state) &&
+    meetsAmounts(filter, row)
+  );
+}
+
+function meetsAmounts(filter: Uint32Array, row: Uint32Array): boolean {
+  return (
     !greater(filter, FilterWord.amountMin, row, TransferWord.amount) &&
     !greater(row, TransferWord.amount, filter, FilterWord.amountMax)
   );
@@ -239,7 +256,12 @@ export function hasConditions(filter: Uint32Array): boolean {
  * time range.
  */
 export function isListed(filter: Uint32Array, row: Uint32Array): boolean {
-  return isTransfer(row) && meetsShared(filter, row) && meetsSide(filter, row);
+  return (
+    isTransfer(row) &&
+    meetsShared(filter, row) &&
+    meetsSide(filter, row) &&
+    (!hasBit(filter, FilterBit.amounts) || meetsAmounts(filter, row))
+  );
 }
 
 /** Says why a peer's filter can't be served, or null. */

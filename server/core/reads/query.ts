@@ -43,7 +43,9 @@ export interface TransferQuery extends AccountQuery {
   readonly notes?: boolean;
 }
 
-export interface AccountTransfersRequest extends AccountQuery {
+export type AmountBounds = Pick<TransferQuery, 'amountMin' | 'amountMax'>;
+
+export interface AccountTransfersRequest extends AccountQuery, AmountBounds {
   /** The account's id has four words. */
   readonly accountId: Uint32Array;
   /** Limits the result to transfers that debit the account, or to those that credit it. */

@@ -17,6 +17,8 @@ export type RightsChange =
       readonly fourEyes: boolean;
       /** `keepLocal` also grants the roles of `RuleVersion.notes`. Entries without this replay as they did. */
       readonly withNewerRoles?: true;
+      /** The same for the role of `RuleVersion.overdrawing`. */
+      readonly withOverdrawer?: true;
     };
 
 /**

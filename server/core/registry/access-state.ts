@@ -4,6 +4,7 @@ import {
   type Grant,
   LOCAL,
   ROLES,
+  SECOND_ROLES,
   unlimitedGrant,
 } from '../access/grant.ts';
 import {
@@ -135,7 +136,11 @@ function changeRights(state: AccessState, change: RightsChange): AccessStep {
   if (change.change === 'revoke') return revoke(state, change);
   if (change.change === 'enable') {
     const enabled = { ...state, isInForce: true, fourEyes: state.fourEyes || change.fourEyes };
-    const roles = change.withNewerRoles ? ROLES : FIRST_ROLES;
+    const roles = change.withOverdrawer
+      ? ROLES
+      : change.withNewerRoles
+        ? SECOND_ROLES
+        : FIRST_ROLES;
     const kept = change.keepLocal ? roles.map((role) => unlimitedGrant(LOCAL, role)) : [];
     return withGrants(state, enabled, kept);
   }

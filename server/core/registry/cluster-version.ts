@@ -1,4 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
+import { EvenkeelError } from '../error.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
 import { CLUSTER_VERSION_MIN } from '../release.ts';
@@ -17,6 +18,13 @@ export interface ClusterVersionOptions {
 export interface VersionRefusal {
   readonly code: 'release_too_old' | 'server_silent';
   readonly message: string;
+}
+
+/** Gives the error of a request that was refused before any of it was done. */
+export function tooOldError(refusal: VersionRefusal | null): EvenkeelError | null {
+  if (refusal === null) return null;
+  const text = `release_too_old: ${refusal.message}`;
+  return new EvenkeelError('release_too_old', text, { nothingDone: true });
 }
 
 /** A server without replicas asks for the cluster's version at most this often. */

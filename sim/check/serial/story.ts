@@ -117,7 +117,14 @@ export function accountText(
 ): string {
   const { id, debitsPosted, debitsPending, creditsPosted, creditsPending } = account;
   const notes = (
-    ['debitsLimited', 'creditsLimited', 'closed', 'debitsBlocked', 'creditsBlocked'] as const
+    [
+      'debitsLimited',
+      'creditsLimited',
+      'closed',
+      'debitsBlocked',
+      'creditsBlocked',
+      'amountBlocked',
+    ] as const
   ).filter((name) => has(account, AccountBit[name]));
   const sums = [
     `debits ${debitsPosted}+${debitsPending}`,

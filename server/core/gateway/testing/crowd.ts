@@ -21,6 +21,8 @@ export class Crowd {
   readonly #world: ClusterWorld;
   readonly #random: Random;
   readonly #sent: Sent[] = [];
+  /** These accounts may be past their limit. */
+  readonly #overdrawn = new Set<bigint>();
 
   constructor(world: ClusterWorld, random: Random) {
     this.#world = world;
@@ -81,6 +83,8 @@ export class Crowd {
     } else {
       const events = world.transfers(this.#random);
       model.createTransfers(events, cluster.nowNs);
+      for (const event of events)
+        if (has(event, Flag.overdrawing | Flag.blockingAmount)) this.#overdrawn.add(event.debit);
       const isStored = (id: bigint) => cluster.transfer(id) !== null;
       this.#sent.push({ call: cluster.send(events, this.#random.oneIn(2)), events, isStored });
     }
@@ -89,7 +93,7 @@ export class Crowd {
   #checkLimits(): void {
     for (const id of ACCOUNTS) {
       const account = this.#world.cluster.account(id);
-      if (account === null) continue;
+      if (account === null || this.#overdrawn.has(id)) continue;
       const { debitsPending, debitsPosted, creditsPending, creditsPosted } = account;
       const isOver = has(account, AccountBit.debitsLimited)
         ? debitsPending + debitsPosted > creditsPosted

@@ -42,6 +42,7 @@ export function notesIn(
     },
     notesWithReference: (query) => {
       const found = [...stored().values()].filter((note) => {
+        if (note === undefined) return false;
         const timestamp = u64At(note, NoteWord.timestamp);
         const isInRange = timestamp >= query.fromTimestamp && timestamp <= query.toTimestamp;
         return isInRange && Buffer.compare(referenceOf(note, 0), query.reference) === 0;
