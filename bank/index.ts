@@ -19,10 +19,21 @@ export {
 } from './cost/estimate.ts';
 export { footprintOf } from './cost/footprint.ts';
 export { measure } from './cost/measure.ts';
+export { type NewCurrentAccount, type OpenedAccount, openAccount } from './customers/current.ts';
 export { checkDay, type DayCheck } from './days/check.ts';
 export { type Closed, closeDay, closeEndedDays } from './days/close.ts';
 export { DEFAULT_RATES, type Rates, WorkPace } from './days/pace.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
+export { closeDeposit } from './deposits/close.ts';
+export { Deposit } from './deposits/deposit.ts';
+export { type NewDeposit, openDeposit } from './deposits/open.ts';
+export { type DepositPlan, type DepositPlanRequest, planDeposit } from './deposits/plan.ts';
+export {
+  type DepositStanding,
+  depositStandingOf,
+  type Ending,
+  type PostedInterest,
+} from './deposits/standing.ts';
 export type { ClosedDay } from './diary/diary.ts';
 export { type NewInstalmentLoan, openInstalmentLoan } from './instalments/open.ts';
 export { type LoanSchedule, readSchedule } from './instalments/schedule.ts';
@@ -30,6 +41,7 @@ export { type Chart, type ChartCode, type CodeClass, chartOf } from './instituti
 export { type Charter, parseCharter } from './institution/charter.ts';
 export { Institution } from './institution/institution.ts';
 export { openInstitution } from './institution/open.ts';
+export type { DepositRules, Tier } from './interest/deposit-rules.ts';
 export { formatRate, parseRate } from './interest/rate.ts';
 export type { Terms } from './interest/terms.ts';
 export { Loan } from './loans/loan.ts';
@@ -62,6 +74,7 @@ export {
   standingsOf,
   writeOff,
 } from './orders.ts';
+export { type Journal, type JournalLine, journal } from './reports/journal.ts';
 export {
   type BalanceSheet,
   balanceSheet,
@@ -70,7 +83,14 @@ export {
   type ReportLine,
   type ReportSection,
 } from './reports/reports.ts';
+export { type ClosedYear, closeYear } from './reports/year-end.ts';
 export type { Agreement, Schedule } from './schedule/agreement.ts';
 export type { Instalment } from './schedule/course.ts';
 export { type NewSchedule, type Plan, type PlanRequest, planLoan } from './schedule/plan.ts';
 export { formatEvery, parseDayCount, parseEvery, parseRounding } from './schedule/text.ts';
+export {
+  type CustomerStatement,
+  readStatement,
+  type StatementLine,
+  type StatementRequest,
+} from './statements/by-days.ts';

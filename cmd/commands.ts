@@ -14,7 +14,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Loa
   },
   'Accounts and transfers:': {
     ledger: () => import('./ledger/ledger.ts'),
-    account: () => import('./ledger/account.ts'),
+    account: () => import('./bank/account.ts'),
     transfer: () => import('./ledger/transfer.ts'),
     block: () => import('./ledger/block.ts'),
     note: () => import('./ledger/note.ts'),
@@ -24,11 +24,13 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Loa
     query: () => import('./ledger/query.ts'),
     watch: () => import('./ledger/watch.ts'),
   },
-  'Lending:': {
+  'Deposits and lending:': {
     bank: () => import('./bank/bank.ts'),
-    // `loan plan` needs no cluster, and starts sooner without the client.
+    // The plans need no cluster, and start sooner without the client.
     loan: ([, second]) =>
       second === 'plan' ? import('./bank/loan-plan.ts') : import('./bank/loan.ts'),
+    deposit: ([, second]) =>
+      second === 'plan' ? import('./bank/deposit-plan.ts') : import('./bank/deposit.ts'),
     day: () => import('./bank/day.ts'),
     report: () => import('./bank/report.ts'),
   },

@@ -44,9 +44,10 @@ export const BUNDLE_README = new URL('ledger/audit/bundle/README.txt', ROOT);
 /** `init` gives each machine a copy of this file. */
 export const SYSTEMD_UNIT = new URL('deploy/systemd/evenkeel.service', ROOT);
 
-/** `bank demo` has its interest worked out by a copy of this program, and of its module. */
+/** `bank demo` has its interest worked out by a copy of this program, and of its modules. */
 export const INTEREST_PROGRAM = new URL('bench/bank/interest.py', ROOT);
 export const INSTALMENTS_PROGRAM = new URL('bench/bank/instalments.py', ROOT);
+export const DEPOSITS_PROGRAM = new URL('bench/bank/deposits.py', ROOT);
 
 /** Servers hand these to browsers, with the modules that lie beside them. */
 export const CONSOLE_MAIN = code('server/console/main');

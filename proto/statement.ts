@@ -3,9 +3,20 @@
 /** Spread accounts have this party. The other numbers repeat bank/basics/chart.ts for the console. */
 const SPREAD_PARTY = 2n ** 64n - 2n;
 const [BANK_MARK, SPARE_MARK] = [0xba4bn, 0xba4cn];
-const [CASH, CURRENT] = [1010, 2010];
-/** A borrower's party has accounts with these codes, of which only the current account is theirs. */
-const BORROWER_CODES: readonly number[] = [CURRENT, 1110, 1120, 1130, 9010, 9011, 9030, 9040];
+const [CASH, CURRENT, DEPOSIT] = [1010, 2010, 9100];
+/** A borrower's party has accounts with these codes, of which only the current account and deposits are theirs. */
+const BORROWER_CODES: readonly number[] = [
+  CURRENT,
+  1110,
+  1120,
+  1130,
+  9010,
+  9011,
+  9030,
+  9040,
+  DEPOSIT,
+  9101,
+];
 /** The id of every limit account ends with these 32 bits. Books rest on both numbers. */
 const LIMIT_MARK = 0xba4d_0001n;
 const LIMIT_HASH = 0x9e37_79b9_7f4a_7c15n;
@@ -31,10 +42,16 @@ export function bankCodeOf(id: bigint, ledger: number): number | null {
   return mark === SPARE_MARK && isKnown ? code : null;
 }
 
+export function isDepositId(id: bigint): boolean {
+  return BigInt.asUintN(32, id) === ((SPARE_MARK << 16n) | BigInt(DEPOSIT));
+}
+
 /** True if the id alone shows that the account is the bank's: a spread one, a loan's, or a limit. */
 export function isBanksOwn(id: bigint, ledger: number): boolean {
   return (
-    id >> 64n === SPREAD_PARTY || isLimitId(id) || (bankCodeOf(id, ledger) ?? CURRENT) !== CURRENT
+    id >> 64n === SPREAD_PARTY ||
+    isLimitId(id) ||
+    ![null, CURRENT, DEPOSIT].includes(bankCodeOf(id, ledger))
   );
 }
 
@@ -47,7 +64,7 @@ export interface Side {
 
 /** An account without a name may as well be one through which the bank settles with others. */
 export function isCustomers({ id, names }: Side, ledger: number): boolean {
-  return !isBanksOwn(id, ledger) && (names.length > 0 || bankCodeOf(id, ledger) === CURRENT);
+  return !isBanksOwn(id, ledger) && (names.length > 0 || bankCodeOf(id, ledger) !== null);
 }
 
 /**
@@ -61,7 +78,8 @@ export function roleOfParty(
 ): 'holder' | 'other' | null {
   if (holder.names.includes(partyAccount)) return 'holder';
   // All transfers of a loan's order have its note, but only those with cash reach a third person.
-  const isInternal = ({ id }: Side) => ![null, CASH, CURRENT].includes(bankCodeOf(id, ledger));
+  const isInternal = ({ id }: Side) =>
+    ![null, CASH, CURRENT, DEPOSIT].includes(bankCodeOf(id, ledger));
   if (isInternal(holder) || isInternal(other)) return null;
   const isSomeoneElse =
     other.names.includes(partyAccount) || (partyAccount !== '' && holder.names.length > 0);

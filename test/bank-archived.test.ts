@@ -9,12 +9,16 @@ import {
   chartOf,
   checkDay,
   claimName,
+  closeDeposit,
   closeEndedDays,
   correct,
+  depositStandingOf,
   draw,
   footprintOf,
   Institution,
+  journal,
   namesOf,
+  openDeposit,
   openInstalmentLoan,
   openInstitution,
   parseCharter,
@@ -34,7 +38,7 @@ import { misfitsOf } from '../server/api/http/testing/document.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
 import { salvageErasures } from '../tools/salvage/erasures.ts';
 import { lookUpUnarchived } from '../tools/salvage/look-up.ts';
-import { FIRST, startBanks, TERMS } from './bank-setup.ts';
+import { FIRST, SAVINGS, startBanks, TERMS } from './bank-setup.ts';
 
 const httpListen = `127.0.0.1:${(await freePorts(1))[0]}`;
 const { client, newBank, addresses } = await startBanks({
@@ -55,7 +59,7 @@ afterAll(() => rmSync(place, { recursive: true }));
 
 /** Lives eight days, of which the last two are not worked yet. */
 async function oldBank() {
-  const bank = await newBank(undefined, {
+  const bank = await newBank([TERMS, { ...SAVINGS, compound: 'daily', tax: '25%' }], {
     chart: [{ code: 3000, name: 'Capital', class: 'equity' }],
   });
   const { institution } = bank;
@@ -79,8 +83,14 @@ async function oldBank() {
   await writeOff(recovered, { id: id() });
   await repay(recovered, recovery);
   const payment = await pay(-1_500_00n);
+  const saver = await bank.customer(3_000_00n, 2);
+  const saved = { party: saver.party, product: SAVINGS.product, amount: 1_000_00n };
+  const { deposit: savings } = await openDeposit(institution, { ...saved, number: 1 });
+  const term = { ...saved, number: 2, maturity: FIRST + 8 };
+  const { deposit: maturing } = await openDeposit(institution, term);
   for (let day = 0; day < 8; day += 1) {
     if (day === 2) await repay(line, repayment);
+    if (day === 3) await bank.pay(saver.accountId, savings.account('principal'), 500_00n);
     if (day === 7) await repay(lost, { ...repayment, id: id() });
     await pay(1_00n);
     await bank.close(day);
@@ -104,7 +114,11 @@ async function oldBank() {
     await bank.work(fresh);
     await openInstitution(client, parseCharter(bank.file));
     const standings = await Promise.all([line, loan, lost].map(standingOf));
+    expect((await openDeposit(fresh, term)).isNew).toBe(false);
+    expect(await closeDeposit(savings)).toMatchObject({ paidOut: 1_509_03n });
     return {
+      deposits: await Promise.all([savings, maturing].map(depositStandingOf)),
+      journal: await journal(fresh),
       ...{ worked, reports, claim, chart: await chartOf(fresh), wrong: await bank.wrong() },
       owed: standings.map(({ owed, principal, daysPastDue }) => [owed, principal, daysPastDue]),
       names: (await namesOf(client, line.account('current'))).map(({ name }) => name),

@@ -21,10 +21,10 @@ import {
   standingOf,
 } from '../bank/index.ts';
 import { endOfDate } from '../bank/institution/calendar.ts';
+import { businessDays } from '../bank/statements/periods.ts';
 import { chain, id, pending, post } from '../client/index.ts';
 import { SubBatchKind } from '../ledger/layout.ts';
 import { Machine } from '../ledger/machine/machine.ts';
-import { businessDays } from '../tools/statements/periods.ts';
 import { refusal, startBanks, TERMS } from './bank-setup.ts';
 
 // The server runs in this process, so it books by the clock that these tests put forward.

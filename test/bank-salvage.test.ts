@@ -6,8 +6,12 @@ import {
   bookDraw,
   bookRepayment,
   claimName,
+  closeDeposit,
+  Deposit,
+  depositStandingOf,
   type Institution,
   Loan,
+  openDeposit,
   openInstalmentLoan,
   reverseRepayment,
   setLimit,
@@ -23,14 +27,14 @@ import { diskOf } from '../tools/salvage/old-folders.ts';
 import { type Line, needsPerson, salvage } from '../tools/salvage/salvage.ts';
 import { lineFields } from '../tools/salvage/text.ts';
 import { toJson } from '../tools/terminal/show.ts';
-import { chargesOf, FIRST, newBank } from './bank-setup.ts';
+import { chargesOf, FIRST, newBank, SAVINGS, TERMS } from './bank-setup.ts';
 
 const LEDGER = 7_001;
 const SETTINGS = { administrators: [] };
 const NOTE = { partyName: 'Erika Mustermann' };
 
 /** A server that goes back to a copy of its folder stands for the successor, and the folder is the old disk. */
-async function startBank() {
+async function startBank(terms: object[] = [TERMS]) {
   const cluster = await GuardedCluster.start(1, SETTINGS);
   const client = new EvenkeelClient({ addresses: cluster.addresses });
   onTestFinished(async () => {
@@ -48,10 +52,13 @@ async function startBank() {
     await cluster.start(1, SETTINGS);
     await cluster.ready();
   };
-  let bank = await newBank(client, LEDGER);
+  let bank = await newBank(client, LEDGER, { terms });
   return {
     client,
     lend: bank.lend,
+    customer: bank.customer,
+    balance: bank.balance,
+    current: () => bank.institution,
     institution: bank.institution,
     /** The bank keeps what it has read, so each cluster needs its own. */
     reload: (loan: Loan) => Loan.load(bank.institution, loan.party, loan.number),
@@ -67,7 +74,7 @@ async function startBank() {
         renameSync(data, old);
         renameSync(kept, data);
       });
-      bank = await newBank(client, LEDGER);
+      bank = await newBank(client, LEDGER, { terms });
     },
     async salvage(): Promise<Line[]> {
       const folder = StoppedFolder.open(old);
@@ -240,4 +247,39 @@ it('neither books nor prints a note that either cluster has erased', async () =>
   expect(lines.filter(needsPerson)).toEqual([]);
   expect(await Promise.all([0, 1, 2].map(notedOf))).toEqual([[], [], []]);
   expect(toJson(lines.map(lineFields))).not.toContain(NOTE.partyName);
+});
+
+it('pays no interest twice, and leaves the closing of a deposit to be asked for again', async () => {
+  const bank = await startBank([{ ...SAVINGS, tax: '25%' }]);
+  const { party, accountId } = await bank.customer(9_000_00n, 2);
+  const asked = { party, product: SAVINGS.product, amount: 1_000_00n };
+  const open = (number: number, maturity?: number) =>
+    openDeposit(bank.current(), { ...asked, number, maturity });
+  const close = async () =>
+    closeDeposit(await Deposit.load(bank.current(), party, 3), { penalty: 5_00n });
+  await Promise.all([open(1), open(2, FIRST + 31), open(3, FIRST + 90)]);
+  await bank.endDay(29);
+  const lost = async () => {
+    await bank.endDay(30);
+    await close();
+    await open(4, FIRST + 90);
+  };
+  await bank.lose(lost);
+  await bank.endDay(30);
+  const before = await bank.balance(accountId);
+  expect(before).toBe(6_000_00n + 1_023_25n);
+  expect(undone(await bank.salvage()).length).toBeGreaterThan(0);
+  // The opening is booked. The closing was worked out from a day that the successor closed itself.
+  expect(await bank.balance(accountId)).toBe(before - 1_000_00n);
+
+  await close();
+  await open(4, FIRST + 90);
+  expect(undone(await bank.salvage())).toEqual([]);
+  expect(await bank.balance(accountId)).toBe(before + 1_018_25n - 1_000_00n);
+  const standings = await Promise.all(
+    (await Deposit.allOf(bank.current(), party)).map(depositStandingOf),
+  );
+  expect(standings.map(({ postings }) => postings.length)).toEqual([1, 1, 1, 0]);
+  await bank.endDay(31);
+  expect(await bank.wrong()).toEqual([]);
 });

@@ -4,6 +4,7 @@ import {
   closeDay,
   draw,
   type Loan,
+  openAccount,
   openInstitution,
   openLoan,
   parseCharter,
@@ -18,6 +19,9 @@ import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 export const FIRST = parseDay('day', '2024-01-01');
 /** At this rate 1,000.00 cost 1.00 a day. */
 export const TERMS = { product: 1, from: '2024-01-01', rate: '36%', dayCount: 'ACT/360' };
+export const CODES = { deposit: 2020, accrued: 2030, expense: 5010, tax: 2040 };
+/** At this rate 1,000.00 earn 1.00 a day. */
+export const SAVINGS = { ...TERMS, kind: 'deposit', product: 7, codes: CODES, post: 'monthly' };
 
 /** Starts a server with two units in this process, for the tests of one file. */
 export async function startBanks(settings: object = {}) {
@@ -61,7 +65,23 @@ export async function newBank(client: EvenkeelClient, ledger: number, fields: ob
     return loan;
   };
   const wrong = async () => (await checkDay(institution, (await institution.today()) - 1)).wrong;
-  return { file, institution, close, work, lend, wrong };
+  /** Gives the status of an ordinary transfer. */
+  const pay = async (from: bigint, to: bigint, amount: bigint, more: object = {}) => {
+    const accounts = { debitAccountId: from, creditAccountId: to };
+    return (await client.transfer({ id: id(), ...accounts, amount, ledger, code: 99, ...more }))
+      .status;
+  };
+  const customer = async (amount: bigint, unit = 1, name?: string) => {
+    const party = await client.partyIn(unit);
+    const { accountId } = await openAccount(institution, { party, name });
+    await pay(institution.own('cash'), accountId, amount);
+    return { party, accountId };
+  };
+  const balance = async (accountId: bigint) => {
+    const [account] = await client.lookupAccounts([accountId]);
+    return account!.creditsPosted - account!.debitsPosted;
+  };
+  return { file, institution, close, work, lend, wrong, pay, customer, balance };
 }
 
 export async function chargesOf(loan: Loan): Promise<bigint[]> {

@@ -17,8 +17,8 @@ import {
   WorkPace,
   workDays,
 } from '../bank/index.ts';
+import { businessDays } from '../bank/statements/periods.ts';
 import { id } from '../client/index.ts';
-import { businessDays } from '../tools/statements/periods.ts';
 import { chargesOf, FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();

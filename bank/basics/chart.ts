@@ -44,6 +44,21 @@ export const OwnCode = {
 /** An institution gets these with its first write-off, or its first loan with a number. */
 export const LaterOwnCode = { recoveries: 4030, arrearsContra: 9090 } as const;
 
+/**
+ * The file of an institution names the codes of these accounts. Their ids end with these numbers in
+ * place of a code, and so within a range that archiving keeps. The first two are a customer's.
+ */
+export const IdEnd = {
+  deposit: 9100,
+  interest: 9101,
+  accrued: 9110,
+  expense: 9111,
+  tax: 9112,
+  /** The end of a year takes a code's result from this account to the next. */
+  result: 9113,
+  retained: 9114,
+} as const;
+
 /** The claims of names are booked between these spread accounts, in any ledger that has a name. */
 export const NameCode = { names: 9903, namesContra: 9904 } as const;
 
@@ -101,6 +116,18 @@ export const TransferCode = {
   recovery: 23,
   /** Changes what is overdue, or the claim. */
   memo: 24,
+  /** A deposit's interest after tax. It counts from the day in `userData32`. A posting begins with a `charge`. */
+  interest: 25,
+  tax: 26,
+  /** The opening of a deposit begins with this transfer of 0, whose `userData128` is the amount paid in. */
+  depositOpened: 27,
+  deposited: 28,
+  /** This hold closes the account of a term deposit while it runs. */
+  lock: 29,
+  penalty: 30,
+  paidOut: 31,
+  /** This hold of 0 closes a deposit for good. `userData128` is the penalty. */
+  depositClosed: 32,
   // The rest are control records. diary/entries.ts has the layout of each.
   opening: 9001,
   timeZone: 9002,
@@ -115,6 +142,10 @@ export const TransferCode = {
   chart: 9009,
   /** Only a release that knows the version in `userData32` may use the institution. */
   version: 9010,
+  /** Follows the terms of a deposit product. interest/deposit-rules.ts has the layout. */
+  depositRules: 9011,
+  /** Closes a year into retained earnings. reports/year-end.ts has the layout. */
+  yearEnd: 9012,
 } as const;
 
 /**
@@ -162,6 +193,11 @@ export function hasBankId(id: bigint, ledger: number, code: number): boolean {
     BigInt.asUintN(64, id) === lowHalf(ledger, code) ||
     BigInt.asUintN(32, id) === ((SPARE_MARK << 16n) | BigInt(code))
   );
+}
+
+/** True if the id has one of the endings of `IdEnd`. All these ids are spare ones. */
+export function hasIdEnd(id: bigint, end: number): boolean {
+  return BigInt.asUintN(32, id) === ((SPARE_MARK << 16n) | BigInt(end));
 }
 
 export function hasOwnId(id: bigint, ledger: number, code: number): boolean {

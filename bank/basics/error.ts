@@ -12,6 +12,11 @@ export type BankErrorCode =
   | 'totals_differ'
   | 'loan_unknown'
   | 'loan_differs'
+  | 'deposit_unknown'
+  | 'deposit_differs'
+  | 'account_differs'
+  | 'day_not_worked'
+  | 'year_closed'
   | 'over_limit'
   | 'insufficient_funds'
   | 'account_unknown'
@@ -58,7 +63,7 @@ export function refused(what: string, results: readonly { readonly status: strin
     return new BankError('refused', `the ledger refuses ${what}: ${reason}${hint}`);
   return new BankError(
     'account_blocked',
-    `${what} needs an account of the borrower that is blocked for ${side}s; ask again when the block is lifted`,
+    `${what} needs an account of the customer that is blocked for ${side}s; ask again when the block is lifted`,
   );
 }
 

@@ -33,7 +33,7 @@ function rulesFor([first, last]: Range, [codeFrom, codeTo]: Range): KeptRows[] {
 export const KEPT_HISTORY: readonly KeptRows[] = [
   // Principal, interest and fees due, accrued interest, and corrections.
   ...rulesFor([1100, 1999], ALL_CODES),
-  // Memo accounts: credit, arrears, claims, the diary and the names.
+  // Memo accounts: credit, arrears, claims, the diary and the names. Deposits too (`IdEnd`).
   ...rulesFor([9000, 9999], ALL_CODES),
   ...rulesFor([OwnCode.interestIncome, OwnCode.interestIncome], ALL_CODES),
   ...ORDER_CODES.flatMap((codes) => rulesFor([BorrowerCode.current, BorrowerCode.current], codes)),

@@ -5,7 +5,7 @@ import {
   type EvenkeelClient,
   TransferFlag,
 } from '../../client/index.ts';
-import { BorrowerCode, hasBankId } from '../basics/chart.ts';
+import { BorrowerCode, hasBankId, hasIdEnd, IdEnd } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { Institution } from '../institution/institution.ts';
@@ -15,13 +15,14 @@ const PAGE_ROWS = 768;
 /** A runner reads this many units at once, and the others wait. */
 const UNITS_AT_ONCE = 16;
 const ACCOUNTS_AT_ONCE = 16;
+const KEPT_ENDS = [IdEnd.deposit, IdEnd.accrued];
 
 /**
  * Reads the institution's accounts, or those with one code, with their balances at the end of a closed
  * day. Each unit has a worker of its own, which waits for `take` before it reads on.
  *
  * Behind the horizon, posted balances are worked back from the present. Accounts whose rows are
- * archived are left out, and the result has their codes. The accounts of loans are never among them.
+ * archived are left out, and the result has their codes. The accounts of loans and deposits are never among them.
  */
 export async function forAccountsAt(
   { client, diary, ledger, units }: Institution,
@@ -49,7 +50,8 @@ export async function forAccountsAt(
           const accounts: Account[] = [];
           await inParallel(page, ACCOUNTS_AT_ONCE, async ({ id, code: own }) => {
             const isNeeded =
-              own === (code ?? BorrowerCode.principal) && hasBankId(id, ledger.number, own);
+              KEPT_ENDS.some((end) => hasIdEnd(id, end)) ||
+              (own === (code ?? BorrowerCode.principal) && hasBankId(id, ledger.number, own));
             if (!isNeeded && archivedCodes.has(own)) return;
             try {
               accounts.push(await workedBack(client, id, unit, at));

@@ -1,10 +1,12 @@
 import type { Day } from '../basics/dates.ts';
 import type { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
+import { Deposit } from '../deposits/deposit.ts';
+import { workDeposits } from '../deposits/work.ts';
 import type { Present } from '../institution/institution.ts';
 import { chargeThrough, isRefusal } from '../loans/charge.ts';
 import type { Loan } from '../loans/loan.ts';
-import { type Uncharged, unchargedOf } from '../loans/uncharged.ts';
+import { unchargedOf } from '../loans/uncharged.ts';
 import type { Turns } from './pace.ts';
 
 /**
@@ -15,72 +17,93 @@ export const BATCHES_AT_ONCE = 2;
 /** A server reads a batch's statements in one go, and its customers wait meanwhile. */
 export const LOANS_A_BATCH = 128;
 
-/** Counts what came of the loans that needed work. */
+/** Counts what came of the loans and deposits that needed work. */
 export class Outcomes {
   /** These were booked here, and not by another runner. */
   charges = 0;
+  postings = 0;
   /** The ledger has refused the charges of so many loans. */
   readonly refusals = { count: 0, first: '' };
 
-  refuse({ party, number }: Loan, { message }: BankError): void {
+  refuse(of: Loan | Deposit, { message }: BankError): void {
+    const { party, number } = of;
+    const [who, what] = of instanceof Deposit ? ['customer', 'deposit'] : ['borrower', 'loan'];
     this.refusals.count += 1;
-    this.refusals.first ||= `borrower ${party}${number === 0 ? '' : `, loan ${number}`}: ${message}`;
+    this.refusals.first ||= `${who} ${party}${number === 0 ? '' : `, ${what} ${number}`}: ${message}`;
   }
 }
 
-/** Charges credit lines through a day, in batches of one unit each, while further ones are being found. */
-export class Charging {
-  readonly outcomes = new Outcomes();
-  readonly #day: Day;
-  readonly #present: Present;
+/** Does some work in batches of one unit each, while further loans or deposits are being found. */
+export class Batches<Item extends { readonly unit: number }> {
+  readonly #work: (batch: readonly Item[]) => Promise<void>;
   readonly #turns: Turns | undefined;
-  readonly #gathered = new Map<number, Loan[]>();
+  readonly #gathered = new Map<number, Item[]>();
   readonly #underWay = new Set<Promise<void>>();
   readonly #errors: unknown[] = [];
 
-  constructor(day: Day, present: Present, turns?: Turns) {
-    this.#day = day;
-    this.#present = present;
+  constructor(work: (batch: readonly Item[]) => Promise<void>, turns?: Turns) {
+    this.#work = work;
     this.#turns = turns;
   }
 
   /** Waits while enough is under way, and rejects if an earlier batch has failed. */
-  async add(loans: readonly Loan[]): Promise<void> {
-    for (const loan of loans) {
-      const { unit } = loan;
+  async add(items: readonly Item[]): Promise<void> {
+    for (const item of items) {
+      const { unit } = item;
       const batch = this.#gathered.get(unit) ?? [];
       this.#gathered.set(unit, batch);
-      if (batch.push(loan) < LOANS_A_BATCH) continue;
+      if (batch.push(item) < LOANS_A_BATCH) continue;
       this.#gathered.delete(unit);
       await this.#begin(batch);
     }
   }
 
-  /** Charges the rest. All that was added is done when this resolves. */
+  /** Does the rest. All that was added is done when this resolves. */
   async finish(): Promise<void> {
     for (const batch of this.#gathered.values()) await this.#begin(batch);
     await Promise.all(this.#underWay);
     if (this.#errors.length > 0) throw this.#errors[0];
   }
 
-  async #begin(batch: readonly Loan[]): Promise<void> {
+  async #begin(batch: readonly Item[]): Promise<void> {
     await this.#turns?.wait(batch.length);
     while (this.#underWay.size >= BATCHES_AT_ONCE) await Promise.race(this.#underWay);
     if (this.#errors.length > 0) throw this.#errors[0];
-    const charged: Promise<void> = unchargedOf(batch, this.#present.today)
-      .then((all) => inParallel(all, all.length, (one) => this.#charge(one)))
+    const done: Promise<void> = this.#work(batch)
       .catch((error: unknown) => void this.#errors.push(error))
-      .finally(() => this.#underWay.delete(charged));
-    this.#underWay.add(charged);
+      .finally(() => this.#underWay.delete(done));
+    this.#underWay.add(done);
   }
+}
 
-  async #charge(uncharged: Uncharged): Promise<void> {
+/** Charges credit lines of one unit through a day. */
+export async function chargeLines(
+  loans: readonly Loan[],
+  day: Day,
+  present: Present,
+  outcomes: Outcomes,
+): Promise<void> {
+  const all = await unchargedOf(loans, present.today);
+  await inParallel(all, all.length, async (uncharged) => {
     try {
-      const count = await chargeThrough(uncharged, this.#day, this.#present);
-      this.outcomes.charges += count;
+      const count = await chargeThrough(uncharged, day, present);
+      outcomes.charges += count;
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      this.outcomes.refuse(uncharged.loan, error);
+      outcomes.refuse(uncharged.loan, error);
     }
+  });
+}
+
+/** Posts the interest of deposits of one unit through a day. */
+export async function postDeposits(
+  deposits: readonly Deposit[],
+  day: Day,
+  present: Present,
+  outcomes: Outcomes,
+): Promise<void> {
+  for (const [i, outcome] of (await workDeposits(deposits, day, present)).entries()) {
+    if (typeof outcome === 'number') outcomes.postings += outcome;
+    else outcomes.refuse(deposits[i]!, outcome);
   }
 }

@@ -9,24 +9,24 @@ import { chargedSoFar } from '../loans/charged.ts';
 import { Loan } from '../loans/loan.ts';
 import { inBatches, principalsSince } from '../loans/uncharged.ts';
 import { forAccountsAt } from './accounts-at.ts';
+import { type Accrued, Payable } from './payable.ts';
 import { productsOn, totalsOf } from './totals.ts';
 
 export interface DayCheck {
   readonly day: Day;
   readonly accounts: number;
   readonly loans: number;
+  /** An institution with deposit products has this. */
+  readonly deposits?: number;
   /** Each line tells people of something that does not add up. There must be none. */
   readonly wrong: readonly string[];
   /** The day lies behind the horizon, and the sums of these codes could not be compared. */
   readonly archivedCodes?: readonly number[];
 }
 
-/** A product's totals went through this day at the cut, and left so many parts for the next. */
-type Accrued = ReadonlyMap<number, { readonly through: Day; readonly carried: bigint }>;
-
 /**
  * Compares each code's sum over single accounts with what the day's cut kept, and the accrued interest
- * with what all loans owed then and had not been charged. Both must agree exactly.
+ * with what all loans owed then and had not been charged, and likewise for deposits. Both must agree exactly.
  */
 export async function checkDay(
   institution: Institution,
@@ -38,7 +38,8 @@ export async function checkDay(
   const accrued = await accruedAt(institution, present, day);
   const sums = new Map<number, bigint>();
   const spread = new Set<bigint>();
-  const seen = { accounts: 0, loans: 0, owedParts: 0n };
+  const seen = { accounts: 0, loans: 0, deposits: 0, owedParts: 0n };
+  const payable = new Payable(institution, present, day, accrued);
   const archived = await forAccountsAt(institution, { day }, async (accounts) => {
     for (const account of accounts)
       sums.set(account.code, (sums.get(account.code) ?? 0n) + debitBalance(account));
@@ -48,6 +49,8 @@ export async function checkDay(
       seen.owedParts += parts;
     }
     seen.loans += loans.length;
+    const deposits = await payable.add(accounts);
+    seen.deposits += deposits;
     // Every unit lists its part of a spread account.
     const isFirstSight = ({ id, flags }: Account) =>
       (flags & AccountFlag.spread) === 0 || (!spread.has(id) && spread.add(id));
@@ -66,16 +69,19 @@ export async function checkDay(
     (code) =>
       `code ${code}: the cut kept ${amount(kept(code))}, and its accounts add up to ${amount(sums.get(code) ?? 0n)}${named(code)}`,
   );
-  const owedParts = [...accrued.values()].reduce(
-    (parts, { carried }) => parts - carried,
+  const owedParts = [...accrued].reduce(
+    (parts, [product, { carried }]) =>
+      institution.depositRules(product) ? parts : parts - carried,
     seen.owedParts,
   );
   if (owedParts !== kept(OwnCode.accrued) * UNIT_PARTS)
     wrong.push(
       `accrued interest is ${amount(kept(OwnCode.accrued))}, and the loans owe ${amount(owedParts / UNIT_PARTS)} of it`,
     );
+  wrong.push(...payable.differences());
+  const counted = present.terms.some(({ deposit }) => deposit) && { deposits: seen.deposits };
   const skipped = archived.size > 0 && { archivedCodes: [...archived].sort((a, b) => a - b) };
-  return { day, accounts: seen.accounts, loans: seen.loans, wrong, ...skipped };
+  return { day, accounts: seen.accounts, loans: seen.loans, ...counted, wrong, ...skipped };
 }
 
 /** Totals are booked after their days, perhaps long after, so each product's last one is looked for. */

@@ -1,16 +1,18 @@
 import { ArchivedError, formatAmount, type Transfer } from '../../client/index.ts';
-import { BorrowerCode, hasBankId, TransferCode } from '../basics/chart.ts';
+import { BorrowerCode, hasBankId, OwnCode, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
+import type { Deposit } from '../deposits/deposit.ts';
 import { pageKey } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
 import { costOfDays, DUE_DATE_MAX, rounded } from '../interest/accrual.ts';
+import { accruedOn } from '../interest/deposit-interest.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import type { Contract } from '../loans/contract.ts';
 import { Loan, movementOf } from '../loans/loan.ts';
 
-/** A day's interest of all loans of a product, in minor units, and the parts that go into the next day. */
+/** A day's interest of all loans or deposits of a product, in minor units, and the parts that go into the next day. */
 export interface Total {
   readonly product: number;
   readonly amount: bigint;
@@ -32,6 +34,11 @@ export class DayInterest {
 
   addLoan({ contract }: Loan, principal: bigint): void {
     if (principal !== 0n) this.#add(contract.product, principal * this.#costOf(contract));
+  }
+
+  addDeposit({ contract }: Deposit, balance: bigint): void {
+    if (balance > 0n)
+      this.#add(contract.product, accruedOn(this.#terms, contract, balance, this.#day));
   }
 
   /** The day's corrections bring the difference for the days before. All of them pass one account. */
@@ -101,33 +108,82 @@ export function productsOn(terms: readonly Terms[], day: Day): number[] {
     .sort((a, b) => a - b);
 }
 
+/** A product's totals go between two of the institution's accounts. */
+export interface TotalAccounts {
+  /** The account for the income or expense. Its statement has few rows but totals. */
+  readonly result: bigint;
+  /** A total above 0 debits the one and credits the other. */
+  readonly debit: bigint;
+  readonly credit: bigint;
+  readonly debitCode: number;
+  readonly creditCode: number;
+}
+
+export function accountsOfTotals(institution: Institution, product: number): TotalAccounts {
+  const codes = institution.depositRules(product)?.codes;
+  if (codes === undefined) {
+    const [debit, credit] = [institution.own('accrued'), institution.own('interestIncome')];
+    return {
+      result: credit,
+      debit,
+      credit,
+      debitCode: OwnCode.accrued,
+      creditCode: OwnCode.interestIncome,
+    };
+  }
+  const [debit, credit] = [
+    institution.coded('expense', codes.expense),
+    institution.coded('accrued', codes.accrued),
+  ];
+  return { result: debit, debit, credit, debitCode: codes.expense, creditCode: codes.accrued };
+}
+
+/** Gives the accounts in whose statements all totals of these terms stand. */
+export function resultAccountsOf(institution: Institution, terms: readonly Terms[]): bigint[] {
+  return [...new Set(terms.map(({ product }) => accountsOfTotals(institution, product).result))];
+}
+
+/** Gives null for a transfer of another program. */
+export function totalIn(
+  institution: Institution,
+  row: Transfer,
+): (Total & Pick<Transfer, 'timestamp'>) | null {
+  const {
+    userData32: product,
+    userData64: carried,
+    amount,
+    debitAccountId,
+    creditAccountId,
+    timestamp,
+  } = row;
+  const { debit, credit } = accountsOfTotals(institution, product);
+  const sides = [debitAccountId, creditAccountId];
+  if (!sides.includes(debit) || !sides.includes(credit)) return null;
+  return { product, amount: debitAccountId === debit ? amount : -amount, carried, timestamp };
+}
+
 /** Gives the totals of a day that are booked, with the times at which they were. */
 export async function totalsOf(
   institution: Institution,
   day: Day,
 ): Promise<(Total & Pick<Transfer, 'timestamp'>)[]> {
   const ledger = institution.ledger.number;
-  const accrued = institution.own('accrued');
   const { client } = institution;
   const query = { code: TransferCode.total, userData128: pageKey(ledger, day) };
   const rows: Transfer[] = await Array.fromAsync(client.queryTransfers({ ...query, ledger })).catch(
     async (error: unknown) => {
       if (!(error instanceof ArchivedError)) throw error;
       // Behind the horizon only the account leads to them.
-      const unit = institution.unitOf(accrued);
+      const unit = institution.unitOf(institution.own('accrued'));
       const from = await institution.startOf(day, unit);
-      const income = institution.own('interestIncome');
-      return Array.fromAsync(client.statement(income, { ...query, unit, from }));
+      const accounts = resultAccountsOf(institution, (await institution.present()).terms);
+      const all = accounts.map((id) =>
+        Array.fromAsync(client.statement(id, { ...query, unit, from })),
+      );
+      return (await Promise.all(all)).flat();
     },
   );
-  return rows
-    .filter((row) => row.debitAccountId === accrued || row.creditAccountId === accrued)
-    .map(({ userData32, userData64, amount, debitAccountId, timestamp }) => ({
-      product: userData32,
-      amount: debitAccountId === accrued ? amount : -amount,
-      carried: userData64,
-      timestamp,
-    }));
+  return rows.flatMap((row) => totalIn(institution, row) ?? []);
 }
 
 async function bookTotal(
@@ -136,14 +192,15 @@ async function bookTotal(
   { product, amount, carried }: Total,
 ): Promise<void> {
   const { number: ledger, scale, currency } = institution.ledger;
-  const accounts = [institution.own('accrued'), institution.own('interestIncome')];
+  const { result, debit, credit } = accountsOfTotals(institution, product);
+  const accounts = [debit, credit];
   if (amount < 0n) accounts.reverse();
   const booked = await bookOnce(
     institution,
     {
       day,
       name: `the total of product ${product} of ledger ${ledger}`,
-      account: institution.own('interestIncome'),
+      account: result,
     },
     {
       debitAccountId: accounts[0]!,

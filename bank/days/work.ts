@@ -1,12 +1,15 @@
 import { BorrowerCode, debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
+import { Deposit } from '../deposits/deposit.ts';
+import { isDue } from '../deposits/work.ts';
 import { workedEntry } from '../diary/entries.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { dueDatesOn } from '../interest/accrual.ts';
+import { codesIn } from '../interest/deposit-product.ts';
 import { Loan } from '../loans/loan.ts';
 import { forAccountsAt } from './accounts-at.ts';
-import { Charging } from './charging.ts';
+import { Batches, chargeLines, Outcomes, postDeposits } from './charging.ts';
 import { Collecting } from './collecting.ts';
 import type { WorkPace } from './pace.ts';
 import { DayInterest, type Total } from './totals.ts';
@@ -19,6 +22,12 @@ export interface WorkedDay {
   readonly totals: readonly Total[];
   /** The ledger refused the charges of so many loans, as for a closed account. Their next charge has these days too. */
   readonly refusals: { readonly count: number; readonly first: string };
+  /** An institution with deposit products has this. `postings` counts payouts at maturity too. */
+  readonly deposits?: {
+    readonly count: number;
+    readonly postings: number;
+    readonly totals: readonly Total[];
+  };
 }
 
 /** Gives the first closed day whose totals and charges are not known to be booked, or today. */
@@ -29,7 +38,7 @@ export async function firstUnworkedDay(institution: Institution): Promise<Day> {
 
 /**
  * Books the totals and the charges of all closed days that lack them, in order. Several runners may
- * do so at once, and one that has died is simply started again. `tell` hears how many loans are done.
+ * do so at once, and one that has died is simply started again. `tell` hears how many loans and deposits are done.
  * Without a pace the work goes as fast as the servers answer.
  */
 export async function* workDays(
@@ -54,7 +63,11 @@ async function workDay(
 ): Promise<WorkedDay> {
   const interest = new DayInterest(present.terms, day);
   const dueDates = dueDatesOn(day + 1);
-  const charging = new Charging(day, present, pace?.charges);
+  const outcomes = new Outcomes();
+  const charging = new Batches<Loan>(
+    (loans) => chargeLines(loans, day, present, outcomes),
+    pace?.charges,
+  );
   const collecting = new Collecting(day, pace);
   const seen = { accounts: 0, loans: 0 };
   await forAccountsAt(institution, { day, code: BorrowerCode.principal }, async (accounts) => {
@@ -73,17 +86,56 @@ async function workDay(
     await pace?.reads.wait(accounts.length);
   });
   await charging.finish();
-  if (seen.accounts === 0) await assertNoLoans(institution, day);
+  if (seen.accounts === 0) await assertNone(institution, day, BorrowerCode.principal);
+  const codes = new Set(
+    codesIn(present.terms).flatMap(([role, code]) => (role === 'deposit' ? code : [])),
+  );
+  const posting = new Batches<Deposit>(
+    (some) => postDeposits(some, day, present, outcomes),
+    pace?.charges,
+  );
+  let count = 0;
+  for (const code of codes) {
+    seen.accounts = 0;
+    await forAccountsAt(institution, { day, code }, async (accounts) => {
+      const due: Deposit[] = [];
+      seen.accounts += accounts.length;
+      for (const account of accounts) {
+        const deposit = Deposit.of(institution, account);
+        if (deposit === null) continue;
+        count += 1;
+        interest.addDeposit(deposit, -debitBalance(account));
+        if (isDue(deposit, account, day)) due.push(deposit);
+      }
+      await posting.add(due);
+      tell(seen.loans + count);
+      await pace?.reads.wait(accounts.length);
+    });
+    if (seen.accounts === 0) await assertNone(institution, day, code);
+  }
+  // What a deposit pays out is there for the instalments of the same day.
+  await posting.finish();
   await collecting.addArrears(institution);
-  await collecting.finish(charging.outcomes);
+  await collecting.finish(outcomes);
   await interest.addCorrections(institution);
-  const { charges, refusals } = charging.outcomes;
-  return { day, loans: seen.loans, charges, refusals, totals: await interest.book(institution) };
+  const { charges, postings, refusals } = outcomes;
+  const all = await interest.book(institution);
+  const isOfDeposits = ({ product }: Total) => institution.depositRules(product) !== undefined;
+  const deposits = codes.size > 0 && {
+    deposits: { count, postings, totals: all.filter(isOfDeposits) },
+  };
+  return {
+    day,
+    loans: seen.loans,
+    charges,
+    refusals,
+    totals: all.filter((one) => !isOfDeposits(one)),
+    ...deposits,
+  };
 }
 
-/** A reader whose grant leaves out the loans' code sees none, and would book a total of 0 for good. */
-async function assertNoLoans({ diary }: Institution, day: Day): Promise<void> {
+/** A reader whose grant leaves out the code sees no account, and would book a total of 0 for good. */
+async function assertNone({ diary }: Institution, day: Day, code: number): Promise<void> {
   const { balances } = await diary.closed(day);
-  if (balances.some(({ code, balance }) => code === BorrowerCode.principal && balance !== 0n))
-    throw unseen(BorrowerCode.principal);
+  if (balances.some((one) => one.code === code && one.balance !== 0n)) throw unseen(code);
 }

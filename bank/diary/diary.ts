@@ -2,6 +2,7 @@ import {
   type AccountTransfersQuery,
   ArchivedError,
   type EvenkeelClient,
+  type NewTransfer,
   type Topology,
   type Transfer,
   type TransferQuery,
@@ -36,7 +37,7 @@ export interface ClosedDay {
   readonly enteredTimestamp: bigint;
 }
 
-const SET_UP_CODES = ['opening', 'timeZone', 'terms', 'version'] as const;
+const SET_UP_CODES = ['opening', 'timeZone', 'terms', 'depositRules', 'version'] as const;
 const DAY_CODES = ['closed', 'cut', 'closingBalance', 'worked'] as const;
 
 /** Every diary is in this unit, like all transfers between two spread accounts. */
@@ -107,12 +108,17 @@ export class Diary {
     return this.#closed.size + this.#pages.size;
   }
 
-  /** Enters all of these or none, and only once for a `day` and `name`. */
-  enter(day: Day, name: string, entries: readonly Entry[]): Promise<Booked> {
+  /** Enters all of these and books the transfers, or does nothing, and only once for a `day` and `name`. */
+  enter(
+    day: Day,
+    name: string,
+    entries: readonly Entry[],
+    transfers: readonly NewTransfer[] = [],
+  ): Promise<Booked> {
     const { accountId: account } = this;
     const [first, ...others] = entries.map((entry) => transferOf(this.#ledger, account, entry));
     const once = { day, name: `${name} of ledger ${this.#ledger}`, account };
-    return bookOnce(this.#books, once, first!, others);
+    return bookOnce(this.#books, once, first!, [...others, ...transfers]);
   }
 
   page(page: Day): Promise<Transfer[]> {

@@ -2,6 +2,7 @@ import { id, type NewTransfer, type Note, type Transfer } from '../../client/ind
 import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
+import { partsOfRules } from '../interest/deposit-rules.ts';
 import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
 
 /**
@@ -42,8 +43,8 @@ const NEGATIVE = 0x80;
 const EVEN = 0x40;
 
 /**
- * Version 1 has loans with numbers, and version 2 the revised rules of schedules (schedule/course.ts).
- * An institution without an entry has version 0.
+ * Version 1 has loans with numbers, and version 2 the revised rules of schedules (schedule/course.ts),
+ * deposits and closed years. An institution without an entry has version 0.
  */
 export const BOOKS_VERSION = 2;
 
@@ -122,6 +123,13 @@ export function termsEntry(terms: Terms): Entry {
   const choices = bytes.reduceRight((all, byte) => (all << 8n) | BigInt(byte), 0n);
   const userData128 = (choices << 64n) | (BigInt(product) << 32n) | BigInt(Math.abs(rate));
   return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
+}
+
+/** The rules of a deposit product follow its terms. */
+export function termsEntries(terms: Terms): Entry[] {
+  const parts = terms.deposit === undefined ? [] : partsOfRules(terms.deposit);
+  const code = TransferCode.depositRules;
+  return [termsEntry(terms), ...parts.map((part) => ({ ...part, code, page: SET_UP_PAGE }))];
 }
 
 export function termsOf({

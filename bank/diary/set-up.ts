@@ -1,6 +1,7 @@
 import type { Transfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
+import { type DepositRules, rulesIn } from '../interest/deposit-rules.ts';
 import type { Terms } from '../interest/terms.ts';
 import { GUARD_PRODUCT, termsOf, timeZoneOf } from './entries.ts';
 
@@ -23,6 +24,8 @@ export interface SetUp {
   readonly revision: Transfer | undefined;
   /** In the order of booking. */
   readonly entered: readonly EnteredTerms[];
+  /** Each deposit product has these rules in one of its terms. */
+  readonly deposits: ReadonlyMap<number, DepositRules>;
   /** The page has so many entries. */
   readonly length: number;
   /**
@@ -37,9 +40,13 @@ export interface SetUp {
 export function setUpOf(page: readonly Transfer[]): SetUp {
   const openings: Transfer[] = [];
   let entered: EnteredTerms[] = [];
-  for (const entry of page) {
-    if (entry.code === TransferCode.terms)
-      entered.push({ terms: termsOf(entry), timestamp: entry.timestamp });
+  for (const [i, entry] of page.entries()) {
+    if (entry.code === TransferCode.terms) {
+      let end = i + 1;
+      while (page[end]?.code === TransferCode.depositRules) end += 1;
+      const deposit = end > i + 1 && { deposit: rulesIn(page.slice(i + 1, end)) };
+      entered.push({ terms: { ...termsOf(entry), ...deposit }, timestamp: entry.timestamp });
+    }
     if (entry.code !== TransferCode.opening) continue;
     // Terms of the first day go back with it. If it moves forward, they are in force anyway.
     const [was, from] = [openings.at(-1)?.userData32 ?? 0, entry.userData32];
@@ -60,6 +67,11 @@ export function setUpOf(page: readonly Transfer[]): SetUp {
       ({ code, userData32 }) => code === TransferCode.version && userData32 === 2,
     ),
     entered: entered.filter(({ terms }) => terms.product !== GUARD_PRODUCT),
+    deposits: new Map(
+      entered.flatMap(({ terms }) =>
+        terms.deposit ? [[terms.product, terms.deposit] as const] : [],
+      ),
+    ),
     length: page.length,
     nextOpening: `the opening after ${openings.length}`,
     nextTerms: `terms after ${entered.length}`,

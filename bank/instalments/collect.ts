@@ -1,4 +1,10 @@
-import { type Account, AccountFlag, chain, type NewAccount } from '../../client/index.ts';
+import {
+  type Account,
+  AccountFlag,
+  availableOf,
+  chain,
+  type NewAccount,
+} from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { BorrowerCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
@@ -8,7 +14,7 @@ import type { Present } from '../institution/institution.ts';
 import { indexOn } from '../interest/periods.ts';
 import { isRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
-import { type Loan, unreservedOf } from '../loans/loan.ts';
+import type { Loan } from '../loans/loan.ts';
 import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
 import { firstIdOfVersion, markOf, sendMark, untilBooked } from '../loans/version.ts';
 import { min } from '../schedule/size.ts';
@@ -157,5 +163,5 @@ function collectionOf(reading: Reading, day: Day): Settlement | BankError | null
 
 function fundsOn(current: Account): bigint {
   const isShut = (current.flags & (AccountFlag.debitsBlocked | AccountFlag.closed)) !== 0;
-  return isShut ? 0n : -unreservedOf(current);
+  return isShut ? 0n : availableOf(current);
 }

@@ -10,6 +10,9 @@ import {
 import { BankError } from '../basics/error.ts';
 import { isTooOld, tooOldFor } from '../basics/too-old.ts';
 import { type Entry, pageKey } from '../diary/entries.ts';
+import { CODE_ROLES, type CodeRole, codesIn } from '../interest/deposit-product.ts';
+import type { Terms } from '../interest/terms.ts';
+import type { Charter } from './charter.ts';
 import type { Institution } from './institution.ts';
 
 /** The books have a class by its place in this list, so new ones go to the end. */
@@ -72,7 +75,29 @@ const TRIES_MAX = 64;
 
 /** Gives the institution's chart as it is now. */
 export async function chartOf(institution: Institution): Promise<Chart> {
-  return chartFrom(await entriesOf(institution));
+  const [entries, { terms }] = await Promise.all([entriesOf(institution), institution.present()]);
+  return chartFrom(entries, terms);
+}
+
+/** Throws `bad_input` if a file would give a code of a deposit product another class than it needs. */
+export async function assertClasses(
+  institution: Institution,
+  { terms, chart = [] }: Charter,
+): Promise<void> {
+  const all = [...terms, ...(await institution.present()).terms];
+  if (codesIn(all).length === 0) return;
+  const known = await chartOf(institution);
+  for (const [role, code] of codesIn(all))
+    assertClass(role, chart.find((one) => one.code === code) ?? known.get(code));
+}
+
+export function assertClass(role: CodeRole, charted: ChartCode | undefined): void {
+  const needed = CODE_ROLES[role][1];
+  if (charted === undefined || (charted.class === needed && !BANK_CHART.has(charted.code))) return;
+  const why = BANK_CHART.has(charted.code)
+    ? "is one of the bank's own codes"
+    : `has the class ${charted.class} in the chart, and needs ${needed}`;
+  throw new BankError('bad_input', `codes.${role}: ${charted.code} ${why}; take another code`);
 }
 
 /** Rejects with `release_too_old` unless the cluster keeps notes, which a search for a reference needs too. */
@@ -90,7 +115,7 @@ export async function enterChart(
   if (asked.length === 0) return 0;
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const entries = await entriesOf(institution);
-    const chart = chartFrom(entries);
+    const chart = chartFrom(entries, []);
     const changed = asked.filter(
       (one) => chart.get(one.code)?.name !== one.name || chart.get(one.code)?.class !== one.class,
     );
@@ -131,8 +156,10 @@ async function entriesOf(institution: Institution): Promise<Transfer[]> {
 }
 
 /** The newest entry of a code holds. */
-function chartFrom(entries: readonly Transfer[]): Chart {
+function chartFrom(entries: readonly Transfer[], terms: readonly Terms[]): Chart {
   const chart = new Map(BANK_CHART);
+  for (const [role, code] of codesIn(terms))
+    chart.set(code, { code, name: CODE_ROLES[role][0], class: CODE_ROLES[role][1] });
   for (const { userData32: code, userData128, note } of entries) {
     const builtIn = BANK_CHART.get(code);
     const codeClass = builtIn?.class ?? CODE_CLASSES[Number(userData128)];

@@ -1,11 +1,14 @@
 import { z } from 'zod';
-import { type Ledger, noteProblem } from '../../client/index.ts';
+import { type Ledger, noteProblem, parseAmount } from '../../client/index.ts';
 import { type Day, isTimeZone, parseDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { termsEntries } from '../diary/entries.ts';
 import { DAY_COUNTS, dayCountName } from '../interest/day-count.ts';
+import { assertFits, assertRules, codesIn } from '../interest/deposit-product.ts';
+import { COMPOUNDINGS, POSTINGS } from '../interest/deposit-rules.ts';
 import { parseRate } from '../interest/rate.ts';
 import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
-import { BANK_CHART, type ChartCode, CODE_CLASSES } from './chart.ts';
+import { assertClass, BANK_CHART, type ChartCode, CODE_CLASSES } from './chart.ts';
 
 /** The file of `bank open` says this of an institution. */
 export interface Charter {
@@ -32,11 +35,36 @@ const codeSchema = z.strictObject({
   class: z.enum(CODE_CLASSES),
 });
 
-const termsSchema = z.strictObject({
+const sharedTerms = {
   product: z.int().min(1).max(U32_MAX),
   from: z.string(),
   rate: z.string(),
   dayCount: z.string().transform(dayCountName).pipe(z.enum(DAY_COUNTS)),
+};
+
+const accountCode = codeSchema.shape.code;
+const depositSchema = z.strictObject({
+  kind: z.literal('deposit'),
+  ...sharedTerms,
+  rounding: z.enum(ROUNDINGS).default('even'),
+  codes: z.strictObject({
+    deposit: accountCode,
+    accrued: accountCode,
+    expense: accountCode,
+    tax: accountCode.default(0),
+  }),
+  post: z.enum(POSTINGS),
+  compound: z.enum(COMPOUNDINGS).default('posted'),
+  payOut: z.boolean().default(false),
+  tiers: z.array(z.strictObject({ above: z.string(), rate: z.string() })).default([]),
+  bands: z.boolean().default(false),
+  tax: z.string().default('0%'),
+  surcharges: z.array(z.string()).default([]),
+});
+
+const loanSchema = z.strictObject({
+  kind: z.literal('loan').optional(),
+  ...sharedTerms,
   rounding: z.enum(ROUNDINGS).default('carry'),
   repayment: z
     .array(z.enum(DEBTS))
@@ -60,7 +88,10 @@ const charterSchema = z.strictObject({
     .optional(),
   timeZone: z.string().refine(isTimeZone, 'must be a time zone such as Asia/Shanghai'),
   firstDay: z.string(),
-  terms: z.array(termsSchema).max(TERMS_MAX).default([]),
+  terms: z
+    .array(z.discriminatedUnion('kind', [loanSchema, depositSchema], 'must be loan or deposit'))
+    .max(TERMS_MAX)
+    .default([]),
   chart: z.array(codeSchema).max(CHART_CODES_MAX).optional(),
 });
 
@@ -73,11 +104,12 @@ export function parseCharter(json: unknown): Charter {
   }
   const { name, ledger, scale, currency, timeZone, chart } = parsed.data;
   const firstDay = parseDay('firstDay', parsed.data.firstDay);
-  const terms = parsed.data.terms.map((one, i) => ({
-    ...one,
-    from: parseDay(`terms.${i}.from`, one.from),
-    rate: parseRate(`terms.${i}.rate`, one.rate),
-  }));
+  const terms = parsed.data.terms.map((one, i) => termsIn(`terms.${i}.`, one, scale));
+  if (terms.flatMap(termsEntries).length > TERMS_MAX)
+    throw new BankError(
+      'bad_input',
+      `terms: at most ${TERMS_MAX} with their tiers and surcharges; add them in several files`,
+    );
   terms.forEach(({ product, from }, i) => {
     if (from < firstDay)
       throw new BankError(
@@ -90,7 +122,10 @@ export function parseCharter(json: unknown): Charter {
         `terms.${i}.from: product ${product} has other terms from that day; leave one out`,
       );
   });
+  for (const [i, one] of terms.entries()) assertFits(`terms.${i}.`, one, terms.slice(0, i));
   chart?.forEach(checkCode);
+  for (const [role, code] of codesIn(terms))
+    assertClass(role, BANK_CHART.get(code) ?? chart?.find((one) => one.code === code));
   return {
     ledger: {
       number: ledger,
@@ -103,6 +138,47 @@ export function parseCharter(json: unknown): Charter {
     terms,
     ...(chart && { chart }),
   };
+}
+
+function termsIn(
+  path: string,
+  written: z.output<typeof loanSchema | typeof depositSchema>,
+  scale: number,
+): Terms {
+  const [from, rate] = [
+    parseDay(`${path}from`, written.from),
+    parseRate(`${path}rate`, written.rate),
+  ];
+  if (written.kind !== 'deposit') {
+    const { kind: _, ...terms } = written;
+    return { ...terms, from, rate };
+  }
+  const { product, dayCount, rounding, codes, post, compound, payOut, bands } = written;
+  const tiers = written.tiers.map((tier, i) => ({
+    above: amountIn(`${path}tiers.${i}.above`, tier.above, scale),
+    rate: parseRate(`${path}tiers.${i}.rate`, tier.rate),
+  }));
+  const tax = parseRate(`${path}tax`, written.tax);
+  const surcharges = written.surcharges.map((text, i) => parseRate(`${path}surcharges.${i}`, text));
+  const deposit = { codes, post, compound, payOut, tiers, bands, tax, surcharges };
+  const terms = { product, from, rate, dayCount, rounding, repayment: DEBTS, deposit };
+  assertRules(path, terms);
+  return terms;
+}
+
+/** Commas may separate thousands. */
+function amountIn(field: string, text: string, scale: number): bigint {
+  try {
+    return parseAmount(
+      /^\d{1,3}(,\d{3})+(\.\d+)?$/.test(text) ? text.replaceAll(',', '') : text,
+      scale,
+    );
+  } catch {
+    throw new BankError(
+      'bad_input',
+      `${field}: ${JSON.stringify(text)} is not an amount with up to ${scale} decimals; write it as 2,500.00`,
+    );
+  }
 }
 
 function checkCode(

@@ -8,7 +8,15 @@ import {
   type Transfer,
   unitOfAccount,
 } from '../../client/index.ts';
-import { LaterOwnCode, OwnCode, siblingId, spareAccountId, TransferCode } from '../basics/chart.ts';
+import {
+  IdEnd,
+  LaterOwnCode,
+  numberedId,
+  OwnCode,
+  siblingId,
+  spareAccountId,
+  TransferCode,
+} from '../basics/chart.ts';
 import { type Day, dateIn, formatDay, isTimeZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { isOfOlderServer } from '../basics/own-fault.ts';
@@ -16,6 +24,7 @@ import { unitsOf } from '../basics/units.ts';
 import { Diary, diaryUnitOf, readPage } from '../diary/diary.ts';
 import { BOOKS_VERSION, openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
 import { type SetUp, setUpOf } from '../diary/set-up.ts';
+import type { DepositRules } from '../interest/deposit-rules.ts';
 import type { Terms } from '../interest/terms.ts';
 
 /** An institution stands so at one moment. */
@@ -123,6 +132,16 @@ export class Institution {
     if (account === 'recoveries' || account === 'arrearsContra')
       return siblingId(this.#laterId, LaterOwnCode[account]);
     return siblingId(this.diary.accountId, OwnCode[account]);
+  }
+
+  /** Gives the id of the institution's account for this purpose, with a code that its file has named. */
+  coded(purpose: Exclude<keyof typeof IdEnd, 'deposit' | 'interest'>, code: number): bigint {
+    return numberedId(siblingId(this.#laterId, IdEnd[purpose]), code);
+  }
+
+  /** Gives the codes of a deposit product and how it posts, as of the last read of the diary. */
+  depositRules(product: number): DepositRules | undefined {
+    return this.#setUp.deposits.get(product);
   }
 
   /** Writes an amount for a message, with its currency. */

@@ -3,14 +3,15 @@ import { type Day, formatDay, isAmbiguousZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { tooOldFor } from '../basics/too-old.ts';
 import { unitsOf } from '../basics/units.ts';
-import { openingEntry, termsEntry, timeZoneEntries } from '../diary/entries.ts';
+import { openingEntry, termsEntries, timeZoneEntries } from '../diary/entries.ts';
 import type { EnteredTerms, SetUp } from '../diary/set-up.ts';
+import { assertFits, codesIn } from '../interest/deposit-product.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { assertKeepsCharts, enterChart } from './chart.ts';
+import { assertClasses, assertKeepsCharts, enterChart } from './chart.ts';
 import type { Charter } from './charter.ts';
 import { assertClusterFits, Institution } from './institution.ts';
 import { enterOpening } from './own-accounts.ts';
-import { reviseSchedules } from './version.ts';
+import { assertUpgraded, createCoded, needVersion2, reviseSchedules } from './version.ts';
 
 export interface Opened {
   readonly institution: Institution;
@@ -52,6 +53,7 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
         `timeZone: ${timeZone} may stand for several zones; write a name such as Asia/Shanghai or Europe/London`,
       );
   }
+  if (charter.terms.some(({ deposit }) => deposit)) await assertUpgraded(client, 'terms.kind');
   if (charter.chart?.length) await assertKeepsCharts(client);
   await client.createLedger(ledger).catch(tooOldFor('currency'));
   let institution = await Institution.find(client, ledger, units);
@@ -60,6 +62,7 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
     isNew = await enterOpening(client, charter, units);
     institution = (await Institution.find(client, ledger, units))!;
   }
+  if (!isNew) await assertClasses(institution, charter);
   const corrected = await correctOpening(institution, charter);
   const terms = await addTerms(institution, charter.terms);
   const chartedCodes = await enterChart(institution, charter.chart ?? []);
@@ -112,9 +115,17 @@ async function addTerms(
     const setUp = await institution.readSetUp();
     const { added, unlistedTerms } = termsToAdd(setUp, asked, today);
     if (added.length === 0) return { addedTerms: 0, lateTerms: [], unlistedTerms };
+    const codes = codesIn(added);
+    if (codes.length > 0) await needVersion2(institution, 'terms.kind');
+    await createCoded(
+      institution,
+      codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),
+    );
     // A new rate sizes instalments anew.
     if (setUp.version === 1) await reviseSchedules(institution);
-    if ((await institution.diary.enter(0, setUp.nextTerms, added.map(termsEntry))) !== 'created')
+    if (
+      (await institution.diary.enter(0, setUp.nextTerms, added.flatMap(termsEntries))) !== 'created'
+    )
       continue;
     const now = await institution.present();
     const lateTerms = added.filter(
@@ -136,6 +147,11 @@ function termsToAdd(
   const known = new Map(entered.map(({ terms }) => [keyOf(terms), terms]));
   const added = asked.filter((terms, i) => isToAdd(terms, i, known.get(keyOf(terms)), today));
   for (const terms of added) {
+    assertFits(
+      `terms.${asked.indexOf(terms)}.`,
+      terms,
+      entered.map((one) => one.terms),
+    );
     const isOther = ({ terms: was }: EnteredTerms) =>
       was.product === terms.product && was.dayCount !== 'MONTH/12';
     if (terms.dayCount === 'MONTH/12' && entered.some(isOther))
@@ -165,7 +181,11 @@ function isToAdd(terms: Terms, i: number, known: Terms | undefined, today: Day):
 }
 
 function isSame(terms: Terms, other: Terms | undefined): boolean {
-  return other !== undefined && termsEntry(terms).userData128 === termsEntry(other).userData128;
+  const keyOf = (one: Terms) =>
+    termsEntries(one)
+      .map(({ userData128 }) => userData128)
+      .join();
+  return other !== undefined && keyOf(terms) === keyOf(other);
 }
 
 function keptChanging(): BankError {

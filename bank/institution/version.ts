@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto';
-import { AccountFlag } from '../../client/index.ts';
+import { AccountFlag, type EvenkeelClient } from '../../client/index.ts';
 import { BorrowerCode, borrowerAccountId, LaterOwnCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
+import { BankError } from '../basics/error.ts';
 import { GUARD_PRODUCT, guardEntry, noticeEntries, versionEntry } from '../diary/entries.ts';
 import type { Institution } from './institution.ts';
 
@@ -52,6 +53,37 @@ export async function reviseSchedules(institution: Institution): Promise<boolean
   await institution.diary.enter(0, 'version 2', [versionEntry(2, today)]);
   await institution.present();
   return true;
+}
+
+/**
+ * Must precede what programs of release 0.3.0 would overlook, and so get wrong. Throws `release_too_old`
+ * during a rolling upgrade, and changes nothing then. `field` names what needs the version.
+ */
+export async function needVersion2(institution: Institution, field: string): Promise<void> {
+  if (institution.version >= 2) return;
+  await assertUpgraded(institution.client, field);
+  await allowNumberedLoans(institution);
+  await reviseSchedules(institution);
+}
+
+export async function assertUpgraded(client: EvenkeelClient, field: string): Promise<void> {
+  if (((await client.topology()).clusterVersion ?? 0) >= REVISED_CLUSTER_VERSION) return;
+  throw new BankError(
+    'release_too_old',
+    `${field}: a server is too old for this, or does not answer; upgrade all of them first`,
+  );
+}
+
+/** Creates the institution's accounts with these purposes and codes, unless they are there. */
+export async function createCoded(
+  institution: Institution,
+  wanted: readonly (readonly [purpose: Parameters<Institution['coded']>[0], code: number])[],
+): Promise<void> {
+  const codes = new Map(wanted.map(([purpose, code]) => [institution.coded(purpose, code), code]));
+  for (const [id, code] of codes) {
+    const account = { id, ledger: institution.ledger.number, code, flags: AccountFlag.spread };
+    await createSpare(institution.client, `the institution's account ${code}`, [account]);
+  }
 }
 
 export async function createLaterAccounts(institution: Institution): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Day } from '../basics/dates.ts';
 import type { DayCount } from './day-count.ts';
+import type { DepositRules } from './deposit-rules.ts';
 
 /**
  * With `carry` a charge is rounded down, and the remainder goes into the next one. With `nearest`
@@ -34,6 +35,8 @@ export interface Terms {
    * The default is 0, except that a borrower's credit line 0 may then always be drawn.
    */
   readonly graceDays?: number;
+  /** Only a product for deposits has these. */
+  readonly deposit?: DepositRules;
 }
 
 /** `all` must ascend by `from`. The result is undefined before the product's first terms. */

@@ -3,7 +3,17 @@ import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
 import { unseen } from '../basics/error.ts';
-import type { Loan } from './loan.ts';
+import type { Institution } from '../institution/institution.ts';
+
+/** A loan or a deposit, as far as its interest is read. */
+export interface Bearer {
+  readonly institution: Institution;
+  readonly unit: number;
+  readonly contract: { readonly firstDay: Day };
+  /** Its charges are on this side of its account for interest due. */
+  readonly chargedSide: 'debits' | 'credits';
+  account(name: 'principal' | 'interestDue'): bigint;
+}
 
 /** A loan is charged through this day. The numbers are parts of a minor unit. */
 export interface Charged {
@@ -32,7 +42,7 @@ function chargedOf({ userData32, userData64, userData128 }: Transfer): Charged {
 }
 
 /** Another program may use the same code, but its ids do not follow from a first day. */
-function isCharge({ id, code, userData128 }: Transfer): boolean {
+export function isCharge({ id, code, userData128 }: Transfer): boolean {
   const first = Number(BigInt.asUintN(32, userData128));
   return code === TransferCode.charge && first > 0 && isDerivedFrom(id, first);
 }
@@ -42,12 +52,12 @@ function isCharge({ id, code, userData128 }: Transfer): boolean {
  * that for interest due.
  */
 export async function chargedSoFar(
-  loans: readonly Loan[],
+  loans: readonly Bearer[],
   to = 0n,
 ): Promise<(Charged & { account: Account })[]> {
   const query = {
     code: TransferCode.charge,
-    side: 'debits',
+    side: loans[0]!.chargedSide,
     reversed: true,
     limit: 1,
     to,
@@ -67,9 +77,10 @@ export async function chargedSoFar(
 }
 
 /** The page is of the account for interest due, newest first. Gives null if a later page must tell. */
-export function chargedIn(loan: Loan, page: AccountTransfers): Charged | null {
+export function chargedIn(loan: Bearer, page: AccountTransfers): Charged | null {
   const last = page.transfers.find(
-    (row) => row.debitAccountId === page.account.id && isCharge(row),
+    (row) =>
+      (row.debitAccountId === page.account.id) === (loan.chargedSide === 'debits') && isCharge(row),
   );
   if (last !== undefined) return chargedOf(last);
   const never = { through: loan.contract.firstDay - 1, carried: 0n, dropped: 0n };

@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto';
 import {
   type Account,
   AccountFlag,
@@ -18,15 +17,16 @@ import {
   LaterBorrowerCode,
   numberedId,
   siblingId,
-  spareAccountId,
   TransferCode,
 } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { principalIdsOf } from '../customers/current.ts';
 import { GUARD_PRODUCT } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Movement } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
+import type { Bearer } from './charged.ts';
 import {
   type Contract,
   contractIn,
@@ -51,21 +51,11 @@ const CODES = { ...BorrowerCode, ...LaterBorrowerCode };
 /** All borrowers add to the institution's accounts, whose sums end at 2^128, so none may fill them. */
 const AMOUNT_MAX = 10n ** 30n;
 
-/** Gives the usual id of a borrower's principal, and the spare one. One borrower's tells no other's. */
-export function principalIdsOf({ ledger, secret }: Institution, party: bigint): [bigint, bigint] {
-  const usual = borrowerAccountId(ledger.number, party, BorrowerCode.principal);
-  const key = hash(
-    'sha256',
-    `${secret}/the accounts of borrower ${party}`,
-    'buffer',
-  ).readUInt32BE();
-  return [usual, spareAccountId(usual, key)];
-}
-
 /** A borrower's credit line or instalment loan with one institution. All share one current account. */
 export class Loan {
   readonly institution: Institution;
   readonly party: bigint;
+  readonly chargedSide = 'debits';
   readonly #principalId: bigint;
   readonly #stored: Contract;
   readonly #isOnFormerFirstDay: boolean;
@@ -241,10 +231,16 @@ export function isWithinLimits(
 }
 
 /** `row` is a transfer of the account for the principal, which was booked on `day`. */
-export function movementOf(loan: Loan, row: AccountTransfer, day: Day): Movement {
+export function movementOf(loan: Bearer, row: AccountTransfer, day: Day): Movement {
   const isPosted = (row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;
   const amount = row.debitAccountId === loan.account('principal') ? row.amount : -row.amount;
   const movement = { day, countsFrom: day, amount: isPosted ? amount : 0n };
+  if (
+    row.code === TransferCode.interest &&
+    row.debitAccountId === loan.account('interestDue') &&
+    loan.chargedSide === 'credits'
+  )
+    return { ...movement, countsFrom: row.userData32 };
   if (!isCorrection(loan, row)) return movement;
   if (row.code === TransferCode.backdatedCharge) return { ...movement, charged: row.userData128 };
   return {
@@ -254,7 +250,7 @@ export function movementOf(loan: Loan, row: AccountTransfer, day: Day): Movement
 }
 
 /** Another program may use the same code, so a correction is known by the account that it passes. */
-export function isCorrection({ institution }: Loan, row: AccountTransfer): boolean {
+export function isCorrection({ institution }: Bearer, row: AccountTransfer): boolean {
   return (
     (row.code === TransferCode.correction || row.code === TransferCode.backdatedCharge) &&
     [row.debitAccountId, row.creditAccountId].includes(institution.own('corrections'))

@@ -176,7 +176,11 @@ export function shortageOf(
     if (creditAccountId === current) return sum + amount;
     return debitAccountId === current ? sum - amount : sum;
   }, free);
-  if (left >= 0n) return null;
+  // The account may be past its limit already, which stops only what takes money from it.
+  const takes = transfers.some(
+    ({ debitAccountId, amount }) => debitAccountId === current && amount > 0n,
+  );
+  if (left >= 0n || !takes) return null;
   const text = (minor: bigint) => loan.institution.amountText(minor);
   const lacks = `the current account lacks ${text(-left)} for that; have it paid in first`;
   const reversal = `repayment: what it left over goes back too, or later repayments would have paid more, and ${lacks}`;
@@ -188,6 +192,8 @@ export function shortageOf(
   return new BankError(
     'insufficient_funds',
     messages[transfers[0]!.code % NUMBERED_CODES] ??
-      `amount: more than the ${text(free)} that are free on the current account; pay it in, or repay less`,
+      (free < 0n
+        ? `amount: the current account lacks ${text(-left)} for that, since it is overdrawn or has an amount blocked; pay that in first`
+        : `amount: more than the ${text(free)} that are free on the current account; pay it in, or repay less`),
   );
 }

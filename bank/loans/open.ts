@@ -1,9 +1,17 @@
 import { formatId, type NewAccount } from '../../client/index.ts';
-import { BORROWER_FLAGS, BorrowerCode, siblingId, TransferCode } from '../basics/chart.ts';
+import { BORROWER_FLAGS, BorrowerCode, TransferCode } from '../basics/chart.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
+import {
+  assertParty,
+  createCurrent,
+  currentIdsOf,
+  findCurrent,
+  idsTaken,
+  principalIdsOf,
+} from '../customers/current.ts';
 import { guardEntry } from '../diary/entries.ts';
 import { businessDay } from '../institution/calendar.ts';
 import type { Institution, Present } from '../institution/institution.ts';
@@ -12,7 +20,7 @@ import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
 import { RATE_MAX, type Terms, termsOn } from '../interest/terms.ts';
 import { type Contract, needsGuard, type UserData } from './contract.ts';
 import { findGrant } from './limit.ts';
-import { assertAmount, assertNumber, Loan, principalIdsOf } from './loan.ts';
+import { assertAmount, assertNumber, Loan } from './loan.ts';
 
 export interface NewLoan extends Omit<Pricing, 'instalments'> {
   readonly party: bigint;
@@ -29,9 +37,6 @@ export interface Agreed {
   /** Throws `loan_differs` unless a loan that is there has the same. */
   readonly assertSame: (known: Loan) => Promise<void>;
 }
-
-/** Higher parties belong to the ledger itself. */
-const PARTY_MAX = 2n ** 64n - 3n;
 
 /** Opens a credit line. A repeated call changes nothing, also on a later day, and completes a call that broke off. */
 export async function openLoan(
@@ -58,10 +63,18 @@ export function termsToOpenWith(
   institution: Institution,
   present: Present,
   product: number,
+  kind: 'loan' | 'deposit' = 'loan',
 ): Terms {
   const date = businessDay(institution, present.today);
   const terms = termsOn(present.terms, product, date);
-  if (terms !== undefined) return terms;
+  if (terms !== undefined) {
+    const own = terms.deposit === undefined ? 'loan' : 'deposit';
+    if (own === kind) return terms;
+    throw new BankError(
+      'product_unknown',
+      `product: ${product} is for ${own}s; take one for ${kind}s`,
+    );
+  }
   throw new BankError(
     'product_unknown',
     `product: ${product} has no terms on ${formatDay(date)}; add some with 'evenkeel bank open'`,
@@ -126,8 +139,7 @@ export function grantOf(loan: Loan, limit: bigint) {
 function assertValid({ party, limit, margin, number }: Required<NewLoan>): void {
   assertNumber(number);
   assertAmount('limit', limit);
-  if (party < 1n || party > PARTY_MAX)
-    throw new BankError('bad_input', 'borrower: must be a party, 1 to 2^64-3');
+  assertParty('borrower', party);
   if (!Number.isInteger(margin) || Math.abs(margin) > RATE_MAX)
     throw new BankError('bad_input', 'margin: must be -1000% to 1000%');
 }
@@ -145,9 +157,9 @@ async function createAccounts(
       return loan;
     const known = await findSame(institution, party, contract);
     if (known !== null) return known;
-    // A loan with a number may have created the current account.
+    // The customer may have a current account already.
     const currentId = loan.account('current');
-    if ((await findCurrent(institution, party)) !== currentId) continue;
+    if ((await findCurrent(institution, party))?.id !== currentId) continue;
     if (await createUnlessTaken(institution.client, what, ownAccountsOf(loan), { isSpare }))
       return loan;
     return (await findSame(institution, party, contract)) ?? idsTaken(party);
@@ -161,42 +173,22 @@ async function createNumbered(
   asked: Contract,
   agreed?: Agreed,
 ): Promise<Loan> {
-  const { client } = institution;
-  const what = "the borrower's accounts";
-  const found = await findCurrent(institution, party);
-  for (const hasSpareCurrent of [false, true]) {
-    const loan = new Loan(institution, party, { ...asked, hasSpareCurrent });
-    const current = accountsOf(loan).filter(({ code }) => code === BorrowerCode.current);
-    const hasCurrent =
-      found === undefined
-        ? await createUnlessTaken(client, what, current, { isSpare: hasSpareCurrent })
-        : found === current[0]!.id;
-    if (!hasCurrent) continue;
-    const accounts = ownAccountsOf(loan, agreed?.userData);
-    await createUnlessTaken(client, what, accounts, { isSpare: true });
-    // A chain that exists tells only of its first account, and the agreement is on another.
-    return (await findSame(institution, party, asked, agreed)) ?? idsTaken(party);
-  }
-  return idsTaken(party);
+  const currentId =
+    (await findCurrent(institution, party))?.id ?? (await createCurrent(institution, party));
+  const hasSpareCurrent = currentId !== currentIdsOf(institution, party)[0];
+  const accounts = ownAccountsOf(
+    new Loan(institution, party, { ...asked, hasSpareCurrent }),
+    agreed?.userData,
+  );
+  await createUnlessTaken(institution.client, "the borrower's accounts", accounts, {
+    isSpare: true,
+  });
+  // A chain that exists tells only of its first account, and the agreement is on another.
+  return (await findSame(institution, party, asked, agreed)) ?? idsTaken(party);
 }
 
 function ownAccountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
   return accountsOf(loan, agreed).filter(({ code }) => code !== BorrowerCode.current);
-}
-
-async function findCurrent(institution: Institution, party: bigint): Promise<bigint | undefined> {
-  const { client, ledger } = institution;
-  const ids = principalIdsOf(institution, party).map((id) => siblingId(id, BorrowerCode.current));
-  const accounts = await client.lookupAccounts(ids);
-  return accounts.find((one) => one.ledger === ledger.number && one.code === BorrowerCode.current)
-    ?.id;
-}
-
-function idsTaken(party: bigint): never {
-  throw new BankError(
-    'ids_taken',
-    `borrower: the ids of the accounts of ${formatId(party)} are taken; use another party`,
-  );
 }
 
 /** Throws `loan_differs` if the borrower has another loan under this number. */

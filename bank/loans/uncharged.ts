@@ -2,7 +2,7 @@ import type { Account, AccountTransfer, AccountTransfers } from '../../client/in
 import { debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Movement, Principal } from '../interest/accrual.ts';
-import { type Charged, chargedSoFar } from './charged.ts';
+import { type Bearer, type Charged, chargedSoFar } from './charged.ts';
 import { type Loan, movementOf } from './loan.ts';
 
 /** A loan's next charges follow from this. */
@@ -23,7 +23,7 @@ export function balanceOf({ opening, movements }: Principal): bigint {
 }
 
 /** Loans are read together in these batches. */
-export function inBatches(loans: readonly Loan[]): Loan[][] {
+export function inBatches<Item extends Bearer>(loans: readonly Item[]): Item[][] {
   return Array.from({ length: Math.ceil(loans.length / BATCH_LOANS) }, (_, i) =>
     loans.slice(i * BATCH_LOANS, (i + 1) * BATCH_LOANS),
   );
@@ -51,10 +51,10 @@ export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<U
  * What is not before `today` lies in it.
  */
 export async function principalsSince(
-  loans: readonly Loan[],
+  loans: readonly Bearer[],
   firsts: readonly Day[],
   today: Day,
-): Promise<Principal[]> {
+): Promise<(Principal & { account: Account })[]> {
   const { institution, unit } = loans[0]!;
   const { client } = institution;
   const first = Math.min(...firsts, today);
@@ -62,7 +62,7 @@ export async function principalsSince(
   const query = { from: (await institution.startOf(first, unit)) + 1n, reversed: true };
   const ids = loans.map((loan) => loan.account('principal'));
   const pages = await client.statementPages(ids, query);
-  const principals: Principal[] = [];
+  const principals: (Principal & { account: Account })[] = [];
   for (const [i, id] of ids.entries()) {
     let page: AccountTransfers = pages[i]!;
     const rows = [...page.transfers];
@@ -70,14 +70,15 @@ export async function principalsSince(
       page = await client.accountTransfers(id, { ...query, pageToken: page.nextPageToken });
       rows.push(...page.transfers);
     }
-    principals.push(await principalOf(loans[i]!, pages[i]!.account, rows, first, today));
+    const { account } = pages[i]!;
+    principals.push({ ...(await principalOf(loans[i]!, account, rows, first, today)), account });
   }
   return principals;
 }
 
 /** `rows` are all that the account has had since the start of `first`, the newest first. */
 export async function principalOf(
-  loan: Loan,
+  loan: Bearer,
   account: Account,
   rows: readonly AccountTransfer[],
   first: Day,

@@ -74,9 +74,28 @@ export async function claimName(
   if (held?.userData128 === accountId) return { name, ledger, accountId, isNew };
   if (held === undefined)
     throw new BankError('ids_taken', 'the ids for the name are taken; ask again');
-  throw new BankError(
+  throw taken(held.userData128, ledger);
+}
+
+/** Throws what a claim would, for an account that may not exist yet. */
+export async function assertClaimable(
+  client: EvenkeelClient,
+  typed: string,
+  ledger: number,
+  accountId: bigint,
+): Promise<void> {
+  const name = parseName('name', typed);
+  const [held] = await claimsInForce(client, keyOf(name), ledger);
+  if (held?.userData128 === accountId) return;
+  if (held !== undefined) throw taken(held.userData128, ledger);
+  assertNoMistypedIban('name', typed, name);
+  await assertNoId(client, name, ledger, accountId);
+}
+
+function taken(holder: bigint, ledger: number): BankError {
+  return new BankError(
     'name_taken',
-    `name: account ${formatId(held.userData128)} of ledger ${ledger} has it, and a name never moves; take another`,
+    `name: account ${formatId(holder)} of ledger ${ledger} has it, and a name never moves; take another`,
   );
 }
 

@@ -1,6 +1,12 @@
-import { OwnCode, TransferCode } from '../basics/chart.ts';
+import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { productsOn, totalsOf } from '../days/totals.ts';
+import {
+  accountsOfTotals,
+  productsOn,
+  resultAccountsOf,
+  totalIn,
+  totalsOf,
+} from '../days/totals.ts';
 import type { Institution } from '../institution/institution.ts';
 
 /** Posted debits less posted credits, by code. They add up to 0. */
@@ -8,10 +14,8 @@ export type Balances = ReadonlyMap<number, bigint>;
 
 /** True once the totals of this closed day are booked, and so those of all days before. */
 export async function isInterestBooked(institution: Institution, day: Day): Promise<boolean> {
-  const [{ terms }, totals] = await Promise.all([
-    institution.present(),
-    totalsOf(institution, day),
-  ]);
+  const { terms } = await institution.present();
+  const totals = await totalsOf(institution, day);
   return productsOn(terms, day).every((product) => totals.some((one) => one.product === product));
 }
 
@@ -22,18 +26,25 @@ export async function isInterestBooked(institution: Institution, day: Day): Prom
 export async function balancesAfter(institution: Institution, day: Day): Promise<Balances> {
   const { client, diary, firstDay } = institution;
   if (day < firstDay) return new Map();
-  const { balances } = await diary.closed(day);
+  const [{ balances }, { terms }] = await Promise.all([diary.closed(day), institution.present()]);
   const sums = new Map(balances.map(({ code, balance }) => [code, balance]));
-  const [accrued, income] = [institution.own('accrued'), institution.own('interestIncome')];
-  const from = (await diary.cutOf(day, institution.unitOf(income))) + 1n;
-  let late = 0n;
-  for await (const row of client.statement(income, { from, code: TransferCode.total })) {
-    if (row.debitAccountId !== accrued && row.creditAccountId !== accrued) continue;
-    // Totals are booked in the order of their days.
-    if (Number(BigInt.asUintN(32, row.userData128)) > day) break;
-    late += row.debitAccountId === accrued ? row.amount : -row.amount;
+  const from = (await diary.cutOf(day, institution.unitOf(diary.accountId))) + 1n;
+  for (const account of resultAccountsOf(institution, terms)) {
+    for await (const row of client.statement(account, { from, code: TransferCode.total })) {
+      const total = totalIn(institution, row);
+      if (total === null) continue;
+      // Totals are booked in the order of their days.
+      if (Number(BigInt.asUintN(32, row.userData128)) > day) break;
+      const { debitCode, creditCode } = accountsOfTotals(institution, total.product);
+      sums.set(debitCode, (sums.get(debitCode) ?? 0n) + total.amount);
+      sums.set(creditCode, (sums.get(creditCode) ?? 0n) - total.amount);
+    }
   }
-  sums.set(OwnCode.accrued, (sums.get(OwnCode.accrued) ?? 0n) + late);
-  sums.set(OwnCode.interestIncome, (sums.get(OwnCode.interestIncome) ?? 0n) - late);
   return sums;
+}
+
+/** Gives `a` plus `sign` times `b`, for the codes of both. */
+export function combined(a: Balances, sign: 1n | -1n, b: Balances): Balances {
+  const codes = [...new Set([...a.keys(), ...b.keys()])];
+  return new Map(codes.map((code) => [code, (a.get(code) ?? 0n) + sign * (b.get(code) ?? 0n)]));
 }

@@ -3,7 +3,8 @@ import { DAY_MS, type Day, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { type Chart, type CodeClass, chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
-import { type Balances, balancesAfter, isInterestBooked } from './balances.ts';
+import { type Balances, balancesAfter, combined, isInterestBooked } from './balances.ts';
+import { yearEndsOf } from './year-end.ts';
 
 export interface ReportLine {
   /**
@@ -61,7 +62,7 @@ const [DEBIT, CREDIT] = [1n, -1n];
 /** Gives the balance sheet at the end of a closed day, by default the last. Rejects with `day_not_closed`. */
 export async function balanceSheet(institution: Institution, asked?: Day): Promise<BalanceSheet> {
   const day = await closedDay(institution, 'day', asked);
-  const { chart, before, after, ...known } = await read(institution, startOfYear(day), day);
+  const { chart, changes, after, ...known } = await read(institution, startOfYear(day), day);
   const memo = sectionOf(linesOf(chart, after, 'memo', DEBIT));
   // What has no class is an asset if it has a debit balance, and a liability otherwise.
   const others = [
@@ -73,7 +74,7 @@ export async function balanceSheet(institution: Institution, asked?: Day): Promi
     others
       .map((one) => ({ ...one, amount: side * one.amount }))
       .filter(({ amount }) => amount > 0n);
-  const earlier = resultOf(chart, before);
+  const earlier = resultOf(chart, after) - resultOf(chart, changes);
   return {
     day,
     ...known,
@@ -82,7 +83,7 @@ export async function balanceSheet(institution: Institution, asked?: Day): Promi
     equity: sectionOf([
       ...linesOf(chart, after, 'equity', CREDIT),
       ...(earlier === 0n ? [] : [line('earlier_results', 'Results of earlier years', earlier)]),
-      line('result', 'Result of the year', resultOf(chart, after) - earlier),
+      line('result', 'Result of the year', resultOf(chart, changes)),
     ]),
     memo,
   };
@@ -103,11 +104,7 @@ export async function profitAndLoss(
       'bad_input',
       `from: ${formatDay(from)} is after the last day of the report; take ${formatDay(to)} or an earlier day`,
     );
-  const { chart, before, after, ...known } = await read(institution, from, to);
-  const codes = [...new Set([...before.keys(), ...after.keys()])];
-  const changes = new Map(
-    codes.map((code) => [code, (after.get(code) ?? 0n) - (before.get(code) ?? 0n)]),
-  );
+  const { chart, changes, after: _, ...known } = await read(institution, from, to);
   return {
     from,
     to,
@@ -119,7 +116,7 @@ export async function profitAndLoss(
   };
 }
 
-async function closedDay(
+export async function closedDay(
   institution: Institution,
   field: string,
   asked: Day | undefined,
@@ -136,12 +133,19 @@ async function closedDay(
   );
 }
 
+/** `changes` leave out what the end of a year has taken to retained earnings. */
 async function read(institution: Institution, from: Day, to: Day) {
   // In this order, so that totals which are booked meanwhile are never claimed and missing.
   const isBooked = await isInterestBooked(institution, to);
   const before = await balancesAfter(institution, from - 1);
   const [after, chart] = await Promise.all([balancesAfter(institution, to), chartOf(institution)]);
-  return { isInterestBooked: isBooked, before, after, chart };
+  const ends = await yearEndsOf(institution);
+  const closings = ends.filter(({ bookedOn }) => bookedOn >= from && bookedOn <= to);
+  const changes = closings.reduce(
+    (all, one) => combined(all, -1n, one.changes),
+    combined(after, -1n, before),
+  );
+  return { isInterestBooked: isBooked, changes, after, chart };
 }
 
 function startOfYear(day: Day): Day {

@@ -2,7 +2,9 @@ import { limitAccountId, type Transfer } from '../../client/index.ts';
 import {
   BorrowerCode,
   hasBankId,
+  hasIdEnd,
   hasOwnId,
+  IdEnd,
   LaterBorrowerCode,
   LaterOwnCode,
   NUMBERED_CODES,
@@ -10,6 +12,7 @@ import {
   TransferCode,
 } from '../basics/chart.ts';
 import { DAY_MS, type Day, formatDay } from '../basics/dates.ts';
+import { isWithinBank } from '../basics/order-members.ts';
 import { MS_NS } from '../institution/calendar.ts';
 import { LOAN_NUMBER_MAX } from '../loans/contract.ts';
 
@@ -71,6 +74,17 @@ const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   },
 };
 
+/** The words for the bookings of deposits, each with the account that it debits, or else credits. */
+const DEPOSIT_WORDS: Readonly<
+  Record<number, readonly [words: string, end: number, isDebit: boolean]>
+> = {
+  [TransferCode.interest]: ['Interest', IdEnd.interest, true],
+  [TransferCode.tax]: ['Tax withheld', IdEnd.interest, true],
+  [TransferCode.deposited]: ['Paid in', IdEnd.deposit, false],
+  [TransferCode.penalty]: ['Penalty for closing early', IdEnd.deposit, true],
+  [TransferCode.paidOut]: ['Paid out', IdEnd.deposit, true],
+};
+
 /** A transfer with one of these codes names its day, if it passes this account of the institution. */
 const BACKDATED: Readonly<Record<number, number>> = {
   [TransferCode.backdatedDraw]: cash,
@@ -94,8 +108,18 @@ export function wordsOf(booking: Booking): string | null {
   const { debitAccountId: debit, creditAccountId: credit } = booking;
   if (debit === limitAccountId(credit) || credit === limitAccountId(debit))
     return 'Overdraft limit';
+  const ofDeposit = depositWordsOf(booking);
+  if (ofDeposit !== null) return `${ofDeposit}, deposit ${booking.userData64}`;
   const [words, loan] = [plainWordsOf(booking), loanNumberOf(booking)];
   return loan ? `${words}, loan ${loan}` : words;
+}
+
+/** Says what the bank has booked for a deposit. Gives null for any other transfer. */
+export function depositWordsOf({ code, debitAccountId, creditAccountId }: Booking): string | null {
+  const [words, end, isDebit] = DEPOSIT_WORDS[code] ?? [];
+  const isOwn =
+    words !== undefined && isWithinBank({ code, debitAccountId, creditAccountId, userData128: 0n });
+  return isOwn && hasIdEnd(isDebit ? debitAccountId : creditAccountId, end!) ? words : null;
 }
 
 /** Says for which loan the bank has booked on a current account. Gives null for any other transfer. */
@@ -128,7 +152,7 @@ export function bankAccountOf(booking: Booking): number | null {
 }
 
 /**
- * Gives the note's value day, the day of a correction or of an instalment loan's payment, or else `booked`, the business day of the
+ * Gives the note's value day, the day of a correction, of an instalment loan's payment or of a deposit's interest, or else `booked`, the business day of the
  * booking. `booked` is null where that is not known, and `firstDay` then 0.
  */
 export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day): string | null {
@@ -136,7 +160,9 @@ export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day):
   if (note?.valueDay) return note.valueDay;
   const account = BACKDATED[plainCodeOf(booking)];
   const passes = (id: bigint) => account !== undefined && hasOwnId(id, ledger, account);
-  const isOfStep = userData32 > 0 && OF_STEPS.includes(code) && Boolean(loanNumberOf(booking));
+  const isOfStep =
+    userData32 > 0 &&
+    (OF_STEPS.includes(code) ? Boolean(loanNumberOf(booking)) : depositWordsOf(booking) !== null);
   if (!isOfStep && !passes(debitAccountId) && !passes(creditAccountId))
     return booked === null ? null : formatDay(booked);
   // The day that a correction names may be a first day that was corrected since.

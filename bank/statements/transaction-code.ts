@@ -1,5 +1,5 @@
 import { BorrowerCode, NUMBERED_CODES, OwnCode, TransferCode } from '../basics/chart.ts';
-import { type Booking, bankAccountOf } from './line.ts';
+import { type Booking, bankAccountOf, depositWordsOf } from './line.ts';
 
 /** The subfamilies of loans, by the code of the account that tells what a booking is. */
 const OF_LOANS: Readonly<Record<number, string>> = {
@@ -8,6 +8,14 @@ const OF_LOANS: Readonly<Record<number, string>> = {
   [OwnCode.accrued]: 'INTR',
   [OwnCode.interestIncome]: 'INTR',
   [BorrowerCode.feesDue]: 'FEES',
+};
+
+const OF_DEPOSITS: Readonly<Record<number, string>> = {
+  [TransferCode.interest]: 'INTR',
+  [TransferCode.tax]: 'TAXE',
+  [TransferCode.deposited]: 'DPST',
+  [TransferCode.penalty]: 'CHRG',
+  [TransferCode.paidOut]: 'RPMT',
 };
 
 /** The id of a reversal by docs/recipes/reversal.ts differs from the original's in this bit. */
@@ -34,6 +42,7 @@ export function transactionCodeOf(
   isCredit: boolean,
   isInternal: boolean,
 ): [domain: string, family: string, subfamily: string] {
+  if (depositWordsOf(booking) !== null) return ['LDAS', 'FTDP', OF_DEPOSITS[booking.code]!];
   const account = bankAccountOf(booking);
   if (account === OwnCode.corrections) return ['LDAS', 'CSLN', isCredit ? 'CAJT' : 'DAJT'];
   if (account !== null && account !== OwnCode.cash) {

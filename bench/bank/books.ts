@@ -6,7 +6,7 @@ import {
   type Loan,
   TransferCode,
 } from '../../bank/index.ts';
-import { type Order, PRODUCTS } from './plan.ts';
+import { DEPOSIT_CODES, type Order, PRODUCTS } from './plan.ts';
 
 /** The order was sent with this id while this day was being closed. */
 export interface Sent extends Order {
@@ -21,7 +21,7 @@ export interface Books {
   /** These three have the form of the lines that interest.py prints. */
   readonly charges: readonly string[];
   readonly totals: readonly string[];
-  readonly instalmentTotals: readonly string[];
+  readonly otherTotals: readonly string[];
   /** The credit lines have earned this. */
   readonly interest: bigint;
 }
@@ -77,6 +77,8 @@ export async function readBooks(
     client.statement(income, { code: TransferCode.total }),
     (row) => ({ ...row, amount: row.creditAccountId === income ? row.amount : -row.amount }),
   );
+  const expense = institution.coded('expense', DEPOSIT_CODES.expense);
+  const costs = await Array.fromAsync(client.statement(expense, { code: TransferCode.total }));
   const lineOf = ({ userData32: product, userData128, amount }: (typeof totals)[number]) =>
     `total,${product},${formatDay(Number(BigInt.asUintN(32, userData128)))},${amount}`;
   const ofLines = totals.filter(({ userData32 }) => userData32 <= PRODUCTS);
@@ -85,7 +87,9 @@ export async function readBooks(
     afterCut,
     charges,
     totals: ofLines.map(lineOf),
-    instalmentTotals: totals.filter(({ userData32 }) => userData32 > PRODUCTS).map(lineOf),
+    otherTotals: [...totals.filter(({ userData32 }) => userData32 > PRODUCTS), ...costs].map(
+      lineOf,
+    ),
     interest: ofLines.reduce((sum, { amount }) => sum + amount, 0n),
   };
 }

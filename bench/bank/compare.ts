@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Day, formatDay, formatRate, type Loan } from '../../bank/index.ts';
 import { scheduleOf } from '../../bank/schedule/plan.ts';
-import { INSTALMENTS_PROGRAM, INTEREST_PROGRAM } from '../../package/files.ts';
+import { DEPOSITS_PROGRAM, INSTALMENTS_PROGRAM, INTEREST_PROGRAM } from '../../package/files.ts';
 import { ORDERS_HEADER } from './books.ts';
 import type { Household } from './households.ts';
 
@@ -16,7 +16,7 @@ export function writeLists(
   charter: object,
   loans: readonly Loan[],
   households: readonly Household[],
-  { orders, booked }: Record<'orders' | 'booked', readonly string[]>,
+  { orders, savers, booked }: Record<'orders' | 'savers' | 'booked', readonly string[]>,
 ): void {
   const write = (name: string, lines: readonly string[]) =>
     writeFileSync(join(folder, name), `${lines.join('\n')}\n`);
@@ -62,9 +62,11 @@ export function writeLists(
       ),
     ),
   ]);
+  write('savers.csv', savers);
   write('booked.csv', booked.toSorted());
   copyFileSync(INTEREST_PROGRAM, join(folder, 'interest.py'));
   copyFileSync(INSTALMENTS_PROGRAM, join(folder, 'instalments.py'));
+  copyFileSync(DEPOSITS_PROGRAM, join(folder, 'deposits.py'));
 }
 
 /** Gives the lines that Python works out from the lists, or null without python3. */

@@ -25,6 +25,7 @@ import { Lending } from './lending.ts';
 import { type LendingFigures, readLending } from './lending-books.ts';
 import { charterOf, contractOf, FIRST_DAY, LIMIT, ordersOf } from './plan.ts';
 import { Runner } from './runner.ts';
+import { type SaverFigures, Savers } from './savers.ts';
 
 export interface BankDemoOptions extends OnClusterOptions {
   readonly borrowers: number;
@@ -60,6 +61,7 @@ export interface BankReport {
   readonly interest: string;
   readonly kills: readonly Kill[];
   readonly instalments: InstalmentsReport;
+  readonly savers: SaverFigures;
   readonly archive?: ArchiveFigures;
   /** False if python3 is missing. */
   readonly compared: boolean;
@@ -91,6 +93,7 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
   const loans = await openLoans(institution, borrowers);
   const lending = new Lending(institution, householdsOf(borrowers, days));
   await lending.open();
+  const savers = new Savers(institution, borrowers, days);
   const runners = runnersOf(cluster, institution, hasFaults ? 2 : 1);
   const faults = hasFaults ? new Faults(cluster, runners, days) : null;
   const archiving = archiveDays ? new Archiving(archiveDays, cluster.addresses, options) : null;
@@ -100,7 +103,7 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
   const sent: Sent[] = [];
   for (let day = FIRST_DAY; day <= lastDay; day += 1) {
     onWait(`${formatDay(day)}: day ${day - FIRST_DAY + 1} of ${days}`);
-    await lending.live(day);
+    await Promise.all([lending.live(day), savers.live(day)]);
     await faults?.beforeDay(day, (accountId) => institution.unitOf(accountId));
     for (const order of await runDay(day, loans, runners)) sent.push(order);
     await faults?.afterDay();
@@ -114,8 +117,10 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
   const granted = lending.draws.map((one) => ({ ...one, borrower: borrowers + one.line }));
   const books = await readBooks(institution, lines, [...sent, ...granted]);
   const lent = await readLending(institution, lending);
-  const booked = [...books.charges, ...books.totals, ...books.instalmentTotals, ...lent.lines];
-  writeLists(outDir, charter, lines, lending.households, { orders: books.orders, booked });
+  const saved = await savers.read();
+  const booked = [books.charges, books.totals, books.otherTotals, lent.lines, saved.lines].flat();
+  const lists = { orders: books.orders, savers: savers.deeds, booked };
+  writeLists(outDir, charter, lines, lending.households, lists);
   const [expected, ...checks] = await Promise.all([
     workedOut(outDir, lastDay),
     checkDay(institution, lastDay),
@@ -149,6 +154,7 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
       kills: kills.filter(({ during }) => during === 'collecting'),
       runners_killed: runners.reduce((sum, { deaths }) => sum + deaths, 0),
     },
+    savers: saved.figures,
     ...(archive && { archive }),
     compared: expected !== null,
     wrong_count: wrong.length,

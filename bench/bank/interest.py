@@ -2,9 +2,9 @@
 
     python3 interest.py FOLDER LAST_DAY | sort | diff - FOLDER/booked.csv
 
-The folder has bank.json, the credit lines in loans.csv and orders.csv, and the instalment loans in
-agreements.csv and deeds.csv. Amounts are in minor units. A line is
-`charge,BORROWER,LAST DAY THAT IT COVERS,AMOUNT`, `total,PRODUCT,DAY,AMOUNT`, or one of instalments.py.
+The folder has bank.json, the credit lines in loans.csv and orders.csv, the instalment loans in
+agreements.csv and deeds.csv, and the deposits in savers.csv. Amounts are in minor units. A line is
+`charge,BORROWER,LAST DAY THAT IT COVERS,AMOUNT`, `total,PRODUCT,DAY,AMOUNT`, or one of the other two files.
 """
 
 import calendar
@@ -18,6 +18,7 @@ from functools import lru_cache
 from math import floor
 from pathlib import Path
 
+from deposits import work_out_deposits
 from instalments import DAY, percent, work_out
 
 folder, last_day = Path(sys.argv[1]), date.fromisoformat(sys.argv[2])
@@ -107,6 +108,7 @@ for order in rows("orders.csv"):
 for loan in loans.values():
     loan.accrue_through(last_day)
 work_out(rows("agreements.csv"), rows("deeds.csv"), terms_on, last_day, earned)
+work_out_deposits(rows("savers.csv"), terms_on, years, last_day, earned)
 
 # A product's totals so far are always the whole minor units of all that it has earned.
 for product in sorted({terms["product"] for terms in bank["terms"]}):

@@ -8,6 +8,7 @@ export const LIMIT = 10_000_000_000n;
 
 /** The products up to this one are credit lines. */
 export const PRODUCTS = 4;
+export const DEPOSIT_CODES = { deposit: 2020, accrued: 2030, expense: 5010, tax: 2040 };
 const AMOUNT_MAX = 5_000_000;
 /** A borrower draws or repays about once in this many days. */
 const DAYS_BETWEEN_ORDERS = 40;
@@ -37,6 +38,17 @@ export function charterOf(days: number) {
     },
     { product: 14, rate: '11%', dayCount: '30/360', rounding: 'carry' },
   ];
+  const codes = DEPOSIT_CODES;
+  const tiers = [
+    { above: '5000', rate: '2.25%' },
+    { above: '15000', rate: '2.6%' },
+  ];
+  const deposits = [
+    { product: 21, dayCount: 'ACT/365', post: 'monthly', compound: 'daily', bands: true },
+    { product: 22, dayCount: 'ACT/360', post: 'quarterly', payOut: true, tax: '20%' },
+    { product: 23, dayCount: 'ACT/ACT', post: 'maturity', tax: '25%', surcharges: ['5.5%'] },
+    { product: 24, dayCount: '30E/360', post: 'monthly', codes: { ...codes, deposit: 2021 } },
+  ].map((terms) => ({ kind: 'deposit', codes, tiers, ...terms }));
   return {
     name: 'minibank-CNY',
     ledger: 7001,
@@ -53,6 +65,8 @@ export function charterOf(days: number) {
       { product: 4, from: later, rate: '9%', dayCount: '30E/360', rounding: 'nearest' },
       ...instalments.map((terms) => ({ ...terms, from })),
       ...instalments.map((terms) => ({ ...terms, from: later, rate: '10.25%' })),
+      ...deposits.map((terms) => ({ ...terms, from, rate: '1.5%' })),
+      ...deposits.map((terms) => ({ ...terms, from: later, rate: '1.85%' })),
     ],
   };
 }

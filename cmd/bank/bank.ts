@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
 import {
   type Charter,
+  closeYear,
   formatDay,
   formatRate,
+  type Institution,
   openInstitution,
   parseCharter,
   type Terms,
@@ -12,10 +14,18 @@ import type { EvenkeelClient } from '../../client/index.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
+import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { register as demo } from './demo.ts';
-import { counted, namesOf } from './institutions.ts';
+import {
+  counted,
+  type InstitutionFlags,
+  institutionOf,
+  moneyText,
+  namesOf,
+  withInstitution,
+} from './institutions.ts';
 
 export function register(program: Command): void {
   const bank = program.command('bank');
@@ -23,7 +33,44 @@ export function register(program: Command): void {
     const charter = readCharter(file);
     return withClient(flags, (client) => open(client, charter, flags));
   });
+  withInstitution(
+    bank
+      .command('close-year <year>')
+      .requiredOption(
+        '--into <code>',
+        'the account code of the retained earnings, whose class is equity',
+      ),
+  ).action((year: string, flags: InstitutionFlags & { readonly into: string }) => {
+    const asked = {
+      year: parseWhole('year', year, 9_999, 1_970),
+      code: parseWhole('--into', flags.into, 65_535, 1),
+    };
+    return withClient(flags, async (client) =>
+      endYear(await institutionOf(client, flags), asked, flags),
+    );
+  });
   demo(bank);
+}
+
+async function endYear(
+  institution: Institution,
+  asked: Parameters<typeof closeYear>[1],
+  { json }: InstitutionFlags,
+): Promise<void> {
+  const { isNew, bookedOn, ...closed } = await closeYear(institution, asked);
+  const { year, result, code, accountId } = closed;
+  const day = formatDay(bookedOn);
+  console.log(
+    json
+      ? toJson({
+          ...namesOf(institution),
+          ...closed,
+          day,
+          status: isNew ? 'created' : 'exists',
+          ok: true,
+        })
+      : `${institution.ledger.currency} ${year}: ${isNew ? 'closed' : 'was closed'} on ${day}; a result of ${moneyText(institution, result)} went to code ${code}, account ${formatId(accountId)}`,
+  );
 }
 
 function readCharter(file: string): Charter {
@@ -72,7 +119,7 @@ async function open(
   console.log(
     `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
   );
-  if (addedTerms > 0 && institution.version > 0)
+  if (addedTerms > 0 && !isNew && institution.version > 0)
     console.log(
       '  instalment loans that are open keep their day count, rounding and rules of payment; a new rate changes the instalment of those without a fixed one',
     );

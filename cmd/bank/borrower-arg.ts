@@ -12,8 +12,8 @@ export interface LoanFlags extends InstitutionFlags {
 }
 
 /** Reads a party number, or a name of the borrower's current account. */
-export function parseBorrower(text: string): AccountArg {
-  return parseAccount('borrower', text, 2n ** 64n - 1n);
+export function parseBorrower(text: string, field = 'borrower'): AccountArg {
+  return parseAccount(field, text, 2n ** 64n - 1n);
 }
 
 export async function partyOf({ client, ledger }: Institution, arg: AccountArg): Promise<bigint> {
@@ -22,7 +22,7 @@ export async function partyOf({ client, ledger }: Institution, arg: AccountArg):
   if (hasBankId(id, ledger.number, BorrowerCode.current)) return id >> 64n;
   throw new BankError(
     'loan_unknown',
-    `borrower: ${arg.name} is the name of account ${formatId(id)}, which is no borrower's current account; give the party number`,
+    `${arg.field}: ${arg.name} is the name of account ${formatId(id)}, which is no ${arg.field}'s current account; give the party number`,
   );
 }
 

@@ -4,6 +4,7 @@ import {
   formatDay,
   type Institution,
   type Rates,
+  type WorkedDay,
   WorkPace,
   workDays,
 } from '../../bank/index.ts';
@@ -35,7 +36,7 @@ async function run(
   const refused = { count: 0, first: '' };
   let days = 0;
   const tell = (day: Day, loans: number) =>
-    progress.update(`${name} ${formatDay(day)}: ${loans} loans are done`);
+    progress.update(`${name} ${formatDay(day)}: ${loans} loans and deposits are done`);
   for await (const worked of workDays(institution, tell, pace)) {
     const { loans, charges, totals, refusals } = worked;
     const day = formatDay(worked.day);
@@ -43,7 +44,7 @@ async function run(
     console.log(
       json
         ? toJson({ ...namesOf(institution), ...worked, day, interest, ok: refusals.count === 0 })
-        : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${counted(loans, 'loan')}, ${chargesText(institution, charges)}`,
+        : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${counted(loans, 'loan')}, ${chargesText(institution, charges)}${depositsText(institution, worked)}`,
     );
     days += 1;
     refused.count += refusals.count;
@@ -53,8 +54,14 @@ async function run(
   if (refused.count === 0) return;
   throw new BankError(
     'refused',
-    `${name}: ${chargesText(institution, refused.count)} refused; a loan's next charge makes up for it. The first was of ${refused.first}`,
+    `${name}: ${chargesText(institution, refused.count)} refused; the next charge or posting makes up for it. The first was of ${refused.first}`,
   );
+}
+
+function depositsText(institution: Institution, { deposits }: WorkedDay): string {
+  if (deposits === undefined) return '';
+  const interest = deposits.totals.reduce((sum, { amount }) => sum + amount, 0n);
+  return `; ${moneyText(institution, interest)} on ${counted(deposits.count, 'deposit')}, ${counted(deposits.postings, 'posting')}`;
 }
 
 /** Only an institution with numbered loans can have instalments to collect. */

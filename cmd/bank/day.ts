@@ -174,7 +174,8 @@ async function check(
     ? [`not compared, since transfers are archived: code ${archivedCodes.join(', ')}`]
     : [];
   const ok = wrong.length === 0;
-  const verdict = `${name}: ${accounts} accounts and ${counted(loans, 'loan')} ${ok ? 'add up' : 'do not add up'}`;
+  const deposits = found.deposits === undefined ? '' : `, ${counted(found.deposits, 'deposit')}`;
+  const verdict = `${name}: ${accounts} accounts${deposits} and ${counted(loans, 'loan')} ${ok ? 'add up' : 'do not add up'}`;
   console.log(
     flags.json
       ? toJson({ ...namesOf(institution), ...found, day: formatDay(day), ok })

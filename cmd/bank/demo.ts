@@ -40,14 +40,16 @@ export const register = preset({
 function describe(report: BankReport): string {
   const { borrowers, days, seconds, draws, repayments, charges, totals, interest, archive } =
     report;
+  const { savers } = report;
   const agreement = report.ok
-    ? 'Python has worked out the same charges, totals, collections and schedules from the lists, to the minor unit'
+    ? 'Python has worked out the same charges, totals, collections, schedules and postings from the lists, to the minor unit'
     : `${report.wrong_count} things are wrong`;
   return [
     `${borrowers} borrowers and ${days} days in ${seconds} s, ${report.runners === 1 ? 'one runner' : 'two runners at once'}`,
     `${draws} draws and ${repayments} repayments while days closed: none was refused, and ${report.after_cut} came after the cut`,
     `${charges} charges and ${totals} totals, ${interest} of interest`,
     ...describeInstalments(report.instalments),
+    `${savers.deposits} deposits: ${savers.postings} postings with ${savers.interest} of interest and ${savers.tax} of tax; ${savers.closed} have matured or were closed`,
     ...[...report.kills, ...report.instalments.kills].map(
       ({ server, during, day }) => `server ${server} was killed during the ${during} of ${day}`,
     ),

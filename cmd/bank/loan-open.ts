@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { findCurrent } from '../../bank/customers/current.ts';
 import {
   BankError,
   dayOfOpening,
@@ -101,6 +102,8 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
   };
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, flags);
+    const hadAccount =
+      flags.json || (await findCurrent(institution, party).catch(failed)) !== undefined;
     const { loan, isNew } = await opener(institution).catch(failed);
     const day = formatDay(await dayOfOpening(loan).catch(failed));
     const status = isNew ? 'created' : 'exists';
@@ -111,6 +114,10 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
         ? toJson({ ...namesOf(institution), ...facts, ok: true })
         : `${loanName(loan)}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`,
     );
+    if (!hadAccount)
+      console.log(
+        "  the current account is new; open customers' accounts with 'evenkeel account open', so that their loans use them",
+      );
   });
 }
 

@@ -24,6 +24,7 @@ import {
   namesOf,
   withInstitution,
 } from './institutions.ts';
+import { addJournal } from './journal.ts';
 
 interface PeriodFlags extends InstitutionFlags {
   readonly from?: string;
@@ -75,6 +76,7 @@ export function register(program: Command): void {
       );
     });
   });
+  addJournal(report);
   withInstitution(report.command('loan-book')).action((flags: InstitutionFlags) =>
     withClient(flags, async (client) => showLoanBook(await institutionOf(client, flags), flags)),
   );

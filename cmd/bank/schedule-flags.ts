@@ -69,8 +69,14 @@ export function given(flag: string, text: string | undefined): string {
 
 /** The bank's messages begin with a field, which is nearly always the name of its option. */
 export function withFlagName(error: unknown): never {
-  if (!(error instanceof BankError) || !['bad_input', 'loan_differs'].includes(error.code))
+  if (
+    !(error instanceof BankError) ||
+    !['bad_input', 'loan_differs', 'deposit_differs'].includes(error.code)
+  )
     throw error;
   const message = error.message.replace(/^method:/, 'equal-principal:');
-  throw new BankError(error.code, message.replace(/^(?!borrower:)(?=[a-z][a-z-]*:)/, '--'));
+  throw new BankError(
+    error.code,
+    message.replace(/^(?!borrower:|customer:)(?=[a-z][a-z-]*:)/, '--'),
+  );
 }

@@ -25,6 +25,11 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'account create 1 --ledger EUR --code 1000',
     'account show 1',
   ],
+  'account open': [
+    "open a customer's current account",
+    "Open the current account of an institution's customer, which cannot be overdrawn, and give it an IBAN or account number. The customer is a party number. Loans and deposits use this account. It is safe to repeat.",
+    'account open 7 DE89 3704 0044 0532 0130 00',
+  ],
   'account create': [
     'create an account',
     'Create an account. The id is a 128-bit number, in decimal or in hex with 0x. Repeating the command with the same values changes nothing.',
@@ -57,14 +62,15 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'transfer show 100',
   ],
   block: [
-    "block an account's debits or credits",
-    'A block refuses new transfers on one side of an account, or on both, until it is lifted or ends. An account can have several. Setting and lifting need the role compliance.',
+    "block an account's debits, its credits or an amount",
+    'A block refuses new transfers on one side of an account, or on both, or keeps debits away from an amount, until it is lifted or ends. An account can have several. Setting and lifting need the role compliance.',
     "block add 2 --debits --reason 'Court order' --id 900",
     'block list 2',
   ],
   'block add': [
     'block an account',
-    'Block the debits of an account, its credits, or both. Money still arrives on an account that is blocked for debits, and earlier pending transfers can still be posted.',
+    'Block the debits of an account, its credits, or both. Money still arrives on an account that is blocked for debits, and earlier pending transfers can still be posted. With --amount, debits can use only what the account has beyond that amount, now or later.',
+    "block add 2 --amount 1,500.00 --reason 'Garnishment order'",
     "block add 2 --debits --reason 'Court order' --reference 2026-K-17 --for 180d",
     "block add 2 --debits --credits --reason 'Sanctions review' --id 900",
   ],
@@ -130,7 +136,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   bank: [
     'open an institution, or run the bank demo',
-    'An institution is a lender with its own ledger, loan products and business days.',
+    'An institution has its own ledger, products for loans and deposits, and business days.',
     'bank open institution.json',
   ],
   'bank open': [
@@ -138,9 +144,14 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'Create an institution with its accounts and products from a JSON file. Run it again with a changed file to add terms, a currency or codes of the chart, or to correct the institution. docs/develop/bank.md describes the file.',
     'bank open institution.json',
   ],
+  'bank close-year': [
+    'close a year into retained earnings',
+    'Take the income and expenses of a calendar year to retained earnings. Its last day must be closed and have its interest. The reports of profit and loss stay as they are.',
+    'bank close-year 2026 --into 3100',
+  ],
   'bank demo': [
     'run a year of lending on a temporary cluster',
-    'Start three zones, run a year of credit lines and instalment loans on them, with arrears and write-offs, and check all interest, collections and schedules with an independent Python program.',
+    'Start three zones, run a year of credit lines, instalment loans and deposits on them, with arrears and write-offs, and check all interest, collections and schedules with an independent Python program.',
     'bank demo --borrowers 100 --days 30',
   ],
   loan: [
@@ -208,6 +219,39 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'Estimate, at your prices, the CPU and disk that one loan has used, and its share of the whole cluster.',
     'loan cost 7 --core-hour 0.04 --gb-month 0.08 --years 10',
   ],
+  deposit: [
+    'plan, open, close and inspect savings and term deposits',
+    'Manage the deposits of an institution. A deposit is named by the party number of its customer, or by a name of the current account, and by --deposit if the customer has several.',
+    'deposit open 7 --product 10 --amount 500',
+    'deposit show 7',
+  ],
+  'deposit plan': [
+    'work out the interest of a term deposit',
+    'Print the interest of a term deposit and its yearly yield, by the formula of Regulation DD. It needs no cluster.',
+    'deposit plan --amount 1,000.00 --rate 5% --start 2025-01-01 --until 2026-01-01',
+    'deposit plan --amount 1,000.00 --rate 5% --start 2025-01-01 --until 2026-01-01 --compound daily --tax 25% --surcharge 5.5%',
+  ],
+  'deposit open': [
+    'open savings or a term deposit',
+    'Open savings, which ordinary transfers pay into and out of, or with --until a term deposit, which takes and pays nothing until that day. The customer needs a current account. It is safe to repeat.',
+    'deposit open 7 --product 10 --amount 500',
+    'deposit open 7 --deposit 2 --product 11 --amount 10,000.00 --until 2027-01-01',
+  ],
+  'deposit list': [
+    "list a customer's deposits",
+    'List the deposits of a customer, with their rates and balances.',
+    'deposit list 7',
+  ],
+  'deposit show': [
+    'show a deposit',
+    'Show the terms of a deposit, its balance, the interest that is not posted yet, and all postings with their tax.',
+    'deposit show 7 --deposit 2',
+  ],
+  'deposit close': [
+    'close a deposit',
+    'Post the interest of all closed days, take a penalty if one is given, pay the rest into the current account, and close the deposit. It is safe to repeat.',
+    'deposit close 7 --deposit 2 --penalty 25.00',
+  ],
   day: [
     'close business days and book interest',
     'Close the business days of an institution, book their interest and charges, and check the result.',
@@ -222,7 +266,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'day run': [
     'book outstanding interest and charges',
-    'Book the interest and charges of all closed days that do not have them yet, and collect the instalments that are due. It is safe to run again after an interruption.',
+    'Book the interest and charges of all closed days that do not have them yet, post the interest of deposits, and collect the instalments that are due. It is safe to run again after an interruption.',
     'day run --all',
   ],
   'day status': [
@@ -236,7 +280,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'day check 2026-01-31',
   ],
   report: [
-    'show a balance sheet, profit and loss, or the loan book',
+    'show the financial reports, the journal or the loan book',
     "Report on an institution's closed business days, by the classes of its chart of accounts, or on its loans.",
     'report balance-sheet',
   ],
@@ -244,6 +288,11 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'show the balance sheet of a closed day',
     "Show assets, liabilities and equity at the end of a closed day, with that day's interest. Without a date, show the last closed day.",
     'report balance-sheet 2026-01-31',
+  ],
+  'report journal': [
+    "show each day's balances by code",
+    'Show the opening balance, change and closing balance of each account code on each closed day, for the general ledger. Debits are positive. The changes of income and expenses add up to the profit and loss account.',
+    'report journal --month 2026-01 --csv',
   ],
   'report loan-book': [
     'show the loans by days past due',

@@ -3,6 +3,7 @@ import { inParallel } from '../../bank/basics/in-parallel.ts';
 import {
   type Account,
   AccountFlag,
+  availableOf,
   type EvenkeelClient,
   type Ledger,
   spreadAccountId,
@@ -26,8 +27,7 @@ const HINTS: Readonly<Record<string, string>> = {
 
 const ARGS_AT_ONCE = 32;
 
-export function register(program: Command): void {
-  const account = program.command('account');
+export function addAccountCommands(account: Command): void {
   const creating = account
     .command('create <id>')
     .requiredOption('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
@@ -135,7 +135,11 @@ async function show(
   const named = await namesByAccount(client, accounts);
   for (const account of accounts) {
     const names = named.get(account.id);
-    console.log(flags.json ? toJson({ ...account, names }) : accountText(ledgers, account, names));
+    console.log(
+      flags.json
+        ? toJson({ ...account, available: availableOf(account), names })
+        : accountText(ledgers, account, names),
+    );
   }
   const missing = wanted.filter((id) => !accounts.some((account) => account.id === id));
   if (missing.length > 0) throw noAccount(missing);

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
-import { ClientError, type EvenkeelClient } from '../../client/index.ts';
-import { balancesOn } from '../../tools/statements/periods.ts';
+import { balancesOn } from '../../bank/statements/periods.ts';
+import { availableOf, ClientError, type EvenkeelClient } from '../../client/index.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
@@ -65,7 +65,9 @@ async function show(client: EvenkeelClient, account: string, flags: Flags): Prom
     throw noAccount([id], when);
   });
   if (flags.json) {
-    console.log(toJson({ id, ...(at === 0n ? {} : { at }), ...balance }));
+    console.log(
+      toJson({ id, ...(at === 0n ? {} : { at }), ...balance, available: availableOf(balance) }),
+    );
     return;
   }
   const ledgers = await client.ledgers();

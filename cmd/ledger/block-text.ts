@@ -1,9 +1,9 @@
 import { type Account, AccountFlag } from '../../client/index.ts';
 
-const { debitsBlocked, creditsBlocked } = AccountFlag;
+const { debitsBlocked, creditsBlocked, amountBlocked } = AccountFlag;
 
 export function isBlocked({ flags }: Pick<Account, 'flags'>): boolean {
-  return (flags & (debitsBlocked | creditsBlocked)) !== 0;
+  return (flags & (debitsBlocked | creditsBlocked | amountBlocked)) !== 0;
 }
 
 /** Completes "the account is". */
@@ -12,6 +12,7 @@ export function blockedText(account: Pick<Account, 'flags'>): string {
   const sides = [
     account.flags & debitsBlocked && 'debits',
     account.flags & creditsBlocked && 'credits',
+    account.flags & amountBlocked && 'an amount',
   ];
   return `blocked for ${sides.filter(Boolean).join(' and ')}`;
 }

@@ -3,9 +3,11 @@ import {
   type Account,
   block,
   blockAccount,
+  blockAmount,
   ClientError,
   type EvenkeelClient,
   id,
+  type Ledger,
   liftOf,
   type NewTransfer,
   type TransferResult,
@@ -13,8 +15,8 @@ import {
 } from '../../client/index.ts';
 import { blockedSidesOf, sidesText } from '../../proto/block.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import { formatId, parseId } from '../../tools/terminal/parse.ts';
-import { table, timeText, toJson } from '../../tools/terminal/show.ts';
+import { formatId, parseAmount, parseId, parseLedger } from '../../tools/terminal/parse.ts';
+import { amountText, table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 import { typedNoteProblem } from '../options/note.ts';
@@ -38,6 +40,7 @@ interface LiftFlags extends ConnectionFlags {
 interface AddFlags extends LiftFlags, EndFlags, NameFlags {
   readonly debits?: true;
   readonly credits?: true;
+  readonly amount?: string;
   readonly reason: string;
   readonly reference?: string;
 }
@@ -50,6 +53,10 @@ export function register(program: Command): void {
     .command('add <account>')
     .option('--debits', 'refuse transfers that debit the account')
     .option('--credits', 'refuse transfers that credit the account')
+    .option(
+      '--amount <amount>',
+      'keep debits away from this amount, which may be more than the account has',
+    )
     .requiredOption('--reason <text>', 'why it is blocked, in up to 140 characters')
     .option('--reference <text>', 'a case number that can be searched, of up to 35 characters')
     .option('--until <time>', 'end the block after this day (UTC) or time, such as 2027-01-31')
@@ -70,18 +77,24 @@ export function register(program: Command): void {
 /** Mistakes in the command line alone are reported before any server is asked. */
 async function add(text: string, flags: AddFlags): Promise<void> {
   const { debits, credits, reason, reference } = flags;
-  if (!debits && !credits) throw new MisuseError('say what to block: --debits, --credits or both');
+  const ofAmount = flags.amount !== undefined;
+  if (ofAmount === (debits || credits || false))
+    throw new MisuseError('say what to block: --debits, --credits or both, or else --amount');
   if (reason.trim() === '') throw new MisuseError('--reason is empty: say why it is blocked');
   checkTexts(reason, reference);
-  const sides = debits && credits ? 'both' : debits ? 'debits' : 'credits';
+  const sides = ofAmount ? 'amount' : debits && credits ? 'both' : debits ? 'debits' : 'credits';
   const { timeout, untilNs } = parseEnd(flags, Date.now());
   const blockId = flags.id === undefined ? id() : parseId('--id', flags.id);
   const arg = parseAccount('account', text);
   await withClient(flags, async (client) => {
     const accountId = await meantBy(client, arg, flags);
     const { ledger } = await accountOf(client, accountId);
+    const ledgers = ofAmount ? await client.ledgers() : [];
+    const amount = ofAmount ? parseAmount(flags.amount!, parseLedger(ledgers, `${ledger}`)) : 0n;
+    if (ofAmount && amount === 0n) throw new MisuseError('--amount must be above 0');
     await needBlockAccount(client, ledger, accountId);
-    let order = block({ id: blockId, accountId, ledger, sides, reason, reference, timeout });
+    const asked = { id: blockId, accountId, ledger, reason, reference, timeout };
+    let order = sides === 'amount' ? blockAmount({ ...asked, amount }) : block({ ...asked, sides });
     let result = await submit(client, order, false);
     if (result.status === 'exists_with_different_timeout' && untilNs !== null) {
       // An earlier try had more seconds to go until the same time.
@@ -93,8 +106,8 @@ async function add(text: string, flags: AddFlags): Promise<void> {
     }
     const end = result.ok ? endOf({ timestamp: result.timestamp, timeout: order.timeout! }) : null;
     const until = end === null ? 'until it is lifted' : `until ${timeText(end)}`;
-    const line = `block ${formatId(blockId)}: ${result.status}, ${sidesText(sides)} of account ${formatId(accountId)} ${until}`;
-    report(order, result, line, { sides, endTimestamp: end }, flags);
+    const line = `block ${formatId(blockId)}: ${result.status}, ${stoppedText(order, ledgers)} of account ${formatId(accountId)} ${until}`;
+    report(order, result, line, { sides, ...(ofAmount && { amount }), endTimestamp: end }, flags);
     const warning = minutesWarning(flags, end);
     if (warning !== null) console.error(warning);
   });
@@ -126,6 +139,7 @@ async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<v
   await withClient(flags, async (client) => {
     const accountId = await meantBy(client, arg, flags);
     const account = await accountOf(client, accountId);
+    const ledgers = await client.ledgers();
     const rows = [['block', 'stops', 'since', 'until', 'reference', 'reason']];
     // A cluster that is too old for the query has no blocked accounts.
     const found = isBlocked(account)
@@ -138,7 +152,7 @@ async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<v
       const times = [timeText(one.timestamp), end === null ? 'no end' : timeText(end)];
       rows.push([
         formatId(one.id),
-        sidesText(sides),
+        stoppedText(one, ledgers),
         ...times,
         reference,
         erased ? '(erased)' : archived ? '(archived)' : reason,
@@ -147,6 +161,14 @@ async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<v
     if (flags.json) return;
     console.log(rows.length > 1 ? table(rows) : `account ${formatId(accountId)} is not blocked`);
   });
+}
+
+function stoppedText(
+  { flags = 0, ledger, amount }: NewTransfer,
+  ledgers: readonly Ledger[],
+): string {
+  const sides = blockedSidesOf(flags)!;
+  return sides === 'amount' ? amountText({ ledgers }, ledger, amount) : sidesText(sides);
 }
 
 /** The role `compliance` can't read the claims of names, so the servers resolve them for it. */

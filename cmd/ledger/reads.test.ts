@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { seenBy } from '../../bank/statements/rows.ts';
 import type { AccountTransfer, LedgerEvent, Transfer } from '../../client/index.ts';
-import { seenBy } from '../../tools/statements/statement.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { type FilterFlags, filterOf } from './filter.ts';
 import { transferFilterOf } from './query.ts';

@@ -1,4 +1,5 @@
 import { type NewTransfer, TransferFlag, type TransferStatus } from '../../client/index.ts';
+import { isDepositId } from '../../proto/statement.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { timeText } from '../../tools/terminal/show.ts';
@@ -17,6 +18,7 @@ const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string
   debit_account_blocked: ['debit', 'is blocked for debits'],
   credit_account_blocked: ['credit', 'is blocked for credits'],
   block_has_wrong_accounts: ['debit', 'is a spread account, and cannot be blocked'],
+  amount_block_needs_debit_limit: ['debit', 'has no limit, so a blocked amount would stop nothing'],
   pending_transfer_has_different_blocking_flags: ['pending', 'is a block'],
   exceeds_credits: ['debit', 'may not be debited with more than it was credited with'],
   exceeds_debits: ['credit', 'may not be credited with more than it was debited with'],
@@ -57,6 +59,8 @@ const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string
   pending_transfer_archived: ['pending', 'is archived, and is not pending any more'],
 };
 
+const DEPOSIT_HINT =
+  "it is a term deposit, which takes and pays nothing before its maturity, or a deposit that has ended; 'evenkeel deposit close' ends one early";
 export const PROOF_HINT =
   "'evenkeel audit prove transfer ID FILE --backup PLACE' finds an archived transfer in the backup";
 
@@ -79,10 +83,11 @@ export function refusalOf(transfer: NewTransfer, status: TransferStatus): Failed
     pending: `transfer ${formatId(pendingId ?? 0n)}`,
     transfer: 'this id',
   }[subject];
+  const isDeposit = status.endsWith('_already_closed') && accountIds.some(isDepositId);
   const why = reason === null ? '' : `: ${who} ${filledIn(reason, transfer)}`;
   return new FailedError(`transfer ${formatId(id)} was refused: ${status}${why}`, {
     code: status,
-    hint: hintOf(status, accountIds.map(formatId).join(' ')),
+    hint: isDeposit ? DEPOSIT_HINT : hintOf(status, accountIds.map(formatId).join(' ')),
     transferId: id,
     pendingId,
     accountIds,
@@ -107,6 +112,7 @@ function hintOf(status: TransferStatus, names: string): string | undefined {
   if (status === 'exceeds_credits' || status === 'exceeds_debits')
     return `'evenkeel account show ${names}' shows its balance`;
   if (status.endsWith('_account_blocked')) return `'evenkeel block list ${names}' shows why`;
+  if (status === 'amount_block_needs_debit_limit') return 'block it with --debits instead';
   if (status.endsWith('_blocking_flags')) return "'evenkeel block lift' lifts it";
   if (status.includes('_the_same_ledger'))
     return `'evenkeel account show ${names}' shows their ledgers`;

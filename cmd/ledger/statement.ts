@@ -1,6 +1,9 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
 import { wordsOf } from '../../bank/statements/line.ts';
+import { withoutLimit } from '../../bank/statements/overdraft-limit.ts';
+import { periodOfTimes } from '../../bank/statements/periods.ts';
+import { otherOf, seenBy } from '../../bank/statements/rows.ts';
 import {
   type Account,
   type AccountTransfer,
@@ -19,15 +22,7 @@ import {
 } from '../../tools/statements/calendar.ts';
 import { printCamt053 } from '../../tools/statements/camt053.ts';
 import { withNotes } from '../../tools/statements/noted-rows.ts';
-import { withoutLimit } from '../../tools/statements/overdraft-limit.ts';
-import { periodOfTimes } from '../../tools/statements/periods.ts';
-import {
-  datesOf,
-  otherOf,
-  printStatement,
-  type Statement,
-  seenBy,
-} from '../../tools/statements/statement.ts';
+import { datesOf, printStatement, type Statement } from '../../tools/statements/statement.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';

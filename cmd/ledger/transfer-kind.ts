@@ -14,6 +14,7 @@ export interface KindFlags {
   readonly accounts?: string;
   readonly balancingDebit?: true;
   readonly balancingCredit?: true;
+  readonly overdrawing?: true;
   readonly closingDebit?: true;
   readonly closingCredit?: true;
   readonly importedAt?: string;
@@ -39,6 +40,8 @@ export function kindOf(options: KindFlags): TransferKind {
   if (timeout !== undefined && !pending) throw new MisuseError('--timeout needs --pending');
   if (closingDebit && !pending) throw new MisuseError('--closing-debit needs --pending');
   if (closingCredit && !pending) throw new MisuseError('--closing-credit needs --pending');
+  if (options.overdrawing && options.balancingDebit)
+    throw new MisuseError('--overdrawing and --balancing-debit exclude each other');
   if (timeout !== undefined && importedAt !== undefined) {
     throw new MisuseError('--timeout and --imported-at exclude each other');
   }
@@ -48,6 +51,7 @@ export function kindOf(options: KindFlags): TransferKind {
       bit(pending, TransferFlag.pending) |
       bit(options.balancingDebit, TransferFlag.balancingDebit) |
       bit(options.balancingCredit, TransferFlag.balancingCredit) |
+      bit(options.overdrawing, TransferFlag.overdrawing) |
       bit(closingDebit, TransferFlag.closingDebit) |
       bit(closingCredit, TransferFlag.closingCredit) |
       bit(importedAt !== undefined, TransferFlag.imported),
@@ -78,6 +82,7 @@ const OTHERS = [
   ['timeout', '--timeout'],
   ['balancingDebit', '--balancing-debit'],
   ['balancingCredit', '--balancing-credit'],
+  ['overdrawing', '--overdrawing'],
   ['closingDebit', '--closing-debit'],
   ['closingCredit', '--closing-credit'],
   ['importedAt', '--imported-at'],

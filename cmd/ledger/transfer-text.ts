@@ -10,7 +10,8 @@ export function kindText({ flags, pendingState }: Transfer): string {
   }
   if ((flags & TransferFlag.postPendingTransfer) !== 0) return 'post';
   if ((flags & TransferFlag.voidPendingTransfer) !== 0) return 'void';
-  if ((flags & TransferFlag.pending) === 0) return 'transfer';
+  if ((flags & TransferFlag.pending) === 0)
+    return flags & TransferFlag.overdrawing ? 'overdrawing' : 'transfer';
   return pendingState === 'pending' || pendingState === 'none'
     ? 'pending'
     : `pending (${pendingState})`;

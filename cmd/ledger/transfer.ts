@@ -74,6 +74,10 @@ export function register(program: Command): void {
     )
     .option('--balancing-debit', 'book at most what the debit account has')
     .option('--balancing-credit', 'book at most what the credit account owes')
+    .option(
+      '--overdrawing',
+      'book it even if the debit account lacks the money; needs the role overdrawer',
+    )
     .option('--closing-debit', 'with --pending: close the debit account')
     .option('--closing-credit', 'with --pending: close the credit account')
     .option(
@@ -156,7 +160,8 @@ async function book(
     timeout,
     timestamp,
   };
-  await report(client, transfer, ledger, options);
+  const names = sides.map(({ id, name }) => (id === null ? name : undefined));
+  await report(client, transfer, ledger, options, names);
 }
 
 async function resolve(
@@ -219,11 +224,13 @@ function unanswered(error: unknown): undefined {
   if (!(error instanceof ClientError)) throw error;
 }
 
+/** The accounts are shown by the names that were typed for them. */
 async function report(
   client: EvenkeelClient,
   transfer: NewTransfer,
   ledger: Ledger,
   options: Flags,
+  [debitName, creditName]: readonly (string | undefined)[] = [],
 ): Promise<void> {
   const readable = await readableIn(client, ledger.number);
   const result = await submit(client, transfer, readable === 'all');
@@ -253,15 +260,15 @@ async function report(
     if (readable === 'none') return;
     const { debitAccountId, creditAccountId } = transfer;
     const debit = debitAccount ?? (await balancesNow(client, debitAccountId));
-    console.log(balanceText(debitAccountId, debit, ledger));
+    console.log(balanceText(debitName ?? formatId(debitAccountId), debit, ledger));
     const credit = creditAccount ?? (await balancesNow(client, creditAccountId));
-    console.log(balanceText(creditAccountId, credit, ledger));
+    console.log(balanceText(creditName ?? formatId(creditAccountId), credit, ledger));
   }
   if (!result.ok) throw refusalOf(transfer, status);
 }
 
-function balanceText(accountId: bigint, balances: Balances | undefined, ledger: Ledger): string {
-  const account = `  balance of ${formatId(accountId)} is now`;
+function balanceText(name: string, balances: Balances | undefined, ledger: Ledger): string {
+  const account = `  balance of ${name} is now`;
   if (balances === undefined) return `${account} unknown`;
   const amount = (minor: bigint) => amountText({ ledgers: [ledger] }, ledger.number, minor);
   const { creditsPosted, debitsPosted } = balances;

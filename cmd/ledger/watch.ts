@@ -29,6 +29,8 @@ type Event = LedgerEvent | NoteErasedEvent;
 const FLAG_NAMES = [
   [TransferFlag.blockingDebit, 'blocking_debit'],
   [TransferFlag.blockingCredit, 'blocking_credit'],
+  [TransferFlag.overdrawing, 'overdrawing'],
+  [TransferFlag.blockingAmount, 'blocking_amount'],
 ] as const;
 
 export function register(program: Command): void {

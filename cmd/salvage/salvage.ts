@@ -98,7 +98,10 @@ async function list(
 ): Promise<void> {
   const books = book === true;
   await assertSuccessor(client, report);
-  const { complies } = await assertRoles(client, books ? ['reader', 'writer'] : ['reader']);
+  const { complies, overdraws } = await assertRoles(
+    client,
+    books ? ['reader', 'writer'] : ['reader'],
+  );
   const pause: Pause = (doing) => {
     progress.update(doing);
     return turn();
@@ -111,7 +114,7 @@ async function list(
   // A reader that closes the pipe ends the run, which is no success if it was to book.
   if (books || warnings.length > 0) process.exitCode = EXIT_FAILED;
   await printing(async (closed) => {
-    for await (const line of salvage(old, client, books, pause, complies)) {
+    for await (const line of salvage(old, client, books, pause, complies, overdraws)) {
       tally.add(line);
       progress.update(`compared so far: ${tally.text.split('\n', 1)[0]}`);
       await printLine(json ? toJson(lineFields(line)) : lineText(line, ledgers), closed);
@@ -139,12 +142,13 @@ async function assertSuccessor(client: EvenkeelClient, report: Report): Promise<
 async function assertRoles(
   client: EvenkeelClient,
   roles: readonly Role[],
-): Promise<{ readonly complies: boolean }> {
+): Promise<{ readonly complies: boolean; readonly overdraws: boolean }> {
   const { name, inForce, grants } = await client.whoami();
   const whole = grants.filter(({ ledger, codes }) => ledger === 0 && codes.length === 0);
   const lacks = (role: Role) => inForce && !whole.some((grant) => grant.role === role);
   const lacking = roles.find(lacks);
-  if (lacking === undefined) return { complies: !lacks('compliance') };
+  if (lacking === undefined)
+    return { complies: !lacks('compliance'), overdraws: !lacks('overdrawer') };
   throw new FailedError(`${name} needs the role ${lacking} for all ledgers and codes`, {
     code: 'permission_denied',
     hint: `an administrator gives it with 'evenkeel access grant ${name} ${lacking}'`,

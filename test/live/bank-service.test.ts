@@ -19,7 +19,7 @@ import type { LedgerCall } from '../../server/api/bank/messages.ts';
 import { JobThread } from '../../server/api/jobs/thread.ts';
 import { BANK_CALLS_MAX } from '../../server/api/services/limits.ts';
 import { encodeMessage } from '../../server/core/codec/messages.ts';
-import { newBank } from '../bank-setup.ts';
+import { newBank, SAVINGS, TERMS } from '../bank-setup.ts';
 import { forFile } from './support/defer.ts';
 
 const WAIT_MS = 40_000;
@@ -314,6 +314,76 @@ test('claims and resolves names, within its ledger', async () => {
       accounts: [{ name: IBAN, accountId }, { accountId: '' }],
       names: [{ names: [IBAN] }, { names: [] }, { names: [] }],
     });
+});
+
+test("keeps a customer's account and deposit, and gives the statement and the journal", async () => {
+  const bank = await start({ terms: [TERMS, { ...SAVINGS, tax: '25%' }] });
+  const { lender, ledger } = bank;
+  const customer = { ledger, customer: '7' };
+  const opening = { ...customer, name: IBAN };
+  const accountId = bank.opened.accounts!.current;
+  expect(await lender.call(method.openAccount, opening)).toMatchObject({
+    status: CREATED,
+    accountId,
+  });
+  expect(await lender.call(method.openAccount, opening)).toMatchObject({
+    status: EXISTS,
+    accountId,
+  });
+  await lender.call(method.draw, bank.order('150000'));
+  const deposit = { ...customer, deposit: 1 };
+  const saved = { ...deposit, product: SAVINGS.product, amount: '100000', until: '2024-03-01' };
+  expect(await lender.call(method.openDeposit, saved)).toMatchObject({
+    status: CREATED,
+    deposit: {
+      balance: '100000',
+      available: '0',
+      rate: '36%',
+      fixed: true,
+      nextPostingDay: '2024-02-01',
+    },
+  });
+  const unknown = await lender.call(method.getDeposit, { ...deposit, deposit: 2 });
+  expect(nameOf(unknown.status)).toBe('DEPOSIT_UNKNOWN');
+  await expect(lender.call(method.openDeposit, { ...saved, until: 'soon' })).rejects.toThrow(
+    /INVALID_ARGUMENT.*until/,
+  );
+  await lender.call(method.closeDay, { ledger, day: '2024-01-04', withMissed: true });
+  const journal = () => lender.call(method.getReport, { ledger, kind: ReportKind.JOURNAL });
+  expect(nameOf((await journal()).status)).toBe('DAY_NOT_WORKED');
+  await bank.work();
+  const expenses = (await journal()).journal!.lines.filter(
+    ({ codeClass }) => codeClass === 'expense',
+  );
+  expect(expenses.map(({ closing }) => closing)).toEqual(['100', '200', '300', '400']);
+
+  const ending = { day: '2024-01-05', penalty: '50', paidOut: '100250' };
+  for (const status of [CREATED, EXISTS])
+    expect(await lender.call(method.closeDeposit, { ...deposit, penalty: '50' })).toMatchObject({
+      status,
+      ending,
+    });
+  expect(await lender.call(method.getCustomer, customer)).toMatchObject({
+    available: '150250',
+    deposits: [{ ending }],
+  });
+  const asked = { ledger, name: IBAN, limit: 2 };
+  const first = await lender.call(method.getStatement, asked);
+  const second = await lender.call(method.getStatement, {
+    ...asked,
+    pageToken: first.nextPageToken,
+  });
+  expect(second).toMatchObject({ closingBalance: '150250', final: false, nextPageToken: '' });
+  expect(
+    [...first.lines, ...second.lines].map((one) => [one.bookingDay, one.amount, one.description]),
+  ).toEqual([
+    ['2024-01-01', '150000', 'Loan drawn'],
+    ['2024-01-01', '-100000', expect.stringContaining('deposit 1')],
+    ['2024-01-05', '100250', expect.stringContaining('deposit 1')],
+  ]);
+  const other = await start();
+  const foreign = await other.lender.call(method.getStatement, { ledger: other.ledger, accountId });
+  expect(nameOf(foreign.status)).toBe('ACCOUNT_UNKNOWN');
 });
 
 describe('rights', () => {

@@ -4,11 +4,14 @@ import { expect, it } from 'vitest';
 import { OwnCode, ownAccountId } from '../../bank/basics/chart.ts';
 import { dateIn, formatDay } from '../../bank/basics/dates.ts';
 import { formatId } from '../../client/index.ts';
+import { SAVINGS, startBanks } from '../bank-setup.ts';
 import { startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 
 const defer = forFile();
+const { addresses, newBank, client } = await startBanks();
+const IBAN = 'DE89370400440532013000';
 const CHARTER = {
   name: 'minibank-CNY',
   ledger: 7001,
@@ -115,6 +118,45 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
   await cluster.stop();
 });
 
+it("keeps a customer's account and deposits by command", async () => {
+  const { institution } = await newBank([{ ...SAVINGS, tax: '25%' }]);
+  const { number: ledger } = institution.ledger;
+  const say = async (line: string) => {
+    const end = await run(defer, [...line.split(' '), '--servers', addresses[0]!]);
+    return `${end.code} ${end.stdout}${end.stderr}`;
+  };
+  expect(await say('account open 7 DE89 3704 0044 0532 0130 00')).toMatch(/^0 .*created/);
+  await client.createAccounts([{ id: 1n, ledger, code: 1010 }]);
+  expect(await say(`transfer 1 ${IBAN} 3,000.00 --ledger ${ledger}`)).toMatch(/^0 /);
+  expect(await say('deposit open 7 --product 7 --amount 1,000.00')).toMatch(/^0 .*created/);
+  const term = `deposit open ${IBAN} --deposit 2 --product 7 --amount 1000 --until 2024-06-01 --json`;
+  const accountId = linesOf((await say(term)).slice(2))[0]!.accountId as string;
+  expect(await say(`transfer ${accountId} ${IBAN} 1 --ledger ${ledger}`)).toMatch(
+    /^1 .*term deposit.*deposit close/s,
+  );
+  expect(await say('day close 2024-02-01 --with-missed')).toMatch(/^0 .*2 deposits, 2 postings/s);
+  expect(await say('day check 2024-02-01')).toMatch(/^0 .*2 deposits/);
+  expect(await say('deposit show 7')).toMatch(/^2 .*--deposit/s);
+  expect(await say('deposit show 7 --deposit 1')).toMatch(
+    /2024-01-01 +2024-01-31 +31\.00 .* 7\.75/,
+  );
+  expect(await say('deposit close 7 --deposit 2 --penalty 5')).toMatch(/^0 .*1,019\.01/s);
+  expect(await say('deposit list 7')).toMatch(/^0 .*1,023\.25.*closed/s);
+  expect(await say('report journal --month 2024-01 --csv')).toMatch(
+    /2024-01-31,.*5010,Interest expense,expense,[^,]+,60\.00,2\.00,62\.00/,
+  );
+  expect(await say(`block add ${IBAN} --amount 1,500.00 --reason Order`)).toMatch(
+    /^0 .*1,500\.00/s,
+  );
+  expect(await say(`balance ${IBAN}`)).toMatch(/available.*519\.01|519\.01.*available/s);
+  expect(await say(`transfer ${IBAN} 1 600 --ledger ${ledger}`)).toMatch(
+    /^1 .*exceeds_credits.*block/s,
+  );
+  expect(await say(`transfer ${IBAN} 1 2,600 --ledger ${ledger} --overdrawing`)).toMatch(
+    /^0 .*-580\.99/s,
+  );
+});
+
 it('agrees with Python though leaders are killed', { timeout: 240_000 }, async () => {
   const args = 'bank demo --borrowers 20 --days 12 --faults --archive-days 4 --json --out'.split(
     ' ',
@@ -126,6 +168,7 @@ it('agrees with Python though leaders are killed', { timeout: 240_000 }, async (
       wrong: [],
       ok: true,
       totals: 48,
+      savers: { postings: some, closed: some },
       archive: { horizons: 2, deleted: some },
       kills: [{ during: 'charging' }, { during: 'cut' }, { during: 'reading' }],
       instalments: {

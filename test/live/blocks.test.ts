@@ -5,6 +5,7 @@ import {
   accountId,
   block,
   blockAccount,
+  blockAmount,
   chain,
   EvenkeelClient,
   formatId,
@@ -173,6 +174,45 @@ it('a writer neither sets nor lifts a block, by any route', async () => {
   const taken = { ...blockAccount(USD), ledger: EUR };
   await expect(teller.createAccounts([taken])).rejects.toMatchObject(DENIED);
   expect(await standing(account)).toEqual([order.id]);
+});
+
+it('only an overdrawer overdraws, within its grant, and only compliance blocks an amount', async () => {
+  const customer = { id: accountId(await teller.partyIn(1)), ledger: EUR, code: 2 };
+  await teller.createAccounts([{ ...customer, flags: AccountFlag.debitsMustNotExceedCredits }]);
+  const forced = () => ({
+    ...payment(customer.id, employer, 4_90n),
+    flags: TransferFlag.overdrawing,
+  });
+  const cards = await clientOf('cards', ['writer', 'overdrawer'], { ledgers: [EUR] });
+  const alone = await clientOf('alone', ['overdrawer']);
+  await cluster.grant('cert:narrow', 'overdrawer', {
+    ledgers: [EUR],
+    codes: [{ first: 1, last: 1 }],
+  });
+  const narrow = await clientOf('narrow', ['writer']);
+  const field = { ...DENIED, message: expect.stringMatching(/transfers\[1\].*may not overdraw/) };
+  for (const one of [teller, bailiff, narrow]) {
+    const request = [payment(employer, customer.id), forced()];
+    await expect(one.createTransfers(request)).rejects.toMatchObject(field);
+  }
+  await expect(alone.transfer(forced())).rejects.toMatchObject(DENIED);
+  const both = [teller.transfer(payment(employer, customer.id, 1_00n)), teller.transfer(forced())];
+  expect(await Promise.allSettled(both)).toMatchObject([
+    { value: { ok: true } },
+    { reason: DENIED },
+  ]);
+  expect((await cards.transfer(forced())).status).toBe('created');
+
+  await officer.createAccounts([blockAccount(EUR)]);
+  const order = blockAmount({ ...orderOn(customer.id), amount: 1_500_00n });
+  await expect(cards.transfer(order)).rejects.toMatchObject(DENIED);
+  expect((await officer.transfer(order)).status).toBe('created');
+  await expect(cards.transfer(liftOf(order, { id: id() }))).rejects.toMatchObject(DENIED);
+  expect((await cards.transfer(post(order, { id: id() }))).ok).toBe(false);
+  expect(await standing(customer.id)).toEqual([order.id]);
+  expect(await teller.lookupAccounts([customer.id])).toMatchObject([
+    { creditsPosted: 1_00n, debitsPosted: 4_90n, debitsPending: 1_500_00n },
+  ]);
 });
 
 it('compliance does nothing else, and nothing outside its ledgers', async () => {

@@ -5,12 +5,15 @@
 import {
   BorrowerCode,
   hasBankId,
+  hasIdEnd,
+  IdEnd,
   OwnCode,
   siblingId,
   TransferCode,
 } from '../../bank/basics/chart.ts';
 import { DAY_MS, type Day } from '../../bank/basics/dates.ts';
 import { derivedId, isDerivedFrom } from '../../bank/basics/derived-id.ts';
+import { TransferFlag } from '../../client/index.ts';
 import type { Batch } from './batch.ts';
 import type { AskedTransfer, Chain } from './chain.ts';
 
@@ -77,6 +80,17 @@ function roleOf(chain: Lost): Role | null {
   // Another program may use the same codes.
   const isDerived = isDerivedFrom(id, dayIn(id));
   const [loan, days, work] = [loanOf(chain), `days ${ledger}`, `work ${ledger}`];
+  if (loan?.startsWith('deposit ')) {
+    // An opening takes only what the ledger finds on the current account.
+    if (code === TransferCode.depositOpened) return { kind: 'order', reads: [], writes: [loan] };
+    const isEarly = chain.members.some(
+      ({ asked }) =>
+        asked.code === TransferCode.paidOut && (asked.flags & TransferFlag.balancingDebit) === 0,
+    );
+    if (isEarly)
+      return { kind: 'order', reads: [loan, days, `open day ${ledger}`], writes: [loan] };
+    return { kind: 'work', reads: [loan, days], writes: [loan, work] };
+  }
   if (loan !== undefined) {
     if (isDerived && (code === charge || code === turn))
       return { kind: 'work', reads: [loan, days], writes: [loan, work] };
@@ -86,17 +100,20 @@ function roleOf(chain: Lost): Role | null {
     return code === limit ? { kind: 'order', reads: [], writes: [loan] } : null;
   }
   if (!isDerived) return null;
-  if (code === total && accountOf(chain, OwnCode.accrued))
+  if (code === total && (accountOf(chain, OwnCode.accrued) ?? accountOf(chain, IdEnd.accrued)))
     return { kind: 'work', reads: [days], writes: [days] };
   // An institution that was opened again has another secret, so its loans may have other accounts.
   if (code === opening || accountOf(chain, OwnCode.diary) === undefined) return null;
   if (code === closed) return { kind: 'close', reads: [], writes: [days] };
+  if (code === TransferCode.yearEnd) return { kind: 'work', reads: [days], writes: [] };
   if (code === worked) return { kind: 'work', reads: [days, work], writes: [] };
   return { kind: 'order', reads: [], writes: [] };
 }
 
-/** Names the loan that a chain is for. */
+/** Names the loan or deposit that a chain is for. */
 export function loanOf(chain: Lost): string | undefined {
+  const passage = accountOf(chain, IdEnd.interest);
+  if (passage !== undefined) return `deposit ${passage}`;
   const account =
     accountOf(chain, BorrowerCode.undrawn) ?? accountOf(chain, BorrowerCode.interestDue);
   return account === undefined ? undefined : `loan ${siblingId(account, 0)}`;
@@ -113,6 +130,8 @@ export function firstIdsOf({ members }: Lost): bigint[] {
   return members.flatMap(({ asked: { id, code, debitAccountId, creditAccountId, userData32 } }) => {
     const day = dayIn(id);
     const principal = siblingId(debitAccountId, BorrowerCode.principal);
+    if (code === charge && hasIdEnd(creditAccountId, IdEnd.interest))
+      return derivedId(day, `the posting of account ${creditAccountId}`, 0);
     if (code === charge) return derivedId(day, `the charge of account ${principal}`, 0);
     return code === turn
       ? derivedId(day, `turn ${userData32} of account ${creditAccountId}`, 0)

@@ -34,6 +34,7 @@ export type Obstacle =
   | 'needs_account'
   | 'needs_pending_transfer'
   | 'needs_compliance'
+  | 'needs_overdrawer'
   | 'note_missing'
   | 'account_blocked'
   | 'loan_changed'
@@ -75,6 +76,7 @@ export function needsPerson({ state, notSent, outcome }: Line): boolean {
  * Compares ledgers, accounts, transfers and erasures with the successor, and yields a line for each.
  * With `books` it sends what is missing and committed, one request after the other. Blocks, their
  * lifts and erasures are sent only if the caller `complies`, that is, has the role `compliance`.
+ * Likewise overdrawing transfers need a caller that `overdraws`.
  */
 export async function* salvage(
   old: OldCluster,
@@ -82,6 +84,7 @@ export async function* salvage(
   books: boolean,
   pause: Pause,
   complies = true,
+  overdraws = true,
 ): AsyncGenerator<Line> {
   const usable = new Set<number>();
   for await (const line of salvageLedgers(old.ledgers, successor, books, usable)) yield line;
@@ -99,7 +102,11 @@ export async function* salvage(
     if (books && spread.length > 0) await accounts.send(spread.map(({ asked }) => asked));
   }
   const notes = new OldNotes(old.units);
-  const transfers = new Transfers(successor, accounts.taken, notes.erased, { books, complies });
+  const transfers = new Transfers(successor, accounts.taken, notes.erased, {
+    books,
+    complies,
+    overdraws,
+  });
   for await (const chains of requestsOf(oldTransfers(old, notes, pause))) {
     const verdicts = await transfers.settle(chains);
     yield* verdicts.map((verdict) => ({ kind: 'transfer' as const, ...verdict }));

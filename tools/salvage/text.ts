@@ -15,6 +15,7 @@ const OBSTACLES: Readonly<Record<Obstacle, string>> = {
   needs_pending_transfer:
     'the successor lacks its pending transfer, or has another one under that id',
   needs_compliance: 'it needs the role compliance for all ledgers',
+  needs_overdrawer: 'it needs the role overdrawer for all ledgers and codes',
   note_missing: 'its note lies in a unit that these disks lack',
   account_blocked: 'the successor has blocked one of its accounts',
   loan_changed:

@@ -12,6 +12,7 @@ type Lost = Chain<AskedTransfer>;
 interface Options {
   readonly books: boolean;
   readonly complies: boolean;
+  readonly overdraws: boolean;
 }
 
 const TRANSFER_FIELDS = ['debitAccountId', 'creditAccountId', 'pendingId', 'timeout'] as const;
@@ -111,7 +112,7 @@ function ofDifferentLoans(chains: readonly Lost[]): readonly Lost[] {
 function transferSteps(
   successor: Successor,
   takenAccounts: ReadonlySet<bigint>,
-  { books, complies }: Options,
+  { books, complies, overdraws }: Options,
 ): Steps<AskedTransfer> {
   const taken = new Set<bigint>();
   const { noted, linked } = TransferFlag;
@@ -138,6 +139,7 @@ function transferSteps(
       for (const { asked, lostNote } of books ? members : []) {
         if (lostNote === 'missing') return 'note_missing';
         if (!complies && setsOrLiftsBlock(asked)) return 'needs_compliance';
+        if (!overdraws && asked.flags & TransferFlag.overdrawing) return 'needs_overdrawer';
         if (takenAccounts.has(asked.debitAccountId) || takenAccounts.has(asked.creditAccountId))
           return 'needs_account';
         if (taken.has(asked.pendingId)) return 'needs_pending_transfer';

@@ -6,11 +6,11 @@ import { pageKey, SET_UP_PAGE } from '../../bank/diary/entries.ts';
 import { BankError, type Day, formatDay, Institution, parseDay } from '../../bank/index.ts';
 import { businessDay, MS_NS } from '../../bank/institution/calendar.ts';
 import { utcDayOf } from '../../bank/statements/line.ts';
+import { businessDays, type Period, periodOfTimes } from '../../bank/statements/periods.ts';
 import type { Account, EvenkeelClient, Ledger } from '../../client/index.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { timeText } from '../terminal/show.ts';
 import { type TimeFlags, timesOf } from '../terminal/time.ts';
-import { businessDays, type Period, periodOfTimes } from './periods.ts';
 import { ifReadable } from './readable.ts';
 
 export interface PeriodFlags extends TimeFlags {

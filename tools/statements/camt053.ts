@@ -1,4 +1,6 @@
 import { dateIn, formatDay } from '../../bank/basics/dates.ts';
+import { AccountNames } from '../../bank/statements/names.ts';
+import { balanceOf, otherOf, seenBy } from '../../bank/statements/rows.ts';
 import { REVERSAL_CODES } from '../../bank/statements/transaction-code.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import {
@@ -15,7 +17,7 @@ import {
 import { MisuseError } from '../terminal/exit.ts';
 import { printText } from '../terminal/output.ts';
 import { isDate } from './calendar.ts';
-import { AccountNames, balanceOf, datesOf, otherOf, type Statement, seenBy } from './statement.ts';
+import { datesOf, type Statement } from './statement.ts';
 
 /** The format has its sums before its entries, so these are kept in memory. */
 const ENTRIES_MAX = 100_000;
@@ -59,7 +61,7 @@ export async function printCamt053(
   const reversals = new Set<bigint>();
   for (const code of REVERSAL_CODES)
     for await (const row of period.rows({ code })) if (row.amount === 0n) reversals.add(row.id);
-  const names = new AccountNames(client, ledger.number, calendar);
+  const names = new AccountNames(client, calendar !== 'utc');
   await names.read(others);
 
   const { from, to } = period;

@@ -1,4 +1,5 @@
 import { isTooOld } from '../../bank/basics/too-old.ts';
+import { inChunks } from '../../bank/statements/chunks.ts';
 import {
   type BookedTransfer,
   type CallOptions,
@@ -11,16 +12,9 @@ import {
 
 type Range = { readonly from: bigint; readonly to: bigint; readonly notes: true };
 
-const ROWS_AT_ONCE = 500;
 /** Only the unit of a hold knows whether it has a note. A list goes on without it after this time. */
 const HOLDS_WAIT_MS = 2_000;
 const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
-
-export async function* inChunks<Row>(rows: AsyncIterable<Row>): AsyncGenerator<Row[]> {
-  const chunk: Row[] = [];
-  for await (const row of rows) if (chunk.push(row) === ROWS_AT_ONCE) yield chunk.splice(0);
-  if (chunk.length > 0) yield chunk;
-}
 
 /** Adds their notes to rows. `read` repeats the read that gave them, for a part of its time. */
 export async function* withNotes<Row extends BookedTransfer>(

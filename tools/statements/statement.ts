@@ -1,24 +1,22 @@
-import { inParallel } from '../../bank/basics/in-parallel.ts';
-import { namesOf } from '../../bank/index.ts';
 import { dayOfBooking } from '../../bank/institution/calendar.ts';
+import { inChunks } from '../../bank/statements/chunks.ts';
 import { type Dates, datesOfLine, wordsOf } from '../../bank/statements/line.ts';
+import { AccountNames } from '../../bank/statements/names.ts';
 import { type Directory, partiesOf, shownName } from '../../bank/statements/parties.ts';
+import { balanceOf, otherOf, seenBy } from '../../bank/statements/rows.ts';
 import {
   type Account,
   AccountFlag,
   type AccountTransfer,
-  type Balances,
   currencyOf,
   type EvenkeelClient,
   type Ledger,
-  TransferFlag,
 } from '../../client/index.ts';
 import { printLine, printTable } from '../terminal/output.ts';
 import { formatId } from '../terminal/parse.ts';
 import { amountText, pendingTexts } from '../terminal/show.ts';
 import { cellText } from '../terminal/text.ts';
 import type { Calendar, NamedPeriod } from './calendar.ts';
-import { inChunks } from './noted-rows.ts';
 import { ifReadable } from './readable.ts';
 
 export interface Statement {
@@ -36,48 +34,8 @@ export interface Statement {
   readonly limit?: () => Promise<bigint>;
 }
 
-const NAMES_AT_ONCE = 16;
 const HEADER = ['booked', 'value date', 'amount', 'balance', 'reference', 'other party', 'text'];
 const AMOUNT_COLUMNS = [2, 3];
-
-/** Reads the names of a ledger's accounts, each once. */
-export class AccountNames implements Directory {
-  readonly isInstitution: boolean;
-  readonly #names = new Map<bigint, readonly string[]>();
-  readonly #client: EvenkeelClient;
-  readonly #ledger: number;
-  #isReadable = true;
-
-  constructor(client: EvenkeelClient, ledger: number, calendar: Calendar | null) {
-    // A ledger whose calendar can't be read may be one.
-    this.isInstitution = calendar !== 'utc';
-    this.#client = client;
-    this.#ledger = ledger;
-  }
-
-  /** Gives none for an account that was not read. */
-  readonly namesOf = (accountId: bigint): readonly string[] => this.#names.get(accountId) ?? [];
-
-  async read(ids: readonly bigint[], timeoutMs?: number): Promise<true> {
-    const unknown = [...new Set(ids)].filter((id) => !this.#names.has(id));
-    await inParallel(unknown, NAMES_AT_ONCE, async (id) => {
-      const found = await namesOf(this.#client, id, { timeoutMs });
-      this.#names.set(
-        id,
-        found.flatMap(({ name }) => name ?? []),
-      );
-    });
-    return true;
-  }
-
-  /** Warns once if the names can't be read, and asks no more. */
-  async tryToRead(ids: readonly bigint[]): Promise<void> {
-    if (!this.#isReadable) return;
-    const read = (timeoutMs: number) => this.read(ids, timeoutMs);
-    const what = "what the accounts' numbers are";
-    this.#isReadable = (await ifReadable(this.#client, this.#ledger, what, read)) !== null;
-  }
-}
 
 /** Gives the days of a row as text, in UTC where there are no business days. */
 export async function datesOf(
@@ -95,14 +53,6 @@ export async function datesOf(
   return datesOfLine(row, row.bookedTimestamp, businessDay, institution.firstDay);
 }
 
-export function otherOf({ id }: Account, row: AccountTransfer): bigint {
-  return row.debitAccountId === id ? row.creditAccountId : row.debitAccountId;
-}
-
-export function balanceOf({ creditsPosted, debitsPosted }: Balances): bigint {
-  return creditsPosted - debitsPosted;
-}
-
 /** Users' texts come last in a line, so that none can push an amount aside or pass for one. */
 export async function printStatement(
   client: EvenkeelClient,
@@ -110,8 +60,17 @@ export async function printStatement(
   signal: AbortSignal,
 ): Promise<void> {
   const amount = (minor: bigint) => amountText({ ledgers: [ledger] }, ledger.number, minor);
-  const names = new AccountNames(client, ledger.number, calendar);
-  await names.tryToRead([account.id]);
+  // A ledger whose calendar can't be read may be an institution.
+  const names = new AccountNames(client, calendar !== 'utc');
+  let areReadable = true;
+  /** Warns once if the names can't be read, and asks no more. */
+  const tryToRead = async (ids: readonly bigint[]) => {
+    const read = (timeoutMs: number) => names.read(ids, timeoutMs);
+    if (!areReadable) return;
+    areReadable =
+      (await ifReadable(client, ledger.number, "what the accounts' numbers are", read)) !== null;
+  };
+  await tryToRead([account.id]);
   const chunks = inChunks(rows);
   let next = await chunks.next();
   const first = next.done ? undefined : next.value[0]!;
@@ -131,7 +90,7 @@ export async function printStatement(
   async function* lines(): AsyncGenerator<string[], void, undefined> {
     for (; !next.done; next = await chunks.next()) {
       const chunk = next.value;
-      await names.tryToRead(chunk.flatMap((row) => (wordsOf(row) ? [] : otherOf(account, row))));
+      await tryToRead(chunk.flatMap((row) => (wordsOf(row) ? [] : otherOf(account, row))));
       for (const row of chunk) {
         const { bookingDay, valueDay } = await datesOf(calendar, account, row);
         const { change, balance, isDebit } = seenBy(account.id, row);
@@ -169,21 +128,4 @@ function textsOf(row: AccountTransfer, isCredit: boolean, names: Directory): str
       .filter(Boolean)
       .join(': '),
   ];
-}
-
-/** Gives the transfer from the account's side, where credits are positive and debits negative. */
-export function seenBy(accountId: bigint, transfer: AccountTransfer) {
-  const isDebit = transfer.debitAccountId === accountId;
-  const signed = isDebit ? -transfer.amount : transfer.amount;
-  const unposted = TransferFlag.pending | TransferFlag.voidPendingTransfer;
-  const { balances } = transfer;
-  return {
-    isDebit,
-    /** The amount that the transfer added to credits - debits posted. */
-    change: (transfer.flags & unposted) === 0 ? signed : 0n,
-    /** The credits - debits posted after the transfer. */
-    balance: balances === undefined ? 0n : balances.creditsPosted - balances.debitsPosted,
-    /** The credits - debits pending after the transfer. */
-    pending: balances === undefined ? 0n : balances.creditsPending - balances.debitsPending,
-  };
 }

@@ -17,6 +17,12 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
   [Bank.method.reverseRepayment, [...ORDER, 'repaymentId']],
   [Bank.method.writeOff, ORDER],
   [Bank.method.closeDay, ['ledger', 'day', 'withMissed']],
+  [Bank.method.closeYear, ['ledger', 'year', 'into']],
+  [
+    Bank.method.openDeposit,
+    ['ledger', 'customer', 'deposit', 'product', 'until', 'rate', 'variable'],
+  ],
+  [Bank.method.closeDeposit, ['ledger', 'customer', 'deposit']],
 ]);
 /** The request is not checked yet, and other text might be somebody's name. */
 const NUMBER_OR_DAY = /^[\d.%+-]{1,40}$/;

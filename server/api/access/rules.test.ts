@@ -25,6 +25,13 @@ const TABLE = `
   Ledger/QueryTransfers        .      .     x      .      .        .       .             .      .      .
   Ledger/WatchEvents           .      .     x      .      .        .       .             .      .      .
   Ledger/EraseNotes            .      .     .      .      .        .       .             .      .      x
+  Bank/OpenAccount             .      .     .      x      .        .       .             .      x      .
+  Bank/OpenDeposit             .      .     .      x      .        .       .             .      x      .
+  Bank/CloseDeposit            .      .     .      x      .        .       .             .      x      .
+  Bank/CloseYear               .      .     .      x      .        .       .             .      x      .
+  Bank/GetCustomer             .      .     x      .      .        .       .             .      x      .
+  Bank/GetDeposit              .      .     x      .      .        .       .             .      x      .
+  Bank/GetStatement            .      .     x      .      .        .       .             .      x      .
   Bank/OpenLoan                .      .     .      x      .        .       .             .      x      .
   Bank/SetLimit                .      .     .      x      .        .       .             .      x      .
   Bank/Draw                    .      .     .      x      .        .       .             .      x      .
@@ -128,7 +135,8 @@ describe.each(['cert:cards', 'token:cards', 'local'])('%s', (name) => {
     const tried = await tryAll(await cluster.as(name));
     await cluster.revoke(name, role);
     const denied = scope === 'some codes' && { 'Bank/PreviewSchedule': 'PERMISSION_DENIED' };
-    expect(tried).toEqual({ ...column(role), ...denied });
+    // That role only widens what a writer may send.
+    expect(tried).toEqual({ ...column(role === 'overdrawer' ? 'named' : role), ...denied });
   });
 });
 

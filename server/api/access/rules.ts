@@ -42,6 +42,10 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
   }),
   // A reader or writer must have all codes of the ledger, and a writer must be its reader too.
   ...rows(Bank, {
+    openAccount: ['lender', 'writer'],
+    openDeposit: ['lender', 'writer'],
+    closeDeposit: ['lender', 'writer'],
+    closeYear: ['lender', 'writer'],
     openLoan: ['lender', 'writer'],
     setLimit: ['lender', 'writer'],
     draw: ['lender', 'writer'],
@@ -52,6 +56,9 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     writeOff: ['lender', 'writer'],
     closeDay: ['lender', 'writer'],
     claimName: ['lender', 'writer'],
+    getCustomer: ['lender', 'reader'],
+    getDeposit: ['lender', 'reader'],
+    getStatement: ['lender', 'reader'],
     getLoan: ['lender', 'reader'],
     listLoans: ['lender', 'reader'],
     previewSchedule: ['lender', 'reader'],

@@ -7,11 +7,14 @@ import {
   type ClosedDay,
   chartOf,
   closeDay,
+  closeYear,
   type Day,
+  type DepositRules,
   firstUnworkedDay,
   formatDay,
   formatRate,
   type Institution,
+  journal,
   parseDay,
   profitAndLoss,
   type ReportSection,
@@ -105,10 +108,38 @@ export const DAY_CALLS = {
     };
   },
 
+  async closeYear({ year, into }, context) {
+    const closed = await closeYear(await context.institution(), { year, code: into });
+    return {
+      status: statusOfWrite(closed),
+      result: `${closed.result}`,
+      accountId: `${closed.accountId}`,
+      day: formatDay(closed.bookedOn),
+    };
+  },
+
   async getReport({ kind, ...request }, context) {
     const [from, to] = [dayIn('from_day', request.fromDay), dayIn('day', request.day)];
     if (kind === ReportKind.UNSPECIFIED)
-      throw invalid('kind: missing; ask for the balance sheet or for profit and loss');
+      throw invalid('kind: missing; ask for the balance sheet, profit and loss, or the journal');
+    if (kind === ReportKind.JOURNAL) {
+      const found = await journal(await context.institution(), { from, to }).catch(reworded);
+      const lines = found.lines.map(
+        ({ day, class: codeClass, opening, change, closing, ...line }) => ({
+          ...line,
+          day: formatDay(day),
+          codeClass: codeClass ?? '',
+          opening: `${opening}`,
+          change: `${change}`,
+          closing: `${closing}`,
+        }),
+      );
+      return {
+        day: formatDay(found.to),
+        interestBooked: true,
+        journal: { fromDay: formatDay(found.from), lines },
+      };
+    }
     if (kind === ReportKind.BALANCE_SHEET) {
       if (from !== undefined) throw invalid('from_day: a balance sheet has none; leave it out');
       const sheet = await balanceSheet(await context.institution(), to);
@@ -138,15 +169,26 @@ export const DAY_CALLS = {
   },
 } satisfies Partial<Answerers>;
 
-export function termsMessage({ from, rate, repayment, graceDays, ...terms }: Terms) {
+export function termsMessage({ from, rate, repayment, graceDays, deposit, ...terms }: Terms) {
   return {
-    early: 'next',
+    early: deposit ? '' : 'next',
     ...terms,
     fromDay: formatDay(from),
     rate: formatRate(rate),
-    repayment: [...repayment],
+    repayment: deposit ? [] : [...repayment],
     graceDays: graceDays ?? 0,
     hasGraceDays: graceDays !== undefined,
+    ...(deposit && { deposit: depositMessage(deposit) }),
+  };
+}
+
+function depositMessage({ codes, tiers, tax, surcharges, ...rules }: DepositRules) {
+  return {
+    ...rules,
+    code: codes.deposit,
+    tiers: tiers.map(({ above, rate }) => ({ above: `${above}`, rate: formatRate(rate) })),
+    tax: formatRate(tax),
+    surcharges: surcharges.map(formatRate),
   };
 }
 
@@ -200,7 +242,11 @@ function withBalances(closed: ClosedDay, unworked: Day) {
   const balances = closed.balances
     .toSorted((a, b) => a.code - b.code)
     .map(({ code, balance }) => ({ code, balance: `${balance}` }));
-  return { ...closedMessage(closed, unworked), balances };
+  return {
+    ...closedMessage(closed, unworked),
+    balances,
+    cuts: closed.cuts.toSorted((a, b) => a.unit - b.unit),
+  };
 }
 
 function sectionMessage({ lines, total }: ReportSection) {

@@ -1,5 +1,6 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { assertParty } from '../../../bank/customers/current.ts';
 import type { Institution } from '../../../bank/index.ts';
 import { decodeNote, type Note, noteProblem } from '../../../client/note.ts';
 import { type Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
@@ -46,6 +47,12 @@ export function numberIn(field: string, text: string): bigint {
   const number = BigInt(text);
   if (number > U128_MAX) throw invalid(`${field}: must be less than 2^128`);
   return number;
+}
+
+export function partyIn(field: string, text: string): bigint {
+  const party = numberIn(field, text);
+  assertParty(field, party);
+  return party;
 }
 
 export function pageRowsIn(limit: number): number {

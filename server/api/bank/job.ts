@@ -11,6 +11,7 @@ import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { Ask } from '../jobs/serve.ts';
+import { CUSTOMER_CALLS } from './customers.ts';
 import { DAY_CALLS } from './days.ts';
 import { type Answerer, type Answerers, noteIn } from './fields.ts';
 import { Institutions } from './institutions.ts';
@@ -25,7 +26,13 @@ interface RunningJob {
   readonly failures: Map<unknown, number>;
 }
 
-const CALLS: Answerers = { ...LOAN_CALLS, ...LOAN_READS, ...DAY_CALLS, ...NAME_CALLS };
+const CALLS: Answerers = {
+  ...CUSTOMER_CALLS,
+  ...LOAN_CALLS,
+  ...LOAN_READS,
+  ...DAY_CALLS,
+  ...NAME_CALLS,
+};
 
 /** All jobs share the institutions, and so their client. Each of its calls is made for one job. */
 const running = new AsyncLocalStorage<RunningJob>();

@@ -17,11 +17,8 @@ import {
 } from '../../../bank/index.ts';
 import { CorrectionKind, type OpenLoanRequest } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { type Answerers, type Context, numberIn, statusOfWrite } from './fields.ts';
+import { type Answerers, type Context, numberIn, partyIn, statusOfWrite } from './fields.ts';
 import { scheduleIn, withFieldNames } from './schedules.ts';
-
-/** Higher parties belong to the ledger itself. */
-const BORROWER_MAX = 2n ** 64n - 3n;
 
 /** Each of these checks all fields before its first call to the ledger. */
 export const LOAN_CALLS = {
@@ -127,9 +124,7 @@ async function openWithSchedule(request: OpenLoanRequest, context: Context) {
 }
 
 export function borrowerIn({ borrower }: { readonly borrower: string }): bigint {
-  const party = numberIn('borrower', borrower);
-  if (party < 1n || party > BORROWER_MAX) throw invalid('borrower: must be a party, 1 to 2^64-3');
-  return party;
+  return partyIn('borrower', borrower);
 }
 
 export async function loanIn(

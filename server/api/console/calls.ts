@@ -36,6 +36,8 @@ const READS = [
   Bank.method.getInstitution,
   Bank.method.listDays,
   Bank.method.getReport,
+  Bank.method.getCustomer,
+  Bank.method.getDeposit,
   Bank.method.getLoan,
   Bank.method.listLoans,
   Bank.method.getLoanBook,

@@ -1,6 +1,7 @@
 // How the fields of the .proto files look in JSON. Requests, responses and the OpenAPI document all
 // follow this file. It is not protobuf's own JSON, in which the amount "1250" is base64.
 import {
+  type DescEnum,
   type DescEnumValue,
   type DescField,
   type DescMessage,
@@ -10,7 +11,7 @@ import { TransferFlag } from '../../../ledger/layout.ts';
 
 /**
  * `id`, `u128` and the 64-bit forms are strings of digits, because most readers round a JSON number.
- * A request may also have an `id` in hex, as commands print large ones. `token` is opaque text.
+ * A request may also have an `id` in hex, as commands print large ones, or as a UUID. `token` is opaque text.
  */
 export type Form = 'id' | 'u128' | 'token' | 'text' | 'bool' | Integer;
 export type Integer = 'uint32' | 'int32' | 'uint64' | 'int64' | 'fixed64';
@@ -25,7 +26,7 @@ const FORMS: Readonly<Partial<Record<ScalarType, Form>>> = {
   [ScalarType.FIXED64]: 'fixed64',
 };
 
-const ID = /(^|_)ids?$|^borrower$/;
+const ID = /(^|_)ids?$|^(borrower|customer)$/;
 
 /** Only SubmitTransfers uses these fields, and HTTP has no streams. */
 const STREAM_ONLY = [
@@ -35,7 +36,7 @@ const STREAM_ONLY = [
   'CreateTransfersResponse.messages',
 ];
 /** Only the ledger sets these, and a request's values are dropped. */
-const IGNORED = ['Transfer.pending_state', 'Transfer.expires_timestamp'];
+const IGNORED = ['Transfer.pending_state', 'Transfer.expires_timestamp', 'Account.available'];
 /** The bank needs these beside the ledger, ids and amounts. */
 const REQUIRED = [
   'OpenLoanRequest.product',
@@ -44,11 +45,23 @@ const REQUIRED = [
   'CloseDayRequest.day',
   'GetReportRequest.kind',
   'ClaimNameRequest.name',
+  'OpenDepositRequest.deposit',
+  'OpenDepositRequest.product',
+  'GetDepositRequest.deposit',
+  'CloseDepositRequest.deposit',
+  'CloseYearRequest.year',
+  'CloseYearRequest.into',
 ];
 
 const SCHEDULE_AMOUNTS = ['ScheduleTerms.principal', 'ScheduleTerms.balloon'];
-/** Only some loans have these amounts. */
-const OPTIONAL = ['OpenLoanRequest.limit', 'ScheduleTerms.balloon'];
+/** Only some requests have these amounts and ids. */
+const OPTIONAL = [
+  'OpenDepositRequest.amount',
+  'CloseDepositRequest.penalty',
+  'GetStatementRequest.account_id',
+  'OpenLoanRequest.limit',
+  'ScheduleTerms.balloon',
+];
 
 /** A void, a block and a transfer that only closes an account need no amount. */
 const { voidPendingTransfer, blockingDebit, blockingCredit, closingDebit, closingCredit } =
@@ -76,7 +89,19 @@ export function numberFormOf(field: DescField): 'id' | 'u128' | null {
   if (SCHEDULE_AMOUNTS.includes(nameOf(field))) return 'u128';
   if (field.scalar !== ScalarType.STRING || !field.parent.name.endsWith('Request')) return null;
   if (ID.test(field.name)) return 'id';
-  return field.name === 'amount' || field.name === 'limit' ? 'u128' : null;
+  return ['amount', 'limit', 'penalty'].includes(field.name) ? 'u128' : null;
+}
+
+/** A request may give this field as a list of the names of these values. */
+export function flagsOf({ name, parent }: DescField): DescEnum | undefined {
+  return name === 'flags'
+    ? parent.file.enums.find((one) => one.name === `${parent.name}Flag`)
+    : undefined;
+}
+
+/** Payments have references that are UUIDs, such as the UETR, and user data is the place for them. */
+export function mayBeUuid(field: DescField): boolean {
+  return (numberFormOf(field) ?? formOf(field)) === 'id' || field.name === 'user_data_128';
 }
 
 /** Lists the fields without which the bank would refuse a request. */

@@ -7,7 +7,9 @@ import { CALLS, SERVICES } from './calls.ts';
 import {
   type Form,
   fieldsOf,
+  flagsOf,
   formOf,
+  mayBeUuid,
   numberFormOf,
   requiredOf,
   statusOf,
@@ -30,7 +32,12 @@ A cluster with TLS knows a caller by a client certificate or a bearer token. The
 from the .proto files, and name fields and errors as gRPC does.`;
 
 const FORMS: Readonly<Record<Form, Schema>> = {
-  id: { type: 'string', pattern: '^([0-9]{1,39}|0x[0-9a-fA-F]{1,32})$', example: '1' },
+  id: {
+    type: 'string',
+    pattern:
+      '^([0-9]{1,39}|0x[0-9a-fA-F]{1,32}|[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12})$',
+    example: '1',
+  },
   u128: { type: 'string', pattern: '^[0-9]{1,39}$' },
   uint64: { type: 'string', pattern: '^[0-9]{1,20}$' },
   fixed64: { type: 'string', pattern: '^[0-9]{1,20}$' },
@@ -187,7 +194,17 @@ class Components {
       ? this.#message(field.message, isInput)
       : field.enum
         ? this.#enum(field.enum)
-        : { ...FORMS[numberFormOf(field) ?? formOf(field)], ...exampleOf(field) };
+        : {
+            ...FORMS[numberFormOf(field) ?? formOf(field)],
+            ...exampleOf(field),
+            ...(isInput && mayBeUuid(field) && { pattern: FORMS.id.pattern }),
+          };
+    const names = isInput ? flagsOf(field)?.values.map(wordOf) : undefined;
+    if (names !== undefined)
+      return described(
+        { oneOf: [value, { type: 'array', items: { type: 'string', enum: names } }] },
+        comment,
+      );
     if (field.fieldKind === 'list') return described({ type: 'array', items: value }, comment);
     if (field.fieldKind !== 'map') return described(value, comment);
     return described({ type: 'object', additionalProperties: value }, comment);

@@ -6,10 +6,12 @@ import { TransferSchema } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import {
   fieldsOf,
+  flagsOf,
   formOf,
   type Integer,
   isIgnored,
   isOfBank,
+  mayBeUuid,
   needsAmount,
   numberFormOf,
   perMessage,
@@ -19,6 +21,7 @@ import {
 
 /** Valid JSON needs no more than its strings, words, numbers and brackets to be understood. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}"]+/g;
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const BASE64 = /^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/]{2}==|[A-Za-z\d+/]{3}=)?$/;
 
 type Range = readonly [least: bigint, most: bigint, text: string];
@@ -100,8 +103,10 @@ class Translation {
         this.#fail(`give only one field of ${field.oneof?.name}`);
       given.add(field).add(field.oneof ?? field);
       const value = this.#next();
-      this.#field(field, value);
-      if (field === TransferSchema.field.flags) flags = Number(value);
+      const names = flagsOf(field);
+      const plain = names !== undefined && value === '[' ? `${this.#flags(names)}` : value;
+      this.#field(field, plain);
+      if (field === TransferSchema.field.flags) flags = Number(plain);
       this.#path.pop();
     }
     if (
@@ -140,6 +145,16 @@ class Translation {
     }
   }
 
+  #flags(names: DescEnum): number {
+    let flags = 0;
+    for (let i = 0, token = this.#next(); token !== ']'; i += 1, token = this.#next()) {
+      this.#path.push(i);
+      flags |= this.#enum(names, token);
+      this.#path.pop();
+    }
+    return flags;
+  }
+
   #map(field: DescField, first: string): void {
     if (first !== '{') this.#fail('must be a JSON object');
     const keys = new Set<string>();
@@ -172,11 +187,11 @@ class Translation {
     const form = formOf(field);
     const numberForm = numberFormOf(field);
     if (numberForm !== null) {
-      const value = this.#digits(token, RANGES.u128, numberForm === 'id');
+      const value = this.#digits(token, RANGES.u128, mayBeUuid(field));
       out.tag(at, WireType.LengthDelimited).string(`${value}`);
     } else if (form === 'id' || form === 'u128') {
       // 0 is one zero byte and not none, for a post of 0 differs from a post without an amount.
-      const hex = this.#digits(token, RANGES.u128, form === 'id').toString(16);
+      const hex = this.#digits(token, RANGES.u128, mayBeUuid(field)).toString(16);
       const bytes = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
       out.tag(at, WireType.LengthDelimited).bytes(bytes);
     } else if (form === 'text' || form === 'token') {
@@ -218,13 +233,14 @@ class Translation {
       this.#fail('a JSON number, which may have been rounded; send a string, such as "1250"');
     }
     const text = this.#string(token);
+    if (mayBeHex && UUID.test(text)) return BigInt(`0x${text.replaceAll('-', '')}`);
     if (/^-?\d+[.,]\d+$/.test(text)) {
       this.#fail('a fraction; send a whole number, and amounts in minor units: "1250" for 12.50');
     }
     const digits = range[0] < 0n ? /^-?\d{1,39}$/ : /^\d{1,39}$/;
     if (!digits.test(text) && !(mayBeHex && /^0x[\da-fA-F]{1,32}$/.test(text))) {
       this.#fail(
-        `must be a string of digits${mayBeHex ? ', or of hex digits after 0x' : ''}, from ${range[2]}`,
+        `must be a string of digits${mayBeHex ? ', of hex digits after 0x, or a UUID' : ''}, from ${range[2]}`,
       );
     }
     return this.#within(BigInt(text), range);

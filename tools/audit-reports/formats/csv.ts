@@ -2,7 +2,7 @@ import { currencyOf, type Note } from '../../../client/index.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { u128At } from '../../../server/books/verify/words.ts';
-import { validText } from '../../terminal/text.ts';
+import { csvText } from '../../terminal/csv.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { BundleNotes } from '../bundle/notes.ts';
 import { type Survey, type Transfer, transfersOf } from '../bundle/transfers.ts';
@@ -59,7 +59,7 @@ export function noteCells(note: Note): string {
   const { reference, text, partyName, partyAccount, metadata = {}, valueDay, erased } = note;
   const pairs = Object.keys(metadata).length === 0 ? '' : JSON.stringify(metadata);
   const texts = [reference, text, partyName, partyAccount, pairs, valueDay];
-  return [...texts.map((one) => quoted(one ?? '')), erased ? 'true' : ''].join(',');
+  return [...texts.map((one) => csvText(one ?? '')), erased ? 'true' : ''].join(',');
 }
 
 function row(bundle: Bundle, { leg, movesDebit, movesCredit }: Transfer, times: Times): string {
@@ -77,7 +77,7 @@ function row(bundle: Bundle, { leg, movesDebit, movesCredit }: Transfer, times: 
     id(TransferWord.creditAccountId),
     movesDebit && movesCredit ? 'both' : movesDebit ? 'debit' : 'credit',
     ledger.number,
-    quoted(currencyOf(ledger)),
+    csvText(currencyOf(ledger)),
     ledger.scale,
     amount,
     leg.isPosted ? amount : 0,
@@ -102,13 +102,4 @@ function kindOf(flags: number): string {
   if ((flags & TransferFlag.pending) !== 0) return 'pending';
   if ((flags & TransferFlag.postPendingTransfer) !== 0) return 'post';
   return (flags & TransferFlag.voidPendingTransfer) === 0 ? 'transfer' : 'void';
-}
-
-/**
- * Spreadsheets run a text that begins like a formula, unless an apostrophe stands before it. Some
- * trim a cell first, and some begin a new one after a semicolon.
- */
-function quoted(chosen: string): string {
-  const text = validText(chosen).replace(/(?<=^|;)(?=[\s"]*[=+\-@＝＋－＠])/gu, "'");
-  return /[",;]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -1,18 +1,20 @@
 import type { Account, AccountTransfer, Balances, EvenkeelClient } from '../../client/index.ts';
-import { inChunks } from './noted-rows.ts';
+import { inChunks } from './chunks.ts';
 import type { Period } from './periods.ts';
-import { balanceOf, type Statement } from './statement.ts';
+import { balanceOf } from './rows.ts';
 
 /**
  * Takes an overdraft limit out of a statement's balances, where it stands as a credit from `lender`.
  * `lent` is the same period on that account.
  */
-export function withoutLimit(
+export function withoutLimit<
+  Statement extends { readonly period: Period; readonly rows: AsyncIterable<AccountTransfer> },
+>(
   client: EvenkeelClient,
   statement: Statement,
   lender: Account,
   lent: Period,
-): Statement {
+): Statement & { readonly limit: () => Promise<bigint> } {
   const less = (own: Balances, limit: Balances): Balances => ({
     ...own,
     creditsPosted: own.creditsPosted - limit.debitsPosted,

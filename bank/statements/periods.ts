@@ -1,5 +1,3 @@
-import { BankError, type Day, formatDay, Institution } from '../../bank/index.ts';
-import { lastMomentOf } from '../../bank/institution/calendar.ts';
 import {
   type Account,
   AccountFlag,
@@ -9,6 +7,10 @@ import {
   type EvenkeelClient,
   TransferFlag,
 } from '../../client/index.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { lastMomentOf } from '../institution/calendar.ts';
+import { Institution } from '../institution/institution.ts';
 
 const NOTHING: Balances = {
   debitsPosted: 0n,
@@ -44,7 +46,10 @@ export function periodOfTimes(
   const at = (time: bigint) =>
     time < timestamp ? Promise.resolve(NOTHING) : client.accountBalance(id, time);
   return {
-    rows: (query) => client.statement(id, { ...query, ...range }),
+    rows: (query) => {
+      const isLater = (query.from ?? 0n) > (range.from ?? 0n);
+      return client.statement(id, { ...query, ...range, ...(isLater && { from: query.from! }) });
+    },
     opening: () => at((range.from ?? 1n) - 1n),
     closing: () => (range.to === undefined ? client.accountBalance(id) : at(range.to)),
   };

@@ -1,0 +1,85 @@
+import { type Account, formatAmount } from '../../client/index.ts';
+import { debitBalance, hasIdEnd, IdEnd } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { Deposit } from '../deposits/deposit.ts';
+import { balancesSince } from '../deposits/reading.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import { UNIT_PARTS } from '../interest/accrual.ts';
+import { accruedOver } from '../interest/deposit-interest.ts';
+import { chargedSoFar } from '../loans/charged.ts';
+import { inBatches } from '../loans/uncharged.ts';
+
+/** A product's totals went through this day at the cut, and left so many parts for the next. */
+export type Accrued = ReadonlyMap<number, { readonly through: Day; readonly carried: bigint }>;
+
+/** Compares the accrued interest payable at a day's cut with what the deposits had earned and not been paid. */
+export class Payable {
+  readonly #institution: Institution;
+  readonly #present: Present;
+  readonly #day: Day;
+  readonly #accrued: Accrued;
+  /** The accounts have these minor units, and the deposits these parts, by the code for accrued interest. */
+  readonly #booked = new Map<number, bigint>();
+  readonly #owed = new Map<number, bigint>();
+
+  constructor(institution: Institution, present: Present, day: Day, accrued: Accrued) {
+    this.#institution = institution;
+    this.#present = present;
+    this.#day = day;
+    this.#accrued = accrued;
+    for (const [product, { carried }] of accrued) {
+      const rules = institution.depositRules(product);
+      if (rules !== undefined) add(this.#owed, rules.codes.accrued, -carried);
+    }
+  }
+
+  /** Takes accounts of one unit with their balances at the cut, and gives the number of deposits among them. */
+  async add(accounts: readonly Account[]): Promise<number> {
+    const institution = this.#institution;
+    for (const account of accounts)
+      if (hasIdEnd(account.id, IdEnd.accrued))
+        add(this.#booked, account.code, -debitBalance(account));
+    const deposits = accounts.flatMap((account) => Deposit.of(institution, account) ?? []);
+    for (const some of inBatches(deposits)) await this.#addDeposits(some);
+    return deposits.length;
+  }
+
+  /** Gives a line for people for each code that differs. */
+  differences(): string[] {
+    const amount = (minor: bigint) => formatAmount(minor, this.#institution.ledger.scale);
+    return [...this.#owed].flatMap(([code, parts]) => {
+      const booked = this.#booked.get(code) ?? 0n;
+      if (parts === booked * UNIT_PARTS) return [];
+      return `accrued interest payable (code ${code}) is ${amount(booked)}, and the deposits have earned ${amount(parts / UNIT_PARTS)} of it`;
+    });
+  }
+
+  /** One that was posted for days whose totals were yet to come counts below 0. */
+  async #addDeposits(deposits: readonly Deposit[]): Promise<void> {
+    const { terms, today } = this.#present;
+    const postings = await chargedSoFar(
+      deposits,
+      await this.#institution.diary.cutOf(this.#day, deposits[0]!.unit),
+    );
+    const totalled = deposits.map(({ contract }) =>
+      Math.max(this.#accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1),
+    );
+    const firsts = postings.map(({ through }, i) => Math.min(through, totalled[i]!) + 1);
+    const balances = await balancesSince(deposits, firsts, today);
+    for (const [i, { contract, rules }] of deposits.entries()) {
+      const { through, dropped } = postings[i]!;
+      const parts = accruedOver(
+        terms,
+        contract,
+        balances[i]!,
+        firsts[i]!,
+        Math.max(through, totalled[i]!),
+      );
+      add(this.#owed, rules.codes.accrued, dropped + (totalled[i]! > through ? parts : -parts));
+    }
+  }
+}
+
+function add(sums: Map<number, bigint>, code: number, amount: bigint): void {
+  sums.set(code, (sums.get(code) ?? 0n) + amount);
+}

@@ -1,0 +1,183 @@
+/**
+ * This folder keeps savings and term deposits. A deposit is a credit line with its sides swapped: the
+ * day's work accrues its interest in one total for each product (days/totals.ts), and a posting takes
+ * the deposit's share out of that again, once for each period (posting.ts). Customers pay in and out by
+ * ordinary transfers. docs/develop/deposits.md states the rules for users.
+ */
+import {
+  type Account,
+  AccountFlag,
+  formatId,
+  id,
+  type NewAccount,
+  type NewTransfer,
+} from '../../client/index.ts';
+import { pack, unpack } from '../basics/bits.ts';
+import { hasIdEnd, IdEnd, numberedId, siblingId } from '../basics/chart.ts';
+import { BankError } from '../basics/error.ts';
+import { currentIdsOf, principalIdsOf } from '../customers/current.ts';
+import type { Institution } from '../institution/institution.ts';
+import type { DepositContract } from '../interest/deposit-interest.ts';
+import type { DepositRules } from '../interest/deposit-rules.ts';
+
+export const DEPOSIT_NUMBER_MAX = 999;
+
+/** The deposit's account has these in `userData128`, and the product in `userData32`. Savings have the maturity 0. */
+const FIELDS = {
+  firstDay: 22,
+  maturity: 22,
+  number: 10,
+  hasSpareCurrent: 1,
+  isFixed: 1,
+  rate: 24,
+} as const;
+
+export interface StoredDeposit extends DepositContract {
+  /** A customer's deposits have different numbers, from 1 on. */
+  readonly number: number;
+  /** The customer's current account has its spare id. */
+  readonly hasSpareCurrent: boolean;
+}
+
+/**
+ * A customer's savings account or term deposit. It has two accounts in the customer's unit: `principal`
+ * has the money, and `interestDue` is the one through which a posting passes, so that it needs no other
+ * unit, and a block of the deposit's debits does not stop the tax.
+ */
+export class Deposit {
+  readonly institution: Institution;
+  readonly party: bigint;
+  readonly contract: StoredDeposit;
+  /** Later terms change only the rates, tiers and tax of these. */
+  readonly rules: DepositRules;
+  readonly chargedSide = 'credits';
+  readonly #id: bigint;
+
+  static async load(institution: Institution, party: bigint, number: number): Promise<Deposit> {
+    const deposit = await Deposit.find(institution, party, number);
+    if (deposit !== null) return deposit;
+    throw new BankError(
+      'deposit_unknown',
+      `deposit: customer ${formatId(party)} has no deposit ${number} with ${institution.ledger.currency}; 'evenkeel deposit open' makes one`,
+    );
+  }
+
+  static async find(
+    institution: Institution,
+    party: bigint,
+    number: number,
+  ): Promise<Deposit | null> {
+    if (!Number.isInteger(number) || number < 1 || number > DEPOSIT_NUMBER_MAX)
+      throw new BankError('bad_input', `deposit: must be a number, 1 to ${DEPOSIT_NUMBER_MAX}`);
+    return (await lookUp(institution, party, [number]))[0] ?? null;
+  }
+
+  /** Gives all deposits of a customer, by number. */
+  static allOf(institution: Institution, party: bigint): Promise<Deposit[]> {
+    return lookUp(
+      institution,
+      party,
+      Array.from({ length: DEPOSIT_NUMBER_MAX }, (_, i) => i + 1),
+    );
+  }
+
+  /** Gives null for an account that is no deposit of the products that the institution has read. */
+  static of(institution: Institution, account: Account): Deposit | null {
+    if (account.ledger !== institution.ledger.number || !hasIdEnd(account.id, IdEnd.deposit))
+      return null;
+    const product = account.userData32;
+    if (institution.depositRules(product)?.codes.deposit !== account.code) return null;
+    const { firstDay, maturity, number, hasSpareCurrent, isFixed, rate } = unpack(
+      FIELDS,
+      account.userData128,
+    );
+    const contract = {
+      product,
+      firstDay,
+      maturity: maturity || null,
+      fixedRate: isFixed ? rate : null,
+      number,
+      hasSpareCurrent: hasSpareCurrent !== 0,
+    };
+    return new Deposit(institution, account.id >> 64n, contract, account.id);
+  }
+
+  constructor(
+    institution: Institution,
+    party: bigint,
+    contract: StoredDeposit,
+    accountId = numberedId(firstIdOf(institution, party), contract.number),
+  ) {
+    this.institution = institution;
+    this.party = party;
+    this.contract = contract;
+    this.rules = institution.depositRules(contract.product)!;
+    this.#id = accountId;
+  }
+
+  get number(): number {
+    return this.contract.number;
+  }
+
+  get unit(): number {
+    return this.institution.unitOf(this.#id);
+  }
+
+  account(name: 'principal' | 'interestDue' | 'current'): bigint {
+    if (name === 'principal') return this.#id;
+    if (name === 'interestDue') return siblingId(this.#id, IdEnd.interest);
+    return currentIdsOf(this.institution, this.party)[Number(this.contract.hasSpareCurrent)]!;
+  }
+
+  /** These are created as one chain. */
+  get newAccounts(): NewAccount[] {
+    const { product, maturity, fixedRate } = this.contract;
+    const fields = { maturity: maturity ?? 0, isFixed: fixedRate !== null, rate: fixedRate ?? 0 };
+    const ledger = this.institution.ledger.number;
+    return [
+      {
+        id: this.#id,
+        ledger,
+        code: this.rules.codes.deposit,
+        flags: AccountFlag.debitsMustNotExceedCredits,
+        userData32: product,
+        userData128: pack(FIELDS, { ...this.contract, ...fields }),
+      },
+      { id: this.account('interestDue'), ledger, code: this.rules.codes.accrued },
+    ];
+  }
+
+  /** Makes a transfer with a new id, and the deposit's number in `userData64`. An amount below 0 goes the other way. */
+  transfer(code: number, debit: bigint, credit: bigint, amount: bigint): NewTransfer {
+    const [debitAccountId, creditAccountId] = amount < 0n ? [credit, debit] : [debit, credit];
+    return {
+      id: id(),
+      debitAccountId,
+      creditAccountId,
+      amount: amount < 0n ? -amount : amount,
+      ledger: this.institution.ledger.number,
+      code,
+      userData64: BigInt(this.number),
+    };
+  }
+}
+
+/** Deposits always have ids that no other ledger's writer can guess. */
+function firstIdOf(institution: Institution, party: bigint): bigint {
+  return siblingId(principalIdsOf(institution, party)[1], IdEnd.deposit);
+}
+
+async function lookUp(
+  institution: Institution,
+  party: bigint,
+  numbers: readonly number[],
+): Promise<Deposit[]> {
+  const first = firstIdOf(institution, party);
+  const accounts = await institution.client.lookupAccounts(
+    numbers.map((number) => numberedId(first, number)),
+  );
+  // Another program may have added the product since the diary was read.
+  if (accounts.some(({ userData32 }) => institution.depositRules(userData32) === undefined))
+    await institution.present();
+  return accounts.flatMap((account) => Deposit.of(institution, account) ?? []);
+}

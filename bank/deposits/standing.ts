@@ -1,0 +1,116 @@
+import { type AccountTransfer, availableOf } from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { dayOfBooking } from '../institution/calendar.ts';
+import { postingDayAfter, tierOf } from '../interest/deposit-interest.ts';
+import { termsOn } from '../interest/terms.ts';
+import { isCharge } from '../loans/charged.ts';
+import type { Deposit } from './deposit.ts';
+import { postingAfter } from './posting.ts';
+import { readDeposits } from './reading.ts';
+
+/** The interest of the days from `from` to `to`, both included. */
+export interface PostedInterest {
+  readonly from: Day;
+  readonly to: Day;
+  readonly gross: bigint;
+  /** The tax that was withheld, with its surcharges. */
+  readonly tax: bigint;
+}
+
+/** A deposit was closed on this business day, and this much went to the current account then. */
+export interface Ending {
+  readonly day: Day;
+  readonly penalty: bigint;
+  readonly paidOut: bigint;
+}
+
+export interface DepositStanding {
+  readonly today: Day;
+  readonly balance: bigint;
+  /** This much can be taken out now. A running term deposit has 0. */
+  readonly available: bigint;
+  /** The yearly rate of the balance's tier, in millionths. */
+  readonly rate: number;
+  /** The closed days that are not posted have earned this much, before tax. */
+  readonly accrued: bigint;
+  /** Null once nothing more will be posted. */
+  readonly nextPosting: Day | null;
+  /** These ascend by day, and leave out periods that earned nothing. */
+  readonly postings: readonly PostedInterest[];
+  readonly ending: Ending | null;
+}
+
+export async function depositStandingOf(deposit: Deposit): Promise<DepositStanding> {
+  const { institution, contract, rules } = deposit;
+  const { terms, today } = await institution.present();
+  const reading = (await readDeposits([deposit], today))[0]!;
+  const { account, posted, hasEnded } = reading;
+  let accrued = 0n;
+  for (let rest = reading; ; ) {
+    const posting = postingAfter(rest, today - 1, terms);
+    if (posting === null) break;
+    accrued += posting.gross;
+    const day = posting.next.through + 1;
+    const added = { day, countsFrom: day, amount: rules.payOut || hasEnded ? 0n : posting.net };
+    const principal = { ...rest.principal, movements: [...rest.principal.movements, added] };
+    rest = { ...rest, posted: posting.next, principal };
+  }
+  const balance = account.creditsPosted - account.debitsPosted;
+  const { rate, deposit: rulesNow } = termsOn(
+    terms,
+    contract.product,
+    Math.max(today, contract.firstDay),
+  )!;
+  const next = postingDayAfter(contract, rules, posted.through + 1);
+  return {
+    today,
+    balance,
+    available: availableOf(account),
+    rate: contract.fixedRate ?? tierOf([{ above: 0n, rate }, ...rulesNow!.tiers], balance).rate,
+    accrued,
+    nextPosting: hasEnded || next <= posted.through + 1 ? null : next,
+    postings: await postingsOf(deposit),
+    ending: hasEnded ? await endingOf(deposit) : null,
+  };
+}
+
+async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
+  const postings: { -readonly [Field in keyof PostedInterest]: PostedInterest[Field] }[] = [];
+  const passage = deposit.account('interestDue');
+  for await (const row of deposit.institution.client.statement(passage)) {
+    const last = postings.at(-1);
+    if (isCharge(row))
+      postings.push({
+        from: Number(BigInt.asUintN(32, row.userData128)),
+        to: row.userData32,
+        gross: 0n,
+        tax: 0n,
+      });
+    else if (
+      last !== undefined &&
+      (row.code === TransferCode.tax || row.code === TransferCode.interest)
+    ) {
+      last.gross += row.amount;
+      if (row.code === TransferCode.tax) last.tax += row.amount;
+    }
+  }
+  return postings.filter(({ gross }) => gross > 0n);
+}
+
+/** Gives null if another program has closed the account. */
+export async function endingOf(deposit: Deposit): Promise<Ending | null> {
+  const { institution, unit } = deposit;
+  const query = { side: 'debits', reversed: true, limit: 3 } as const;
+  const find = async (more: object): Promise<AccountTransfer[]> =>
+    Array.fromAsync(
+      institution.client.statement(deposit.account('principal'), { ...query, ...more }),
+    );
+  const [closing] = await find({ code: TransferCode.depositClosed });
+  if (closing?.pendingState !== 'pending') return null;
+  const { bookedTimestamp: to, userData128: penalty } = closing;
+  // The members of a chain have timestamps that follow each other.
+  const paid = await find({ code: TransferCode.paidOut, from: to - 2n, to });
+  const paidOut = paid.reduce((sum, { amount }) => sum + amount, 0n);
+  return { day: await dayOfBooking(institution, unit, to), penalty, paidOut };
+}

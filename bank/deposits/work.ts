@@ -1,0 +1,175 @@
+import {
+  type Account,
+  AccountFlag,
+  availableOf,
+  chain,
+  type NewTransfer,
+} from '../../client/index.ts';
+import type { Day } from '../basics/dates.ts';
+import { type Once, sendOnce } from '../basics/derived-id.ts';
+import { type BankError, reasonOf, refused } from '../basics/error.ts';
+import type { Present } from '../institution/institution.ts';
+import { isPostingDay } from '../interest/deposit-interest.ts';
+import { isRefusal } from '../loans/charge.ts';
+import { untilBooked } from '../loans/version.ts';
+import type { Deposit } from './deposit.ts';
+import {
+  closingOf,
+  lockOf,
+  onceOf,
+  postingAfter,
+  sweepOf,
+  transfersOfPosting,
+  unlockOf,
+} from './posting.ts';
+import { type Reading, readDeposits } from './reading.ts';
+
+/** A deposit needs this chain next. One with a posting has `once`. */
+export interface Work {
+  readonly transfers: NewTransfer[];
+  readonly once: Once | null;
+  /** Nothing else is due after it. */
+  readonly isLast: boolean;
+}
+
+const { closed, debitsBlocked, creditsBlocked, amountBlocked } = AccountFlag;
+const BLOCKED = debitsBlocked | creditsBlocked | amountBlocked;
+/** Another runner or the customer has come between the read and the chain. */
+const RACES = /^(exists|pending_transfer_already|debit_account_already_closed|exceeds_credits)/;
+
+/** Tells whether a deposit needs work once `day` is closed. `account` has its balance then, and its flags now. */
+export function isDue({ contract, rules }: Deposit, account: Account, day: Day): boolean {
+  const hasMoney = account.creditsPosted > account.debitsPosted;
+  const isClosed = (account.flags & closed) !== 0;
+  // Savings that were closed just after the cut have earned one day more.
+  if (contract.maturity === null)
+    return isClosed ? hasMoney : isPostingDay(contract, rules, day + 1);
+  return (
+    isPostingDay(contract, rules, day + 1) || (day >= contract.maturity && (hasMoney || !isClosed))
+  );
+}
+
+/**
+ * Posts the interest of all days up to `last`, which must be closed, and pays out the term deposits that
+ * mature by the day after. Gives for each deposit the number of chains that this call has booked, or why
+ * none can be. Any number of runners may do this at any time.
+ *
+ * The deposits must be of one unit, and fit one call.
+ */
+export async function workDeposits(
+  deposits: readonly Deposit[],
+  last: Day,
+  present: Present,
+): Promise<(number | BankError)[]> {
+  const works = await worksOf(await readDeposits(deposits, present.today), last, present);
+  const all = works.flatMap((work) => (work === null ? [] : chain(work.transfers)));
+  const results =
+    all.length === 0 ? [] : await deposits[0]!.institution.client.createTransfers(all);
+  let at = 0;
+  const booked = works.map((work) => {
+    at += work?.transfers.length ?? 0;
+    return work !== null && results[at - 1]!.status === 'created';
+  });
+  return Promise.all(
+    works.map(async (work, i) => {
+      if (work === null || (booked[i] && work.isLast)) return Number(booked[i]);
+      try {
+        return Number(booked[i]) + (await workAlone(deposits[i]!, last, present));
+      } catch (error) {
+        if (isRefusal(error)) return error;
+        throw error;
+      }
+    }),
+  );
+}
+
+/** Books one period after the other, and gives their number. Each round posts some days, or is the last. */
+export async function workAlone(deposit: Deposit, last: Day, present: Present): Promise<number> {
+  for (let count = 0; ; count += 1) {
+    const work = await untilBooked('the posting', async () => {
+      const [next] = await worksOf(await readDeposits([deposit], present.today), last, present);
+      if (next === null) return 'none';
+      return (await send(deposit, 'the posting', next!)) ? next! : null;
+    });
+    if (work === 'none') return count;
+    if (work.isLast) return count + 1;
+  }
+}
+
+/** Gives false if others have changed the deposit since it was read. */
+export async function send(
+  { institution }: Deposit,
+  what: string,
+  { transfers, once }: Omit<Work, 'isLast'>,
+): Promise<boolean> {
+  const results = await (once === null
+    ? institution.client.createTransfers(chain(transfers))
+    : sendOnce(institution, once, transfers, 0));
+  const reason = reasonOf(results);
+  if (reason === 'created' || RACES.test(reason)) return reason === 'created';
+  throw refused(what, results);
+}
+
+async function worksOf(
+  readings: readonly Reading[],
+  last: Day,
+  { terms }: Present,
+): Promise<(Work | null)[]> {
+  const hasMatured = ({ deposit }: Reading) =>
+    (deposit.contract.maturity ?? Number.POSITIVE_INFINITY) <= last + 1;
+  const ids = readings.filter(hasMatured).map(({ deposit }) => deposit.account('current'));
+  const currents =
+    ids.length === 0 ? [] : await readings[0]!.deposit.institution.client.lookupAccounts(ids);
+  return readings.map((reading) => {
+    const { deposit, hasEnded, lock } = reading;
+    const due = postingAfter(reading, last, terms);
+    // A deposit that has ended earns nothing more, unless it ended just after a cut.
+    const posting = hasEnded && !hasEarnings(reading) ? null : due;
+    const isLast =
+      posting === null || postingAfter({ ...reading, posted: posting.next }, last, terms) === null;
+    const isPaidOut = hasEnded || deposit.rules.payOut;
+    const to = deposit.account(isPaidOut ? 'current' : 'principal');
+    const transfers = posting === null ? [] : transfersOfPosting(deposit, posting, to);
+    const added = posting === null || isPaidOut ? 0n : posting.net;
+    if (hasMatured(reading) && !hasEnded) {
+      transfers.splice(posting === null ? 0 : 1, 0, ...unlockOf(reading));
+      const current = currents.find(({ id }) => id === deposit.account('current'));
+      if (isLast) transfers.push(...payOutOf(reading, current, added));
+    } else if (lock !== null && added > 0n) {
+      transfers.splice(1, 0, ...unlockOf(reading));
+      transfers.push(lockOf(deposit));
+    }
+    return transfers.length === 0
+      ? null
+      : { transfers, once: posting && onceOf(deposit, posting.first), isLast };
+  });
+}
+
+/** True if the deposit had money at the end of a day that is not posted. */
+function hasEarnings({ posted, principal: { opening, movements } }: Reading): boolean {
+  const first = posted.through + 1;
+  const balance = movements.reduce(
+    (sum, one) => (one.day <= first ? sum + one.amount : sum),
+    opening,
+  );
+  return balance > 0n || movements.some(({ day, amount }) => day > first && amount < 0n);
+}
+
+/**
+ * What a block or a hold keeps stays on the deposit, whose account stays open for the creditor. The work
+ * of each later day tries again.
+ */
+function payOutOf(
+  { deposit, account, lock }: Reading,
+  current: Account | undefined,
+  added: bigint,
+): NewTransfer[] {
+  if (account.flags & debitsBlocked || (current?.flags ?? closed) & (creditsBlocked | closed))
+    return [];
+  const debitsPending = account.debitsPending - (lock?.amount ?? 0n);
+  const creditsPosted = account.creditsPosted + added;
+  const sweep =
+    availableOf({ ...account, debitsPending, creditsPosted }) > 0n ? [sweepOf(deposit)] : [];
+  const isKept = (account.flags & BLOCKED) !== 0 || debitsPending + account.creditsPending > 0n;
+  return isKept ? sweep : [sweepOf(deposit), closingOf(deposit, 0n)];
+}

@@ -1,0 +1,76 @@
+import { isDeepStrictEqual } from 'node:util';
+import { BankError } from '../basics/error.ts';
+import { DEPOSIT_DAY_COUNTS, type DepositRules } from './deposit-rules.ts';
+import { RATE_MAX, type Terms } from './terms.ts';
+
+export const TIERS_MAX = 16;
+export const SURCHARGES_MAX = 4;
+const ALL = 1_000_000;
+
+/** The codes of a product get these names and classes, unless the chart has its own. */
+export const CODE_ROLES = {
+  deposit: ['Deposits', 'liability'],
+  accrued: ['Accrued interest payable', 'liability'],
+  expense: ['Interest expense', 'expense'],
+  tax: ['Withholding tax payable', 'liability'],
+} as const;
+export type CodeRole = keyof typeof CODE_ROLES;
+
+/** Gives the codes that the deposit products among these terms name, each with what it is for. */
+export function codesIn(terms: readonly Terms[]): [role: CodeRole, code: number][] {
+  return terms.flatMap(({ deposit }) =>
+    (Object.entries(deposit?.codes ?? {}) as [CodeRole, number][]).filter(([, code]) => code !== 0),
+  );
+}
+
+/** Throws `bad_input` with the first field that is wrong, after `path`. */
+export function assertRules(path: string, { rate, dayCount, deposit }: Terms): void {
+  const { tiers, tax, surcharges, codes } = deposit!;
+  const refuse = (text: string) => new BankError('bad_input', `${path}${text}`);
+  const isRate = (value: number, max: number) =>
+    Number.isInteger(value) && value >= 0 && value <= max;
+  if (!isRate(rate, RATE_MAX)) throw refuse('rate: must be 0% to 1000% for a deposit');
+  if (!DEPOSIT_DAY_COUNTS.some((one) => one === dayCount))
+    throw refuse(`dayCount: must be one of ${DEPOSIT_DAY_COUNTS.join(', ')} for a deposit`);
+  if (tiers.length > TIERS_MAX) throw refuse(`tiers: at most ${TIERS_MAX}`);
+  for (const [i, tier] of tiers.entries()) {
+    if (tier.above <= (tiers[i - 1]?.above ?? 0n) || tier.above > 10n ** 30n)
+      throw refuse(
+        `tiers.${i}.above: must be above ${i === 0 ? '0, where the rate holds' : 'that of the tier before'}, and at most 10^30 minor units; list the tiers from the lowest balance up`,
+      );
+    if (!isRate(tier.rate, RATE_MAX)) throw refuse(`tiers.${i}.rate: must be 0% to 1000%`);
+  }
+  if (!isRate(tax, ALL)) throw refuse('tax: must be 0% to 100%');
+  if (surcharges.length > SURCHARGES_MAX || !surcharges.every((one) => isRate(one, ALL)))
+    throw refuse(`surcharges: at most ${SURCHARGES_MAX}, each 0% to 100% of the tax`);
+  if (tax > 0 && codes.tax === 0)
+    throw refuse('codes.tax: missing; name the account code to which the tax goes');
+}
+
+/**
+ * Throws unless new terms fit those that the institution has or gets with them. A product stays of its
+ * kind, and deposits that are open rest on its codes and on how it posts.
+ */
+export function assertFits(path: string, terms: Terms, others: readonly Terms[]): void {
+  const { product, deposit } = terms;
+  const refuse = (text: string) => new BankError('terms_differ', `${path}${text}`);
+  for (const other of others.filter((one) => one.product === product)) {
+    if ((deposit === undefined) !== (other.deposit === undefined))
+      throw refuse(
+        `product: ${deposit ? 'loans' : 'deposits'} use the number ${product}; take another`,
+      );
+    const field = (
+      ['codes', 'post', 'compound', 'payOut'] as const satisfies (keyof DepositRules)[]
+    ).find((one) => !isDeepStrictEqual(deposit?.[one], other.deposit?.[one]));
+    if (field !== undefined)
+      throw refuse(
+        `${field}: differs from the other terms of product ${product}; only rates, tiers and tax can change, so take a new product`,
+      );
+  }
+  const known = codesIn([terms, ...others]);
+  for (const [role, code] of codesIn([terms])) {
+    const rival = known.find((one) => one[1] === code && one[0] !== role);
+    if (rival !== undefined)
+      throw refuse(`codes.${role}: ${code} is also used for ${rival[0]}; take another code`);
+  }
+}

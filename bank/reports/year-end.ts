@@ -1,0 +1,180 @@
+// The end of a year is one chain: a control record with the year in `userData32` and the code of the
+// retained earnings in `userData128`, and then a transfer for each code of income or expense, with that
+// code in `userData32`. Those go from accounts of the bank's own, so no other account is touched, and
+// the code's sum begins the year at 0. Reports know the chain, and leave it out of profit and loss.
+import { id, type NewTransfer } from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
+import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { pageKey } from '../diary/entries.ts';
+import { dayOfBooking } from '../institution/calendar.ts';
+import { chartOf } from '../institution/chart.ts';
+import type { Institution } from '../institution/institution.ts';
+import { createCoded, needVersion2 } from '../institution/version.ts';
+import { untilBooked } from '../loans/version.ts';
+import { type Balances, balancesAfter, combined, isInterestBooked } from './balances.ts';
+
+export interface ClosedYear {
+  readonly year: number;
+  /** The retained earnings have this account code, and the result is on this account. */
+  readonly code: number;
+  readonly accountId: bigint;
+  /** Income less expenses, with those of earlier years that were not closed by themselves. */
+  readonly result: bigint;
+  /** The transfers count for this business day. */
+  readonly bookedOn: Day;
+}
+
+interface YearEnd extends ClosedYear {
+  readonly changes: Balances;
+}
+
+/** No day has this page of the diary. */
+const YEARS_PAGE = 0xffff_fffe;
+
+/**
+ * Takes the result of a calendar year to an account of retained earnings with this code, whose class must
+ * be equity. The year's last day must have its interest. A repeat changes nothing.
+ */
+export async function closeYear(
+  institution: Institution,
+  { year, code }: { readonly year: number; readonly code: number },
+): Promise<ClosedYear & { readonly isNew: boolean }> {
+  const last = await lastDayOf(institution, year);
+  const chart = await chartOf(institution);
+  if (chart.get(code)?.class !== 'equity')
+    throw new BankError(
+      'bad_input',
+      `into: ${code} is no code of the class equity; add it to the chart with 'evenkeel bank open'`,
+    );
+  let isNew = false;
+  return untilBooked('the end of the year', async () => {
+    const ends = await yearEndsOf(institution);
+    const known = ends.find((one) => one.year >= year);
+    if (known !== undefined) {
+      const { changes: _, ...closed } = known;
+      if (known.year === year && known.code === code) return { ...closed, isNew };
+      throw new BankError(
+        'year_closed',
+        `year: ${year} was closed with ${known.year} into the code ${known.code}; a transfer can take its result elsewhere`,
+      );
+    }
+    // An earlier year may have been closed after this one ended.
+    const later = ends.filter(({ bookedOn }) => bookedOn > last);
+    const left = later.reduce(
+      (all, one) => combined(all, 1n, one.changes),
+      await balancesAfter(institution, last),
+    );
+    const results = [...left].filter(
+      ([own, balance]) =>
+        balance !== 0n && ['income', 'expense'].includes(chart.get(own)?.class ?? ''),
+    );
+    await needVersion2(institution, 'year');
+    await createCoded(institution, [
+      ['retained', code],
+      ...results.map(([own]) => ['result', own] as const),
+    ]);
+    const entry = {
+      code: TransferCode.yearEnd,
+      page: YEARS_PAGE,
+      userData32: year,
+      userData128: BigInt(code),
+    };
+    const transfers = results.map(([own, balance]) => transferOf(institution, own, balance, code));
+    isNew =
+      (await institution.diary.enter(
+        0,
+        `the year end after ${ends.length}`,
+        [entry],
+        transfers,
+      )) === 'created';
+    return null;
+  });
+}
+
+async function lastDayOf(institution: Institution, year: number): Promise<Day> {
+  const today = await institution.today();
+  const first = partsOf(institution.firstDay).year;
+  if (!Number.isInteger(year) || year < first || year > 9_999)
+    throw new BankError('bad_input', `year: must be ${first} or a later one`);
+  const last = firstOfMonth(year + 1, 1) - 1;
+  if (last >= today)
+    throw new BankError(
+      'day_not_closed',
+      `year: ${formatDay(last)} is not closed; close that day first`,
+    );
+  if (await isInterestBooked(institution, last)) return last;
+  throw notWorked('year', last);
+}
+
+export function notWorked(field: string, day: Day): BankError {
+  return new BankError(
+    'day_not_worked',
+    `${field}: the interest of ${formatDay(day)} is not booked yet; 'evenkeel day run' books it`,
+  );
+}
+
+function transferOf(
+  institution: Institution,
+  code: number,
+  balance: bigint,
+  retained: number,
+): NewTransfer {
+  const accounts = [institution.coded('retained', retained), institution.coded('result', code)];
+  if (balance < 0n) accounts.reverse();
+  const ledger = institution.ledger.number;
+  return {
+    id: id(),
+    debitAccountId: accounts[0]!,
+    creditAccountId: accounts[1]!,
+    amount: balance < 0n ? -balance : balance,
+    ledger,
+    code: TransferCode.yearEnd,
+    userData32: code,
+    userData64: pageKey(ledger, YEARS_PAGE),
+  };
+}
+
+/** Gives the years that are closed, in order. */
+export async function yearEndsOf(institution: Institution): Promise<YearEnd[]> {
+  const { client, diary, ledger } = institution;
+  const { today } = await institution.present();
+  if (institution.version < 2) return [];
+  const unit = institution.unitOf(diary.accountId);
+  const query = {
+    unit,
+    code: TransferCode.yearEnd,
+    userData64: pageKey(ledger.number, YEARS_PAGE),
+  };
+  const rows = await Array.fromAsync(client.queryTransfers(query));
+  const ends: YearEnd[] = [];
+  for (const [i, head] of rows.entries()) {
+    if (head.debitAccountId !== diary.accountId) continue;
+    const code = Number(head.userData128);
+    const accountId = institution.coded('retained', code);
+    // The members of a chain have timestamps that follow each other.
+    const members = rows.filter(
+      (row, at) =>
+        at > i &&
+        row.timestamp === head.timestamp + BigInt(at - i) &&
+        [row.debitAccountId, row.creditAccountId].includes(accountId),
+    );
+    const changes = new Map(
+      members.map((row) => [
+        row.userData32,
+        row.creditAccountId === accountId ? row.amount : -row.amount,
+      ]),
+    );
+    const result = [...changes.values()].reduce((sum, change) => sum + change, 0n);
+    const bookedOn = await dayOfBooking(institution, unit, head.timestamp, today);
+    ends.push({
+      year: head.userData32,
+      code,
+      accountId,
+      result,
+      bookedOn,
+      changes: changes.set(code, -result),
+    });
+  }
+  return ends;
+}

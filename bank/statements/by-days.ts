@@ -1,0 +1,174 @@
+import {
+  type Account,
+  AccountFlag,
+  type AccountTransfer,
+  availableOf,
+  formatId,
+  limitAccountId,
+} from '../../client/index.ts';
+import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { businessDay, dayOfBooking } from '../institution/calendar.ts';
+import type { Institution } from '../institution/institution.ts';
+import { type Dates, datesOfLine, wordsOf } from './line.ts';
+import { AccountNames } from './names.ts';
+import { withoutLimit } from './overdraft-limit.ts';
+import { type Party, partiesOf, shownName } from './parties.ts';
+import { businessDays } from './periods.ts';
+import { balanceOf, otherOf, seenBy } from './rows.ts';
+
+export interface StatementRequest {
+  readonly accountId: bigint;
+  /** Both days are included. By default the period ends today, and begins with the month of its last day. */
+  readonly from?: Day | undefined;
+  readonly to?: Day | undefined;
+  /** Gives at most so many lines. */
+  readonly limit: number;
+  /** The `next` of the page before. */
+  readonly after?: bigint | undefined;
+}
+
+export interface StatementLine extends Dates {
+  readonly transfer: AccountTransfer;
+  /** Credits are positive. */
+  readonly amount: bigint;
+  /** The balance after this line. */
+  readonly balance: bigint;
+  /** The bank's words for one of its own bookings. */
+  readonly description: string | null;
+  readonly other: Party;
+}
+
+/** A customer's statement has what moved money. An overdraft limit is in no balance but `available`. */
+export interface CustomerStatement {
+  readonly name: string | null;
+  readonly from: Day;
+  readonly to: Day;
+  /** True if the last day is closed, so that nothing can be added. */
+  readonly isFinal: boolean;
+  /** These four are of the whole period, on every page. */
+  readonly opening: bigint;
+  readonly closing: bigint;
+  readonly available: bigint;
+  readonly overdraftLimit: bigint;
+  readonly lines: readonly StatementLine[];
+  /** Null on the last page. */
+  readonly next: bigint | null;
+}
+
+/** Gives a page of an account's statement for some business days, as `evenkeel statement` prints it. */
+export async function readStatement(
+  institution: Institution,
+  asked: StatementRequest,
+): Promise<CustomerStatement> {
+  const { client } = institution;
+  const [account, lender] = await accountsOf(institution, asked.accountId);
+  const { today } = await institution.present();
+  const [from, to] = periodOf(institution, today, asked);
+  const period = await businessDays(institution, account, today, from, to);
+  async function* moving(): AsyncGenerator<AccountTransfer, void, undefined> {
+    let left = asked.limit + 1;
+    for await (const row of period.rows({
+      balances: true,
+      notes: true,
+      from: (asked.after ?? 0n) + 1n,
+    })) {
+      if (seenBy(account.id, row).change === 0n || otherOf(account, row) === lender?.id) continue;
+      yield row;
+      left -= 1;
+      if (left === 0) return;
+    }
+  }
+  const whole = { period, rows: moving(), limit: async () => 0n };
+  const shown =
+    lender === undefined
+      ? whole
+      : withoutLimit(
+          client,
+          whole,
+          lender,
+          await businessDays(institution, lender, today, from, to),
+        );
+  const found = await Array.fromAsync(shown.rows);
+  const rows = found.slice(0, asked.limit);
+  const names = new AccountNames(client, true);
+  await names.read([
+    account.id,
+    ...rows.flatMap((row) => (wordsOf(row) ? [] : otherOf(account, row))),
+  ]);
+  const lines: StatementLine[] = [];
+  for (const transfer of rows) {
+    const { change, balance, isDebit } = seenBy(account.id, transfer);
+    const day = await dayOfBooking(
+      institution,
+      institution.unitOf(account.id),
+      transfer.bookedTimestamp,
+      today,
+    );
+    const dates = datesOfLine(transfer, transfer.bookedTimestamp, day, institution.firstDay);
+    const { other } = partiesOf(transfer, !isDebit, names);
+    lines.push({
+      ...dates,
+      transfer,
+      amount: change,
+      balance,
+      description: wordsOf(transfer),
+      other,
+    });
+  }
+  const [opening, closing, overdraftLimit] = await Promise.all([
+    shown.period.opening(),
+    shown.period.closing(),
+    shown.limit(),
+  ]);
+  return {
+    name: shownName(names.namesOf(account.id)),
+    from,
+    to,
+    isFinal: to < today,
+    opening: balanceOf(opening),
+    closing: balanceOf(closing),
+    available: availableOf({ ...closing, creditsPosted: closing.creditsPosted + overdraftLimit }),
+    overdraftLimit,
+    lines,
+    next: found.length > rows.length ? rows.at(-1)!.bookedTimestamp : null,
+  };
+}
+
+/** Gives the account, and the one that lends it an overdraft limit. */
+async function accountsOf(
+  { client, ledger }: Institution,
+  id: bigint,
+): Promise<[Account, Account | undefined]> {
+  const found = (await client.lookupAccounts([id, limitAccountId(id)])).filter(
+    (one) => one.ledger === ledger.number,
+  );
+  const account = found.find((one) => one.id === id);
+  if (account === undefined)
+    throw new BankError(
+      'account_unknown',
+      `account_id: ${ledger.currency} has no account ${formatId(id)}; check the id`,
+    );
+  if (account.flags & AccountFlag.spread)
+    throw new BankError(
+      'bad_input',
+      "account_id: a spread account is no customer's; 'evenkeel statement' lists its transfers",
+    );
+  return [account, found.find((one) => one.id !== id)];
+}
+
+function periodOf(
+  institution: Institution,
+  today: Day,
+  asked: StatementRequest,
+): [from: Day, to: Day] {
+  const [{ firstDay }, present] = [institution, businessDay(institution, today)];
+  const to = Math.min(asked.to ?? present, present);
+  const { year, month } = partsOf(to);
+  const from = Math.max(asked.from ?? firstOfMonth(year, month), firstDay);
+  if (from <= to) return [from, to];
+  throw new BankError(
+    'bad_input',
+    `from_day: the period has none of the business days ${formatDay(firstDay)} to ${formatDay(present)}`,
+  );
+}

@@ -1,0 +1,30 @@
+import type { Command } from 'commander';
+import { openAccount, parseName } from '../../bank/index.ts';
+import { formatId, parseId } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { withClient } from '../cluster/connect.ts';
+import { addAccountCommands } from '../ledger/account.ts';
+import { type InstitutionFlags, institutionOf, namesOf, withInstitution } from './institutions.ts';
+
+export function register(program: Command): void {
+  const account = program.command('account');
+  addAccountCommands(account);
+  withInstitution(account.command('open <customer> [name...]')).action(open);
+}
+
+function open(customer: string, words: string[], flags: InstitutionFlags): Promise<void> {
+  const party = parseId('customer', customer, 2n ** 64n - 1n);
+  // An IBAN that is pasted without quotes comes in groups.
+  const typed = words.length === 0 ? undefined : words.join(' ');
+  if (typed !== undefined) parseName('name', typed);
+  return withClient(flags, async (client) => {
+    const institution = await institutionOf(client, flags);
+    const { accountId, name, isNew } = await openAccount(institution, { party, name: typed });
+    const status = isNew ? 'created' : 'exists';
+    console.log(
+      flags.json
+        ? toJson({ ...namesOf(institution), customer: party, accountId, name, status, ok: true })
+        : `customer ${party}: ${status}, with the current account ${formatId(accountId)}${name === null ? '' : `, ${name}`}`,
+    );
+  });
+}

@@ -1,0 +1,196 @@
+import { inParallel } from '../../../bank/basics/in-parallel.ts';
+import { findCurrent } from '../../../bank/customers/current.ts';
+import {
+  BankError,
+  closeDeposit,
+  Deposit,
+  depositStandingOf,
+  type Ending,
+  formatDay,
+  formatRate,
+  openAccount,
+  openDeposit,
+  parseName,
+  parseRate,
+  readStatement,
+  resolveNames,
+} from '../../../bank/index.ts';
+import { availableOf, formatId } from '../../../client/index.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { dayIn } from './days.ts';
+import {
+  type Answerers,
+  type Context,
+  numberIn,
+  pageRowsIn,
+  partyIn,
+  statusOfWrite,
+} from './fields.ts';
+
+const DEPOSITS_AT_ONCE = 8;
+
+/** The calls about a customer's current account, deposits and statements. */
+export const CUSTOMER_CALLS = {
+  async openAccount({ customer, name }, context) {
+    const asked = { party: partyIn('customer', customer), name: name || undefined };
+    const opened = await openAccount(await context.institution(), asked);
+    return {
+      status: statusOfWrite(opened),
+      accountId: `${opened.accountId}`,
+      name: opened.name ?? '',
+    };
+  },
+
+  async getCustomer({ customer }, context) {
+    const party = partyIn('customer', customer);
+    const institution = await context.institution();
+    const [current, all] = await Promise.all([
+      findCurrent(institution, party),
+      Deposit.allOf(institution, party),
+    ]);
+    if (current === undefined)
+      throw new BankError(
+        'account_unknown',
+        `customer: ${formatId(party)} has no account with ${institution.ledger.currency}`,
+      );
+    const deposits: Awaited<ReturnType<typeof depositMessages>>['deposit'][] = [];
+    await inParallel([...all.entries()], DEPOSITS_AT_ONCE, async ([i, deposit]) => {
+      deposits[i] = (await depositMessages(deposit)).deposit;
+    });
+    const balance = current.creditsPosted - current.debitsPosted;
+    return {
+      accountId: `${current.id}`,
+      balance: `${balance}`,
+      available: `${availableOf(current)}`,
+      deposits,
+    };
+  },
+
+  async openDeposit(request, context) {
+    if (request.product === 0) throw invalid('product: missing; GetInstitution lists the products');
+    const asked = {
+      party: partyIn('customer', request.customer),
+      number: request.deposit,
+      product: request.product,
+      amount: amountIn('amount', request.amount),
+      maturity: dayIn('until', request.until),
+      fixedRate: request.rate === '' ? undefined : parseRate('rate', request.rate),
+      isVariable: request.variable,
+    };
+    const opened = await openDeposit(await context.institution(), asked);
+    return {
+      status: statusOfWrite(opened),
+      deposit: (await depositMessages(opened.deposit)).deposit,
+    };
+  },
+
+  async getDeposit(request, context) {
+    return depositMessages(await depositIn(request, context));
+  },
+
+  async closeDeposit(request, context) {
+    const penalty = amountIn('penalty', request.penalty);
+    const ending = await closeDeposit(await depositIn(request, context), { penalty });
+    return { status: statusOfWrite(ending), ending: endingMessage(ending) };
+  },
+
+  async getStatement(request, context) {
+    if ((request.accountId === '') === (request.name === ''))
+      throw invalid('account_id: give either this or a name');
+    if (!/^\d{0,19}$/.test(request.pageToken) || BigInt(request.pageToken) >= 2n ** 63n - 1n)
+      throw invalid('page_token: not one that this call has given; pass next_page_token unchanged');
+    const asked = {
+      from: dayIn('from_day', request.fromDay),
+      to: dayIn('to_day', request.toDay),
+      limit: pageRowsIn(request.limit),
+      after: BigInt(request.pageToken),
+    };
+    const accountId =
+      request.name === ''
+        ? numberIn('account_id', request.accountId)
+        : await accountNamed(request.name, context);
+    const statement = await readStatement(await context.institution(), { ...asked, accountId });
+    return {
+      accountId: `${accountId}`,
+      name: statement.name ?? '',
+      fromDay: formatDay(statement.from),
+      toDay: formatDay(statement.to),
+      final: statement.isFinal,
+      openingBalance: `${statement.opening}`,
+      closingBalance: `${statement.closing}`,
+      available: `${statement.available}`,
+      overdraftLimit: `${statement.overdraftLimit}`,
+      lines: statement.lines.map(({ transfer: { id, code, note }, other, ...line }) => ({
+        bookingDay: line.bookingDay,
+        valueDay: line.valueDay,
+        amount: `${line.amount}`,
+        balance: `${line.balance}`,
+        transferId: `${id}`,
+        code,
+        description: line.description ?? '',
+        reference: note?.reference ?? '',
+        text: note?.text ?? '',
+        noteErased: note?.erased === true,
+        otherName: other.name ?? '',
+        otherNumber: other.number ?? '',
+        otherAccountId: `${other.accountId ?? ''}`,
+      })),
+      nextPageToken: `${statement.next ?? ''}`,
+    };
+  },
+} satisfies Partial<Answerers>;
+
+function amountIn(field: string, text: string): bigint {
+  return text === '' ? 0n : numberIn(field, text);
+}
+
+async function accountNamed(
+  name: string,
+  { institutions, ledgers: [ledger] }: Context,
+): Promise<bigint> {
+  const [found] = await resolveNames(institutions.client, [parseName('name', name)], { ledger });
+  if (found!.length > 0) return found![0]!.accountId;
+  throw new BankError(
+    'account_unknown',
+    `name: no account of ledger ${ledger} has it; check the name`,
+  );
+}
+
+async function depositIn(
+  request: { readonly customer: string; readonly deposit: number },
+  context: Context,
+): Promise<Deposit> {
+  const party = partyIn('customer', request.customer);
+  return Deposit.load(await context.institution(), party, request.deposit);
+}
+
+async function depositMessages(deposit: Deposit) {
+  const { number, product, firstDay, maturity, fixedRate } = deposit.contract;
+  const standing = await depositStandingOf(deposit);
+  return {
+    deposit: {
+      number,
+      product,
+      accountId: `${deposit.account('principal')}`,
+      firstDay: formatDay(firstDay),
+      until: maturity === null ? '' : formatDay(maturity),
+      rate: formatRate(standing.rate),
+      fixed: fixedRate !== null,
+      balance: `${standing.balance}`,
+      available: `${standing.available}`,
+      accrued: `${standing.accrued}`,
+      nextPostingDay: standing.nextPosting === null ? '' : formatDay(standing.nextPosting),
+      ...(standing.ending && { ending: endingMessage(standing.ending) }),
+    },
+    postings: standing.postings.map(({ from, to, gross, tax }) => ({
+      fromDay: formatDay(from),
+      toDay: formatDay(to),
+      gross: `${gross}`,
+      tax: `${tax}`,
+    })),
+  };
+}
+
+function endingMessage({ day, penalty, paidOut }: Ending) {
+  return { day: formatDay(day), penalty: `${penalty}`, paidOut: `${paidOut}` };
+}
