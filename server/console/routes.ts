@@ -1,5 +1,6 @@
 import { h } from 'preact';
 import { BorrowerView } from './bank/borrowers.ts';
+import { DepositView } from './bank/deposits.ts';
 import { InstitutionsView, InstitutionView } from './bank/institutions.ts';
 import { LoanView } from './bank/loan.ts';
 import { LoanBookView } from './bank/loan-book.ts';
@@ -7,6 +8,7 @@ import { ReportView } from './bank/reports.ts';
 import { AccountView } from './books/account.ts';
 import { BrowseView } from './books/browse.ts';
 import { FindView } from './books/find.ts';
+import { PaymentsView } from './books/payments.ts';
 import { TransferView } from './books/transfer.ts';
 import { TrialBalanceView } from './books/trial-balance.ts';
 import type { Sight } from './cluster/watch.ts';
@@ -29,13 +31,14 @@ export interface Route {
 export const TABS = [
   { name: 'Cluster', views: [''] },
   { name: 'Accounts', views: ['accounts', 'find', 'account'] },
-  { name: 'Transfers', views: ['transfers', 'transfer'] },
+  { name: 'Transfers', views: ['transfers', 'payments', 'transfer'] },
   {
     name: 'Institutions',
     views: [
       'institutions',
       'institution',
       'borrower',
+      'deposit',
       'loan',
       'loan-book',
       'balance-sheet',
@@ -81,16 +84,33 @@ export function newestEpochOf({ picture }: Sight): number {
 /** Gives a view of the cluster, of which `sight` must have a picture. */
 export function viewOf({ view, id, query }: Route, session: Session, sight: Sight): Markup {
   const asked = (name: string) => query.get(name) ?? '';
+  const withControlRecords = asked('all') !== '';
   switch (view) {
     case '':
       return h(Overview, { session, sight });
     case 'accounts':
     case 'transfers':
-      return h(BrowseView, { key: view, session, what: view, ledger: asked('ledger') });
+      return h(BrowseView, {
+        key: view,
+        session,
+        what: view,
+        ledger: asked('ledger'),
+        code: asked('code'),
+        withControlRecords,
+      });
+    case 'payments': {
+      const search = { amount: asked('amount'), from: asked('from'), to: asked('to') };
+      return h(PaymentsView, {
+        session,
+        customer: asked('customer'),
+        ledger: asked('ledger'),
+        ...search,
+      });
+    }
     case 'find':
       return h(FindView, { session, by: asked('by'), value: asked('value') });
     case 'account':
-      return h(AccountView, { key: id, session, id, at: asked('at') });
+      return h(AccountView, { key: id, session, id, at: asked('at'), withControlRecords });
     case 'transfer':
       return h(TransferView, { key: id, session, id });
     case 'institutions':
@@ -98,9 +118,12 @@ export function viewOf({ view, id, query }: Route, session: Session, sight: Sigh
     case 'institution':
       return h(InstitutionView, { session, ledger: id });
     case 'borrower':
+    case 'deposit':
     case 'loan': {
       const [ledger = '', borrower = asked('find'), number = '0'] = id.split('/');
       if (view === 'borrower') return h(BorrowerView, { session, ledger, borrower });
+      if (view === 'deposit')
+        return h(DepositView, { session, ledger, customer: borrower, number });
       return h(LoanView, { session, ledger, borrower, number, day: asked('day') });
     }
     case 'loan-book':

@@ -1,17 +1,23 @@
 import { h } from 'preact';
-import { Bank, type LoanInfo } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import {
+  Bank,
+  BankStatus,
+  type GetCustomerResponse,
+  type LoanInfo,
+} from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { borrowerLink, borrowerOf, CURRENT_CODE, loanLink } from '../books/borrower-ids.ts';
 import { Names } from '../books/names.ts';
 import { pages } from '../books/pages.ts';
 import { postedOf } from '../books/records.ts';
-import { askBank, readsAllCodes } from '../cluster/bank.ts';
+import { askBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { badge, facts, goTo, idLink, moment, section, tiles } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
 import { idText } from '../text/u128.ts';
 import { kindOf } from './agreement.ts';
+import { depositsSection } from './deposits.ts';
 import { ofBorrower } from './find-borrower.ts';
 import { type Institution, inInstitution, sumOf } from './frame.ts';
 
@@ -22,16 +28,16 @@ export interface BorrowerProps {
   readonly borrower: string;
 }
 
-/** Finds an institution's borrowers. The list is one of accounts, and so needs the role `reader`. */
+/** Finds an institution's customers. The list is one of accounts, and so needs the role `reader`. */
 export function borrowersSection({ session, info: { ledger }, money }: Institution): Markup {
   const { consoles, format, viewer } = session;
   const columns: Column<Account>[] = [
-    { name: 'Borrower', cell: (account) => borrowerLink(ledger, borrowerOf(account)!) },
+    { name: 'Customer', cell: (account) => borrowerLink(ledger, borrowerOf(account)!) },
     { name: 'Since', cell: ({ timestamp }) => moment(format, timestamp) },
     { name: 'Current account', isNumber: true, cell: (account) => money(postedOf(account)) },
   ];
   return section(
-    'Borrowers',
+    'Customers',
     html`<form class="fields" role="search" onSubmit=${goTo(`#/borrower/${ledger}`)}>
       <label class="wide">Party number, IBAN or account number
         <input class="id" name="find" required autocomplete="off" spellcheck=${false} />
@@ -40,8 +46,8 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
     </form>`,
     readsAllCodes(viewer, ledger) &&
       pages({
-        name: 'Borrowers',
-        none: 'There is no borrower yet.',
+        name: 'Customers',
+        none: 'There is no customer yet.',
         columns,
         format,
         read: async (page, signal) => {
@@ -69,10 +75,33 @@ export function BorrowerView({ session, ledger, borrower: text }: BorrowerProps)
     ofBorrower(text, {
       institution,
       text,
-      read: (borrower, signal) => readLoans(institution, borrower, signal),
-      show: (borrower, loans) => borrowerSections(institution, borrower, loans),
+      read: (borrower, signal) =>
+        Promise.all([
+          readCustomer(institution, borrower, signal),
+          readLoans(institution, borrower, signal),
+        ]),
+      show: (borrower, [customer, loans]) =>
+        borrowerSections(institution, borrower, customer, loans),
     });
-  return inInstitution(html`Borrower <span class="id">${text}</span>`, { session, ledger, show });
+  return inInstitution(html`Customer <span class="id">${text}</span>`, { session, ledger, show });
+}
+
+async function readCustomer(
+  { session, info: { ledger } }: Institution,
+  party: bigint,
+  signal: AbortSignal,
+): Promise<GetCustomerResponse> {
+  try {
+    return await askBank(
+      session.consoles,
+      Bank.method.getCustomer,
+      { ledger, customer: `${party}` },
+      signal,
+    );
+  } catch (error) {
+    if (!isRefused(error, BankStatus.ACCOUNT_UNKNOWN)) throw error;
+    throw new RangeError(`Party ${idText(party)} has no account with this institution.`);
+  }
 }
 
 /** The totals need all loans, of which a borrower has at most ten pages. */
@@ -89,15 +118,19 @@ async function readLoans(
     loans.push(...page.loans);
     pageToken = page.nextPageToken;
   } while (pageToken !== '');
-  if (loans.length > 0) return loans;
-  throw new RangeError(`Party ${idText(borrower)} has no loan with this institution.`);
+  return loans;
 }
 
-function borrowerSections(institution: Institution, borrower: bigint, loans: LoanInfo[]): Markup {
+function borrowerSections(
+  institution: Institution,
+  borrower: bigint,
+  customer: GetCustomerResponse,
+  loans: LoanInfo[],
+): Markup {
   const { session, money } = institution;
   const { ledger } = institution.info;
-  const { accounts, current } = loans[0]!;
-  const accountId = BigInt(accounts!.current);
+  const { deposits } = customer;
+  const accountId = BigInt(customer.accountId);
   const optional = (name: string, key: 'due' | 'claim'): Column<LoanInfo> => ({
     name,
     isNumber: true,
@@ -122,8 +155,15 @@ function borrowerSections(institution: Institution, borrower: bigint, loans: Loa
     section(
       'Now',
       tiles([
-        { name: 'Current account', value: money(current) },
-        { name: 'Owed', value: money(sumOf(loans, 'owed')) },
+        {
+          name: 'Current account',
+          value: money(customer.balance),
+          about: `available: ${money(customer.available)}`,
+        },
+        ...(deposits.length > 0
+          ? [{ name: 'Deposits', value: money(sumOf(deposits, 'balance')) }]
+          : []),
+        ...(loans.length > 0 ? [{ name: 'Owed', value: money(sumOf(loans, 'owed')) }] : []),
         ...(due > 0n ? [{ name: 'Of it due and unpaid', value: money(due), tone }] : []),
         ...(claims > 0n ? [{ name: 'Written off and not recovered', value: money(claims) }] : []),
       ]),
@@ -131,9 +171,15 @@ function borrowerSections(institution: Institution, borrower: bigint, loans: Loa
       facts([
         ['Party number', html`<span class="id">${idText(borrower)}</span>`],
         ['Statement of the current account', idLink('account', accountId, true)],
+        [
+          'Payments',
+          html`<a href="#/payments?customer=${idText(borrower)}&ledger=${ledger}">Search by amount and day</a>`,
+        ],
       ]),
     ),
-    section('Loans', longTable({ name: 'Loans', columns, rows: loans }, session.format)),
+    depositsSection(institution, borrower, deposits),
+    loans.length > 0 &&
+      section('Loans', longTable({ name: 'Loans', columns, rows: loans }, session.format)),
   ];
 }
 

@@ -1,8 +1,8 @@
 import { h } from 'preact';
-import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { borrowerOfId } from '../books/borrower-ids.ts';
 import { accountsNamed, couldBeName, idOrNull, Rivals } from '../books/names.ts';
-import { askBank } from '../cluster/bank.ts';
+import { askBank, isRefused } from '../cluster/bank.ts';
 import type { Markup } from '../parts/html.ts';
 import { shown, useLoaded } from '../parts/loaded.ts';
 import type { Institution } from './frame.ts';
@@ -42,12 +42,20 @@ async function find(
   const party = idOrNull(text, 64);
   if (party !== null) {
     if (!couldBeName(text)) return party;
-    const request = { ledger, borrower: `${party}`, limit: 1 };
-    const { loans } = await askBank(session.consoles, Bank.method.listLoans, request, signal);
-    if (loans.length > 0) return party;
+    try {
+      await askBank(
+        session.consoles,
+        Bank.method.getCustomer,
+        { ledger, customer: `${party}` },
+        signal,
+      );
+      return party;
+    } catch (error) {
+      if (!isRefused(error, BankStatus.ACCOUNT_UNKNOWN)) throw error;
+    }
   }
   const [named = 0n] = await accountsNamed(session, text, signal, ledger);
   const borrower = borrowerOfId(named, ledger);
-  if (borrower === null) throw new RangeError('No borrower has this number or name.');
+  if (borrower === null) throw new RangeError('No customer has this number or name.');
   return borrower;
 }

@@ -3,6 +3,7 @@ import {
   Bank,
   type BusinessDay,
   type ChartCode,
+  type DepositTerms,
   type InstitutionInfo,
   InstitutionInfoSchema,
   type ProductTerms,
@@ -115,15 +116,24 @@ function days({ session: { consoles, format }, info: { ledger } }: Institution):
   });
 }
 
-function products({ session, terms }: Institution): Markup {
+function products({ session, terms, money }: Institution): Markup {
+  const depositText = ({ post, tiers, bands, tax }: DepositTerms) =>
+    html`<span class="words">${[
+      post === 'maturity' ? 'posted at maturity' : `posted ${post}`,
+      ...tiers.map(
+        ({ above, rate }) => `${rate} ${bands ? 'on the part ' : ''}above ${money(above)}`,
+      ),
+      ...(tax === '0%' ? [] : [`${tax} tax`]),
+    ].join('; ')}</span>`;
   const columns: Column<ProductTerms>[] = [
     { name: 'Product', cell: ({ product }) => product },
     { name: 'From', cell: ({ fromDay }) => fromDay },
     { name: 'Yearly rate', isNumber: true, cell: ({ rate }) => rate },
     { name: 'Day count', cell: ({ dayCount }) => dayCount },
     { name: 'Rounding', cell: ({ rounding }) => rounding },
-    { name: 'A repayment pays', cell: ({ repayment }) => repayment.join(', ') },
-    { name: 'An early payment', cell: ({ early }) => earlyText(early) },
+    { name: 'A repayment pays', isOptional: true, cell: ({ repayment }) => repayment.join(', ') },
+    { name: 'An early payment', isOptional: true, cell: ({ early }) => early && earlyText(early) },
+    { name: 'Deposits', isOptional: true, cell: ({ deposit }) => deposit && depositText(deposit) },
     {
       name: 'Days of grace',
       isNumber: true,

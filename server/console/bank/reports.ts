@@ -101,11 +101,15 @@ function profitAndLoss(institution: Institution, day: string, report: ProfitAndL
   ];
 }
 
-function lines({ session, money }: Institution, name: string, part: ReportSection): Markup {
+function lines({ session, info, money }: Institution, name: string, part: ReportSection): Markup {
+  const linked = ({ code, name: words }: Pick<ReportLine, 'code' | 'name'>) =>
+    session.viewer.roles.includes('reader')
+      ? html`<a href="#/accounts?ledger=${info.ledger}&code=${code}">${codeWithName(code, words)}</a>`
+      : codeWithName(code, words);
   const columns: Column<Pick<ReportLine, 'code' | 'name' | 'amount'>>[] = [
     {
       name: 'Item',
-      cell: (line) => (line.code === 0 ? line.name : codeWithName(line.code, line.name)),
+      cell: (line) => (line.code === 0 ? line.name : linked(line)),
     },
     { name: 'Amount', isNumber: true, cell: ({ amount }) => money(amount) },
   ];

@@ -1,10 +1,11 @@
 import { h } from 'preact';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { isDepositId } from '../../../proto/statement.ts';
 import { readsAllCodes } from '../cluster/bank.ts';
 import type { Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
-import { bytesOf } from '../text/u128.ts';
+import { bytesOf, numberOf } from '../text/u128.ts';
 import {
   borrowerLink,
   borrowerOf,
@@ -25,9 +26,12 @@ export function loanFacts(session: Session, account: Account): [string, Markup][
   const borrower = borrowerOf(account);
   if (borrower === null) return [];
   // A principal that is hidden from the viewer would be taken for loan 0.
-  const hasLoan = account.code !== CURRENT_CODE && readsAllCodes(session.viewer, account.ledger);
+  const hasLoan =
+    account.code !== CURRENT_CODE &&
+    !isDepositId(numberOf(account.id)) &&
+    readsAllCodes(session.viewer, account.ledger);
   return [
-    ['Borrower', borrowerLink(account.ledger, borrower)],
+    ['Customer', borrowerLink(account.ledger, borrower)],
     ['Loan', hasLoan ? h(LoanOf, { session, account, borrower }) : null],
   ];
 }

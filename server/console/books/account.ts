@@ -1,9 +1,7 @@
 import { h } from 'preact';
-import { useRef } from 'preact/hooks';
 import {
   type Account,
   AccountFlag,
-  type AccountTransfer,
   type Balances,
   Ledger,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
@@ -11,9 +9,8 @@ import { limitAccountId } from '../../../proto/statement.ts';
 import { CallError } from '../cluster/consoles.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { shown, useLoaded } from '../parts/loaded.ts';
-import { facts, goTo, heading, idLink, moment, section, tiles } from '../parts/pieces.ts';
+import { facts, goTo, heading, moment, problem, section, tiles } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
-import type { Column } from '../parts/table.ts';
 import { parseTime } from '../text/time.ts';
 import { bytesOf, idText, numberOf } from '../text/u128.ts';
 import { loanFacts } from './account-loan.ts';
@@ -21,22 +18,20 @@ import { together } from './accounts-together.ts';
 import { Blocks } from './blocks.ts';
 import { namedCode } from './codes.ts';
 import { Matches } from './find.ts';
+import { Holds } from './holds.ts';
 import { couldBeName, idOrNull, Names, Rivals } from './names.ts';
-import { noteColumn, withNotes } from './notes.ts';
-import { pages } from './pages.ts';
-import { dropOwnParties, otherIdOf, otherSide } from './parties.ts';
 import {
   archivedNote,
   booksHidden,
   flagsText,
   horizonIn,
-  isPosting,
-  outcomeOf,
   pendingOf,
   postedOf,
   scopeNote,
   userDataFacts,
 } from './records.ts';
+import { controlRecordsField } from './search.ts';
+import { lentAt, Statement } from './statement.ts';
 
 interface Props {
   readonly session: Session;
@@ -44,6 +39,7 @@ interface Props {
   readonly id: string;
   /** This is a time that `parseTime` reads, or empty for now. */
   readonly at: string;
+  readonly withControlRecords: boolean;
 }
 
 export function AccountView(props: Props): Markup {
@@ -53,25 +49,36 @@ export function AccountView(props: Props): Markup {
   ];
 }
 
-function Found({ session, id, at }: Props): Markup {
-  const { consoles, ledgers, format } = session;
+/** Reads an account with the one that lends it an overdraft limit, and the sign with which it is shown. */
+export async function readAccount(
+  { consoles, ledgers, charts }: Session,
+  number: bigint,
+  signal: AbortSignal,
+) {
+  const ids = [number, limitAccountId(number)].map(bytesOf);
+  const found = await consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
+  const accounts = found.accounts.filter((one) => numberOf(one.id) === number);
+  const lender = found.accounts.slice(1).find(({ ledger }) => ledger === accounts[0]!.ledger);
+  await ledgers.learn(accounts, signal);
+  const { rows, note } = await together(consoles, accounts, signal);
+  const sign = rows[0] === undefined ? 1n : await charts.signOf(rows[0], signal);
+  return { account: rows[0], lender, note, sign };
+}
+
+function Found({ session, id, at, withControlRecords }: Props): Markup {
+  const { ledgers, format } = session;
   const loaded = useLoaded(async (signal) => {
     const number = idOrNull(id);
-    if (number === null) return { account: undefined, readMs: 0, isName: true };
-    const ids = [number, limitAccountId(number)].map(bytesOf);
-    const found = await consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
-    const accounts = found.accounts.filter((one) => numberOf(one.id) === number);
-    const lender = found.accounts.slice(1).find(({ ledger }) => ledger === accounts[0]!.ledger);
-    await ledgers.learn(accounts, signal);
-    const { rows, note } = await together(consoles, accounts, signal);
-    return { account: rows[0], lender, note, readMs: Date.now(), isName: couldBeName(id) };
+    const found = number === null ? null : await readAccount(session, number, signal);
+    return { found, readMs: Date.now(), isName: number === null || couldBeName(id) };
   });
-  return shown(loaded, ({ account, lender, note, readMs, isName }) => {
+  return shown(loaded, ({ found, readMs, isName }) => {
     const none = 'There is no such account.';
-    if (account === undefined)
+    if (found?.account === undefined)
       return isName
         ? h(Matches, { session, text: id, none, at })
         : html`<p class="note">${none}</p>`;
+    const { account, lender, note, sign } = found;
     const { ledger, code } = account;
     const accountId = numberOf(account.id);
     const path = `#/account/${idText(accountId)}`;
@@ -82,7 +89,7 @@ function Found({ session, id, at }: Props): Markup {
       section(
         'Balances now',
         note,
-        balanceTiles(session, account.ledger, account, lender),
+        balanceTiles(session, account, account, lender, sign),
         html`<div class="row">
           <p class="quiet">Read at ${format.clock(readMs)}.</p>
           <button type="button" onClick=${loaded.again}>Read again</button>
@@ -96,6 +103,8 @@ function Found({ session, id, at }: Props): Markup {
           ...userDataFacts(account),
         ]),
       ),
+      numberOf(account.debitsPending) + numberOf(account.creditsPending) > 0n &&
+        h(Holds, { key: `holds ${readMs}`, session, account }),
       section(
         'Balances at a time',
         html`<form class="fields" onSubmit=${goTo(path)}>
@@ -105,23 +114,50 @@ function Found({ session, id, at }: Props): Markup {
           <button class="primary">Show</button>
           ${at !== '' && html`<a href=${path}>Back to now</a>`}
         </form>`,
-        at !== '' && h(Then, { key: `${at} ${readMs}`, session, account, lender, at }),
+        at !== '' && h(Then, { key: `${at} ${readMs}`, session, account, lender, sign, at }),
       ),
       section(
         at === '' ? 'Statement' : 'Statement up to that time',
-        h(Statement, { key: `${at} ${readMs}`, session, account, lender, at }),
+        html`<form class="fields" onChange=${goTo(path)}>
+          <input type="hidden" name="at" value=${at} />
+          ${controlRecordsField(withControlRecords, "Show the bank's control records")}
+          <a href="#/payments?customer=${idText(accountId)}">Search by amount and day</a>
+        </form>`,
+        h(UpTo, {
+          key: `${at} ${readMs} ${withControlRecords}`,
+          session,
+          account,
+          lender,
+          sign,
+          at,
+          withControlRecords,
+        }),
       ),
     ];
   });
 }
 
-interface AccountProps extends Omit<Props, 'id'> {
+interface AccountProps extends Pick<Props, 'session' | 'at'> {
   readonly account: Account;
   /** This account lends it an overdraft limit. */
   readonly lender: Account | undefined;
+  readonly sign: bigint;
 }
 
-function Then({ session, account, lender, at }: AccountProps): Markup {
+function UpTo({ at, ...props }: AccountProps & Pick<Props, 'withControlRecords'>): Markup {
+  try {
+    const none = at === '' ? 'The account has no transfers.' : 'Nothing was booked until then.';
+    return h(Statement, {
+      ...props,
+      none,
+      search: at === '' ? {} : { toTimestamp: parseTime(at) },
+    });
+  } catch (error) {
+    return problem((error as RangeError).message);
+  }
+}
+
+function Then({ session, account, lender, sign, at }: AccountProps): Markup {
   const loaded = useLoaded(async (signal) => {
     const request = { accountId: account.id, timestamp: parseTime(at) };
     try {
@@ -140,29 +176,19 @@ function Then({ session, account, lender, at }: AccountProps): Markup {
       ? 'These are final: nothing can be booked at that time any more.'
       : 'These may still change: nothing later is booked in its unit yet.';
     return [
-      balanceTiles(session, account.ledger, then.balances!, then.lent),
+      balanceTiles(session, account, then.balances!, then.lent, sign),
       html`<p class="quiet">At ${time}. ${finality}</p>`,
     ];
   });
 }
 
-async function lentAt(
-  { consoles }: Session,
-  lender: Account | undefined,
-  timestamp: bigint,
-  signal: AbortSignal,
-): Promise<Balances | undefined> {
-  if (lender === undefined || timestamp < lender.timestamp) return undefined;
-  const request = { accountId: lender.id, timestamp };
-  return (await consoles.call(Ledger.method.getAccountBalance, request, signal)).balances;
-}
-
 /** An overdraft limit is among the credits, but is not the holder's money. */
 function balanceTiles(
   { format, ledgers }: Session,
-  ledger: number,
+  { ledger, flags }: Account,
   sums: Account | Balances,
   lent: Account | Balances | undefined,
+  sign: bigint,
 ): Markup {
   const limit = lent === undefined ? 0n : -postedOf(lent);
   const money = (minor: bigint) => format.money(minor, ledgers.of(ledger));
@@ -172,79 +198,22 @@ function balanceTiles(
     value: money(numberOf(posted)),
     about: pending(numberOf(held)),
   });
+  const free = postedOf(sums) - numberOf(sums.debitsPending);
+  const available = {
+    name: 'Available',
+    value: money(free > 0n ? free : 0n),
+    about: free < 0n ? `${money(-free)} must come in first` : 'less holds and blocked amounts',
+    tone: free < 0n ? ('warn' as const) : undefined,
+  };
   return tiles([
-    { name: 'Balance', value: money(postedOf(sums) - limit), about: pending(pendingOf(sums)) },
+    {
+      name: sign < 0n ? 'Debit balance' : 'Balance',
+      value: money(sign * (postedOf(sums) - limit)),
+      about: pending(sign * pendingOf(sums)),
+    },
+    ...(flags & AccountFlag.DEBITS_MUST_NOT_EXCEED_CREDITS ? [available] : []),
     ...(limit > 0n ? [{ name: 'Overdraft limit', value: money(limit) }] : []),
     side('Credits', sums.creditsPosted, sums.creditsPending),
     side('Debits', sums.debitsPosted, sums.debitsPending),
   ]);
-}
-
-function Statement({ session, account, lender, at }: AccountProps): Markup {
-  const { consoles, ledgers, format } = session;
-  const currency = ledgers.of(account.ledger);
-  const own = numberOf(account.id);
-  const isDebit = ({ transfer }: AccountTransfer) => numberOf(transfer!.debitAccountId) === own;
-  const isOfLimit = (row: AccountTransfer) =>
-    lender !== undefined && otherIdOf(own, row) === numberOf(lender.id);
-  const limits = useRef(new WeakMap<AccountTransfer, bigint>()).current;
-  /** Rows come newest first, so the limit is read for the first, and followed back from there. */
-  const readLimits = async (rows: readonly AccountTransfer[], signal: AbortSignal) => {
-    const lent = rows[0] && (await lentAt(session, lender, rows[0].bookedTimestamp, signal));
-    let limit = lent === undefined ? 0n : -postedOf(lent);
-    for (const row of rows) {
-      limits.set(row, limit);
-      if (isOfLimit(row) && isPosting(row.transfer!))
-        limit += numberOf(row.transfer!.amount) * (isDebit(row) ? 1n : -1n);
-    }
-  };
-  const change = (row: AccountTransfer) => {
-    const amount = numberOf(row.transfer!.amount);
-    const text = format.money(isDebit(row) ? -amount : amount, currency, true);
-    // An amount that leaves the balance as it is stands in brackets.
-    if (!isPosting(row.transfer!) || isOfLimit(row))
-      return html`<span class="quiet">(${text})</span>`;
-    return html`<span class=${isDebit(row) ? undefined : 'gain'}>${text}</span>`;
-  };
-  const holder = { session, ledger: account.ledger, id: own };
-  const columns: Column<AccountTransfer>[] = [
-    { name: 'Booked', cell: (row) => moment(format, row.bookedTimestamp) },
-    { name: 'Transfer', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
-    { name: 'Outcome', cell: ({ transfer }) => outcomeOf(transfer!) },
-    { name: 'Other side', cell: (row) => otherSide({ ...holder, id: otherIdOf(own, row) }) },
-    noteColumn(({ transfer }) => transfer!),
-    { name: 'Amount', isNumber: true, cell: change },
-    {
-      name: 'Balance',
-      isNumber: true,
-      cell: (row) => format.money(postedOf(row.balances!) - limits.get(row)!, currency),
-    },
-    {
-      name: 'Pending',
-      isNumber: true,
-      cell: ({ balances }) =>
-        pendingOf(balances!) !== 0n && format.money(pendingOf(balances!), currency),
-    },
-  ];
-  const none = at === '' ? 'The account has no transfers.' : 'Nothing was booked until then.';
-  return pages({
-    name: 'Statement',
-    none,
-    columns,
-    format,
-    read: async (page, signal) => {
-      const query = {
-        accountId: account.id,
-        toTimestamp: at === '' ? 0n : parseTime(at),
-        reversed: true,
-        balances: true,
-      };
-      const answer = await withNotes(signal, (notes, inTime) =>
-        consoles.call(Ledger.method.getAccountTransfers, { ...query, ...page, notes }, inTime),
-      );
-      await readLimits(answer.transfers, signal);
-      await dropOwnParties(holder, answer.transfers, signal);
-      return { ...answer, rows: answer.transfers };
-    },
-  });
 }

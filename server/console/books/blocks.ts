@@ -15,15 +15,22 @@ import { pages } from './pages.ts';
 
 /** Lists the blocks that stand on an account. Gives null if its flags say that there are none. */
 export function Blocks({ session, account }: { session: Session; account: Account }): Markup {
-  const { consoles, format } = session;
+  const { consoles, ledgers, format } = session;
   const sides = [
     account.flags & AccountFlag.DEBITS_BLOCKED && 'debits',
     account.flags & AccountFlag.CREDITS_BLOCKED && 'credits',
+    account.flags & AccountFlag.AMOUNT_BLOCKED && 'an amount',
   ].filter(Boolean);
   if (sides.length === 0) return null;
   const columns: Column<Transfer>[] = [
     { name: 'Block', cell: ({ id }) => idLink('transfer', numberOf(id)) },
-    { name: 'Stops', cell: ({ flags }) => sidesText(blockedSidesOf(flags)!) },
+    {
+      name: 'Stops',
+      cell: ({ flags, amount }) =>
+        blockedSidesOf(flags) === 'amount'
+          ? format.money(numberOf(amount), ledgers.of(account.ledger))
+          : sidesText(blockedSidesOf(flags)!),
+    },
     { name: 'Reason', cell: briefNote },
     { name: 'Since', cell: ({ timestamp }) => moment(format, timestamp) },
     {

@@ -1,6 +1,7 @@
 // This repeats what the page needs of bank/basics/chart.ts and bank/loans/contract.ts.
 
 import type { Account } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { isDepositId } from '../../../proto/statement.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { idText, numberOf } from '../text/u128.ts';
 
@@ -25,8 +26,12 @@ export function borrowerOfId(id: bigint, ledger: number): bigint | null {
 /** The account that stops runners of earlier releases is a principal without a product, and nobody's. */
 export function borrowerOf({ id, ledger, code, userData32, userData64 }: Account): bigint | null {
   const isGuard = code === PRINCIPAL_CODE && userData32 === 0 && userData64 >> 32n === 0n;
-  const hasCode = BigInt.asUintN(16, numberOf(id)) === BigInt(code);
+  const hasCode = BigInt.asUintN(16, numberOf(id)) === BigInt(code) || isDepositId(numberOf(id));
   return hasCode && !isGuard ? borrowerOfId(numberOf(id), ledger) : null;
+}
+
+export function usualCurrentId(ledger: number, party: bigint): bigint {
+  return (party << 64n) | (BigInt(ledger) << 32n) | (MARK << 16n) | BigInt(CURRENT_CODE);
 }
 
 /** A loan's accounts differ only in their codes, except for the memo accounts of loan 0. */

@@ -21,5 +21,5 @@ export function codeWithName(code: number, name: string): Markup {
 
 function NamedCode({ session, ledger, code }: Props): Markup {
   const { value } = useLoaded((signal) => session.charts.of(ledger, signal));
-  return codeWithName(code, value?.get(code) ?? '');
+  return codeWithName(code, value?.get(code)?.name ?? '');
 }

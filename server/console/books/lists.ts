@@ -1,4 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
+import { h } from 'preact';
+import { currencyOf } from '../../../proto/currency.ts';
 import {
   type Account,
   Ledger,
@@ -6,7 +8,8 @@ import {
   type QueryTransfersRequestSchema,
   type Transfer,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import type { Markup } from '../parts/html.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { useLoaded } from '../parts/loaded.ts';
 import { idLink, moment } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
@@ -14,12 +17,14 @@ import { numberOf } from '../text/u128.ts';
 import { namedCode } from './codes.ts';
 import { noteColumn, withNotes } from './notes.ts';
 import { type PagedRead, pages } from './pages.ts';
+import { type Names, otherSide, readNames } from './parties.ts';
 import { outcomeOf, postedOf } from './records.ts';
+import type { Search } from './search.ts';
 
 /** The conditions that queries for accounts and for transfers share. */
 export type Conditions = Pick<
   MessageInitShape<typeof QueryAccountsRequestSchema>,
-  'ifLedger' | 'ifUserData128' | 'ifUserData64' | 'ifUserData32'
+  'ifLedger' | 'ifCode' | 'ifUserData128' | 'ifUserData64' | 'ifUserData32'
 >;
 
 // Both queries walk back from the newest row and stop when the page is full, so their cost does not
@@ -32,15 +37,18 @@ export function accountPages(
   more: Pick<PagedRead<Account>, 'none' | 'finish'>,
 ): Markup {
   const { consoles, ledgers, format } = session;
+  const signs = new Map<string, bigint>();
   return pages({
     name: 'Accounts',
-    columns: accountColumns(session),
+    columns: accountColumns(session, signs),
     format,
     ...more,
     read: async (page, signal) => {
       const request = { ...conditions, ...page, reversed: true };
       const answer = await consoles.call(Ledger.method.queryAccounts, request, signal);
       await ledgers.learn(answer.accounts, signal);
+      for (const one of answer.accounts)
+        signs.set(`${one.ledger} ${one.code}`, await session.charts.signOf(one, signal));
       return { ...answer, rows: answer.accounts };
     },
   });
@@ -49,14 +57,16 @@ export function accountPages(
 export function transferPages(
   session: Session,
   conditions: Conditions &
+    Partial<Search> &
     Pick<MessageInitShape<typeof QueryTransfersRequestSchema>, 'ifReference'>,
   none: string,
 ): Markup {
   const { consoles, ledgers, format } = session;
+  const names = new Map<bigint, readonly string[]>();
   return pages({
     name: 'Transfers',
     none,
-    columns: transferColumns(session),
+    columns: transferColumns(session, names),
     format,
     read: async (page, signal) => {
       const request = { ...conditions, ...page, reversed: true };
@@ -69,12 +79,20 @@ export function transferPages(
         timestamp: row.bookedTimestamp,
       }));
       await ledgers.learn(rows, signal);
+      for (const [ledger, own] of Map.groupBy(rows, (row) => row.ledger)) {
+        const ids = own.flatMap((row) => [row.debitAccountId, row.creditAccountId].map(numberOf));
+        await readNames(session, ledger, ids, names, signal);
+      }
       return { ...answer, rows };
     },
   });
 }
 
-export function accountColumns(session: Session): Column<Account>[] {
+/** `signs` says by ledger and code whose debits are positive. */
+export function accountColumns(
+  session: Session,
+  signs?: ReadonlyMap<string, bigint>,
+): Column<Account>[] {
   const { format, ledgers } = session;
   return [
     { name: 'Account', cell: ({ id }) => idLink('account', numberOf(id)) },
@@ -84,18 +102,25 @@ export function accountColumns(session: Session): Column<Account>[] {
     {
       name: 'Balance',
       isNumber: true,
-      cell: (row) => format.money(postedOf(row), ledgers.of(row.ledger)),
+      cell: (row) =>
+        format.money(
+          (signs?.get(`${row.ledger} ${row.code}`) ?? 1n) * postedOf(row),
+          ledgers.of(row.ledger),
+        ),
     },
   ];
 }
 
-export function transferColumns({ format, ledgers }: Session): Column<Transfer>[] {
+export function transferColumns(session: Session, names: Names = new Map()): Column<Transfer>[] {
+  const { format, ledgers } = session;
+  const side = (ledger: number, id: Uint8Array) =>
+    otherSide({ session, ledger, id: numberOf(id) }, names);
   return [
     { name: 'Transfer', cell: ({ id }) => idLink('transfer', numberOf(id)) },
     { name: 'Booked', cell: ({ timestamp }) => moment(format, timestamp) },
     { name: 'Outcome', cell: outcomeOf },
-    { name: 'Debit account', cell: (row) => idLink('account', numberOf(row.debitAccountId)) },
-    { name: 'Credit account', cell: (row) => idLink('account', numberOf(row.creditAccountId)) },
+    { name: 'Debit account', cell: (row) => side(row.ledger, row.debitAccountId) },
+    { name: 'Credit account', cell: (row) => side(row.ledger, row.creditAccountId) },
     noteColumn((row) => row),
     {
       name: 'Amount',
@@ -103,4 +128,29 @@ export function transferColumns({ format, ledgers }: Session): Column<Transfer>[
       cell: (row) => format.money(numberOf(row.amount), ledgers.of(row.ledger)),
     },
   ];
+}
+
+/** Gives the field of a form that chooses one of the ledgers that the viewer may read. */
+export function ledgerField(session: Session, ledger: string): Markup {
+  return h(LedgerField, { session, ledger });
+}
+
+function LedgerField({
+  session,
+  ledger,
+}: {
+  readonly session: Session;
+  readonly ledger: string;
+}): Markup {
+  const { value: ledgers = [] } = useLoaded((signal) => session.ledgers.list(signal));
+  const readable = ledgers.filter(({ number }) =>
+    session.viewer.reads.some((grant) => grant.ledger === 0 || grant.ledger === number),
+  );
+  return html`<label>Ledger <select name="ledger">
+      <option value="">all</option>
+      ${readable.map(
+        ({ number, ...named }) =>
+          html`<option key=${number} value=${number} defaultSelected=${`${number}` === ledger}>${`${number} (${[...new Set([named.currency, currencyOf(named)])].join(', ')})`}</option>`,
+      )}
+    </select></label>`;
 }

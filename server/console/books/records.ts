@@ -1,4 +1,4 @@
-import { blockedSidesOf } from '../../../proto/block.ts';
+import { blockedSidesOf, sidesText } from '../../../proto/block.ts';
 import {
   type Account,
   type Balances,
@@ -6,6 +6,7 @@ import {
   type Transfer,
   TransferFlag,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { bankCodeOf } from '../../../proto/statement.ts';
 import { CallError } from '../cluster/consoles.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { badge, moment, type Tone } from '../parts/pieces.ts';
@@ -39,7 +40,7 @@ export function outcomeOf({ flags, pendingState }: Transfer): Markup {
   if (sides !== null) {
     if (flags & TransferFlag.VOID_PENDING_TRANSFER) return badge('quiet', 'lifts a block');
     if (pendingState === PendingState.PENDING)
-      return badge('warn', sides === 'both' ? 'blocks both sides' : `blocks ${sides}`);
+      return badge('warn', sides === 'both' ? 'blocks both sides' : `blocks ${sidesText(sides)}`);
     return badge(
       'quiet',
       pendingState === PendingState.EXPIRED ? 'block, expired' : 'block, lifted',
@@ -48,6 +49,19 @@ export function outcomeOf({ flags, pendingState }: Transfer): Markup {
   if (flags & TransferFlag.POST_PENDING_TRANSFER) return badge('good', 'post');
   if (flags & TransferFlag.VOID_PENDING_TRANSFER) return badge('quiet', 'void');
   return badge(...(OUTCOMES[pendingState] ?? ['good', 'booked']));
+}
+
+/** The bank keeps its own state in transfers of 0 between its accounts. */
+export function isControlRecord({
+  amount,
+  ledger,
+  debitAccountId,
+  creditAccountId,
+}: Transfer): boolean {
+  return (
+    numberOf(amount) === 0n &&
+    [debitAccountId, creditAccountId].every((id) => bankCodeOf(numberOf(id), ledger) !== null)
+  );
 }
 
 /** A pending transfer and its void leave the posted balances as they are. */

@@ -1,4 +1,4 @@
-import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { Bank, type ChartCode } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import type { Viewer } from '../wire/figures.ts';
 import { askBank, readsAllCodes } from './bank.ts';
 import type { Consoles } from './consoles.ts';
@@ -7,9 +7,9 @@ import type { Consoles } from './consoles.ts';
 const KEPT_MS = 60_000;
 const ANSWER_MS_MAX = 15_000;
 
-type Names = ReadonlyMap<number, string>;
+type Names = ReadonlyMap<number, Pick<ChartCode, 'name' | 'codeClass'>>;
 
-/** Reads the names of account codes, one ledger at a time, so that the page's other calls get through. */
+/** Reads the names and classes of account codes, one ledger at a time, so that the page's other calls get through. */
 export class Charts {
   readonly #consoles: Consoles;
   readonly #viewer: Viewer;
@@ -28,6 +28,15 @@ export class Charts {
     return names;
   }
 
+  /** Gives -1 for an asset or an expense, whose debits are shown as positive, and else 1. */
+  async signOf(
+    { ledger, code }: { readonly ledger: number; readonly code: number },
+    signal: AbortSignal,
+  ): Promise<bigint> {
+    const codeClass = (await this.of(ledger, signal)).get(code)?.codeClass;
+    return codeClass === 'asset' || codeClass === 'expense' ? -1n : 1n;
+  }
+
   async #read(ledger: number, signal: AbortSignal): Promise<Names> {
     const known = this.#known.get(ledger);
     if (known !== undefined && performance.now() < known.untilMs) return known.names;
@@ -35,7 +44,7 @@ export class Charts {
     const inTime = AbortSignal.timeout(ANSWER_MS_MAX);
     const asking = askBank(this.#consoles, Bank.method.getInstitution, { ledger }, inTime);
     const { chart } = await asking.catch(() => ({ chart: [] }));
-    const names = new Map(chart.map(({ code, name }) => [code, name]));
+    const names = new Map(chart.map((one) => [one.code, one]));
     this.#known.set(ledger, { names, untilMs: performance.now() + KEPT_MS });
     return names;
   }

@@ -64,7 +64,7 @@ export function idLink(kind: 'account' | 'transfer', id: bigint, isWhole = false
 }
 
 /** Goes to `path` with the fields of the form, so that the address keeps what was asked. */
-export function goTo(path: string): (event: SubmitEvent) => void {
+export function goTo(path: string): (event: Event) => void {
   return (event) => {
     event.preventDefault();
     const fields = [...new FormData(event.currentTarget as HTMLFormElement)];

@@ -24,3 +24,22 @@ export function parseTime(text: string): bigint {
   if (ns > 0n && ns < 2n ** 63n) return ns;
   throw new RangeError(`“${text}” is not a time between 1970 and 2262.`);
 }
+
+/** Gives the first nanosecond of a day of the browser's zone, such as 2026-01-31. Throws RangeError. */
+export function parseDayStart(text: string, daysLater = 0): bigint {
+  const noon = /^\d{4}-\d\d-\d\d$/.test(text) ? new Date(`${text}T12:00`) : null;
+  if (
+    noon?.getDate() !== Number(text.slice(8)) ||
+    noon.getFullYear() < 1971 ||
+    noon.getFullYear() > 2261
+  )
+    throw new RangeError(`“${text}” is not a day between 1971 and 2261. Write it as 2026-01-31.`);
+  return (
+    BigInt(new Date(noon.getFullYear(), noon.getMonth(), noon.getDate() + daysLater).getTime()) *
+    1_000_000n
+  );
+}
+
+export function parseDayEnd(text: string): bigint {
+  return parseDayStart(text, 1) - 1n;
+}

@@ -1,0 +1,98 @@
+import { blockedSidesOf } from '../../../proto/block.ts';
+import {
+  type Account,
+  type AccountTransfer,
+  Ledger,
+  PendingState,
+} from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { idLink, moment, section } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import { type Column, longTable } from '../parts/table.ts';
+import { numberOf } from '../text/u128.ts';
+import { noteColumn, withNotes } from './notes.ts';
+import { otherIdOf, otherSide, readNames } from './parties.ts';
+import { horizonIn } from './records.ts';
+
+/** No index leads from an account to its holds, so its newest transfers are read until the holds add up. */
+const PAGE_ROWS = 500;
+const PAGES_MAX = 10;
+
+interface Props {
+  readonly session: Session;
+  readonly account: Account;
+}
+
+/** Lists the pending transfers that reserve an amount on an account, apart from its blocks. */
+export function Holds({ session, account }: Props): Markup {
+  const { ledgers, format } = session;
+  const own = numberOf(account.id);
+  const money = (minor: bigint) => format.money(minor, ledgers.of(account.ledger), true);
+  const loaded = useLoaded((signal) => readHolds(session, account, signal));
+  return shown(loaded, ({ holds, isWhole, names }) => {
+    const columns: Column<AccountTransfer>[] = [
+      { name: 'Hold', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
+      { name: 'Since', cell: (row) => moment(format, row.bookedTimestamp) },
+      {
+        name: 'Expires',
+        cell: ({ transfer }) =>
+          transfer!.expiresTimestamp === 0n ? 'never' : moment(format, transfer!.expiresTimestamp),
+      },
+      {
+        name: 'Other side',
+        cell: (row) =>
+          otherSide({ session, ledger: account.ledger, id: otherIdOf(own, row) }, names),
+      },
+      noteColumn(({ transfer }) => transfer!),
+      {
+        name: 'Amount',
+        isNumber: true,
+        cell: ({ transfer }) =>
+          money(
+            numberOf(transfer!.amount) * (numberOf(transfer!.debitAccountId) === own ? -1n : 1n),
+          ),
+      },
+    ];
+    if (holds.length === 0 && isWhole) return null;
+    return section(
+      'Open holds',
+      holds.length > 0 && longTable({ name: 'Open holds', columns, rows: holds }, format),
+      !isWhole &&
+        html`<p class="note">More is reserved by older transfers than these, or by transfers to other units that are under way.</p>`,
+    );
+  });
+}
+
+async function readHolds(session: Session, account: Account, signal: AbortSignal) {
+  const pending: AccountTransfer[] = [];
+  let left: bigint | undefined;
+  let pageToken: Uint8Array = new Uint8Array(0);
+  for (let pages = 0; pages < PAGES_MAX && left !== 0n; pages += 1) {
+    const query = { accountId: account.id, reversed: true, limit: PAGE_ROWS, pageToken };
+    const page = await withNotes(signal, (notes, inTime) =>
+      session.consoles.call(Ledger.method.getAccountTransfers, { ...query, notes }, inTime),
+    ).catch(horizonIn);
+    if (typeof page === 'bigint') break;
+    const found = page.transfers.filter(
+      ({ transfer }) => transfer!.pendingState === PendingState.PENDING,
+    );
+    left ??= numberOf(page.account!.debitsPending) + numberOf(page.account!.creditsPending);
+    for (const { transfer } of found) left -= numberOf(transfer!.amount);
+    pending.push(...found);
+    pageToken = page.nextPageToken;
+    if (pageToken.length === 0) left = 0n;
+  }
+  const holds = pending.filter(
+    ({ transfer }) => blockedSidesOf(transfer!.flags) === null && numberOf(transfer!.amount) > 0n,
+  );
+  const names = new Map<bigint, readonly string[]>();
+  await readNames(
+    session,
+    account.ledger,
+    holds.map((row) => otherIdOf(numberOf(account.id), row)),
+    names,
+    signal,
+  );
+  return { holds, isWhole: left === 0n, names };
+}

@@ -1,0 +1,152 @@
+import { h } from 'preact';
+import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { askBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { shown, useLoaded } from '../parts/loaded.ts';
+import { goTo, heading, idLink, section } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import { bytesOf, numberOf, parseNumber } from '../text/u128.ts';
+import { readAccount } from './account.ts';
+import { borrowerLink, borrowerOf, usualCurrentId } from './borrower-ids.ts';
+import { ledgerField, transferPages } from './lists.ts';
+import { accountsNamed, couldBeName, idOrNull } from './names.ts';
+import { booksHidden, scopeNote } from './records.ts';
+import { type SearchTexts, searchFields, searchOf } from './search.ts';
+import { Statement } from './statement.ts';
+
+interface Props extends SearchTexts {
+  readonly session: Session;
+  /** This is a party's number, an IBAN, an account number or an account's id, or empty for everybody. */
+  readonly customer: string;
+  /** This is the number of a ledger, or empty for all. */
+  readonly ledger: string;
+}
+
+/** What was typed may be the number of customers of many institutions. So many accounts are searched. */
+const ACCOUNTS_MAX = 8;
+/** So many ids fit a request. */
+const IDS_MAX = 500;
+
+export function paymentsForm(props: Props): Markup {
+  return html`<form class="card fields" role="search" aria-label="Find a payment" onSubmit=${goTo('#/payments')}>
+    <label class="wide">Customer number, IBAN or account
+      <input class="id" name="customer" defaultValue=${props.customer} autocomplete="off" spellcheck=${false} />
+    </label>
+    ${searchFields(props)}
+    ${ledgerField(props.session, props.ledger)}
+    <button class="primary">Find payments</button>
+  </form>`;
+}
+
+/** Finds a payment by what a customer can tell: who they are, the amount and the days. */
+export function PaymentsView(props: Props): Markup {
+  const { session, ...asked } = props;
+  const isAsked = Object.values(asked).some((text) => text !== '');
+  return [
+    heading('Find a payment'),
+    booksHidden(session) ?? [
+      scopeNote(session),
+      paymentsForm(props),
+      isAsked && h(Found, { ...props, key: JSON.stringify(asked) }),
+    ],
+  ];
+}
+
+function Found(props: Props): Markup {
+  const { session, customer } = props;
+  const none = 'No payment has this amount on these days.';
+  const loaded = useLoaded(async (signal): Promise<Markup> => {
+    const only = props.ledger === '' ? undefined : Number(parseNumber(props.ledger, 32));
+    const ledgers = (await session.ledgers.list(signal)).filter(
+      ({ number }) => number === (only ?? number),
+    );
+    if (customer.trim() === '') {
+      const isOneScale = new Set(ledgers.map(({ scale }) => scale)).size === 1;
+      const conditions = {
+        ifAmountMin: { case: 'amountMin', value: bytesOf(1n) } as const,
+        ...searchOf(props, isOneScale ? ledgers[0] : undefined),
+        ...(only !== undefined && { ifLedger: { case: 'ledger', value: only } as const }),
+      };
+      return section('Payments', transferPages(session, conditions, none));
+    }
+    const accounts = await accountsOf(
+      session,
+      customer,
+      ledgers.map(({ number }) => number),
+      signal,
+    );
+    if (accounts.length === 0)
+      throw new RangeError('No customer and no account has this number or name.');
+    return Promise.all(
+      accounts.map(async ({ id, ledger }) => {
+        const { account, lender, sign } = await readAccount(session, numberOf(id), signal);
+        const search = searchOf(props, session.ledgers.of(ledger));
+        const party = borrowerOf(account!);
+        return section(
+          accounts.length === 1 ? 'Payments' : `Payments of ${numberOf(id)}`,
+          html`<p>Account ${idLink('account', numberOf(id))} in ledger ${ledger}${party !== null && [', of customer ', borrowerLink(ledger, party)]}</p>`,
+          h(Statement, {
+            session,
+            account: account!,
+            lender,
+            sign,
+            search,
+            withControlRecords: false,
+            none,
+          }),
+        );
+      }),
+    );
+  });
+  return shown(loaded, (found) => found);
+}
+
+/** Gives the account with this id or name, or the current accounts and deposits of the customers with this number. */
+async function accountsOf(
+  session: Session,
+  text: string,
+  ledgers: readonly number[],
+  signal: AbortSignal,
+): Promise<Account[]> {
+  const { consoles, viewer } = session;
+  const number = idOrNull(text);
+  const ids = number === null ? [] : [number];
+  if (number === null || couldBeName(text))
+    ids.push(...(await accountsNamed(session, text, signal)));
+  const isParty = number !== null && number > 0n && number < 2n ** 64n - 2n;
+  if (isParty) ids.push(...ledgers.map((ledger) => usualCurrentId(ledger, number)));
+  const lookUp = async (some: readonly bigint[]) => {
+    const request = { ids: [...new Set(some)].slice(0, IDS_MAX).map(bytesOf) };
+    const { accounts } =
+      some.length === 0
+        ? { accounts: [] }
+        : await consoles.call(Ledger.method.lookupAccounts, request, signal);
+    return accounts.filter(({ ledger }) => ledgers.includes(ledger)).slice(0, ACCOUNTS_MAX);
+  };
+  const found = await lookUp(ids);
+  // A current account that has its spare id is found only in a ledger that is chosen.
+  const institutions =
+    ledgers.length === 1
+      ? ledgers
+      : found.flatMap((one) => (borrowerOf(one) === number ? one.ledger : []));
+  for (const ledger of isParty ? institutions.filter((one) => readsAllCodes(viewer, one)) : []) {
+    try {
+      const { accountId, deposits } = await askBank(
+        consoles,
+        Bank.method.getCustomer,
+        { ledger, customer: `${number}` },
+        signal,
+      );
+      ids.push(BigInt(accountId), ...deposits.map((one) => BigInt(one.accountId)));
+    } catch (error) {
+      if (
+        ![BankStatus.ACCOUNT_UNKNOWN, BankStatus.INSTITUTION_UNKNOWN].some((status) =>
+          isRefused(error, status),
+        )
+      )
+        throw error;
+    }
+  }
+  return isParty ? lookUp(ids) : found;
+}

@@ -1,0 +1,129 @@
+import { useRef } from 'preact/hooks';
+import {
+  type Account,
+  type AccountTransfer,
+  type Balances,
+  Ledger,
+} from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { html, type Markup } from '../parts/html.ts';
+import { idLink, moment } from '../parts/pieces.ts';
+import type { Session } from '../parts/session.ts';
+import type { Column } from '../parts/table.ts';
+import { numberOf } from '../text/u128.ts';
+import { noteColumn, withNotes } from './notes.ts';
+import { pages } from './pages.ts';
+import { dropOwnParties, otherIdOf, otherSide, readNames } from './parties.ts';
+import { isControlRecord, isPosting, outcomeOf, pendingOf, postedOf } from './records.ts';
+import type { Search } from './search.ts';
+
+interface Props {
+  readonly session: Session;
+  readonly account: Account;
+  /** This account lends it an overdraft limit. */
+  readonly lender: Account | undefined;
+  /** This is -1 for an account whose debits are shown as positive. */
+  readonly sign: bigint;
+  readonly search: Partial<Search>;
+  readonly withControlRecords: boolean;
+  readonly none: string;
+}
+
+export async function lentAt(
+  { consoles }: Session,
+  lender: Account | undefined,
+  timestamp: bigint,
+  signal: AbortSignal,
+): Promise<Balances | undefined> {
+  if (lender === undefined || timestamp < lender.timestamp) return undefined;
+  const request = { accountId: lender.id, timestamp };
+  return (await consoles.call(Ledger.method.getAccountBalance, request, signal)).balances;
+}
+
+/** Lists an account's transfers, newest first. */
+export function Statement({
+  session,
+  account,
+  lender,
+  sign,
+  search,
+  withControlRecords,
+  none,
+}: Props): Markup {
+  const { consoles, ledgers, format } = session;
+  const { ledger } = account;
+  const currency = ledgers.of(ledger);
+  const own = numberOf(account.id);
+  const isDebit = ({ transfer }: AccountTransfer) => numberOf(transfer!.debitAccountId) === own;
+  const isOfLimit = (row: AccountTransfer) =>
+    lender !== undefined && otherIdOf(own, row) === numberOf(lender.id);
+  const limits = useRef(new WeakMap<AccountTransfer, bigint>()).current;
+  const names = useRef(new Map<bigint, readonly string[]>()).current;
+  /** The limit is read for the newest row, and followed back from there unless a search leaves rows out. */
+  const readLimits = async (rows: readonly AccountTransfer[], signal: AbortSignal) => {
+    let limit = 0n;
+    for (const [i, row] of rows.entries()) {
+      if (i === 0 || search.ifAmountMin !== undefined) {
+        const lent = await lentAt(session, lender, row.bookedTimestamp, signal);
+        limit = lent === undefined ? 0n : -postedOf(lent);
+      }
+      limits.set(row, limit);
+      if (isOfLimit(row) && isPosting(row.transfer!))
+        limit += numberOf(row.transfer!.amount) * (isDebit(row) ? 1n : -1n);
+    }
+  };
+  const change = (row: AccountTransfer) => {
+    const amount = sign * numberOf(row.transfer!.amount) * (isDebit(row) ? -1n : 1n);
+    const text = format.money(amount, currency, true);
+    // An amount that leaves the balance as it is stands in brackets.
+    if (!isPosting(row.transfer!) || isOfLimit(row))
+      return html`<span class="quiet">(${text})</span>`;
+    return html`<span class=${isDebit(row) === sign < 0n ? 'gain' : undefined}>${text}</span>`;
+  };
+  const columns: Column<AccountTransfer>[] = [
+    { name: 'Booked', cell: (row) => moment(format, row.bookedTimestamp) },
+    { name: 'Transfer', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
+    { name: 'Outcome', cell: ({ transfer }) => outcomeOf(transfer!) },
+    {
+      name: 'Other side',
+      cell: (row) => otherSide({ session, ledger, id: otherIdOf(own, row) }, names),
+    },
+    noteColumn(({ transfer }) => transfer!),
+    { name: 'Amount', isNumber: true, cell: change },
+    {
+      name: 'Balance',
+      isNumber: true,
+      cell: (row) => format.money(sign * (postedOf(row.balances!) - limits.get(row)!), currency),
+    },
+    {
+      name: 'Pending',
+      isNumber: true,
+      cell: ({ balances }) =>
+        pendingOf(balances!) !== 0n && format.money(sign * pendingOf(balances!), currency),
+    },
+  ];
+  return pages({
+    name: 'Statement',
+    none,
+    columns,
+    format,
+    read: async (page, signal) => {
+      const query = { accountId: account.id, ...search, reversed: true, balances: true };
+      const answer = await withNotes(signal, (notes, inTime) =>
+        consoles.call(Ledger.method.getAccountTransfers, { ...query, ...page, notes }, inTime),
+      );
+      const rows = answer.transfers.filter(
+        ({ transfer }) => withControlRecords || !isControlRecord(transfer!),
+      );
+      await readLimits(rows, signal);
+      await readNames(
+        session,
+        ledger,
+        [own, ...rows.map((row) => otherIdOf(own, row))],
+        names,
+        signal,
+      );
+      dropOwnParties({ ledger, id: own }, rows, names);
+      return { ...answer, rows };
+    },
+  });
+}
