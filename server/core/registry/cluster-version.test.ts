@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ReplyOutcome } from '../peers/messages.ts';
 import type { RouterDone } from '../peers/router.ts';
 import { CLUSTER_VERSION_MIN as OLD } from '../release.ts';
-import { ClusterVersion } from './cluster-version.ts';
+import { ClusterVersion, tooOldError } from './cluster-version.ts';
 
 const NEW = OLD + 1;
 const SILENT = 0;
@@ -63,4 +63,16 @@ it('a server with replicas asks nobody', () => {
   const { version, asked } = cluster(SILENT, [OLD]);
   version.tick(0);
   expect(asked).toEqual([]);
+});
+
+it.each([
+  [NEW, undefined],
+  [OLD, 'release_too_old'],
+])('a server whose replicas may lag asks a leader before it refuses for good: %i', (said, code) => {
+  const { version, asked } = cluster(SILENT, [OLD]);
+  const refuse = () => tooOldError(version.refusal(NEW, 'f: this'))?.code;
+  expect(refuse()).toBe('unavailable');
+  version.tick(0);
+  asked[0]!(ReplyOutcome.done, Uint32Array.of(said));
+  expect(refuse()).toBe(code);
 });

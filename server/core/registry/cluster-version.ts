@@ -1,6 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { EvenkeelError } from '../error.ts';
-import { RequestKind } from '../peers/messages.ts';
+import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
 import { CLUSTER_VERSION_MIN } from '../release.ts';
 
@@ -18,16 +18,20 @@ export interface ClusterVersionOptions {
 export interface VersionRefusal {
   readonly code: 'release_too_old' | 'server_silent';
   readonly message: string;
+  /** This server's replicas may only lag behind the others. It is about to ask a leader. */
+  readonly isInDoubt?: boolean;
 }
 
 /** Gives the error of a request that was refused before any of it was done. */
 export function tooOldError(refusal: VersionRefusal | null): EvenkeelError | null {
   if (refusal === null) return null;
-  const text = `release_too_old: ${refusal.message}`;
-  return new EvenkeelError('release_too_old', text, { nothingDone: true });
+  const [code, text] = refusal.isInDoubt
+    ? (['unavailable', "this server has yet to learn the cluster's version; try again"] as const)
+    : (['release_too_old', `release_too_old: ${refusal.message}`] as const);
+  return new EvenkeelError(code, text, { nothingDone: true });
 }
 
-/** A server without replicas asks for the cluster's version at most this often. */
+/** A server asks for the cluster's version at most this often. */
 const ASK_MS = 1_000;
 const NO_WORDS = new Uint32Array(0);
 
@@ -43,6 +47,8 @@ export class ClusterVersion {
   /** The highest version that a unit on another server is known to have adopted. */
   #adopted: number = CLUSTER_VERSION_MIN;
   #askDueMs = 0;
+  #isInDoubt = true;
+  #hasRefused = false;
 
   constructor(options: ClusterVersionOptions) {
     this.#options = options;
@@ -70,19 +76,26 @@ export class ClusterVersion {
     const older = behind.find((peer) => versionOf(peer) > 0);
     if (older === undefined && behind.length > 0) {
       const message = `${needs}, but server ${behind[0]} does not answer and may be of an older release; start it, or remove it`;
-      return { code: 'server_silent', message };
+      this.#hasRefused = true;
+      return { code: 'server_silent', message, isInDoubt: this.#isInDoubt };
     }
     const who = older === undefined ? 'this server' : `server ${older}`;
     const message = `${needs}, but ${who} is of an older release; upgrade it first`;
     return { code: 'release_too_old', message };
   }
 
-  /** Call this every step. A server without replicas learns here what the units have adopted. */
+  /**
+   * Call this every step. A server learns here what the units have adopted if it has no replicas, or
+   * if it has refused a request for a silent server: its own replicas may be empty, or cut off.
+   */
   tick(nowMs: number): void {
     const { own, units, router } = this.#options;
-    if (units.length > 0 || this.#adopted >= own || nowMs < this.#askDueMs) return;
+    const wantsToKnow = units.length === 0 || this.#hasRefused;
+    if (!wantsToKnow || this.#adopted >= own || nowMs < this.#askDueMs) return;
     this.#askDueMs = Number.POSITIVE_INFINITY;
-    router.request(1, RequestKind.rules, NO_WORDS, (_outcome, [version = 0]) => {
+    this.#hasRefused = false;
+    router.request(1, RequestKind.rules, NO_WORDS, (outcome, [version = 0]) => {
+      this.#isInDoubt &&= outcome !== ReplyOutcome.done;
       this.#adopted = Math.max(this.#adopted, version);
       this.#askDueMs = nowMs + ASK_MS;
     });
