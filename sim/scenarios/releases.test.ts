@@ -107,11 +107,11 @@ describe('four eyes become strict', () => {
     expect(ask(cluster, grant('cert:b'))).toBe('waits');
   });
 
-  it('and local keeps all seven roles', () => {
+  it('and local keeps all eight roles', () => {
     const cluster = new Cluster([]);
     ask(cluster, { change: 'enable', keepLocal: true, fourEyes: false });
     cluster.runFor(0.1);
-    expect(cluster.world.host(1).server!.registry.access.grants).toHaveLength(7);
+    expect(cluster.world.host(1).server!.registry.access.grants).toHaveLength(8);
   });
 });
 

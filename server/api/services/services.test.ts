@@ -245,7 +245,7 @@ describe('the Ledger service', () => {
       ledger: 0xffff_ffff,
       code: 0xffff,
       // A block would need a note.
-      flags: 0xf3ff,
+      flags: 0xd3ff,
       timestamp: '18446744073709551615',
     };
     const request = server.encode('CreateTransfersRequest', {
