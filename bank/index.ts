@@ -23,6 +23,7 @@ export { type NewCurrentAccount, type OpenedAccount, openAccount } from './custo
 export { checkDay, type DayCheck } from './days/check.ts';
 export { type Closed, closeDay, closeEndedDays } from './days/close.ts';
 export { DEFAULT_RATES, type Rates, WorkPace } from './days/pace.ts';
+export { type Repriced, repriceLoans } from './days/repricing.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
 export { closeDeposit } from './deposits/close.ts';
 export { Deposit } from './deposits/deposit.ts';
@@ -35,20 +36,29 @@ export {
   type PostedInterest,
 } from './deposits/standing.ts';
 export type { ClosedDay } from './diary/diary.ts';
+export type { LoanChange } from './instalments/changes.ts';
+export {
+  IMPORT_BATCH,
+  type ImportPlan,
+  LoanImport,
+  type RunningLoan,
+} from './instalments/import.ts';
 export { type NewInstalmentLoan, openInstalmentLoan } from './instalments/open.ts';
 export { type LoanSchedule, readSchedule } from './instalments/schedule.ts';
+export type { NewTerms, Undoing } from './instalments/servicing.ts';
 export { type Chart, type ChartCode, type CodeClass, chartOf } from './institution/chart.ts';
 export { type Charter, parseCharter } from './institution/charter.ts';
 export { Institution } from './institution/institution.ts';
 export { openInstitution } from './institution/open.ts';
 export type { DepositRules, Tier } from './interest/deposit-rules.ts';
 export { formatRate, parseRate } from './interest/rate.ts';
-export type { Terms } from './interest/terms.ts';
+export type { LateRules, Terms } from './interest/terms.ts';
 export { Loan } from './loans/loan.ts';
 export { openLoan } from './loans/open.ts';
 export type { Order, OrderNote, Receipt } from './loans/order.ts';
 export { dayOfOpening, dayOfOrder } from './loans/order-day.ts';
 export { payOffOfLine } from './loans/standing.ts';
+export type { Waiver } from './loans/waiver.ts';
 export { type Claim, claimName } from './names/claim.ts';
 export {
   allNames,
@@ -63,15 +73,21 @@ export {
   bookDraw,
   bookFee,
   bookRepayment,
+  cancelLoan,
+  changeLoan,
   chargeFee,
   correct,
   draw,
+  previewChange,
+  previewRepayment,
   repay,
   reverseRepayment,
   type Standing,
   setLimit,
   standingOf,
   standingsOf,
+  undoOrder,
+  waive,
   writeOff,
 } from './orders.ts';
 export { type Journal, type JournalLine, journal } from './reports/journal.ts';
@@ -85,6 +101,7 @@ export {
 } from './reports/reports.ts';
 export { type ClosedYear, closeYear } from './reports/year-end.ts';
 export type { Agreement, Schedule } from './schedule/agreement.ts';
+export type { Change } from './schedule/change.ts';
 export type { Instalment } from './schedule/course.ts';
 export { type NewSchedule, type Plan, type PlanRequest, planLoan } from './schedule/plan.ts';
 export { formatEvery, parseDayCount, parseEvery, parseRounding } from './schedule/text.ts';

@@ -5,15 +5,25 @@ import { arrearsAgainst } from './arrears/borrower.ts';
 import { pastDueOf } from './arrears/past-due.ts';
 import { BankError } from './basics/error.ts';
 import { inParallel } from './basics/in-parallel.ts';
+import { bookStep, previewStep } from './instalments/book-step.ts';
 import {
   chargeFeeStep,
   drawOnce,
-  repayStep,
+  repaymentOrder,
   reverseStep,
   writeOffStep,
 } from './instalments/orders.ts';
 import type { LoanSchedule } from './instalments/schedule.ts';
 import { readSchedule } from './instalments/schedule.ts';
+import {
+  cancelStep,
+  changeOrder,
+  type NewTerms,
+  paidOut,
+  type Undoing,
+  undoStep,
+  waiveStep,
+} from './instalments/servicing.ts';
 import { createLaterAccounts } from './institution/version.ts';
 import { termsOn } from './interest/terms.ts';
 import { amountWrittenOff } from './loans/claim.ts';
@@ -34,7 +44,8 @@ import {
 import { type Repaid, repaidBy, repayLine } from './loans/repay.ts';
 import { type Reversal, reverseOnLine } from './loans/reverse.ts';
 import { type LineStanding, standingOfLine } from './loans/standing.ts';
-import { type WriteOff, writeOffLine } from './loans/write-off.ts';
+import { type Waiver, waiveOnLine } from './loans/waiver.ts';
+import { undoWriteOffOfLine, type WriteOff, writeOffLine } from './loans/write-off.ts';
 
 export interface Standing extends LineStanding {
   readonly daysPastDue: number;
@@ -81,8 +92,9 @@ export async function chargeFee(loan: Loan, order: Order): Promise<void> {
 /** What is left over stays on the current account. The same id again gives the same split. */
 export async function bookRepayment(loan: Loan, repayment: Repayment): Promise<Receipt & Repaid> {
   assertOrder(repayment);
+  if (repayment.lowersInstalment) assertSchedule(loan, 'lower-instalment');
   if (isLine(loan)) return repayLine(loan, repayment);
-  const { isNew, day, transfers } = await repayStep(loan, repayment);
+  const { isNew, day, transfers } = await bookStep(loan, repaymentOrder(loan, repayment));
   return { isNew, day, ...repaidBy(loan, transfers) };
 }
 
@@ -100,10 +112,10 @@ export async function bookCorrection(loan: Loan, correction: Correction): Promis
     await loan.institution.present();
     await assertMayDraw(loan, correction);
   }
+  if (correction.lowersInstalment) assertSchedule(loan, 'lower-instalment');
   if (isLine(loan)) return correctLine(loan, correction);
-  return plain(
-    (correction.kind === 'draw' ? drawOnce : repayStep)(loan, correction, correction.day),
-  );
+  if (correction.kind === 'draw') return plain(drawOnce(loan, correction, correction.day));
+  return plain(bookStep(loan, repaymentOrder(loan, correction, correction.day)));
 }
 
 /** Works as `bookCorrection`, without a receipt. */
@@ -150,8 +162,72 @@ export async function writeOff(
   assertNote(order.note);
   const { institution } = loan;
   if (institution.version === 0) await createLaterAccounts(institution);
-  const { isNew, day } = await (isLine(loan) ? writeOffLine : writeOffStep)(loan, order);
-  return { isNew, day, amount: await amountWrittenOff(loan) };
+  const { isNew, day, timestamp } = await (isLine(loan) ? writeOffLine : writeOffStep)(loan, order);
+  return { isNew, day, amount: await amountWrittenOff(loan, timestamp) };
+}
+
+/** Gives an instalment loan new terms. If their day is past, the difference is booked today. */
+export async function changeLoan(loan: Loan, terms: NewTerms): Promise<Receipt> {
+  assertId('id', terms.id);
+  assertNote(terms.note);
+  assertSchedule(loan, 'loan');
+  return plain(bookStep(loan, changeOrder(loan, terms)));
+}
+
+/** Gives the schedule that `changeLoan` would leave, or its refusal. Nothing is booked. */
+export async function previewChange(
+  loan: Loan,
+  terms: Omit<NewTerms, 'id'>,
+): Promise<LoanSchedule> {
+  assertSchedule(loan, 'loan');
+  return previewStep(loan, changeOrder(loan, { ...terms, id: 1n }));
+}
+
+/** Gives the schedule that `bookRepayment` would leave, or its refusal. Nothing is booked. */
+export async function previewRepayment(
+  loan: Loan,
+  repayment: Omit<Repayment, 'id'>,
+): Promise<LoanSchedule> {
+  const order = { ...repayment, id: 1n };
+  assertOrder(order);
+  assertSchedule(loan, 'preview');
+  return previewStep(loan, repaymentOrder(loan, order));
+}
+
+/** Waives fees or interest that are owed. The receipt has the amount. */
+export async function waive(
+  loan: Loan,
+  waiver: Waiver,
+): Promise<Receipt & { readonly amount: bigint }> {
+  assertOrder({ ...waiver, amount: waiver.amount ?? 1n });
+  if (waiver.debt !== 'fees' && waiver.debt !== 'interest')
+    throw new BankError('bad_input', 'debt: must be fees or interest');
+  if (!waiver.note?.text?.trim())
+    throw new BankError('bad_input', 'reason: missing; a waiver needs one');
+  return (isLine(loan) ? waiveOnLine : waiveStep)(loan, waiver);
+}
+
+/** Cancels a loan that was never paid out. A credit line gets the limit 0. */
+export async function cancelLoan(loan: Loan, order: WriteOff): Promise<Receipt> {
+  assertId('id', order.id);
+  assertNote(order.note);
+  if (!isLine(loan)) return plain(cancelStep(loan, order));
+  const [principal] = await loan.institution.client.lookupAccounts([loan.account('principal')]);
+  if (principal!.debitsPosted > 0n) throw paidOut(loan);
+  return setLimitOfLine(loan, { id: order.id, limit: 0n });
+}
+
+/** Takes back a write-off, or on an instalment loan also new terms or a waiver. */
+export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> {
+  assertId('id', undoing.id);
+  assertId('order', undoing.orderId ?? 1n);
+  assertNote(undoing.note);
+  if (!isLine(loan)) return plain(undoStep(loan, undoing));
+  if (undoing.orderId === undefined) return undoWriteOffOfLine(loan, undoing);
+  throw new BankError(
+    'bad_input',
+    'order: of a credit line only the write-off can be undone; leave it out',
+  );
 }
 
 export async function standingOf(loan: Loan): Promise<Standing> {
@@ -197,6 +273,14 @@ export async function standingsOf(loans: readonly Loan[]): Promise<Standing[]> {
 
 function isLine({ contract }: Loan): boolean {
   return contract.instalments === undefined;
+}
+
+function assertSchedule(loan: Loan, field: string): void {
+  if (isLine(loan))
+    throw new BankError(
+      'bad_input',
+      `${field}: loan ${loan.number} is a credit line, and has no schedule; change its limit, or its product's rate`,
+    );
 }
 
 async function plain(booking: Promise<Receipt>): Promise<Receipt> {

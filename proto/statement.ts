@@ -14,6 +14,8 @@ const BORROWER_CODES: readonly number[] = [
   9011,
   9030,
   9040,
+  1129,
+  9031,
   DEPOSIT,
   9101,
 ];

@@ -1,4 +1,4 @@
-import { afterAll } from 'vitest';
+import { afterAll, expect } from 'vitest';
 import {
   checkDay,
   closeDay,
@@ -22,6 +22,8 @@ export const TERMS = { product: 1, from: '2024-01-01', rate: '36%', dayCount: 'A
 export const CODES = { deposit: 2020, accrued: 2030, expense: 5010, tax: 2040 };
 /** At this rate 1,000.00 earn 1.00 a day. */
 export const SAVINGS = { ...TERMS, kind: 'deposit', product: 7, codes: CODES, post: 'monthly' };
+
+export const MIGRATION = { code: 2990, name: 'Migration', class: 'liability' };
 
 /** Starts a server with two units in this process, for the tests of one file. */
 export async function startBanks(settings: object = {}) {
@@ -65,6 +67,14 @@ export async function newBank(client: EvenkeelClient, ledger: number, fields: ob
     return loan;
   };
   const wrong = async () => (await checkDay(institution, (await institution.today()) - 1)).wrong;
+  /** Closes and works each day up to this one, on time. */
+  const liveThrough = async (last: number) => {
+    for (let day = (await institution.today()) - FIRST; day <= last; day += 1) {
+      await close(day);
+      expect((await work()).map(({ refusals }) => refusals.first)).toEqual(['']);
+    }
+    expect(await wrong()).toEqual([]);
+  };
   /** Gives the status of an ordinary transfer. */
   const pay = async (from: bigint, to: bigint, amount: bigint, more: object = {}) => {
     const accounts = { debitAccountId: from, creditAccountId: to };
@@ -81,7 +91,7 @@ export async function newBank(client: EvenkeelClient, ledger: number, fields: ob
     const [account] = await client.lookupAccounts([accountId]);
     return account!.creditsPosted - account!.debitsPosted;
   };
-  return { file, institution, close, work, lend, wrong, pay, customer, balance };
+  return { file, institution, close, work, lend, wrong, liveThrough, pay, customer, balance };
 }
 
 export async function chargesOf(loan: Loan): Promise<bigint[]> {

@@ -4,6 +4,7 @@ import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { accountPages } from '../days/accounts-at.ts';
 import type { Institution } from '../institution/institution.ts';
+import { isClaim } from '../loans/claim.ts';
 import { Loan } from '../loans/loan.ts';
 import { pastDueOf } from './past-due.ts';
 
@@ -72,7 +73,7 @@ export async function loanBook(
       tell(seen);
     }
     for await (const page of pagesOf(institution, unit, LaterBorrowerCode.writtenOff)) {
-      for (const account of page.filter(({ debitsPosted }) => debitsPosted > 0n)) {
+      for (const account of page.filter(isClaim)) {
         writtenOff.loans += 1;
         writtenOff.claims += debitBalance(account);
       }

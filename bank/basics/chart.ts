@@ -17,6 +17,10 @@ export const LaterBorrowerCode = {
   overdue: 9030,
   /** This much was written off, and is not recovered. */
   writtenOff: 9040,
+  /** This much of an instalment loan's interest and penalty is no income until it is paid. It is no memo. */
+  suspense: 1129,
+  /** An instalment loan whose contract no longer gives its rate or its due days owes this much. */
+  ownTerms: 9031,
 } as const;
 
 export const BORROWER_FLAGS: Readonly<Record<keyof typeof BorrowerCode, number>> = {
@@ -57,6 +61,8 @@ export const IdEnd = {
   /** The end of a year takes a code's result from this account to the next. */
   result: 9113,
   retained: 9114,
+  /** Imported loans are booked against this account. */
+  migration: 9115,
 } as const;
 
 /** The claims of names are booked between these spread accounts, in any ledger that has a name. */
@@ -128,6 +134,27 @@ export const TransferCode = {
   paidOut: 31,
   /** This hold of 0 closes a deposit for good. `userData128` is the penalty. */
   depositClosed: 32,
+  /** New terms, a backdated rate, an import and a cancellation begin with these transfers of 0 (instalments/steps.ts). */
+  change: 33,
+  repriced: 34,
+  imported: 35,
+  cancelled: 36,
+  /** A waiver begins with this transfer of 0. `userData128` is the amount, or 0 for all, and `userData32` the debt. */
+  waiver: 37,
+  waived: 38,
+  /** Takes back the order in `userData128`, or with 0 the write-off. */
+  undo: 39,
+  /** Overdue interest becomes principal. */
+  capitalised: 40,
+  /** Late fees and penalty interest. */
+  lateCharge: 41,
+  suspended: 42,
+  /** From its day on, the totals accrue a loan at the rate in `userData64` less 1, or with 0 by its contract. */
+  accrual: 43,
+  /** Brings a debt from another system. */
+  takenOver: 44,
+  /** Follows the mark of an import, with one of its figures. */
+  importDetail: 45,
   // The rest are control records. diary/entries.ts has the layout of each.
   opening: 9001,
   timeZone: 9002,
@@ -146,6 +173,9 @@ export const TransferCode = {
   depositRules: 9011,
   /** Closes a year into retained earnings. reports/year-end.ts has the layout. */
   yearEnd: 9012,
+  /** These two follow the terms of a product that has rules for arrears, or that were backdated. */
+  lateRules: 9013,
+  backdated: 9014,
 } as const;
 
 /**

@@ -1,6 +1,7 @@
 import { type Account, AccountFlag, formatAmount } from '../../client/index.ts';
 import { CLEARING, debitBalance, OwnCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
+import { readPricings } from '../instalments/accruals.ts';
 import { chartOf } from '../institution/chart.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { chargedAtOnce, interestOf, UNIT_PARTS } from '../interest/accrual.ts';
@@ -119,10 +120,13 @@ async function unchargedParts(
     Math.max(accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1),
   );
   const firsts = charges.map(({ through }, i) => Math.min(through, totalled[i]!) + 1);
-  const principals = await principalsSince(loans, firsts, today);
+  const [principals, pricings] = await Promise.all([
+    principalsSince(loans, firsts, today),
+    readPricings(loans, today),
+  ]);
   return charges.reduce((sum, { through, carried, dropped }, i) => {
     const last = Math.max(through, totalled[i]!);
-    const parts = interestOf(terms, loans[i]!.contract, principals[i]!, firsts[i]!, last);
+    const parts = interestOf(terms, pricings[i]!, principals[i]!, firsts[i]!, last);
     const atOnce = chargedAtOnce(principals[i]!, through + 1, day);
     return sum + carried + dropped - atOnce + (totalled[i]! > through ? parts : -parts);
   }, 0n);

@@ -1,10 +1,13 @@
 import { debitBalance, LaterBorrowerCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
+import { readPricings } from '../instalments/accruals.ts';
 import { collect, withFunds } from '../instalments/collect.ts';
-import type { Institution } from '../institution/institution.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import type { Pricing } from '../interest/accrual.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
 import { Loan } from '../loans/loan.ts';
+import { inBatches } from '../loans/uncharged.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { BATCHES_AT_ONCE, LOANS_A_BATCH, type Outcomes } from './charging.ts';
 import type { WorkPace } from './pace.ts';
@@ -29,17 +32,48 @@ export class Collecting {
     if (mayOwe && isDueOn(timing, this.#day + 1)) this.#add(loan);
   }
 
-  /** Loans in arrears are collected on every day on which their current accounts have money. */
-  async addArrears(institution: Institution): Promise<void> {
-    const [day, code] = [this.#day, LaterBorrowerCode.overdue];
+  /**
+   * Loans in arrears are collected on every day on which their current accounts have money, and on all
+   * days if their product has rules for arrears.
+   */
+  addArrears(institution: Institution, { terms }: Present): Promise<void> {
+    const strict = new Set(terms.flatMap(({ product, late }) => (late ? product : [])));
+    return this.#forLoansWith(institution, LaterBorrowerCode.overdue, async (loans) => {
+      const funded = new Set(await withFunds(loans));
+      for (const loan of loans) {
+        const { product, instalments } = loan.contract;
+        if (funded.has(loan) || strict.has(product) || isDueOn(instalments!, this.#day + 1))
+          this.#add(loan);
+      }
+    });
+  }
+
+  /** Takes the loans whose contracts don't tell when they need work. Gives their pricings, by principal's account. */
+  async addOwnTerms(institution: Institution, today: Day): Promise<Map<bigint, Pricing>> {
+    const pricings = new Map<bigint, Pricing>();
+    await this.#forLoansWith(institution, LaterBorrowerCode.ownTerms, async (loans) => {
+      for (const batch of inBatches(loans))
+        for (const [i, pricing] of (await readPricings(batch, today)).entries()) {
+          pricings.set(batch[i]!.account('principal'), pricing);
+          this.#add(batch[i]!);
+        }
+    });
+    return pricings;
+  }
+
+  /** Hands on the loans that have a balance on their memo account with this code, some of one unit at a time. */
+  async #forLoansWith(
+    institution: Institution,
+    code: number,
+    take: (loans: Loan[]) => Promise<void>,
+  ): Promise<void> {
+    const day = this.#day;
     const { balances } = await institution.diary.closed(day);
     if (!balances.some((one) => one.code === code && one.balance !== 0n)) return;
     await forAccountsAt(institution, { day, code }, async (accounts) => {
       const unpaid = accounts.filter((account) => debitBalance(account) > 0n);
       const loans = unpaid.flatMap((account) => Loan.ofMemo(institution, account) ?? []);
-      const funded = new Set(loans.length === 0 ? [] : await withFunds(loans));
-      for (const loan of loans)
-        if (funded.has(loan) || isDueOn(loan.contract.instalments!, day + 1)) this.#add(loan);
+      if (loans.length > 0) await take(loans);
       await this.#pace?.reads.wait(accounts.length);
     });
   }

@@ -6,10 +6,9 @@ import { BankError } from '../basics/error.ts';
 import type { Deposit } from '../deposits/deposit.ts';
 import { pageKey } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
-import { costOfDays, DUE_DATE_MAX, rounded } from '../interest/accrual.ts';
+import { costOfDays, DUE_DATE_MAX, type Pricing, rounded } from '../interest/accrual.ts';
 import { accruedOn } from '../interest/deposit-interest.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import type { Contract } from '../loans/contract.ts';
 import { Loan, movementOf } from '../loans/loan.ts';
 
 /** A day's interest of all loans or deposits of a product, in minor units, and the parts that go into the next day. */
@@ -32,8 +31,8 @@ export class DayInterest {
     this.#day = day;
   }
 
-  addLoan({ contract }: Loan, principal: bigint): void {
-    if (principal !== 0n) this.#add(contract.product, principal * this.#costOf(contract));
+  addLoan(pricing: Pricing, principal: bigint): void {
+    if (principal !== 0n) this.#add(pricing.product, principal * this.#costOf(pricing));
   }
 
   addDeposit({ contract }: Deposit, balance: bigint): void {
@@ -90,7 +89,7 @@ export class DayInterest {
     this.#parts.set(product, (this.#parts.get(product) ?? 0n) + parts);
   }
 
-  #costOf(contract: Contract): bigint {
+  #costOf(contract: Pricing): bigint {
     const { product, margin, dueDate, instalments } = contract;
     const cost = () => costOfDays(this.#terms, contract, this.#day, this.#day);
     if (instalments !== undefined) return cost();

@@ -12,6 +12,7 @@ import { forAccountsAt } from './accounts-at.ts';
 import { Batches, chargeLines, Outcomes, postDeposits } from './charging.ts';
 import { Collecting } from './collecting.ts';
 import type { WorkPace } from './pace.ts';
+import { repriceLoans } from './repricing.ts';
 import { DayInterest, type Total } from './totals.ts';
 
 export interface WorkedDay {
@@ -69,6 +70,9 @@ async function workDay(
     pace?.charges,
   );
   const collecting = new Collecting(day, pace);
+  if (present.backdated.some(({ enteredOn }) => enteredOn === day))
+    await repriceLoans(institution, { outcomes, pace });
+  const ownTerms = await collecting.addOwnTerms(institution, present.today);
   const seen = { accounts: 0, loans: 0 };
   await forAccountsAt(institution, { day, code: BorrowerCode.principal }, async (accounts) => {
     const due: Loan[] = [];
@@ -77,7 +81,7 @@ async function workDay(
       const loan = Loan.of(institution, account);
       if (loan === null) continue;
       seen.loans += 1;
-      interest.addLoan(loan, debitBalance(account));
+      interest.addLoan(ownTerms.get(account.id) ?? loan.contract, debitBalance(account));
       if (loan.contract.instalments !== undefined) collecting.addIfDue(loan, debitBalance(account));
       else if (dueDates.includes(loan.contract.dueDate)) due.push(loan);
     }
@@ -115,7 +119,7 @@ async function workDay(
   }
   // What a deposit pays out is there for the instalments of the same day.
   await posting.finish();
-  await collecting.addArrears(institution);
+  await collecting.addArrears(institution, present);
   await collecting.finish(outcomes);
   await interest.addCorrections(institution);
   const { charges, postings, refusals } = outcomes;

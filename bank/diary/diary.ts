@@ -37,7 +37,15 @@ export interface ClosedDay {
   readonly enteredTimestamp: bigint;
 }
 
-const SET_UP_CODES = ['opening', 'timeZone', 'terms', 'depositRules', 'version'] as const;
+const SET_UP_CODES = [
+  'opening',
+  'timeZone',
+  'terms',
+  'depositRules',
+  'lateRules',
+  'backdated',
+  'version',
+] as const;
 const DAY_CODES = ['closed', 'cut', 'closingBalance', 'worked'] as const;
 
 /** Every diary is in this unit, like all transfers between two spread accounts. */

@@ -1,9 +1,10 @@
 import { id, type NewTransfer, type Note, type Transfer } from '../../client/index.ts';
+import { pack, unpack } from '../basics/bits.ts';
 import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { partsOfRules } from '../interest/deposit-rules.ts';
-import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
+import { DEBTS, EARLY, type LateRules, ROUNDINGS, type Terms } from '../interest/terms.ts';
 
 /**
  * The diary's entries are transfers of 0 between its two accounts. `userData64` names the ledger and
@@ -44,7 +45,7 @@ const EVEN = 0x40;
 
 /**
  * Version 1 has loans with numbers, and version 2 the revised rules of schedules (schedule/course.ts),
- * deposits and closed years. An institution without an entry has version 0.
+ * deposits, closed years and all that services a loan. An institution without an entry has version 0.
  */
 export const BOOKS_VERSION = 2;
 
@@ -125,11 +126,29 @@ export function termsEntry(terms: Terms): Entry {
   return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
 }
 
-/** The rules of a deposit product follow its terms. */
+/** The late fee stands above these in `userData128`. */
+const LATE_FIELDS = { penaltyRate: 24, feeDays: 14, nonAccrualDays: 14 } as const;
+const LATE_FEE_SHIFT = 52n;
+
+/** The rules of a deposit product, or those for arrears, follow the terms. */
 export function termsEntries(terms: Terms): Entry[] {
-  const parts = terms.deposit === undefined ? [] : partsOfRules(terms.deposit);
-  const code = TransferCode.depositRules;
-  return [termsEntry(terms), ...parts.map((part) => ({ ...part, code, page: SET_UP_PAGE }))];
+  const { deposit, late } = terms;
+  const parts = deposit === undefined ? [] : partsOfRules(deposit);
+  const rules = parts.map((part) => ({ ...part, code: TransferCode.depositRules as number }));
+  if (late !== undefined) {
+    const userData128 = (late.fee << LATE_FEE_SHIFT) | pack(LATE_FIELDS, late);
+    rules.push({ code: TransferCode.lateRules, userData32: 0, userData128 });
+  }
+  return [termsEntry(terms), ...rules.map((one) => ({ ...one, page: SET_UP_PAGE }))];
+}
+
+export function lateRulesOf({ userData128 }: Pick<Entry, 'userData128'>): LateRules {
+  return { ...unpack(LATE_FIELDS, userData128), fee: userData128 >> LATE_FEE_SHIFT };
+}
+
+/** Says that the rate of the terms before it counts from their day, although a later one was open. */
+export function backdatedEntry(today: Day): Entry {
+  return { code: TransferCode.backdated, page: SET_UP_PAGE, userData32: today, userData128: 0n };
 }
 
 export function termsOf({

@@ -2,12 +2,14 @@ import type { Transfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { type DepositRules, rulesIn } from '../interest/deposit-rules.ts';
-import type { Terms } from '../interest/terms.ts';
-import { GUARD_PRODUCT, termsOf, timeZoneOf } from './entries.ts';
+import type { BackdatedRate, Terms } from '../interest/terms.ts';
+import { GUARD_PRODUCT, lateRulesOf, termsOf, timeZoneOf } from './entries.ts';
 
 export interface EnteredTerms {
   readonly terms: Terms;
   readonly timestamp: bigint;
+  /** The terms were for a closed day, and this one was open. */
+  readonly backdatedOn: Day | null;
 }
 
 /** The set-up page says this, with all its corrections applied. */
@@ -45,7 +47,12 @@ export function setUpOf(page: readonly Transfer[]): SetUp {
       let end = i + 1;
       while (page[end]?.code === TransferCode.depositRules) end += 1;
       const deposit = end > i + 1 && { deposit: rulesIn(page.slice(i + 1, end)) };
-      entered.push({ terms: { ...termsOf(entry), ...deposit }, timestamp: entry.timestamp });
+      const late = page[end]?.code === TransferCode.lateRules && {
+        late: lateRulesOf(page[end++]!),
+      };
+      const terms = { ...termsOf(entry), ...deposit, ...late };
+      const backdatedOn = page[end]?.code === TransferCode.backdated ? page[end]!.userData32 : null;
+      entered.push({ terms, timestamp: entry.timestamp, backdatedOn });
     }
     if (entry.code !== TransferCode.opening) continue;
     // Terms of the first day go back with it. If it moves forward, they are in force anyway.
@@ -76,4 +83,29 @@ export function setUpOf(page: readonly Transfer[]): SetUp {
     nextOpening: `the opening after ${openings.length}`,
     nextTerms: `terms after ${entered.length}`,
   };
+}
+
+/**
+ * `days` has the day from which each of the entered terms was in force. A backdated rate reaches up to
+ * the product's next terms, and is in force itself only if there were none.
+ */
+export function termsInForce(
+  entered: readonly EnteredTerms[],
+  days: readonly Day[],
+): { terms: Terms[]; backdated: BackdatedRate[] } {
+  const backdated: BackdatedRate[] = [];
+  const all = entered.flatMap(({ terms, backdatedOn }, i) => {
+    const { product, from, rate } = terms;
+    const inForce = { asked: from, terms: { ...terms, from: days[i]! } };
+    if (backdatedOn === null) return inForce;
+    const later = entered
+      .slice(0, i)
+      .map((one, at) => (one.backdatedOn ? one.terms : { ...one.terms, from: days[at]! }))
+      .filter((one) => one.product === product && one.from > from);
+    const to = Math.min(days[i]!, ...later.map((one) => one.from));
+    backdated.push({ product, from, to, rate, enteredOn: days[i]! });
+    return to < days[i]! ? [] : inForce;
+  });
+  all.sort((a, b) => a.terms.from - b.terms.from || a.asked - b.asked);
+  return { terms: all.map(({ terms }) => terms), backdated };
 }

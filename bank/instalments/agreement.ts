@@ -1,9 +1,11 @@
 import { pack, unpack } from '../basics/bits.ts';
-import { rateOf } from '../interest/accrual.ts';
-import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
+import type { Present } from '../institution/institution.ts';
+import { type Pricing, rateOf } from '../interest/accrual.ts';
+import { DEBTS, EARLY, ROUNDINGS, withBackdated } from '../interest/terms.ts';
 import type { UserData } from '../loans/contract.ts';
 import type { Loan } from '../loans/loan.ts';
 import { type Agreement, METHODS, type Rate } from '../schedule/agreement.ts';
+import type { Step } from './steps.ts';
 
 /**
  * What the daily total does not need of an agreement is in `userData64` of the account for undrawn
@@ -20,6 +22,19 @@ const FIELDS = {
   third: 2,
 } as const;
 
+/** Gives the part of an agreement that the contract has. */
+export function timingIn(
+  agreement: Agreement,
+  isFixed: boolean,
+): NonNullable<Pricing['instalments']> {
+  const { start, count, every, step, dayCount, firstDue, dayOfMonth } = agreement;
+  const first = firstDue !== undefined && {
+    firstDue,
+    ...(dayOfMonth !== undefined && { dayOfMonth }),
+  };
+  return { start, count, every, step, dayCount, isFixed, ...first };
+}
+
 export function userDataOfAgreement(agreement: Agreement): UserData {
   const [first, second, third] = agreement.repayment.map((debt) => DEBTS.indexOf(debt));
   const userData64 = pack(FIELDS, {
@@ -35,14 +50,10 @@ export function userDataOfAgreement(agreement: Agreement): UserData {
 }
 
 export function agreementOf({ contract }: Loan, { userData64, userData128 }: UserData): Agreement {
-  const { start, count, every, step, dayCount } = contract.instalments!;
+  const { isFixed: _, ...timing } = contract.instalments!;
   const fields = unpack(FIELDS, userData64);
   return {
-    start,
-    count,
-    every,
-    step,
-    dayCount,
+    ...timing,
     method: METHODS[fields.method]!,
     interestOnly: fields.interestOnly,
     balloon: userData128,
@@ -53,9 +64,35 @@ export function agreementOf({ contract }: Loan, { userData64, userData128 }: Use
   };
 }
 
-/** Of terms with the same first day the last one holds. The oldest stand for all days before them too. */
-export function ratesOf({ contract }: Loan, terms: readonly Terms[]): Rate[] {
-  return terms
-    .filter(({ product }) => product === contract.product)
-    .map((one, i) => ({ from: i === 0 ? 0 : one.from, rate: rateOf(one, contract) }));
+/**
+ * Gives the loan's rates after these steps, which must stand. Of terms with the same first day the last
+ * one holds, and the oldest stand for all days before them too. The loan's own rate of a day is the one
+ * that was agreed last.
+ */
+export function ratesOf(
+  { contract }: Loan,
+  present: Pick<Present, 'terms' | 'backdated'>,
+  steps: readonly Step[],
+): Rate[] {
+  const repriced = Number(steps.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
+  const terms = withBackdated(
+    present.terms,
+    present.backdated.slice(0, repriced),
+    contract.product,
+  );
+  const changes = steps.flatMap(({ change }) =>
+    change && (change.rate ?? change.margin) !== undefined ? change : [],
+  );
+  const days = [0, ...terms.slice(1).map(({ from }) => from), ...changes.map(({ day }) => day)];
+  return days
+    .sort((a, b) => a - b)
+    .map((from) => {
+      const found = terms.findLast((one) => one.from <= from) ?? terms[0]!;
+      const own = changes.findLast(({ day }) => day <= from);
+      const rate =
+        own === undefined
+          ? rateOf(found, contract)
+          : (own.rate ?? Math.max(0, found.rate + own.margin!));
+      return { from, rate, late: found.late };
+    });
 }

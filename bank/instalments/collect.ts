@@ -11,16 +11,16 @@ import { createSpare } from '../basics/create-accounts.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused, unseen } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
-import { indexOn } from '../interest/periods.ts';
 import { isRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
 import type { Loan } from '../loans/loan.ts';
 import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
 import { firstIdOfVersion, markOf, sendMark, untilBooked } from '../loans/version.ts';
 import { min } from '../schedule/size.ts';
+import { pricingOf } from './accruals.ts';
+import { isCurrent, readLoan } from './book-step.ts';
 import { completed, lastDayOf, readNewestSteps, replay } from './history.ts';
-import { isCurrent, readLoan } from './orders.ts';
-import { overdueTransfer, type Reading, type Settlement, settle } from './settle.ts';
+import { memoTransfer, type Reading, type Settlement, settle } from './settle.ts';
 import { STEP_AMOUNT_MAX, userDataOfStep } from './steps.ts';
 
 /** Says whether a step was booked for a loan, or why none can be. */
@@ -103,7 +103,11 @@ function collectAlone(loan: Loan, day: Day): Promise<Collected> {
 async function postponed(reading: Reading, refusal: BankError): Promise<BankError> {
   const { history, today, accounts } = reading;
   const { loan, steps, version } = history;
-  const memo = overdueTransfer(reading, replay(history, reading, steps, today).course.payable);
+  const memo = memoTransfer(
+    reading,
+    'overdue',
+    replay(history, reading, steps, today).course.payable,
+  );
   if (memo.amount === 0n || memo.debitAccountId !== loan.account('overdue')) return refusal;
   const day = lastDayOf(history);
   const step = userDataOfStep({ kind: 'collection', day, amount: 0n, bookedOn: day });
@@ -116,7 +120,8 @@ async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
   const { institution } = loans[0]!;
   const newest = await readNewestSteps(loans);
   const present: Present = await institution.present();
-  const names = ['current', 'feesDue', 'overdue'] as const;
+  const later = institution.version < 2 ? [] : (['suspense', 'ownTerms'] as const);
+  const names = ['current', 'feesDue', 'overdue', ...later] as const;
   const ids = loans.map((loan) => names.map((name) => loan.account(name)));
   const [uncharged, found] = await Promise.all([
     unchargedOf(loans, present.today),
@@ -127,29 +132,41 @@ async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
     uncharged.map(({ principal }) => balanceOf(principal)),
   );
   const byId = new Map(found.map((account) => [account.id, account]));
+  const pricings = await Promise.all(
+    histories.map(({ loan, accruals }) => pricingOf(loan, accruals, present.today)),
+  );
   return histories.map((history, i) => {
-    const [current, fees, overdue] = ids[i]!.map((id) => byId.get(id));
+    const [current, fees, ...memos] = ids[i]!.map((id) => byId.get(id));
     if (!current || !fees) throw unseen(current ? BorrowerCode.feesDue : BorrowerCode.current);
-    const accounts = [current, fees, uncharged[i]!.interestDue, ...(overdue ? [overdue] : [])];
+    const accounts = [
+      current,
+      fees,
+      uncharged[i]!.interestDue,
+      ...memos.filter((one) => one !== undefined),
+    ];
     // A whole history is read last. If it has grown meanwhile, the old version makes the chain fail.
     const version = newest[i]!.version;
-    return { ...present, history: { ...history, version }, uncharged: uncharged[i]!, accounts };
+    return {
+      ...present,
+      history: { ...history, version },
+      uncharged: uncharged[i]!,
+      pricing: pricings[i]!,
+      accounts,
+    };
   });
 }
 
 function collectionOf(reading: Reading, day: Day): Settlement | BankError | null {
   const { history, accounts, today } = reading;
-  const { loan, agreement, steps } = history;
+  const { loan, steps } = history;
   const bookedOn = lastDayOf(history);
   // A checkpoint says that nothing was payable after it.
   if (history.principal !== undefined && bookedOn >= day) return null;
   const funds = fundsOn(accounts.find(({ id }) => id === loan.account('current'))!);
-  const settled = settle(reading, ({ payable, payOff }) => {
+  const settled = settle(reading, ({ payable }, isBehind) => {
     const then = day === today ? payable : replay(history, reading, steps, day).course.payable;
     const amount = [then, payable, STEP_AMOUNT_MAX].reduce(min, funds);
-    const hasFallenDue =
-      payOff > 0n && indexOn(agreement, today) > Math.max(0, indexOn(agreement, bookedOn));
-    return amount > 0n || hasFallenDue ? { kind: 'collection', day, amount } : null;
+    return amount > 0n || isBehind ? { kind: 'collection', day, amount } : null;
   });
   if (settled === null || settled instanceof BankError) return settled;
   return (

@@ -3,13 +3,24 @@ import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
+import { dueDay, indexOn } from '../interest/periods.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Version } from '../loans/version.ts';
 import type { Agreement } from '../schedule/agreement.ts';
-import { Course, type Debts } from '../schedule/course.ts';
+import { Course, type Debts, type TakenOver } from '../schedule/course.ts';
 import { min } from '../schedule/size.ts';
+import { type Accrual, accrualsIn } from './accruals.ts';
 import { agreementOf, ratesOf } from './agreement.ts';
-import { isPayment, type NewStep, principalCheckOf, type Step, stepsIn } from './steps.ts';
+import {
+  type Imported,
+  isPayment,
+  type NewStep,
+  payoutIn,
+  principalCheckOf,
+  type Step,
+  standingIn,
+  stepsIn,
+} from './steps.ts';
 
 export interface History {
   readonly loan: Loan;
@@ -20,6 +31,8 @@ export interface History {
   readonly steps: readonly Step[];
   /** If this is set, the only step is a checkpoint, and the loan had this principal after it. */
   readonly principal?: bigint;
+  /** A loan that has any of these gets no checkpoints. */
+  readonly accruals: readonly Accrual[];
 }
 
 /** A payment that stands has paid these debts, as the loan is worked out now. */
@@ -69,47 +82,72 @@ export function lastDayOf({ steps }: History): Day {
 /** Works the loan out up to and including a day, from those of these steps that count by then. */
 export function replay(
   { loan, agreement, principal }: History,
-  { terms, revisedOn }: Present,
+  present: Present,
   steps: readonly Step[],
   day: Day,
 ): { course: Course; payments: Payment[] } {
-  const rates = ratesOf(loan, terms);
+  const standing = standingIn(steps);
+  const rates = ratesOf(loan, present, standing);
   const resumed = principal === undefined ? undefined : steps[0]!;
-  const draw = steps.find(({ kind }) => kind === 'draw');
-  const course = resumed
-    ? new Course(agreement, rates, resumed.day, principal!, resumed.checkpoint, revisedOn)
-    : new Course(
-        agreement,
-        rates,
-        draw?.day ?? agreement.start,
-        draw?.amount ?? 0n,
-        null,
-        revisedOn,
-      );
-  const reversals = steps.filter(({ kind }) => kind === 'reversal');
-  const reversed = new Set(reversals.map(({ amount }) => Number(amount)));
-  const standing = steps.filter(
-    (one) => one !== resumed && one.day <= day && !reversed.has(one.version),
+  const draw = payoutIn(steps);
+  const isAhead = (step: Step) => step.day > step.bookedOn;
+  const beginning = {
+    checkpoint: resumed?.checkpoint,
+    revisedOn: present.revisedOn,
+    coming: standing
+      .filter(isAhead)
+      .flatMap(({ change }) => change ?? [])
+      .sort((a, b) => a.day - b.day),
+    takenOver: draw?.imported && takenOverOf(agreement, draw.imported, draw.day),
+  };
+  const first = resumed?.day ?? (draw?.kind === 'draw' ? draw.day : agreement.start);
+  const course = new Course(agreement, rates, first, principal ?? draw?.amount ?? 0n, beginning);
+  const counting = standing.filter(
+    (one) => one !== resumed && one.day <= day && !(one.change && isAhead(one)),
   );
   const payments: Payment[] = [];
-  for (const step of standing.sort((a, b) => a.day - b.day)) {
+  for (const step of counting.sort((a, b) => a.day - b.day)) {
     course.advanceTo(step.day);
     // A repayment that came before the payout has found only fees to pay.
     const isTooEarly =
       isPayment(step) && draw && step.version < draw.version && step.day <= draw.day;
     const amount = isTooEarly ? min(step.amount, course.owed.fees) : step.amount;
     const paid = take(course, isTooEarly ? { ...step, amount } : step);
-    if (paid !== null && isPayment(step)) payments.push({ ...step, ...paid });
+    if (paid !== null) payments.push({ ...step, ...paid });
   }
   course.advanceTo(day);
   return { course, payments };
 }
 
-/** Applies a step of the course's present day, and gives what it has paid. A write-off pays all. */
+/** Applies a step of the course's present day, and gives what a payment has paid. */
 export function take(course: Course, step: NewStep): Debts | null {
-  if (step.kind === 'fee') course.chargeFee(step.amount);
-  if (step.kind === 'write-off') return course.pay(course.payOff);
-  return isPayment(step) ? course.pay(step.amount) : null;
+  const { kind, amount, change } = step;
+  if (kind === 'fee') course.chargeFee(amount);
+  if (kind === 'write-off') course.writeOff();
+  if (kind === 'waiver of fees') course.waive('fees', amount);
+  if (kind === 'waiver of interest') course.waive('interest', amount);
+  const paid = isPayment(step) ? course.pay(amount) : null;
+  // So a backdated payment takes a late fee away, and nothing that is backdated adds one for the past.
+  if (kind === 'collection') course.chargeLateFees();
+  if (change !== undefined) course.change(change);
+  return paid;
+}
+
+/** The arrears are shared evenly among the due days since their first. */
+function takenOverOf(agreement: Agreement, imported: Imported, day: Day): TakenOver {
+  const { instalment: size, arrears: all, arrearsInterest, fees } = imported;
+  const since = Number(imported.arrearsSince);
+  const dues = all === 0n ? [] : [since];
+  for (let number = indexOn(agreement, since) + 1; all > 0n && number <= 0; number += 1)
+    if (dueDay(agreement, number) <= day) dues.push(dueDay(agreement, number));
+  const shareOf = (amount: bigint, i: number) =>
+    (amount * BigInt(i + 1)) / BigInt(dues.length) - (amount * BigInt(i)) / BigInt(dues.length);
+  const arrears = dues.map((due, i) => ({
+    due,
+    principal: shareOf(all - arrearsInterest, i),
+    interest: shareOf(arrearsInterest, i),
+  }));
+  return { day, arrears, fees, size };
 }
 
 async function wholeHistory(loan: Loan, first: AccountTransfers): Promise<History> {
@@ -126,5 +164,11 @@ async function wholeHistory(loan: Loan, first: AccountTransfers): Promise<Histor
 function historyIn(loan: Loan, { account, transfers }: AccountTransfers): History {
   const steps = stepsIn(loan, transfers);
   const version = { number: (steps.at(-1)?.version ?? -1) + 1, undrawn: account };
-  return { loan, agreement: agreementOf(loan, account), version, steps };
+  return {
+    loan,
+    agreement: agreementOf(loan, account),
+    version,
+    steps,
+    accruals: accrualsIn(transfers),
+  };
 }

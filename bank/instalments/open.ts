@@ -2,12 +2,13 @@ import { formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { businessDay } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
+import { needVersion2 } from '../institution/version.ts';
 import { RATE_MAX } from '../interest/terms.ts';
 import { assertAmount, Loan } from '../loans/loan.ts';
 import { differs, openContract, termsToOpenWith } from '../loans/open.ts';
 import { type Agreement, assertAgreement } from '../schedule/agreement.ts';
 import { type NewSchedule, scheduleOf } from '../schedule/plan.ts';
-import { agreementOf, userDataOfAgreement } from './agreement.ts';
+import { agreementOf, timingIn, userDataOfAgreement } from './agreement.ts';
 
 /** Without `start` the schedule starts on the day of opening. */
 export interface NewInstalmentLoan extends NewSchedule {
@@ -23,7 +24,11 @@ export interface NewInstalmentLoan extends NewSchedule {
   readonly fixedRate?: number;
 }
 
-const NAMES = { interestOnly: 'interest-only', sizedOver: 'sized-over' } as const;
+const NAMES = {
+  interestOnly: 'interest-only',
+  sizedOver: 'sized-over',
+  firstDue: 'first-due',
+} as const;
 
 /** A repeated call changes nothing, also on a later day, and completes a call that broke off. */
 export async function openInstalmentLoan(
@@ -50,13 +55,13 @@ export async function openInstalmentLoan(
       'bad_input',
       `start: lies in the past; take ${formatDay(today)} or a later day`,
     );
-  const { count, every, step, dayCount } = agreement;
-  const instalments = { start, count, every, step, dayCount, isFixed: fixedRate !== undefined };
+  if (asked.firstDue !== undefined) await needVersion2(institution, 'first-due');
+  const instalments = timingIn(agreement, fixedRate !== undefined);
   const pricing = { product, margin: fixedRate ?? asked.margin ?? 0, dueDate: 0, instalments };
   const assertSame = async (loan: Loan) => {
     const [undrawn] = await institution.client.lookupAccounts([loan.account('undrawn')]);
     const stored = agreementOf(loan, undrawn!);
-    const fields = Object.keys(scheduleOf(asked, start)) as (keyof Agreement)[];
+    const fields = [...Object.keys(scheduleOf(asked, start)), 'firstDue'] as (keyof Agreement)[];
     const field = fields.find((one) => stored[one] !== agreement[one]);
     if (field !== undefined)
       throw differs(
@@ -68,7 +73,7 @@ export async function openInstalmentLoan(
   return openContract(institution, present, { ...pricing, party, number, limit: principal }, own);
 }
 
-function assertValid({ principal, number, margin, fixedRate }: NewInstalmentLoan): void {
+export function assertValid({ principal, number, margin, fixedRate }: NewInstalmentLoan): void {
   assertAmount('principal', principal);
   if (number === 0)
     throw new BankError('bad_input', 'loan: 0 is for a credit line; take a number from 1 on');

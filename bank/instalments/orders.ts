@@ -1,63 +1,31 @@
-import { isDeepStrictEqual } from 'node:util';
 import { formatId, type NewTransfer } from '../../client/index.ts';
-import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
-import { tooOldFor } from '../basics/too-old.ts';
-import { businessDay, dayOfBooking, GRACE_MS, staleDay } from '../institution/calendar.ts';
-import { reviseSchedules } from '../institution/version.ts';
+import { businessDay, GRACE_MS, staleDay } from '../institution/calendar.ts';
 import { dueDay } from '../interest/periods.ts';
 import {
   claimIn,
-  createMemoAccounts,
   nothingOwed,
   recoveredAt,
+  reopeningOfClaim,
   transfersOfBounce,
   transfersOfRecovery,
-  writtenOff,
 } from '../loans/claim.ts';
 import { feeOf, transfersOfDraw } from '../loans/draw.ts';
-import { isWithinLimits, type Loan, unreservedOf } from '../loans/loan.ts';
-import { type Repayment, shortageOf } from '../loans/offer.ts';
-import {
-  type BookedOrder,
-  bookedBefore,
-  isIdBooked,
-  isTaken,
-  type Order,
-  type OrderNote,
-  type Receipt,
-  withNote,
-} from '../loans/order.ts';
-import { readRecent } from '../loans/recent.ts';
+import { type Loan, unreservedOf } from '../loans/loan.ts';
+import type { Repayment } from '../loans/offer.ts';
+import { type BookedOrder, type Order, type Receipt, recordOf } from '../loans/order.ts';
 import { alreadyReversed, type Reversal, repaymentUnknown } from '../loans/reverse.ts';
-import { nextVersion, sendAsVersion, untilBooked } from '../loans/version.ts';
 import { headOfWriteOff, type WriteOff } from '../loans/write-off.ts';
 import { assertAgreement } from '../schedule/agreement.ts';
 import type { Course } from '../schedule/course.ts';
 import { min } from '../schedule/size.ts';
+import { bookStep, type StepOrder } from './book-step.ts';
 import { readHistory } from './history.ts';
-import { courseAfter, type Reading, settle } from './settle.ts';
-import { isPayment, type NewStep, STEP_AMOUNT_MAX } from './steps.ts';
-
-/** An order on an instalment loan. */
-interface StepOrder {
-  /** Messages call the order so. */
-  readonly what: string;
-  readonly head: NewTransfer;
-  readonly note: OrderNote | undefined;
-  /** The order may come this long after a midnight that is not closed. Without this, at any time. */
-  readonly graceMs?: number;
-  /** A loan that is written off takes only such orders. */
-  readonly mayFollowWriteOff?: boolean;
-  /** The course stands at today. */
-  readonly decide: (reading: Reading, course: Course) => NewStep | BankError;
-  /** Gives the order's own transfers, which come before those that settle the loan, and after them. */
-  readonly before?: (reading: Reading) => NewTransfer[];
-  readonly after?: (reading: Reading, step: NewStep) => NewTransfer[];
-}
+import type { Reading } from './settle.ts';
+import { isPayment, type NewStep, payoutIn, RepaymentFlag, STEP_AMOUNT_MAX } from './steps.ts';
 
 /** `day` is that of a correction. */
 export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Receipt> {
@@ -67,7 +35,12 @@ export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Rec
     history: { steps, agreement, version },
     today,
   }: Reading): NewStep | BankError => {
-    if (steps.some(({ kind }) => kind === 'draw'))
+    if (steps.some(({ kind }) => kind === 'cancellation'))
+      return new BankError(
+        'loan_ended',
+        `loan: loan ${loan.number} of borrower ${formatId(loan.party)} is cancelled; open another loan`,
+      );
+    if (payoutIn(steps) !== undefined)
       return new BankError(
         'second_draw',
         `loan: loan ${loan.number} of borrower ${formatId(loan.party)} has instalments, and is paid out once only; open another loan`,
@@ -110,17 +83,15 @@ export function chargeFeeStep(loan: Loan, order: Order): Promise<BookedOrder> {
 }
 
 /** `day` is that of a correction. A repayment on a loan that is written off is a recovery. */
-export function repayStep(
-  loan: Loan,
-  repayment: Repayment,
-  day?: Day,
-): Promise<BookedOrder & Receipt> {
-  const { id, amount, note, paysIn = false } = repayment;
+export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): StepOrder {
+  const { id, amount, note, paysIn = false, lowersInstalment = false } = repayment;
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const what = day === undefined ? 'the repayment' : 'the correction';
   const head = {
     ...recordOf(loan, TransferCode.instalmentRepayment, id, amount),
-    userData64: BigInt(paysIn),
+    userData64:
+      (paysIn ? RepaymentFlag.paysIn : 0n) |
+      (lowersInstalment ? RepaymentFlag.lowersInstalment : 0n),
     userData32: day ?? 0,
   };
   const decide = (
@@ -128,15 +99,23 @@ export function repayStep(
     { payOff }: Course,
   ): NewStep | BankError => {
     if (claimIn(loan, accounts) !== null) return { kind: 'recovery', day: today, amount };
-    const first = steps.find(({ kind }) => kind === 'draw')?.day ?? today;
+    const first = payoutIn(steps)?.day ?? today;
     if (day !== undefined && (day < first || day > today))
       return new BankError(
         'bad_input',
-        `day: ${formatDay(day)} is outside the loan's days; take one from ${formatDay(first)}, when it was paid out, to ${formatDay(today)}`,
+        `day: ${formatDay(day)} is outside the loan's days; take one from ${formatDay(first)}, when it was paid out or imported, to ${formatDay(today)}`,
       );
     // No later step would bring the interest of a day that has ended and is not closed.
     const stale = amount < payOff ? null : staleDay(loan.institution, today, 'a pay-off', 0);
-    return stale ?? { kind: paysIn ? 'paid-in repayment' : 'repayment', day: day ?? today, amount };
+    const change = lowersInstalment && { change: { day: day ?? today, lowersInstalment } };
+    return (
+      stale ?? {
+        kind: paysIn ? 'paid-in repayment' : 'repayment',
+        day: day ?? today,
+        amount,
+        ...change,
+      }
+    );
   };
   const before = ({ accounts }: Reading) => [
     ...(paysIn ? [loan.transfer(TransferCode.paidIn, cash, current, amount)] : []),
@@ -144,7 +123,8 @@ export function repayStep(
   ];
   const graceMs = day === undefined ? GRACE_MS : 0;
   const mayFollowWriteOff = day === undefined;
-  return bookStep(loan, { what, head, note, graceMs, mayFollowWriteOff, decide, before });
+  const newField = lowersInstalment ? 'lower-instalment' : undefined;
+  return { what, head, note, graceMs, mayFollowWriteOff, newField, decide, before };
 }
 
 /** A collection can be reversed too, by the id that the loan's standing lists. */
@@ -185,113 +165,28 @@ async function readRecovery(
   const query = { code: TransferCode.instalmentRepayment, reversed: true };
   const { client } = loan.institution;
   const head = (await findRow(client, loan.account('undrawn'), query, (row) => row.id === id))!;
-  return { wasPaidIn: head.userData64 !== 0n, recovered: await recoveredAt(loan, head.timestamp) };
+  return {
+    wasPaidIn: (head.userData64 & RepaymentFlag.paysIn) !== 0n,
+    recovered: await recoveredAt(loan, head.timestamp),
+  };
 }
 
-export function writeOffStep(loan: Loan, { id, note }: WriteOff): Promise<Receipt> {
+export async function writeOffStep(
+  loan: Loan,
+  { id, note }: WriteOff,
+): Promise<BookedOrder & Receipt> {
   const decide = ({ today }: Reading, { payOff }: Course): NewStep | BankError =>
     payOff === 0n
       ? nothingOwed(loan)
       : { kind: 'write-off', day: today, amount: min(payOff, STEP_AMOUNT_MAX) };
-  const before = ({ history: { version } }: Reading) => {
-    const [left, granted] = [-unreservedOf(version.undrawn), loan.institution.own('granted')];
-    return left > 0n ? [loan.transfer(TransferCode.limit, version.undrawn.id, granted, left)] : [];
-  };
+  const reopening = await reopeningOfClaim(loan);
+  const before = (reading: Reading) => [...reopening, ...lapseOf(reading)];
   const head = headOfWriteOff(loan, id);
   return bookStep(loan, { what: 'the write-off', head, note, graceMs: 0, decide, before });
 }
 
-/** Reads all that a step rests on, in three calls. */
-export async function readLoan(loan: Loan): Promise<Reading> {
-  // The open day is read second, so that it is no earlier than that of any step.
-  const history = await readHistory(loan);
-  const present = await loan.institution.present();
-  const recent = await readRecent(loan, history.version, present.today);
-  return { ...present, history, uncharged: recent, accounts: recent.accounts };
-}
-
-/** True if no step has come since the reading, whose parts are then of one state. */
-export async function isCurrent({ history: { loan, version } }: Reading): Promise<boolean> {
-  return (await nextVersion(loan)).number === version.number;
-}
-
-/** This transfer of 0 stands before the mark, and so gives the step its id. */
-function recordOf(loan: Loan, code: number, id: bigint, userData128: bigint): NewTransfer {
-  const granted = loan.institution.own('granted');
-  return { ...loan.transfer(code, granted, loan.account('undrawn'), 0n), id, userData128 };
-}
-
-function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Receipt> {
-  const { what, head, note } = order;
-  const { institution } = loan;
-  const again = async (): Promise<BookedOrder & Receipt> => {
-    const booked = await bookedBefore(loan, head, note);
-    const step = (await readHistory(loan)).steps.find(({ id }) => id === head.id);
-    return {
-      ...booked,
-      day: step?.day ?? (await dayOfBooking(institution, loan.unit, booked.timestamp)),
-    };
-  };
-  return untilBooked(what, async () => {
-    const reading = await readLoan(loan);
-    const chain = chainOf(reading, order);
-    if (chain instanceof BankError) {
-      if (await isIdBooked(loan, head)) return again();
-      if (await isCurrent(reading)) throw chain;
-      return null;
-    }
-    if (needsRevision(reading, chain.step) && (await reviseSchedules(institution))) return null;
-    await createMemoAccounts(loan, chain.transfers, reading.accounts);
-    const transfers = withNote(loan, chain.transfers, note, chain.step.day);
-    const { version } = reading.history;
-    const results = await sendAsVersion(loan, version, transfers, chain.mark).catch(
-      tooOldFor('note'),
-    );
-    if (results === null) return null;
-    const { status, timestamp } = results[0]!;
-    if (isTaken(status)) return again();
-    const isBooked = isWithinLimits(what, head.id, results);
-    return isBooked ? { isNew: true, timestamp, transfers, day: chain.step.day } : null;
-  });
-}
-
-/** True if the books have the former rules, and the revised ones give another schedule after the step. */
-function needsRevision(reading: Reading, step: NewStep): boolean {
-  if (Number.isFinite(reading.revisedOn)) return false;
-  const revised = courseAfter({ ...reading, revisedOn: reading.today }, step);
-  return !isDeepStrictEqual(revised.finish(), courseAfter(reading, step).finish());
-}
-
-function chainOf(
-  reading: Reading,
-  { what, head, graceMs, mayFollowWriteOff, decide, before, after }: StepOrder,
-): { mark: NewTransfer; transfers: NewTransfer[]; step: NewStep } | BankError {
-  const {
-    history: { loan },
-    accounts,
-    today,
-  } = reading;
-  if (!mayFollowWriteOff && claimIn(loan, accounts) !== null) return writtenOff(loan, what);
-  const stale = graceMs === undefined ? null : staleDay(loan.institution, today, what, graceMs);
-  const settled = stale ?? settle(reading, (course) => decide(reading, course))!;
-  if (settled instanceof BankError) return settled;
-  const { step, mark } = settled;
-  const members = [
-    ...(before?.(reading) ?? []),
-    ...settled.transfers,
-    ...(after?.(reading, step) ?? []),
-  ];
-  const current = accounts.find(({ id }) => id === loan.account('current'))!;
-  const isSeen = (one: NewTransfer) =>
-    [one.debitAccountId, one.creditAccountId].includes(current.id);
-  const transfers = [
-    head,
-    ...members.map((one) =>
-      isSeen(one) ? { ...one, userData128: head.id, userData32: step.day } : one,
-    ),
-  ];
-  const moving = transfers.filter(({ amount }) => amount > 0n);
-  const refusal =
-    blockOn(what, moving, accounts) ?? shortageOf(loan, -unreservedOf(current), transfers);
-  return refusal ?? { mark, transfers, step };
+/** Takes away the credit that is not drawn. */
+export function lapseOf({ history: { loan, version } }: Reading): NewTransfer[] {
+  const [left, granted] = [-unreservedOf(version.undrawn), loan.institution.own('granted')];
+  return left > 0n ? [loan.transfer(TransferCode.limit, version.undrawn.id, granted, left)] : [];
 }

@@ -1,12 +1,13 @@
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { dueDay } from '../interest/periods.ts';
+import type { Present } from '../institution/institution.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Agreement } from '../schedule/agreement.ts';
 import { Course, type Debts, type Instalment } from '../schedule/course.ts';
 import { ratesOf } from './agreement.ts';
-import { lastDayOf, type Payment, readHistory, replay } from './history.ts';
-import type { Step } from './steps.ts';
+import { changesIn, type LoanChange, withReasons } from './changes.ts';
+import { type History, lastDayOf, type Payment, readHistory, replay } from './history.ts';
+import { payoutIn, type Step, standingIn } from './steps.ts';
 
 /** An instalment loan stands so on a day, after that day's payments. */
 export interface LoanSchedule {
@@ -20,6 +21,8 @@ export interface LoanSchedule {
   readonly drawn: { readonly day: Day; readonly amount: bigint } | null;
   /** This supposes that what is overdue is paid on the day, and all else when it falls due. */
   readonly instalments: readonly Instalment[];
+  /** The last of them is due on this day. Any later ones have only the interest after it. */
+  readonly lastDue: Day;
   /** These stand, in the order of the days from which they count. */
   readonly payments: readonly Pick<Payment, 'id' | 'kind' | 'day' | 'amount' | keyof Debts>[];
   /** `interest` is what has fallen due, and `running` what has not. */
@@ -33,6 +36,17 @@ export interface LoanSchedule {
   readonly chargedThrough: Day;
   /** All else is as it was just before the write-off on this day. */
   readonly writtenOffOn: Day | null;
+  /** All that the lender has done to the loan, in the order of booking, whatever the day. */
+  readonly changes: readonly LoanChange[];
+  /** The loan's own rate on that day is fixed, and does not follow the product's. */
+  readonly isFixed: boolean;
+  /** The loan pays this on top of its product's rate, unless its own is fixed. */
+  readonly margin: number;
+  /** Late fees and penalty interest have come to this much in all, whether it is paid or not. */
+  readonly lateCharges: bigint;
+  /** This much of the interest and penalty that is owed is no income until it is paid. */
+  readonly suspended: bigint;
+  readonly cancelledOn: Day | null;
 }
 
 /** Each period after the last due day costs a row, so a day may lie only this far beyond. */
@@ -49,37 +63,62 @@ export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> 
         : `day: loan ${loan.number} is a credit line, and has no schedule for other days; leave it out`,
     );
   const history = await readHistory(loan);
-  const present = await institution.present();
-  const { terms, today } = present;
-  const { agreement } = history;
-  const draw = history.steps.find(({ kind }) => kind === 'draw');
-  if (on !== undefined)
-    assertDay(on, draw?.day ?? today, dueDay(agreement, agreement.count), today);
+  const schedule = scheduleFrom(history, await institution.present(), on);
+  return { ...schedule, changes: await withReasons(loan, schedule.changes) };
+}
+
+export function scheduleFrom(history: History, present: Present, on?: Day): LoanSchedule {
+  const { today } = present;
+  const { loan, agreement } = history;
+  const { contract } = loan;
+  const standing = standingIn(history.steps);
+  const draw = payoutIn(standing);
   const isWriteOff = ({ kind }: Step) => kind === 'write-off';
-  const writeOff = history.steps.find((step) => isWriteOff(step) && step.day <= (on ?? today));
-  const day = writeOff?.day ?? on ?? today;
   const steps = history.steps.filter((step) => !isWriteOff(step));
+  if (on !== undefined) {
+    const lastDue = replay(history, present, steps, today).course.finish().at(-1)!.due;
+    assertDay(on, draw?.day ?? today, lastDue, today);
+  }
+  const writeOff = standing.find((step) => isWriteOff(step) && step.day <= (on ?? today));
+  const day = writeOff?.day ?? on ?? today;
   const { course, payments } = replay(history, present, steps, day);
-  const { owed, running, due, payOff, unpaidSince } = course;
-  const standing = { owed: { ...owed, running }, due, payOff };
-  const rates = ratesOf(loan, terms);
-  const limit = history.version.undrawn.creditsPosted;
+  const { owed, running, due, payOff, unpaidSince, lateness } = course;
+  const suspended = lateness.suspended.fees + lateness.suspended.interest;
+  const figures = {
+    owed: { ...owed, running },
+    due,
+    payOff,
+    lateCharges: lateness.charged,
+    suspended,
+  };
+  const rates = ratesOf(loan, present, standing);
+  const limit = draw?.imported ? draw.amount : history.version.undrawn.creditsPosted;
+  const cancelledOn = standing.find(({ kind }) => kind === 'cancellation')?.day ?? null;
   const planned =
     draw === undefined ? new Course(agreement, rates, agreement.start, limit) : course;
+  const own = standing.findLast(
+    ({ change }) => change && change.day <= day && (change.rate ?? change.margin) !== undefined,
+  )?.change;
+  const isFixed = own === undefined ? contract.instalments!.isFixed : own.rate !== undefined;
   return {
-    ...standing,
+    ...figures,
     day,
     agreement,
     principal: limit,
     rate: rates.findLast(({ from }) => from <= day)!.rate,
+    isFixed,
+    margin: isFixed ? 0 : (own?.margin ?? contract.margin),
     drawn: draw === undefined ? null : { day: draw.day, amount: draw.amount },
-    instalments: planned.finish(),
+    instalments: cancelledOn === null ? planned.finish() : [],
+    lastDue: planned.last.due,
     payments: payments.flatMap(({ id, kind, day, amount, fees, interest, principal }) =>
       amount === 0n ? [] : { id, kind, day, amount, fees, interest, principal },
     ),
     daysPastDue: day - (unpaidSince ?? day),
     chargedThrough: Math.max(lastDayOf(history), contract.firstDay) - 1,
     writtenOffOn: writeOff?.day ?? null,
+    cancelledOn,
+    changes: changesIn(history, present),
   };
 }
 

@@ -2,22 +2,28 @@ import { type Account, formatId, type NewTransfer } from '../../client/index.ts'
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import { withDay } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
-import type { Present } from '../institution/institution.ts';
-import { chargeableOf, UNIT_PARTS } from '../interest/accrual.ts';
-import { DEBTS } from '../interest/terms.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import { chargeableOf, type Pricing, rateOf, UNIT_PARTS } from '../interest/accrual.ts';
+import { DEBTS, termsOn } from '../interest/terms.ts';
 import { userDataOf } from '../loans/charged.ts';
 import { claimTransfer } from '../loans/claim.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from '../loans/loan.ts';
 import { balanceOf, type Uncharged } from '../loans/uncharged.ts';
 import { markOf } from '../loans/version.ts';
+import { INCOME_OF_DEBT, waivedTransfer } from '../loans/waiver.ts';
 import type { Course, Debts } from '../schedule/course.ts';
+import type { Earnings } from '../schedule/lateness.ts';
+import { accrualTransfer } from './accruals.ts';
+import { ratesOf } from './agreement.ts';
 import { type History, lastDayOf, replay, take } from './history.ts';
-import { type NewStep, principalCheckOf, userDataOfStep } from './steps.ts';
+import { type NewStep, principalCheckOf, type Step, standingIn, userDataOfStep } from './steps.ts';
 
 /** A step rests on this. All but the history were read after it. */
 export interface Reading extends Present {
   readonly history: History;
   readonly uncharged: Uncharged;
+  /** The daily totals have accrued the loan's interest by this. */
+  readonly pricing: Pricing;
   /** These are the current account, that for fees, and the memo accounts that exist. */
   readonly accounts: readonly Account[];
 }
@@ -31,52 +37,76 @@ export interface Settlement {
 /** A charge's user data can keep no more minor units back. */
 const KEPT_MAX = 2n ** 50n;
 
+/** The books follow these figures of a course. Each only grows, unless something is taken back. */
+interface Tally extends Record<'paid' | 'waived' | 'lost', Debts> {
+  /** Interest counts as charged once it has fallen due, or is settled ahead. */
+  readonly interest: bigint;
+  readonly lateCharges: bigint;
+  readonly capitalised: bigint;
+  /** This much was taken out of the income, and so much of that was written off. */
+  readonly suspended: Earnings;
+  readonly lostSuspended: Earnings;
+}
+
+const EARNINGS = ['fees', 'interest'] as const;
+/** These steps change the days before their own, or where the course begins. */
+const REPLAYED: readonly NewStep['kind'][] = ['draw', 'import', 'reversal', 'repricing', 'change'];
+
 /**
  * Gives the transfers that take the books to today, and through the step that `decide` names. That
- * sees the loan as of today, and gives null if there is nothing to do. A draw's and a fee's own
- * transfers are the caller's.
+ * sees the loan as of today, is told whether time alone has brought anything to book, and gives null if
+ * there is nothing to do. The own transfers of a draw, an import and a fee are the caller's. Interest
+ * that the totals have not accrued goes to the account `income`.
  */
 export function settle(
   reading: Reading,
-  decide: (course: Course) => NewStep | BankError | null,
+  decide: (course: Course, isBehind: boolean) => NewStep | BankError | null,
+  income = reading.history.loan.institution.own('interestIncome'),
 ): Settlement | BankError | null {
   const { history, today } = reading;
-  const { loan, steps, version } = history;
+  const { loan, steps, version, accruals } = history;
   let { course } = replay(history, reading, steps, lastDayOf(history));
   const mismatch = mismatchOf(reading, course.owed);
   if (mismatch !== null) return mismatch;
-  const was = { paid: { ...course.paid }, charged: chargedOf(course) };
+  const [was, { nextDue }] = [tallyOf(course), course];
   course.advanceTo(today);
-  const step = decide(course);
+  const hasNews = course.nextDue !== nextDue || course.capitalised.interest !== was.capitalised;
+  const isBehind = hasNews || course.owesLateFee || accrualOf(reading, steps, course).length > 0;
+  const step = decide(course, isBehind && course.payOff > 0n);
   if (step === null || step instanceof BankError) return step;
-  if (step.day === today && step.kind !== 'draw' && step.kind !== 'reversal') take(course, step);
+  if (step.day === today && !REPLAYED.includes(step.kind)) take(course, step);
   else course = courseAfter(reading, step);
-  const paid = DEBTS.map((debt) => [debt, course.paid[debt] - was.paid[debt]] as const);
-  const isLoss = step.kind === 'write-off';
-  const source = isLoss ? loan.institution.own('losses') : loan.account('current');
-  const payments = paid.map(([debt, amount]) => {
-    const { loss, payment, returned } = TransferCode;
-    const code = isLoss ? loss : amount < 0n ? returned : payment;
-    const transfer = loan.transfer(code, source, loan.account(ACCOUNT_OF_DEBT[debt]), amount);
-    // Statements show this as the value date.
-    return { ...transfer, userData32: step.day };
-  });
-  const memos = [
-    overdueTransfer(reading, course.payable),
-    ...(isLoss
-      ? [
-          claimTransfer(
-            loan,
-            paid.reduce((sum, [, amount]) => sum + amount, 0n),
-          ),
-        ]
-      : []),
-  ];
+  const after = stepsAfter(reading, step);
+  const accrual = accrualOf(reading, after, course);
+  const isChanged = standingIn(after).some(({ change }) => change !== undefined);
+  const hasOwnRate = (accrual[0]?.userData64 ?? BigInt((accruals.at(-1)?.rate ?? -1) + 1)) !== 0n;
+  const is = tallyOf(course);
+  const capitalised = is.capitalised - was.capitalised;
   const all = [
-    ...chargeOf(reading, chargedOf(course) - was.charged, course.running),
-    ...[...payments, ...memos].filter(({ amount }) => amount > 0n),
+    // It lowers one debt and raises another, so it stands between all that do either.
+    ...nonZero([
+      loan.transfer(
+        TransferCode.capitalised,
+        loan.account('principal'),
+        loan.account('interestDue'),
+        capitalised,
+      ),
+    ]),
+    ...chargeOf(reading, is.interest - was.interest, course.running, income),
+    ...nonZero([
+      ...transfersBetween(loan, was, is, step),
+      memoTransfer(reading, 'overdue', course.payable),
+      memoTransfer(reading, 'ownTerms', isChanged || hasOwnRate ? course.payOff : 0n),
+    ]),
+    ...accrual,
   ];
-  const checkpoint = step.kind === 'collection' && step.day === today ? course.checkpoint : null;
+  // A checkpoint knows only the contract, and the rates that are in force.
+  const isPlain =
+    !isChanged &&
+    accruals.length + accrual.length === 0 &&
+    reading.backdated.every(({ to }) => to < today);
+  const checkpoint =
+    step.kind === 'collection' && step.day === today && isPlain ? course.checkpoint : null;
   const userData = userDataOfStep({
     ...step,
     bookedOn: today,
@@ -93,14 +123,95 @@ export function settle(
 
 /** Works the loan out up to today, with one more step. */
 export function courseAfter(reading: Reading, step: NewStep): Course {
-  const { history, today } = reading;
-  const next = { ...step, id: 0n, version: history.version.number, bookedOn: today };
-  return replay(history, reading, [...history.steps, next], today).course;
+  return replay(reading.history, reading, stepsAfter(reading, step), reading.today).course;
 }
 
-/** Interest counts as charged once it has fallen due, or is paid ahead. */
-function chargedOf({ owed, paid }: Course): bigint {
-  return owed.interest + paid.interest;
+export function stepsAfter({ history, today }: Reading, step: NewStep): Step[] {
+  return [...history.steps, { ...step, id: 0n, version: history.version.number, bookedOn: today }];
+}
+
+function tallyOf({
+  owed,
+  paid,
+  waived,
+  lost,
+  capitalised,
+  lostSuspended,
+  lateness,
+}: Course): Tally {
+  const { fees, interest } = lateness.suspended;
+  return {
+    ...{ paid: { ...paid }, waived: { ...waived }, lost: { ...lost } },
+    interest: [owed, paid, waived, lost, capitalised].reduce((sum, one) => sum + one.interest, 0n),
+    lateCharges: lateness.charged,
+    capitalised: capitalised.interest,
+    suspended: { fees: fees + lostSuspended.fees, interest: interest + lostSuspended.interest },
+    lostSuspended: { ...lostSuspended },
+  };
+}
+
+function transfersBetween(loan: Loan, was: Tally, is: Tally, { day }: NewStep): NewTransfer[] {
+  const { loss, payment, returned, lateCharge, suspended } = TransferCode;
+  const own = (name: Parameters<Institution['own']>[0]) => loan.institution.own(name);
+  const lost = DEBTS.map((debt) => is.lost[debt] - was.lost[debt]);
+  const ofDebts = DEBTS.flatMap((debt, i) => {
+    const [account, paid] = [loan.account(ACCOUNT_OF_DEBT[debt]), is.paid[debt] - was.paid[debt]];
+    return [
+      loan.transfer(paid < 0n ? returned : payment, loan.account('current'), account, paid),
+      loan.transfer(loss, own('losses'), account, lost[i]!),
+      // Statements show this as the value date.
+    ].map((one) => ({ ...one, userData32: day }));
+  });
+  const suspense = loan.account('suspense');
+  const ofSuspense = EARNINGS.flatMap((debt) => [
+    loan.transfer(
+      suspended,
+      own(INCOME_OF_DEBT[debt]),
+      suspense,
+      is.suspended[debt] - was.suspended[debt],
+    ),
+    loan.transfer(
+      suspended,
+      suspense,
+      own('losses'),
+      is.lostSuspended[debt] - was.lostSuspended[debt],
+    ),
+  ]);
+  const isDebit = ({ debitAccountId }: NewTransfer) => Number(debitAccountId === suspense);
+  return [
+    loan.transfer(
+      lateCharge,
+      loan.account('feesDue'),
+      own('feeIncome'),
+      is.lateCharges - was.lateCharges,
+    ),
+    ...ofDebts,
+    ...EARNINGS.map((debt) => waivedTransfer(loan, debt, is.waived[debt] - was.waived[debt])),
+    ...ofSuspense.sort((a, b) => isDebit(a) - isDebit(b)),
+    claimTransfer(
+      loan,
+      lost.reduce((a, b) => a + b),
+    ),
+  ];
+}
+
+function nonZero(transfers: readonly NewTransfer[]): NewTransfer[] {
+  return transfers.filter(({ amount }) => amount > 0n);
+}
+
+/** Gives the transfer that tells the totals of today's rate, unless they have it. */
+function accrualOf(reading: Reading, steps: readonly Step[], course: Course): NewTransfer[] {
+  const {
+    history: { loan, accruals },
+    terms,
+    today,
+  } = reading;
+  const found = termsOn(terms, loan.contract.product, today);
+  if (found === undefined || course.owed.principal === 0n) return [];
+  const rates = ratesOf(loan, reading, standingIn(steps));
+  const own = course.accrues ? rates.findLast(({ from }) => from <= today)!.rate : 0;
+  const rate = own === rateOf(found, loan.contract) ? null : own;
+  return rate === (accruals.at(-1)?.rate ?? null) ? [] : [accrualTransfer(loan, rate)];
 }
 
 /** No debt may go below 0 on the way, so what raises one comes first. */
@@ -116,37 +227,37 @@ function debtsFirst(loan: Loan, transfers: readonly NewTransfer[]): NewTransfer[
  * the interest that is `running`, and whole units of the difference go to the income.
  */
 function chargeOf(
-  { history: { loan }, uncharged: { charged, principal }, terms, today }: Reading,
+  { history: { loan }, uncharged: { charged, principal }, pricing, terms, today }: Reading,
   amount: bigint,
   running: bigint,
+  income: bigint,
 ): NewTransfer[] {
-  const { institution, contract } = loan;
   const first = charged.through + 1;
-  const accrued = charged.dropped + chargeableOf(terms, contract, principal, first, today - 1);
+  const accrued = charged.dropped + chargeableOf(terms, pricing, principal, first, today - 1);
   const rest = accrued - amount * UNIT_PARTS;
   const excess = (rest - (running < KEPT_MAX ? running : 0n) * UNIT_PARTS) / UNIT_PARTS;
   if (first === today && amount === 0n && excess === 0n) return [];
   const [due, cleared] = [loan.account('interestDue'), amount + excess];
-  const from = (code: number, account: 'accrued' | 'interestIncome', minor: bigint) =>
-    loan.transfer(code, due, institution.own(account), minor);
-  const charge = from(TransferCode.charge, 'accrued', cleared < 0n ? 0n : cleared);
+  const accruedId = loan.institution.own('accrued');
+  const charge = loan.transfer(TransferCode.charge, due, accruedId, cleared < 0n ? 0n : cleared);
   const next = { through: today - 1, carried: 0n, dropped: rest - excess * UNIT_PARTS };
   return [
     { ...charge, ...userDataOf(first, next), id: withDay(charge.id, first) },
-    ...(cleared < 0n ? [from(TransferCode.adjustment, 'accrued', cleared)] : []),
-    ...(excess === 0n ? [] : [from(TransferCode.adjustment, 'interestIncome', -excess)]),
+    ...(cleared < 0n ? [loan.transfer(TransferCode.adjustment, due, accruedId, cleared)] : []),
+    ...(excess === 0n ? [] : [loan.transfer(TransferCode.adjustment, due, income, -excess)]),
   ];
 }
 
-/** Brings the memo account for what is overdue to this balance. */
-export function overdueTransfer(
+/** Brings one of the loan's memo accounts to this balance. */
+export function memoTransfer(
   { history: { loan }, accounts }: Reading,
-  payable: bigint,
+  name: 'overdue' | 'ownTerms',
+  balance: bigint,
 ): NewTransfer {
-  const [overdue, contra] = [loan.account('overdue'), loan.institution.own('arrearsContra')];
-  const account = accounts.find(({ id }) => id === overdue);
-  const change = payable - (account === undefined ? 0n : debitBalance(account));
-  return loan.transfer(TransferCode.memo, overdue, contra, change);
+  const [memo, contra] = [loan.account(name), loan.institution.own('arrearsContra')];
+  const account = accounts.find(({ id }) => id === memo);
+  const change = balance - (account === undefined ? 0n : debitBalance(account));
+  return loan.transfer(TransferCode.memo, memo, contra, change);
 }
 
 /** The schedule knows only the steps, so no other program may change what is owed. */

@@ -4,12 +4,15 @@
  * whole history, and schedule/ works out the rest. A step's chain takes the books from the course
  * before it to the course after it (settle.ts).
  */
-import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
+import { type AccountTransfer, type NewTransfer, id as newId } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
+import { RATE_MAX } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
+import { recordOf } from '../loans/order.ts';
+import { ARREARS_RULES, type Change } from '../schedule/change.ts';
 import type { Checkpoint } from '../schedule/course.ts';
 
 /** Marks keep the place in this list, so new ones go to its end. */
@@ -23,15 +26,38 @@ const KINDS = [
   'reversal',
   'write-off',
   'recovery',
+  'change',
+  'waiver of fees',
+  'waiver of interest',
+  'repricing',
+  'import',
+  'cancellation',
 ] as const;
 
 export interface NewStep {
   readonly kind: Exclude<(typeof KINDS)[number], 'checkpoint'>;
   /** The step counts from this day. */
   readonly day: Day;
-  /** A reversal has the version of the step that it takes back. A write-off takes all, whatever this is. */
+  /**
+   * A reversal has the version of the step that it takes back, and a repricing the number of the
+   * institution's backdated rates that the loan now has. A write-off takes all, whatever this is.
+   */
   readonly amount: bigint;
+  /** New terms have this in their head, and so may a repayment, which it follows. */
+  readonly change?: Change;
+  /** An import has this in the rows that follow its mark. Its amount is all principal. */
+  readonly imported?: Imported;
 }
+
+/** The rows of an import keep the place in this list. */
+const IMPORT_DETAILS = [
+  'instalment',
+  'arrears',
+  'arrearsInterest',
+  'arrearsSince',
+  'fees',
+] as const;
+export type Imported = Readonly<Record<(typeof IMPORT_DETAILS)[number], bigint>>;
 
 export interface Step extends NewStep {
   /** This is the caller's id of a draw or repayment. Other steps have that of their mark. */
@@ -51,6 +77,80 @@ export const STEP_AMOUNT_MAX = 2n ** (128n - AMOUNT_SHIFT) - 1n;
 /** `userData64` has the parts that are carried. */
 const CHECKPOINT_FIELDS = { ...FIELDS, amount: 40, size: 40, principalCheck: 22 } as const;
 const CHECK_PRIME = 4_194_301n;
+
+/** The head of new terms has these in `userData128`. A rate is one higher, a margin above 0, and 0 means none. */
+const CHANGE_FIELDS = {
+  day: 22,
+  rate: 25,
+  isMargin: 1,
+  count: 10,
+  nextDue: 22,
+  holiday: 7,
+  withoutInterest: 1,
+  pauseUntil: 22,
+  arrears: 2,
+  lowersInstalment: 1,
+} as const;
+/** The head of a repayment has these in `userData64`. */
+export const RepaymentFlag = { paysIn: 1n, lowersInstalment: 2n } as const;
+
+/** The day is 0 if the order has named none, so that a retry on a later day is the same. */
+export function userDataOfChange(change: Omit<Change, 'day'>, day: Day): bigint {
+  const { rate, margin, count = 0, nextDue = 0, holiday = 0, pauseUntil = 0 } = change;
+  const { withoutInterest = false, lowersInstalment = false } = change;
+  return pack(CHANGE_FIELDS, {
+    ...{ day, count, nextDue, holiday, withoutInterest, pauseUntil, lowersInstalment },
+    rate: 1 + (margin === undefined ? (rate ?? -1) : margin + RATE_MAX),
+    isMargin: margin !== undefined,
+    arrears: change.arrears === undefined ? 0 : 1 + ARREARS_RULES.indexOf(change.arrears),
+  });
+}
+
+function changeIn({ code, userData64, userData128 }: AccountTransfer, day: Day): Change | null {
+  const lowers =
+    code === TransferCode.instalmentRepayment &&
+    (userData64 & RepaymentFlag.lowersInstalment) !== 0n;
+  if (code !== TransferCode.change) return lowers ? { day, lowersInstalment: true } : null;
+  const { rate, isMargin, count, nextDue, holiday, pauseUntil, arrears, ...flags } = unpack(
+    CHANGE_FIELDS,
+    userData128,
+  );
+  return {
+    day,
+    ...(rate > 0 && (isMargin ? { margin: rate - 1 - RATE_MAX } : { rate: rate - 1 })),
+    ...(count > 0 && { count }),
+    ...(nextDue > 0 && { nextDue }),
+    ...(holiday > 0 && { holiday }),
+    ...(flags.withoutInterest > 0 && { withoutInterest: true }),
+    ...(pauseUntil > 0 && { pauseUntil }),
+    ...(arrears > 0 && { arrears: ARREARS_RULES[arrears - 1]! }),
+    ...(flags.lowersInstalment > 0 && { lowersInstalment: true }),
+  };
+}
+
+/** These must follow the mark at once. A figure of 0 has none. */
+export function rowsOfImport(loan: Loan, imported: Imported): NewTransfer[] {
+  return IMPORT_DETAILS.flatMap((name, userData32) =>
+    imported[name] === 0n
+      ? []
+      : { ...recordOf(loan, TransferCode.importDetail, newId(), imported[name]), userData32 },
+  );
+}
+
+function importedAfter(rows: readonly AccountTransfer[], mark: number): Imported {
+  const own = rows
+    .slice(mark + 1, mark + 1 + IMPORT_DETAILS.length)
+    .filter(
+      (row, i) =>
+        row.code === TransferCode.importDetail &&
+        row.timestamp === rows[mark]!.timestamp + BigInt(1 + i),
+    );
+  const figures = IMPORT_DETAILS.map((name, i) => [
+    name,
+    own.find((row) => row.userData32 === i)?.userData128 ?? 0n,
+  ]);
+  return Object.fromEntries(figures) as Imported;
+}
 
 /** A checkpoint has no room for the principal. This tells whether the account's balance is still it. */
 export function principalCheckOf(principal: bigint): number {
@@ -78,7 +178,8 @@ export function stepsIn(loan: Loan, rows: readonly AccountTransfer[]): Step[] {
     // Another program may use the same code.
     if (row.code !== TransferCode.turn || !isDerivedFrom(row.id, loan.openedOn)) continue;
     const head = rows[i - 1];
-    steps.push(stepOf(row, head?.timestamp === row.timestamp - 1n ? head : undefined));
+    const step = stepOf(row, head?.timestamp === row.timestamp - 1n ? head : undefined);
+    steps.push(step.kind === 'import' ? { ...step, imported: importedAfter(rows, i) } : step);
   }
   return steps;
 }
@@ -99,11 +200,14 @@ function stepOf(mark: AccountTransfer, head: AccountTransfer | undefined): Step 
       checkpoint,
     };
   }
+  const { day } = unpack(FIELDS, userData128);
+  const change = head !== undefined && kind !== 'collection' && changeIn(head, day);
   return {
     kind,
     id: kind === 'collection' ? id : (head?.id ?? id),
     version,
-    day: unpack(FIELDS, userData128).day,
+    day,
+    ...(change && { change }),
     amount: userData128 >> AMOUNT_SHIFT,
     bookedOn: Number(userData64),
   };
@@ -111,4 +215,16 @@ function stepOf(mark: AccountTransfer, head: AccountTransfer | undefined): Step 
 
 export function isPayment({ kind }: NewStep): boolean {
   return kind === 'repayment' || kind === 'paid-in repayment' || kind === 'collection';
+}
+
+/** Gives the step that has paid the loan out, here or in another system. */
+export function payoutIn(steps: readonly Step[]): Step | undefined {
+  return steps.find(({ kind }) => kind === 'draw' || kind === 'import');
+}
+
+/** Leaves out the steps that were taken back. */
+export function standingIn(steps: readonly Step[]): Step[] {
+  const reversals = steps.filter(({ kind }) => kind === 'reversal');
+  const reversed = new Set(reversals.map(({ amount }) => Number(amount)));
+  return steps.filter(({ version }) => !reversed.has(version));
 }

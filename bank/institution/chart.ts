@@ -53,6 +53,8 @@ const BANK_NAMES: Readonly<Record<keyof typeof BANK_CODES, readonly [string, Cod
   granted: ['Credit lines, contra', 'memo'],
   overdue: ['Due and unpaid', 'memo'],
   writtenOff: ['Claims written off', 'memo'],
+  suspense: ['Interest in suspense', 'asset'],
+  ownTerms: ['Loans with changed terms or without accrual', 'memo'],
   arrearsContra: ['Arrears and claims, contra', 'memo'],
   diary: ['Control records', 'memo'],
   diaryContra: ['Control records, contra', 'memo'],
@@ -67,6 +69,12 @@ export const BANK_CHART: Chart = new Map(
     return [code, { code, name, class: codeClass }];
   }),
 );
+
+/** A chart from before the bank had these codes may give them another class. */
+export const NEWER_CODES: readonly number[] = [
+  LaterBorrowerCode.suspense,
+  LaterBorrowerCode.ownTerms,
+];
 
 /** No day has this page of the diary, so earlier releases never read it. */
 const CHART_PAGE = 0xffff_ffff;

@@ -8,7 +8,7 @@ import { assertFits, assertRules, codesIn } from '../interest/deposit-product.ts
 import { COMPOUNDINGS, POSTINGS } from '../interest/deposit-rules.ts';
 import { parseRate } from '../interest/rate.ts';
 import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
-import { assertClass, BANK_CHART, type ChartCode, CODE_CLASSES } from './chart.ts';
+import { assertClass, BANK_CHART, type ChartCode, CODE_CLASSES, NEWER_CODES } from './chart.ts';
 
 /** The file of `bank open` says this of an institution. */
 export interface Charter {
@@ -24,6 +24,7 @@ const U32_MAX = 2 ** 32 - 1;
 /** All terms of a file are entered as one chain. */
 const TERMS_MAX = 4_096;
 const GRACE_DAYS_MAX = 9_999;
+const LATE_FEE_MAX = 10n ** 22n;
 
 /** The chart is one chain too, which must fit a request with its names. */
 const CHART_CODES_MAX = 2_000;
@@ -75,6 +76,10 @@ const loanSchema = z.strictObject({
     .default([...DEBTS]),
   early: z.enum(EARLY).exactOptional(),
   graceDays: z.int().min(0).max(GRACE_DAYS_MAX).exactOptional(),
+  penaltyRate: z.string().default('0%'),
+  lateFee: z.string().default('0'),
+  lateFeeDays: z.int().min(0).max(GRACE_DAYS_MAX).default(0),
+  nonAccrualDays: z.int().min(1).max(GRACE_DAYS_MAX).default(0),
 });
 
 const charterSchema = z.strictObject({
@@ -150,8 +155,25 @@ function termsIn(
     parseRate(`${path}rate`, written.rate),
   ];
   if (written.kind !== 'deposit') {
-    const { kind: _, ...terms } = written;
-    return { ...terms, from, rate };
+    const {
+      kind: _,
+      penaltyRate,
+      lateFee,
+      lateFeeDays: feeDays,
+      nonAccrualDays,
+      ...terms
+    } = written;
+    const late = {
+      penaltyRate: parseRate(`${path}penaltyRate`, penaltyRate),
+      fee: amountIn(`${path}lateFee`, lateFee, scale),
+      feeDays,
+      nonAccrualDays,
+    };
+    if (late.penaltyRate < 0)
+      throw new BankError('bad_input', `${path}penaltyRate: must be 0% to 1000%`);
+    if (late.fee < 0n || late.fee > LATE_FEE_MAX)
+      throw new BankError('bad_input', `${path}lateFee: must be 0 to 10^22 minor units`);
+    return { ...terms, from, rate, ...(Object.values(late).some(Boolean) && { late }) };
   }
   const { product, dayCount, rounding, codes, post, compound, payOut, bands } = written;
   const tiers = written.tiers.map((tier, i) => ({
@@ -191,7 +213,7 @@ function checkCode(
   if (problem !== null) throw refuse(`name: ${problem.text}`);
   if (chart.findIndex((other) => other.code === code) < i)
     throw refuse(`code: ${code} is listed twice; leave one out`);
-  const fixed = BANK_CHART.get(code)?.class ?? asked;
+  const fixed = NEWER_CODES.includes(code) ? asked : (BANK_CHART.get(code)?.class ?? asked);
   if (fixed !== asked)
     throw refuse(
       `class: ${code} is one of the bank's own codes, whose class is ${fixed}; write that, or take another code`,

@@ -23,9 +23,9 @@ import { isOfOlderServer } from '../basics/own-fault.ts';
 import { unitsOf } from '../basics/units.ts';
 import { Diary, diaryUnitOf, readPage } from '../diary/diary.ts';
 import { BOOKS_VERSION, openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
-import { type SetUp, setUpOf } from '../diary/set-up.ts';
+import { type SetUp, setUpOf, termsInForce } from '../diary/set-up.ts';
 import type { DepositRules } from '../interest/deposit-rules.ts';
-import type { Terms } from '../interest/terms.ts';
+import type { BackdatedRate, Terms } from '../interest/terms.ts';
 
 /** An institution stands so at one moment. */
 export interface Present {
@@ -35,6 +35,8 @@ export interface Present {
   readonly terms: readonly Terms[];
   /** Schedules follow the revised rules from this day on. It is infinite in books before version 2. */
   readonly revisedOn: Day;
+  /** In the order of entering. Each loan takes them over by a booking of its own, and `terms` never do. */
+  readonly backdated: readonly BackdatedRate[];
 }
 
 /** An institution is a ledger with the bank's accounts and a diary. All that it keeps is in there. */
@@ -208,19 +210,16 @@ export class Institution {
     const [today, setUp] = [closed === null ? this.firstDay : closed + 1, this.#setUp];
     if (this.#present?.setUp === setUp && this.#present.present.today === today)
       return this.#present.present;
-    const terms = await Promise.all(
-      setUp.entered
-        .toSorted((a, b) => a.terms.from - b.terms.from)
-        .map(async ({ terms, timestamp }) => ({
-          ...terms,
-          from: await this.#inForceFrom(terms.from, timestamp, today),
-        })),
+    const inForce = await Promise.all(
+      setUp.entered.map(({ terms, timestamp, backdatedOn }) =>
+        this.#inForceFrom(backdatedOn ?? terms.from, timestamp, today),
+      ),
     );
     const { revision } = setUp;
     const revisedOn = revision
       ? await this.#inForceFrom(Number(revision.userData128), revision.timestamp, today)
       : Number.POSITIVE_INFINITY;
-    const present = { today, terms: terms.sort((a, b) => a.from - b.from), revisedOn };
+    const present = { today, ...termsInForce(setUp.entered, inForce), revisedOn };
     this.#present = { present, setUp };
     return present;
   }

@@ -3,7 +3,7 @@ import { type Day, formatDay, isAmbiguousZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { tooOldFor } from '../basics/too-old.ts';
 import { unitsOf } from '../basics/units.ts';
-import { openingEntry, termsEntries, timeZoneEntries } from '../diary/entries.ts';
+import { backdatedEntry, openingEntry, termsEntries, timeZoneEntries } from '../diary/entries.ts';
 import type { EnteredTerms, SetUp } from '../diary/set-up.ts';
 import { assertFits, codesIn } from '../interest/deposit-product.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
@@ -35,8 +35,15 @@ const TRIES_MAX = 64;
 /**
  * Makes the ledger, its accounts and its products, or adds the terms that it lacks, and corrects what
  * no closed day rests on. The same charter again changes nothing, and completes a call that broke off.
+ *
+ * With `backdates`, terms may give a loan product another rate from a closed day. `repriceLoans` then
+ * books the differences, or else the work of the open day.
  */
-export async function openInstitution(client: EvenkeelClient, charter: Charter): Promise<Opened> {
+export async function openInstitution(
+  client: EvenkeelClient,
+  charter: Charter,
+  { backdates = false }: { readonly backdates?: boolean } = {},
+): Promise<Opened> {
   const { ledger, timeZone } = charter;
   const units = await unitsOf(client);
   await assertClusterFits(
@@ -54,6 +61,7 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
       );
   }
   if (charter.terms.some(({ deposit }) => deposit)) await assertUpgraded(client, 'terms.kind');
+  if (charter.terms.some(({ late }) => late)) await assertUpgraded(client, 'terms');
   if (charter.chart?.length) await assertKeepsCharts(client);
   await client.createLedger(ledger).catch(tooOldFor('currency'));
   let institution = await Institution.find(client, ledger, units);
@@ -64,7 +72,7 @@ export async function openInstitution(client: EvenkeelClient, charter: Charter):
   }
   if (!isNew) await assertClasses(institution, charter);
   const corrected = await correctOpening(institution, charter);
-  const terms = await addTerms(institution, charter.terms);
+  const terms = await addTerms(institution, charter.terms, backdates);
   const chartedCodes = await enterChart(institution, charter.chart ?? []);
   return { institution, isNew, corrected, ...terms, chartedCodes };
 }
@@ -109,27 +117,39 @@ function assertSame(field: string, holds: string, asked: string): void {
 async function addTerms(
   institution: Institution,
   asked: readonly Terms[],
+  backdates: boolean,
 ): Promise<Pick<Opened, 'addedTerms' | 'lateTerms' | 'unlistedTerms'>> {
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const today = await institution.today();
     const setUp = await institution.readSetUp();
-    const { added, unlistedTerms } = termsToAdd(setUp, asked, today);
+    const { added, unlistedTerms } = termsToAdd(setUp, asked, today, backdates);
     if (added.length === 0) return { addedTerms: 0, lateTerms: [], unlistedTerms };
     const codes = codesIn(added);
     if (codes.length > 0) await needVersion2(institution, 'terms.kind');
+    const isBackdated = ({ from }: Terms) => from < today;
+    if (added.some((one) => one.late || isBackdated(one))) await needVersion2(institution, 'terms');
     await createCoded(
       institution,
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),
     );
     // A new rate sizes instalments anew.
     if (setUp.version === 1) await reviseSchedules(institution);
-    if (
-      (await institution.diary.enter(0, setUp.nextTerms, added.flatMap(termsEntries))) !== 'created'
-    )
-      continue;
+    // Each backdated rate ends where a later one begins, so these are entered first.
+    const ordered = [
+      ...added.filter(isBackdated).sort((a, b) => b.from - a.from),
+      ...added.filter((one) => !isBackdated(one)),
+    ];
+    const entries = ordered.flatMap((one) => [
+      ...termsEntries(one),
+      ...(isBackdated(one) ? [backdatedEntry(today)] : []),
+    ]);
+    if ((await institution.diary.enter(0, setUp.nextTerms, entries)) !== 'created') continue;
     const now = await institution.present();
     const lateTerms = added.filter(
-      (one) => one.from < now.today && !isSame(one, termsOn(now.terms, one.product, one.from)),
+      (one) =>
+        !isBackdated(one) &&
+        one.from < now.today &&
+        !isSame(one, termsOn(now.terms, one.product, one.from)),
     );
     return { addedTerms: added.length, lateTerms, unlistedTerms };
   }
@@ -141,11 +161,22 @@ function termsToAdd(
   { entered }: SetUp,
   asked: readonly Terms[],
   today: Day,
+  backdates = false,
 ): { added: Terms[]; unlistedTerms: Terms[] } {
   const keyOf = ({ product, from }: Terms) => `${product}/${from}`;
   // A later entry for the same product and day replaces the earlier one.
   const known = new Map(entered.map(({ terms }) => [keyOf(terms), terms]));
-  const added = asked.filter((terms, i) => isToAdd(terms, i, known.get(keyOf(terms)), today));
+  const added = asked.filter((terms, i) => {
+    const same = known.get(keyOf(terms));
+    if (!backdates || terms.from >= today || isSame(terms, same))
+      return isToAdd(terms, i, same, today);
+    assertOnlyRate(
+      terms,
+      i,
+      [...known.values()].sort((a, b) => a.from - b.from),
+    );
+    return true;
+  });
   for (const terms of added) {
     assertFits(
       `terms.${asked.indexOf(terms)}.`,
@@ -172,11 +203,21 @@ function isToAdd(terms: Terms, i: number, known: Terms | undefined, today: Day):
   if (known === undefined)
     throw new BankError(
       'day_closed',
-      `terms.${i}.from: ${formatDay(from)} is closed; take ${formatDay(today)} or a later day`,
+      `terms.${i}.from: ${formatDay(from)} is closed; take ${formatDay(today)} or a later day, or backdate a rate with --backdate`,
     );
   throw new BankError(
     'terms_differ',
-    `terms.${i}: product ${product} has had other terms since ${formatDay(from)}, which is closed; add new ones from ${formatDay(today)} or a later day`,
+    `terms.${i}: product ${product} has had other terms since ${formatDay(from)}, which is closed; add new ones from ${formatDay(today)} or a later day, or backdate a rate with --backdate`,
+  );
+}
+
+function assertOnlyRate(terms: Terms, i: number, known: readonly Terms[]): void {
+  const { product, from, rate } = terms;
+  const was = termsOn(known, product, from);
+  if (was !== undefined && was.deposit === undefined && isSame(terms, { ...was, rate })) return;
+  throw new BankError(
+    'terms_differ',
+    `terms.${i}: only the rate of a loan product can be backdated; repeat the other terms that product ${product} had on ${formatDay(from)}`,
   );
 }
 

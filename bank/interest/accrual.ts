@@ -17,6 +17,8 @@ export interface Pricing {
   readonly dueDate: number;
   /** An instalment loan has these in place of a due date. If its rate is fixed, the margin is all of it. */
   readonly instalments?: Timing & { readonly dayCount: DayCount; readonly isFixed: boolean };
+  /** From these days on, the daily totals have used another rate, or with null the contract's again. */
+  readonly overrides?: readonly { readonly from: Day; readonly rate: number | null }[];
 }
 
 /** The principal has changed by this amount. A correction counts from an earlier day than its own. */
@@ -52,17 +54,19 @@ export function costOfDays(
   first: Day,
   last: Day,
 ): bigint {
-  const { product } = pricing;
+  const { product, overrides } = pricing;
   const timing = timingOf(pricing);
   let parts = 0n;
   for (let day = first; day <= last; ) {
     const found = termsOn(terms, product, day);
     const next = terms.find((one) => one.product === product && one.from > day);
     const period = periodAt(timing, indexOn(timing, day));
-    const to = Math.min(last + 1, period.end, next?.from ?? period.end);
+    const overridden = overrides?.find(({ from }) => from > day)?.from ?? period.end;
+    const to = Math.min(last + 1, period.end, next?.from ?? period.end, overridden);
     if (found !== undefined) {
       const { dayCount } = pricing.instalments ?? found;
-      parts += BigInt(rateOf(found, pricing)) * BigInt(partsBetween(dayCount, period, day, to));
+      const rate = overrides?.findLast(({ from }) => from <= day)?.rate ?? rateOf(found, pricing);
+      parts += BigInt(rate) * BigInt(partsBetween(dayCount, period, day, to));
     }
     day = to;
   }

@@ -2,12 +2,14 @@ import { type Day, daysFrom } from '../basics/dates.ts';
 import { costOfDays, dueDatesOn, type Pricing, rounded } from './accrual.ts';
 import { allocate, DEBTS, type Debt, roundingOn, type Terms, termsOn } from './terms.ts';
 
-/** A borrower has done this, or had it done, on a day. A `draw` below 0 lowers the principal alone. */
+/** A borrower has done this, or had it done, on a day. Below 0, all but a repayment lower that debt alone. */
 export interface LoanEvent {
   readonly day: Day;
-  readonly kind: 'draw' | 'fee' | 'repayment';
+  readonly kind: 'draw' | 'fee' | 'interest' | 'repayment';
   readonly amount: bigint;
 }
+
+const DEBT_OF_KIND = { draw: 'principal', fee: 'fees', interest: 'interest' } as const;
 
 export interface Course {
   /** The principal at the end of each day, from the first one on. */
@@ -32,7 +34,7 @@ export function courseOf(
     const today = byDay.get(day) ?? [];
     // The correction itself charges on the last day, and so pays out negative interest in both courses.
     const isDue = day === last || dueDatesOn(day).includes(pricing.dueDate);
-    if (isDue || today.some(({ kind }) => kind === 'repayment')) {
+    if (isDue || today.some(({ kind }) => kind === 'repayment' || kind === 'interest')) {
       const charge = rounded(uncharged, roundingOn(terms, pricing.product, day - 1));
       owed.interest += charge.amount;
       uncharged = charge.carried;
@@ -40,9 +42,10 @@ export function courseOf(
     }
     for (const { kind, amount } of today) {
       if (kind !== 'repayment') {
-        owed[kind === 'fee' ? 'fees' : 'principal'] += amount;
-        // Another program may have paid a principal that is lower in this course.
-        if (owed.principal < 0n) owed.principal = 0n;
+        const debt = DEBT_OF_KIND[kind];
+        owed[debt] += amount;
+        // What was waived, or paid by another program, may be more than this course owes.
+        if (owed[debt] < 0n) owed[debt] = 0n;
         continue;
       }
       const parts = allocate(

@@ -37,6 +37,47 @@ export interface Terms {
   readonly graceDays?: number;
   /** Only a product for deposits has these. */
   readonly deposit?: DepositRules;
+  readonly late?: LateRules;
+}
+
+/** A product's instalment loans are treated so while they are in arrears. */
+export interface LateRules {
+  /** Overdue principal costs this many millionths a year on top of the loan's rate. */
+  readonly penaltyRate: number;
+  /** An instalment that is more than `feeDays` past due costs this fee, once. */
+  readonly fee: bigint;
+  readonly feeDays: number;
+  /** From so many days past due on, interest is no income until it is paid. 0 means never. */
+  readonly nonAccrualDays: number;
+}
+
+/** A product got this rate for days that were closed, from `from` until before `to`. */
+export interface BackdatedRate extends Pick<Terms, 'product' | 'from' | 'rate'> {
+  readonly to: Day;
+  /** This day was open when it was entered. */
+  readonly enteredOn: Day;
+}
+
+/** Gives one product's terms, as they would be if these rates had been entered in time. */
+export function withBackdated(
+  all: readonly Terms[],
+  rates: readonly BackdatedRate[],
+  product: number,
+): Terms[] {
+  const terms = all.filter((one) => one.product === product);
+  const own = rates.filter((one) => one.product === product);
+  if (own.length === 0) return terms;
+  const days = new Set([
+    ...terms.map(({ from }) => from),
+    ...own.flatMap((one) => [one.from, one.to]),
+  ]);
+  return [...days]
+    .sort((a, b) => a - b)
+    .map((from) => {
+      const found = termsOn(terms, product, from)!;
+      const { rate } = own.findLast((one) => one.from <= from && from < one.to) ?? found;
+      return { ...found, from, rate };
+    });
 }
 
 /** `all` must ascend by `from`. The result is undefined before the product's first terms. */

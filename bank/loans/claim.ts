@@ -5,6 +5,9 @@ import {
   formatId,
   type NewAccount,
   type NewTransfer,
+  id as newId,
+  TransferFlag,
+  voidOf,
 } from '../../client/index.ts';
 import { debitBalance, LaterBorrowerCode, TransferCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
@@ -12,19 +15,53 @@ import { BankError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 
 // A loan that is written off leaves the balance sheet, and the borrower still owes the money. That
-// claim stands on a memo account, from which recoveries take it.
+// claim stands on a memo account, from which recoveries take it. If the write-off is undone, a hold
+// closes that account until the next one.
 
 /** Gives what is left of the claim, or null if the loan is not written off. */
 export function claimIn(loan: Loan, accounts: readonly Account[]): bigint | null {
   const claimId = loan.account('writtenOff');
   const account = accounts.find(({ id }) => id === claimId);
-  return account !== undefined && account.debitsPosted > 0n ? debitBalance(account) : null;
+  return account !== undefined && isClaim(account) ? debitBalance(account) : null;
+}
+
+export function isClaim({ debitsPosted, flags }: Account): boolean {
+  return debitsPosted > 0n && (flags & AccountFlag.closed) === 0;
+}
+
+export function closingOfClaim(loan: Loan): NewTransfer {
+  return { ...claimTransfer(loan, 0n), flags: TransferFlag.pending | TransferFlag.closingDebit };
+}
+
+/** A write-off after one that was undone begins with these. */
+export async function reopeningOfClaim(loan: Loan): Promise<NewTransfer[]> {
+  const [account] = await loan.institution.client.lookupAccounts([loan.account('writtenOff')]);
+  if (account === undefined || (account.flags & AccountFlag.closed) === 0) return [];
+  const rows = await rowsOfClaim(loan);
+  return rows
+    .filter((row) => row.pendingState === 'pending')
+    .map((hold) => voidOf(hold, { id: newId() }));
+}
+
+/** Gives the reason why a write-off can't be undone, if there is one. */
+export async function refusalToUndo(loan: Loan, claim: bigint | null): Promise<BankError | null> {
+  if (claim === null)
+    return new BankError(
+      'order_unknown',
+      `loan: loan ${loan.number} of borrower ${formatId(loan.party)} is not written off; name the order that is to be undone`,
+    );
+  const recovered = (await amountWrittenOff(loan)) - claim;
+  if (recovered === 0n) return null;
+  return new BankError(
+    'written_off',
+    `loan: ${loan.institution.amountText(recovered)} were recovered since the write-off; reverse those repayments first, and book them again afterwards`,
+  );
 }
 
 export function writtenOff(loan: Loan, what: string): BankError {
   return new BankError(
     'written_off',
-    `loan: loan ${loan.number} of borrower ${formatId(loan.party)} is written off, so ${what} is not possible; only a repayment is, which counts as a recovery, and the reversal of a recovery`,
+    `loan: loan ${loan.number} of borrower ${formatId(loan.party)} is written off, so ${what} is not possible; only a repayment is, which counts as a recovery, and the reversal of a recovery; 'evenkeel loan undo' takes back a write-off that was a mistake`,
   );
 }
 
@@ -62,7 +99,7 @@ export function transfersOfBounce(loan: Loan, id: bigint, recovered: bigint): Ne
 
 /** Gives what the repayment of this time has taken from the claim, or null if there was none yet. */
 export async function recoveredAt(loan: Loan, timestamp: bigint): Promise<bigint | null> {
-  const rows = await changesOfClaim(loan);
+  const rows = await changesOfClaim(loan, 2n ** 64n);
   if (!rows.some((row) => row.timestamp < timestamp)) return null;
   // The next change is its own, unless it has found a claim of 0, which can only rise.
   const next = rows.find((row) => row.timestamp > timestamp);
@@ -70,20 +107,29 @@ export async function recoveredAt(loan: Loan, timestamp: bigint): Promise<bigint
 }
 
 /** A reversal raises the claim too, and is told from a write-off by its user data. */
-export async function amountWrittenOff(loan: Loan): Promise<bigint> {
+export async function amountWrittenOff(loan: Loan, at = 2n ** 64n): Promise<bigint> {
   const claim = loan.account('writtenOff');
-  return (await changesOfClaim(loan))
+  return (await changesOfClaim(loan, at))
     .filter(({ debitAccountId, userData128 }) => debitAccountId === claim && userData128 === 0n)
     .reduce((sum, { amount }) => sum + amount, 0n);
 }
 
+/** Gives the rows between the last write-off that was undone before this time, and the next such. */
+async function changesOfClaim(loan: Loan, at: bigint): Promise<AccountTransfer[]> {
+  const rows = await rowsOfClaim(loan);
+  const isUndoing = ({ flags }: AccountTransfer) => (flags & TransferFlag.closingDebit) !== 0;
+  const since = rows.slice(rows.findLastIndex((row) => isUndoing(row) && row.timestamp < at) + 1);
+  const end = since.findIndex(isUndoing);
+  return (end < 0 ? since : since.slice(0, end)).filter(({ amount }) => amount > 0n);
+}
+
 /** These rows are never archived, unlike those of the current account. */
-function changesOfClaim(loan: Loan): Promise<AccountTransfer[]> {
+function rowsOfClaim(loan: Loan): Promise<AccountTransfer[]> {
   const query = { code: TransferCode.memo };
   return Array.fromAsync(loan.institution.client.statement(loan.account('writtenOff'), query));
 }
 
-/** Gives the memo accounts that these transfers debit, unless they are among those that were read. */
+/** Gives the memo accounts that these transfers need, unless they are among those that were read. */
 export function missingMemoAccounts(
   loan: Loan,
   transfers: readonly NewTransfer[],
@@ -92,8 +138,12 @@ export function missingMemoAccounts(
   const ledger = loan.institution.ledger.number;
   return Object.entries(LaterBorrowerCode).flatMap(([name, code]) => {
     const id = loan.account(name as keyof typeof LaterBorrowerCode);
-    const isNeeded = transfers.some(({ debitAccountId }) => debitAccountId === id);
+    const isSuspense = name === 'suspense';
+    const isNeeded = transfers.some(
+      (one) => (isSuspense ? one.creditAccountId : one.debitAccountId) === id,
+    );
     if (!isNeeded || known.some((account) => account.id === id)) return [];
+    if (isSuspense) return { id, ledger, code, flags: AccountFlag.debitsMustNotExceedCredits };
     // The daily work finds loans in arrears by these accounts, so they have the contract too.
     return { id, ledger, code, flags: AccountFlag.creditsMustNotExceedDebits, ...loan.userData };
   });

@@ -1,6 +1,6 @@
 import type { Account } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
-import type { Day } from '../basics/dates.ts';
+import { type Day, partsOf } from '../basics/dates.ts';
 import { GUARD_PRODUCT } from '../diary/entries.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
@@ -21,6 +21,8 @@ export interface Contract extends Pricing {
   readonly number?: number;
   /** The current account of a loan with a number has its spare id. */
   readonly hasSpareCurrent?: boolean;
+  /** The loan was paid out by another system. */
+  readonly isImported?: boolean;
 }
 
 export type UserData = Pick<Account, 'userData32' | 'userData64' | 'userData128'>;
@@ -40,8 +42,21 @@ const LATER_FIELDS = {
   step: 1,
   dayCount: 4,
   isFixed: 1,
+  firstDue: 22,
+  /** The day of the month is this much later than the date of `firstDue`. */
+  lateDates: 2,
+  isImported: 1,
 } as const;
-const NO_INSTALMENTS = { count: 0, start: 0, every: 0, step: 0, dayCount: 0, isFixed: 0 };
+const NO_INSTALMENTS = {
+  count: 0,
+  start: 0,
+  every: 0,
+  step: 0,
+  dayCount: 0,
+  isFixed: 0,
+  firstDue: 0,
+  lateDates: 0,
+};
 
 /** Earlier releases would misread such a contract. */
 export function needsGuard({ margin, dueDate, number = 0 }: Omit<Contract, 'firstDay'>): boolean {
@@ -49,7 +64,14 @@ export function needsGuard({ margin, dueDate, number = 0 }: Omit<Contract, 'firs
 }
 
 export function userDataOfContract(contract: Contract, isOnFormerFirstDay: boolean): UserData {
-  const { product, margin, number = 0, hasSpareCurrent = false, instalments } = contract;
+  const {
+    product,
+    margin,
+    number = 0,
+    hasSpareCurrent = false,
+    isImported = false,
+    instalments,
+  } = contract;
   const isGuarded = needsGuard(contract);
   const timing =
     instalments === undefined
@@ -58,12 +80,16 @@ export function userDataOfContract(contract: Contract, isOnFormerFirstDay: boole
           ...instalments,
           step: STEPS.indexOf(instalments.step),
           dayCount: DAY_COUNTS.indexOf(instalments.dayCount),
+          firstDue: instalments.firstDue ?? 0,
+          lateDates: instalments.dayOfMonth
+            ? instalments.dayOfMonth - partsOf(instalments.firstDue!).date
+            : 0,
         };
   return {
     userData32: isGuarded ? GUARD_PRODUCT : product,
     userData64: (BigInt(isGuarded ? product : 0) << 32n) | BigInt.asUintN(32, BigInt(margin)),
     userData128:
-      (pack(LATER_FIELDS, { number, hasSpareCurrent, ...timing }) << LATER_SHIFT) |
+      (pack(LATER_FIELDS, { number, hasSpareCurrent, isImported, ...timing }) << LATER_SHIFT) |
       pack(FIRST_FIELDS, { ...contract, isOnFormerFirstDay }),
   };
 }
@@ -86,10 +112,24 @@ export function contractIn({ userData32, userData64, userData128 }: UserData): {
 
 function laterFieldsIn(packed: bigint): Partial<Contract> {
   const fields = unpack(LATER_FIELDS, packed);
-  const { number, count, start, every } = fields;
+  const { number, count, start, every, firstDue, lateDates } = fields;
   const hasSpareCurrent = fields.hasSpareCurrent !== 0;
   if (count === 0) return { number, hasSpareCurrent };
   const [step, dayCount] = [STEPS[fields.step]!, DAY_COUNTS[fields.dayCount]!];
-  const instalments = { count, start, every, step, dayCount, isFixed: fields.isFixed !== 0 };
-  return { number, hasSpareCurrent, instalments };
+  const instalments = {
+    count,
+    start,
+    every,
+    step,
+    dayCount,
+    isFixed: fields.isFixed !== 0,
+    ...(firstDue > 0 && { firstDue }),
+    ...(lateDates > 0 && { dayOfMonth: partsOf(firstDue).date + lateDates }),
+  };
+  return {
+    number,
+    hasSpareCurrent,
+    instalments,
+    ...(fields.isImported !== 0 && { isImported: true }),
+  };
 }

@@ -8,6 +8,7 @@ import { limitsOf } from './limit.ts';
 import type { Loan } from './loan.ts';
 import { type Basis, bookOffer, headOf, type Repayment } from './offer.ts';
 import type { Receipt } from './order.ts';
+import { repriceLine } from './reprice.ts';
 
 export interface Correction extends Repayment {
   readonly kind: 'draw' | 'repayment';
@@ -35,6 +36,8 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
   }
   const code = kind === 'draw' ? TransferCode.backdatedDraw : TransferCode.backdatedRepayment;
   const head = { ...headOf(loan, code, correction), userData32: day };
+  // A backdated rate that came to the line afterwards would count this order a second time.
+  await repriceLine(loan, await loan.institution.present());
   const sequel = async (basis: Basis) => {
     const deeds = await deedsOf(loan, basis.today);
     const course = (all: readonly Deed[]) =>

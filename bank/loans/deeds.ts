@@ -23,13 +23,17 @@ const OFFERS: readonly number[] = [
  */
 export async function deedsOf(loan: Loan, today: Day): Promise<Deed[]> {
   const { client, diary } = loan.institution;
-  const read = (account: 'principal' | 'feesDue' | 'current', code?: number) =>
+  const read = (account: 'principal' | 'feesDue' | 'interestDue' | 'current', code?: number) =>
     Array.fromAsync(client.statement(loan.account(account), code === undefined ? {} : { code }));
-  const { fee, reversal } = TransferCode;
+  const { fee, reversal, waived, repriced } = TransferCode;
+  const isServiced = loan.institution.version >= 2;
   const [reversals, ...others] = await Promise.all([
     read('current', reversal + offsetOf(loan)),
     read('principal'),
     read('feesDue', fee),
+    ...(isServiced
+      ? [read('feesDue', waived), read('interestDue', waived), read('interestDue', repriced)]
+      : []),
     ...OFFERS.map((code) => read('current', code + offsetOf(loan))),
   ]);
   const reversed = new Set(
@@ -52,12 +56,24 @@ export function deedOf(loan: Loan, row: AccountTransfer, day: Day): Deed | null 
   if ([debitAccountId, creditAccountId].includes(loan.account('principal'))) {
     // Payments and corrections follow from the offers below.
     const isPayment = code === TransferCode.payment && debitAccountId === loan.account('current');
-    if (isPayment || isCorrection(loan, row)) return null;
+    // A line takes corrections only once its write-off is undone.
+    const isLoss =
+      code === TransferCode.loss &&
+      [debitAccountId, creditAccountId].includes(loan.institution.own('losses'));
+    if (isPayment || isLoss || isCorrection(loan, row)) return null;
     const isForeign = code !== TransferCode.draw || creditAccountId !== loan.account('current');
     return { day, kind: 'draw', amount: movementOf(loan, row, day).amount, isForeign };
   }
   if (code === TransferCode.fee)
     return debitAccountId === loan.account('feesDue') ? { day, kind: 'fee', amount } : null;
+  if (code === TransferCode.waived)
+    return {
+      day,
+      kind: creditAccountId === loan.account('feesDue') ? 'fee' : 'interest',
+      amount: -amount,
+    };
+  if (code === TransferCode.repriced)
+    return { day, kind: 'interest', amount: BigInt.asIntN(128, userData128) };
   const kind = code - offsetOf(loan);
   const isOffer =
     OFFERS.includes(kind) &&

@@ -3,10 +3,11 @@ import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { costOfDays, rounded } from '../interest/accrual.ts';
 import type { Course } from '../interest/as-if.ts';
-import { roundingOn } from '../interest/terms.ts';
+import { roundingOn, withBackdated } from '../interest/terms.ts';
 import { creditTransfers } from './credit.ts';
 import type { Loan } from './loan.ts';
 import type { Basis } from './offer.ts';
+import { transfersOfRepricing } from './reprice.ts';
 
 /**
  * Gives the transfers that take a loan from one course to another, which differs from `day` on. The
@@ -14,7 +15,7 @@ import type { Basis } from './offer.ts';
  */
 export function differenceOf(
   loan: Loan,
-  { terms, today, owed, credit, unchargedParts }: Basis,
+  { terms, backdated, today, owed, credit, unchargedParts }: Basis,
   { id, day: from }: { readonly id: bigint; readonly day: Day },
   was: Course,
   is: Course,
@@ -51,7 +52,12 @@ export function differenceOf(
   ]
     .filter(({ amount }) => amount > 0n)
     .map((one) => ({ ...one, userData128: id }));
-  return [...chargeAtOnce(loan, id, charged), ...transfers];
+  // The totals price the days before by the rates that were in force then.
+  const movements = steps.map(({ amount, day }) => ({ day: today, countsFrom: day, amount }));
+  const rates = withBackdated(terms, backdated, contract.product);
+  const repricing = transfersOfRepricing(loan, terms, rates, { opening: 0n, movements }, { today });
+  const repriced = repricing[0]!.userData128 === 0n ? [] : repricing;
+  return [...chargeAtOnce(loan, id, charged), ...transfers, ...repriced];
 }
 
 /** The second transfer repeats the amount on the principal, whose rows alone the next charge reads. */

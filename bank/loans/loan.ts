@@ -90,7 +90,7 @@ export class Loan {
     return new Loan(institution, account.id >> 64n, contract, account.id, isOnFormerFirstDay);
   }
 
-  /** Gives the instalment loan that has this account for what is overdue. */
+  /** Gives the instalment loan that has this memo account. */
   static ofMemo(institution: Institution, account: Account): Loan | null {
     const code = BorrowerCode.principal;
     const loan = Loan.of(institution, { ...account, id: siblingId(account.id, code), code });

@@ -28,6 +28,8 @@ import { markOf, nextVersion, sendAsVersion, untilBooked, type Version } from '.
 export interface Repayment extends Order {
   /** The amount is paid in from the institution's cash first. Without this it must be on the current account. */
   readonly paysIn?: boolean;
+  /** What is early lowers all coming instalments, and the loan keeps its whole term. */
+  readonly lowersInstalment?: boolean;
 }
 
 /** A loan stands so once all closed days are charged. */

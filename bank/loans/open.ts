@@ -22,7 +22,7 @@ import { type Contract, needsGuard, type UserData } from './contract.ts';
 import { findGrant } from './limit.ts';
 import { assertAmount, assertNumber, Loan } from './loan.ts';
 
-export interface NewLoan extends Omit<Pricing, 'instalments'> {
+export interface NewLoan extends Omit<Pricing, 'instalments' | 'overrides'> {
   readonly party: bigint;
   /** The borrower may owe this much principal. */
   readonly limit: bigint;
@@ -187,7 +187,7 @@ async function createNumbered(
   return (await findSame(institution, party, asked, agreed)) ?? idsTaken(party);
 }
 
-function ownAccountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
+export function ownAccountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
   return accountsOf(loan, agreed).filter(({ code }) => code !== BorrowerCode.current);
 }
 

@@ -60,6 +60,12 @@ const HEAD_FIELDS = [
   'userData32',
 ] as const;
 
+/** Most orders that move no money at first begin with this transfer of 0, which the version's mark follows. */
+export function recordOf(loan: Loan, code: number, id: bigint, userData128: bigint): NewTransfer {
+  const granted = loan.institution.own('granted');
+  return { ...loan.transfer(code, granted, loan.account('undrawn'), 0n), id, userData128 };
+}
+
 export function assertOrder({ id, amount, note }: Order): void {
   assertAmount('amount', amount);
   assertId('id', id);

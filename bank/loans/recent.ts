@@ -26,7 +26,8 @@ const LATER_NAMES = ['overLimit', 'overdue', 'writtenOff'] as const;
 
 /** Takes one call, unless an account has more than `RECENT_ROWS` rows since the last charge. */
 export async function readRecent(loan: Loan, { undrawn }: Version, today: Day): Promise<Recent> {
-  const ids = [...NAMES, ...LATER_NAMES].map((name) => loan.account(name));
+  const own = loan.contract.instalments ? (['suspense', 'ownTerms'] as const) : [];
+  const ids = [...NAMES, ...LATER_NAMES, ...own].map((name) => loan.account(name));
   const query = { reversed: true, limit: RECENT_ROWS };
   const pages = await loan.institution.client.statementPages(ids, query);
   const pageOf = (name: (typeof NAMES)[number]) => {

@@ -11,6 +11,7 @@ import { differenceOf } from './difference.ts';
 import type { Loan } from './loan.ts';
 import { type Basis, bookOffer, numbered } from './offer.ts';
 import type { OrderNote, Receipt } from './order.ts';
+import { repriceLine } from './reprice.ts';
 
 export interface Reversal {
   readonly id: bigint;
@@ -30,6 +31,8 @@ export async function reverseOnLine(
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const record = loan.transfer(TransferCode.reversal, cash, current, 0n);
   const head = numbered(loan, { ...record, id, userData128: repaymentId });
+  // A backdated rate that came to the line afterwards would count this order a second time.
+  await repriceLine(loan, await loan.institution.present());
   const sequel = async (basis: Basis) => {
     const deeds = await deedsOf(loan, basis.today);
     const others = deeds.filter(({ orderId }) => orderId !== repaymentId);

@@ -1,28 +1,40 @@
 import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
-import { DEBTS } from '../interest/terms.ts';
-import { claimTransfer, nothingOwed, writtenOff } from './claim.ts';
+import { needVersion2 } from '../institution/version.ts';
+import { DEBTS, type Debt } from '../interest/terms.ts';
+import {
+  claimTransfer,
+  closingOfClaim,
+  nothingOwed,
+  refusalToUndo,
+  reopeningOfClaim,
+  writtenOff,
+} from './claim.ts';
 import { creditTransfers } from './credit.ts';
+import { limitsOf } from './limit.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
 import { type Basis, bookOffer } from './offer.ts';
-import type { Order, Receipt } from './order.ts';
+import { type Order, type Receipt, recordOf } from './order.ts';
 
 export type WriteOff = Omit<Order, 'amount'>;
 
 export function headOfWriteOff(loan: Loan, id: bigint): NewTransfer {
-  const granted = loan.institution.own('granted');
-  return { ...loan.transfer(TransferCode.writeOff, granted, loan.account('undrawn'), 0n), id };
+  return recordOf(loan, TransferCode.writeOff, id, 0n);
 }
 
 /**
  * Charges the interest of all closed days, takes all debts to the losses, and leaves no credit. A fee
  * books no version, so one may come at the same moment. A further write-off then adds it to the claim.
  */
-export async function writeOffLine(loan: Loan, { id, note }: WriteOff): Promise<Receipt> {
+export async function writeOffLine(
+  loan: Loan,
+  { id, note }: WriteOff,
+): Promise<Receipt & { timestamp: bigint }> {
   const { institution } = loan;
   const what = 'the write-off';
-  const sequel = ({ owed, credit }: Basis) => {
+  const sequel = async ({ owed, credit }: Basis) => {
     const all = owed.fees + owed.interest + owed.principal;
     if (all === 0n) return credit.claim === null ? nothingOwed(loan) : writtenOff(loan, what);
     const losses = institution.own('losses');
@@ -30,11 +42,68 @@ export async function writeOffLine(loan: Loan, { id, note }: WriteOff): Promise<
       ...DEBTS.map((debt) =>
         loan.transfer(TransferCode.loss, losses, loan.account(ACCOUNT_OF_DEBT[debt]), owed[debt]),
       ).filter(({ amount }) => amount > 0n),
+      ...(await reopeningOfClaim(loan)),
       claimTransfer(loan, all),
       ...creditTransfers(loan, credit, credit.overLimit - credit.undrawn),
     ];
   };
   const offer = { what, head: headOfWriteOff(loan, id), note, mayFollowWriteOff: true, sequel };
   const { isNew, timestamp, today } = await bookOffer(loan, offer);
+  return { isNew, timestamp, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
+}
+
+/** The debts and the limit come back, and the next charge has the interest of the days in between. */
+export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Promise<Receipt> {
+  const { institution } = loan;
+  const sequel = async ({ credit, today }: Basis) => {
+    const refusal = await refusalToUndo(loan, credit.claim);
+    if (refusal !== null) return refusal;
+    await needVersion2(institution, 'loan');
+    const losses = await Promise.all(DEBTS.map((debt) => lossOf(loan, debt)));
+    const { amount: principal, timestamp } = losses.at(-1)!;
+    const countsFrom = (day: Day, amount: bigint) => ({
+      ...loan.transfer(
+        TransferCode.correction,
+        loan.account('principal'),
+        institution.own('corrections'),
+        amount,
+      ),
+      userData32: day,
+    });
+    const { limit } = (await limitsOf(loan, credit)).at(-1)!;
+    const debts = [
+      ...losses.map(({ account, amount }) =>
+        loan.transfer(TransferCode.loss, account, institution.own('losses'), amount),
+      ),
+      countsFrom(await dayOfBooking(institution, loan.unit, timestamp, today), principal),
+      countsFrom(today, -principal),
+    ];
+    return [
+      ...debts.filter(({ amount }) => amount > 0n),
+      claimTransfer(loan, -credit.claim!),
+      closingOfClaim(loan),
+      ...creditTransfers(loan, credit, limit - principal),
+    ];
+  };
+  const head = recordOf(loan, TransferCode.undo, id, 0n);
+  const offer = { what: 'the undoing', head, note, mayFollowWriteOff: true, sequel };
+  const { isNew, timestamp, today } = await bookOffer(loan, offer);
   return { isNew, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
+}
+
+/** Gives what stands written off of a debt, and the time of the last such transfer. */
+async function lossOf(
+  loan: Loan,
+  debt: Debt,
+): Promise<Record<'account' | 'amount' | 'timestamp', bigint>> {
+  const losses = loan.institution.own('losses');
+  const loss = { account: loan.account(ACCOUNT_OF_DEBT[debt]), amount: 0n, timestamp: 0n };
+  for await (const row of loan.institution.client.statement(loss.account, {
+    code: TransferCode.loss,
+  })) {
+    if (row.creditAccountId === losses) loss.amount -= row.amount;
+    if (row.debitAccountId === losses)
+      [loss.amount, loss.timestamp] = [loss.amount + row.amount, row.timestamp];
+  }
+  return loss;
 }

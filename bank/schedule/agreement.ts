@@ -1,7 +1,7 @@
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { dueDay, STEPS, type Timing } from '../interest/periods.ts';
-import type { Terms } from '../interest/terms.ts';
+import type { LateRules, Terms } from '../interest/terms.ts';
 
 /** Loans keep the place in this list. */
 export const METHODS = ['equal-instalments', 'equal-principal'] as const;
@@ -9,7 +9,10 @@ export const METHODS = ['equal-instalments', 'equal-principal'] as const;
 export const INSTALMENTS_MAX = 600;
 export const SIZED_OVER_MAX = 1_200;
 export const EVERY_MAX = { months: 600, days: 3_660 } as const;
-const LAST_DAY: Day = 2_932_896;
+export const LAST_DAY: Day = 2_932_896;
+
+/** No instalment is due later than this after the day from which it has interest. */
+export const WAIT_DAYS_MAX = 18_300;
 
 /** Says how a loan is paid back. */
 export interface Schedule extends Timing {
@@ -33,6 +36,7 @@ export interface Agreement extends Schedule, Rules {}
 export interface Rate {
   readonly from: Day;
   readonly rate: number;
+  readonly late?: LateRules | undefined;
 }
 
 /** Throws `bad_input` with the first field that is wrong. */
@@ -42,7 +46,12 @@ export function assertAgreement(agreement: Agreement, principal: bigint): void {
     refuse('count', `must be 1 to ${INSTALMENTS_MAX} instalments`);
   if (!STEPS.includes(step) || !isWithin(every, 1, EVERY_MAX[step]))
     refuse('every', `must be 1 to ${EVERY_MAX.months} months, or 1 to ${EVERY_MAX.days} days`);
-  if (!isWithin(agreement.start, 1, LAST_DAY) || dueDay(agreement, count) > LAST_DAY)
+  const { start, firstDue } = agreement;
+  if (firstDue !== undefined && !isWithin(firstDue - start, 1, WAIT_DAYS_MAX))
+    refuse('first-due', `must be after the payout on ${formatDay(start)}, and within 50 years`);
+  if (agreement.dayOfMonth !== undefined && !hasDayOfMonth(agreement))
+    refuse('due-day', 'must be the date of the first due day, or a later one that its month lacks');
+  if (!isWithin(start, 1, LAST_DAY) || dueDay(agreement, count) > LAST_DAY)
     refuse('count', `the last instalment would be due after ${formatDay(LAST_DAY)}; take fewer`);
   if (!METHODS.includes(method)) refuse('method', `must be ${METHODS.join(' or ')}`);
   if (!isWithin(interestOnly, 0, count - 1))
@@ -57,10 +66,15 @@ export function assertAgreement(agreement: Agreement, principal: bigint): void {
     refuse('every', 'the day count MONTH/12 needs months; take those, or another day count');
 }
 
-function isWithin(value: number, min: number, max: number): boolean {
+function hasDayOfMonth(timing: Timing): boolean {
+  const isValid = timing.step === 'months' && isWithin(timing.dayOfMonth!, 1, 31);
+  return isValid && dueDay(timing, 1) === timing.firstDue;
+}
+
+export function isWithin(value: number, min: number, max: number): boolean {
   return Number.isInteger(value) && value >= min && value <= max;
 }
 
-function refuse(field: string, text: string): never {
+export function refuse(field: string, text: string): never {
   throw new BankError('bad_input', `${field}: ${text}`);
 }

@@ -138,7 +138,7 @@ it('goes on from a checkpoint as it does from the payout', () => {
       expect(resumed.pay(resumed.due)).toEqual(whole.pay(whole.due));
       const { checkpoint, owed } = resumed;
       if (checkpoint !== null)
-        resumed = new Course(agreement, rates, due, owed.principal, checkpoint);
+        resumed = new Course(agreement, rates, due, owed.principal, { checkpoint });
     }
     expect(resumed.payOff).toBe(0n);
   });
@@ -251,7 +251,7 @@ describe('a long loan', () => {
       course.advanceTo(today);
       const amount = sum(Object.values(course.pay(course.due)));
       const { checkpoint, owed } = course;
-      if (checkpoint) course = new Course(MORTGAGE, DEAR, today, owed.principal, checkpoint);
+      if (checkpoint) course = new Course(MORTGAGE, DEAR, today, owed.principal, { checkpoint });
       return amount;
     });
     expect(collected).toEqual(printed);
@@ -268,7 +268,9 @@ it('stands as it did on the day on which the rules were revised, whatever was pa
     (agreement, rates, principal, payments) => {
       const revisedOn = payments.reduce((today, [gap]) => today + gap, agreement.start);
       const [revised, former] = [revisedOn, Number.POSITIVE_INFINITY].map((from) => {
-        const course = new Course(agreement, rates, agreement.start, principal, null, from);
+        const course = new Course(agreement, rates, agreement.start, principal, {
+          revisedOn: from,
+        });
         let today = agreement.start;
         for (const [gap, amount] of payments) {
           today += gap;

@@ -1,19 +1,20 @@
 /**
  * This folder works out instalment loans, without I/O. No schedule is stored: a `Course` is given the
- * agreement, the rates, and then the payout, fees and payments in the order of their days, and tells
- * what is owed and due. So a backdated or reversed payment needs no rules of its own. The loan is
- * simply worked out again. docs/develop/loans.md states the rules for users.
+ * agreement, the rates, and then the payout, fees, payments and new terms in the order of their days,
+ * and tells what is owed and due. So what is backdated or reversed needs no rules of its own. The loan
+ * is simply worked out again. docs/develop/loans.md states the rules for users.
  *
  * What a course says of a day rests only on the rates of earlier days. These are closed, so a booking
  * never stops agreeing with it.
  */
 import type { Day } from '../basics/dates.ts';
-import type { Period } from '../interest/day-count.ts';
-import { dueDay, indexOn, periodAt } from '../interest/periods.ts';
-import type { Debt } from '../interest/terms.ts';
+import { dueDay, indexOn, periodAt, type Timing, timingFrom } from '../interest/periods.ts';
+import { DEBTS, type Debt, type LateRules } from '../interest/terms.ts';
 import type { Agreement, Rate } from './agreement.ts';
+import { type Change, isRescheduling } from './change.ts';
 import { ExactInterest } from './exact.ts';
-import { max, min, sizesOf } from './size.ts';
+import { type Earnings, Lateness } from './lateness.ts';
+import { keptSizesOf, max, min, sizesOf } from './size.ts';
 
 export type Debts = Record<Debt, bigint>;
 
@@ -25,8 +26,10 @@ export interface Instalment {
   readonly paid: bigint;
 }
 
-/** Principal and interest are known once the instalment has fallen due. */
+/** The day, principal and interest are known once the instalment has fallen due. */
 interface Row {
+  due: Day;
+  hasLateFee: boolean;
   principal: bigint;
   interest: bigint;
   readonly paid: { principal: bigint; interest: bigint };
@@ -43,70 +46,111 @@ export interface Checkpoint {
   readonly carried: bigint;
 }
 
+/** A loan had this state in another system, beside its principal. */
+export interface TakenOver {
+  /** The days before this one cost no penalty. */
+  readonly day: Day;
+  /** These instalments are unpaid, the oldest first. Their principal is part of the loan's. */
+  readonly arrears: readonly Omit<Instalment, 'paid'>[];
+  readonly fees: bigint;
+  /** The next instalment has this size, if `keptSizesOf` allows it. 0 means none. */
+  readonly size: bigint;
+}
+
+export interface Beginning {
+  /** The course goes on from this. It can tell and pay what is due, but must not be paid ahead or finished. */
+  readonly checkpoint?: Checkpoint | undefined;
+  /**
+   * Before this day the rules are those of release 0.3.0, by which the loan may have been charged:
+   * instalments never rise, and money stays with the instalment that it has filled.
+   */
+  readonly revisedOn?: Day;
+  /** These changes were agreed ahead. They ascend by day, and each is made when its day has begun. */
+  readonly coming?: readonly Change[];
+  readonly takenOver?: TakenOver | undefined;
+}
+
+const nothing = (): Debts => ({ fees: 0n, interest: 0n, principal: 0n });
+
 export class Course {
   /** `interest` is what has fallen due and is not paid. */
-  readonly owed: Debts = { fees: 0n, interest: 0n, principal: 0n };
-  readonly paid: Debts = { fees: 0n, interest: 0n, principal: 0n };
-  readonly #agreement: Agreement;
+  readonly owed = nothing();
+  /** These four say what has become of all other debts. */
+  readonly paid = nothing();
+  readonly waived = nothing();
+  readonly capitalised = nothing();
+  readonly lost = nothing();
+  /** This much of what was written off had never been income. */
+  readonly lostSuspended: Earnings = { fees: 0n, interest: 0n };
+  readonly lateness: Lateness;
+  /** New terms change its numbers of instalments, which count from the loan's first. */
+  #agreement: Agreement;
+  /** The due days of the instalments from the index `#base` on. */
+  #timing: Timing;
+  #base = 0;
+  #isRescheduled = false;
   readonly #exact: ExactInterest;
   /** These rates are yet to begin, in order. */
   readonly #rates: Rate[];
   #rate: number;
+  #late: LateRules | undefined;
+  readonly #coming: Change[];
+  /** The days from the first of each pair until before the second cost nothing. */
+  readonly #pauses: [Day, Day][] = [];
   readonly #revisedOn: Day;
+  readonly #lateFrom: Day;
   /** The instalments that are not due have these sizes, by their index. */
   #sizes: bigint[] = [];
   /** A row is made when it falls due or is paid ahead. */
   readonly #rows: (Row | undefined)[] = [];
   /** Interest is counted for the days before this one. */
   #day: Day;
-  /** These are the running period, the oldest instalment that is not paid, and the last open one. */
+  /** These are the running instalment, the oldest that is not paid, and the last open one. */
   #index: number;
   #oldest: number;
   #end: number;
-  #period: Period;
-  /** The running period has cost this many parts so far: the loan, and one minor unit. */
+  /** The running instalment has cost this many parts so far: the loan, and one minor unit. */
   #parts = 0n;
   #cost = 0n;
-  /** The running period began with this many parts. */
+  /** It began with this many parts. */
   #carried: bigint;
-  /** Ended periods have left this interest to a later instalment. */
+  /** Ended periods have left this interest to a later instalment. It is below 0 if more was settled. */
   #waiting = 0n;
+  /** New terms and waivers have added this much of it since the last due day. */
+  #moved = 0n;
   /** Instalments that are not due have this much principal left to share, with what is paid on them. */
   #notDue: bigint;
   readonly #ahead = { principal: 0n, interest: 0n };
 
-  /**
-   * `rates` ascend by day. The principal is paid out on the day, unless the course goes on from a
-   * checkpoint. Such a one can tell and pay what is due, but must not be paid ahead or finished.
-   *
-   * Before `revisedOn` the rules are those of release 0.3.0, by which the loan may have been charged:
-   * instalments never rise, and money stays with the instalment that it has filled.
-   */
+  /** `rates` ascend by day. The principal costs interest from the day on. */
   constructor(
     agreement: Agreement,
     rates: readonly Rate[],
     day: Day,
     principal: bigint,
-    checkpoint: Checkpoint | null = null,
-    revisedOn: Day = 0,
+    { checkpoint, revisedOn = 0, coming = [], takenOver }: Beginning = {},
   ) {
     this.#revisedOn = revisedOn;
     this.#agreement = agreement;
+    this.#timing = agreement;
     this.#exact = new ExactInterest(agreement);
+    this.lateness = new Lateness(this.#exact);
     // A rate of the checkpoint's own day was yet to change the instalment.
-    const last = checkpoint === null ? day : day - 1;
-    this.#rate = rates.findLast(({ from }) => from <= last)!.rate;
+    const last = checkpoint === undefined ? day : day - 1;
+    ({ rate: this.#rate, late: this.#late } = rates.findLast(({ from }) => from <= last)!);
     this.#rates = rates.filter(({ from }) => from > last);
+    this.#coming = [...coming];
     this.#day = day;
-    this.#index = indexOn(agreement, day);
+    this.#lateFrom = takenOver?.day ?? 0;
+    this.#index = Math.max(0, indexOn(agreement, day));
     this.#oldest = this.#index;
     this.#end = agreement.count - 1;
-    this.#period = periodAt(agreement, this.#index);
     this.owed.principal = principal;
     this.#notDue = principal;
     this.#carried = checkpoint?.carried ?? 0n;
     this.#parts = this.#carried;
-    if (checkpoint === null) this.#resize();
+    if (takenOver !== undefined) this.#takeOver(takenOver);
+    else if (checkpoint === undefined) this.#resize();
     else this.#sizes = Array<bigint>(agreement.count).fill(checkpoint.size);
   }
 
@@ -133,12 +177,36 @@ export class Course {
 
   /** The oldest instalment that is not paid fell due on this day. */
   get unpaidSince(): Day | null {
-    return this.#oldest < this.#index ? dueDay(this.#agreement, this.#oldest + 1) : null;
+    return this.#oldest < this.#index ? this.#row(this.#oldest).due : null;
+  }
+
+  get nextDue(): Day {
+    return this.#dueOf(this.#index);
+  }
+
+  /** The last instalment is planned with this size, and this day. */
+  get last(): { readonly due: Day; readonly size: bigint } {
+    const index = Math.max(this.#agreement.count - 1, this.#base);
+    return { due: this.#dueOf(index), size: this.#sizeOf(index) };
+  }
+
+  /** False if today's interest is paused, or is no income. */
+  get accrues(): boolean {
+    const late = (this.#rates.findLast(({ from }) => from <= this.#day) ?? { late: this.#late })
+      .late;
+    const isPaused = this.#pauses.some(([from, to]) => from <= this.#day && this.#day < to);
+    return !isPaused && this.#day < this.#suspendedFrom(late);
+  }
+
+  /** True if `chargeLateFees` would charge one. */
+  get owesLateFee(): boolean {
+    return this.#lateRows().length > 0;
   }
 
   get checkpoint(): Checkpoint | null {
     const isClear = this.due + this.owed.fees + this.#waiting === 0n;
-    const isOnPlan = this.#rows.length <= this.#index && this.#day === this.#period.start;
+    const isOnDueDay = this.#index > this.#base && this.#day === this.#dueOf(this.#index - 1);
+    const isOnPlan = this.#rows.length <= this.#index && isOnDueDay;
     const coming = this.#sizes.slice(Math.max(this.#index, this.#agreement.interestOnly), -1);
     const holds = isClear && isOnPlan && coming[0] === coming.at(-1);
     return holds ? { size: coming[0] ?? 0n, carried: this.#parts } : null;
@@ -148,13 +216,83 @@ export class Course {
   advanceTo(day: Day): void {
     while (this.#day < day) {
       this.#takeRates();
-      const to = Math.min(day, this.#period.end, this.#rates[0]?.from ?? day);
-      const cost = this.#exact.cost(this.#rate, this.#period, this.#day, to);
+      const due = this.nextDue;
+      const turns = [
+        this.#rates[0]?.from,
+        this.#coming[0]?.day,
+        this.#lateFrom,
+        this.#suspendedFrom(this.#late),
+      ];
+      const to = Math.min(day, due, ...turns.filter((one): one is Day => (one ?? 0) > this.#day));
+      const cost = this.#costOf(this.#rate, this.#day, to);
       this.#cost += cost;
       this.#parts += cost * this.owed.principal;
+      this.#countLateness(cost, to);
       this.#day = to;
-      if (to === this.#period.end) this.#fallDue();
+      if (to === due) this.#fallDue();
+      while ((this.#coming[0]?.day ?? Number.POSITIVE_INFINITY) <= to)
+        this.change(this.#coming.shift()!);
     }
+  }
+
+  /** Makes a change today. A new rate must be among the course's rates. */
+  change(change: Change): void {
+    if (change.pauseUntil !== undefined) this.#pauses.push([this.#day, change.pauseUntil + 1]);
+    if (!isRescheduling(change) || this.payOff === this.owed.fees) return;
+    const { count, interestOnly, sizedOver } = this.#agreement;
+    const planned = (change.lowersInstalment ? count : this.#end + 1) - this.#index;
+    const left = change.count ?? Math.max(1, planned);
+    const withoutPrincipal = Math.min(Math.max(0, interestOnly - this.#index), left - 1);
+    const next = timingFrom(this.#timing, this.#index - this.#base + 1 + (change.holiday ?? 0));
+    if (change.withoutInterest) this.#pauses.push([this.nextDue, next.firstDue!]);
+    if (change.arrears !== undefined) this.#deferArrears(change.arrears === 'capitalise');
+    this.#settleAhead();
+    const { start, every, step } = next;
+    const timing =
+      change.nextDue === undefined ? next : { start, every, step, firstDue: change.nextDue };
+    this.#timing = { ...timing, count: left };
+    this.#base = this.#index;
+    this.#end = this.#index + left - 1;
+    this.#agreement = {
+      ...this.#agreement,
+      count: this.#index + left,
+      interestOnly: this.#index + withoutPrincipal,
+      sizedOver: sizedOver && this.#index + left + sizedOver - count,
+    };
+    [this.#carried, this.#cost, this.#isRescheduled] = [this.#parts, 0n, true];
+    this.#resize();
+  }
+
+  /** Each instalment that is late enough by yesterday's terms costs their fee, once. */
+  chargeLateFees(): void {
+    for (const row of this.#lateRows()) {
+      row.hasLateFee = true;
+      this.owed.fees += this.#late!.fee;
+      this.lateness.charged += this.#late!.fee;
+    }
+  }
+
+  /** Waives up to this amount. Interest that is due goes first, the oldest first, and then that up to today. */
+  waive(debt: keyof Earnings, amount: bigint): void {
+    const waived = min(amount, this.owed[debt] + (debt === 'interest' ? this.running : 0n));
+    const due = min(waived, this.owed[debt]);
+    this.waived[debt] += waived;
+    this.owed[debt] -= due;
+    for (let i = this.#oldest, left = due; debt === 'interest' && left > 0n; i += 1) {
+      const row = this.#row(i);
+      const part = min(left, row.interest - row.paid.interest);
+      row.interest -= part;
+      left -= part;
+    }
+    this.#wait(due - waived);
+    this.#payDue(0n);
+    this.#limitSuspended();
+  }
+
+  writeOff(): void {
+    Object.assign(this.lostSuspended, this.lateness.suspended);
+    Object.assign(this.lost, this.pay(this.payOff));
+    for (const debt of DEBTS) this.paid[debt] -= this.lost[debt];
   }
 
   chargeFee(amount: bigint): void {
@@ -169,6 +307,7 @@ export class Course {
     left = this.#payDue(left);
     left = this.#payFees(left);
     if (left > 0n) this.#payEarly(left);
+    this.#limitSuspended();
     const since = (debt: Debt) => this.paid[debt] - before[debt];
     return { fees: since('fees'), interest: since('interest'), principal: since('principal') };
   }
@@ -180,23 +319,130 @@ export class Course {
   finish(): Instalment[] {
     const paidOn = (i: number) => this.#row(i).paid.principal + this.#row(i).paid.interest;
     const paid = Array.from({ length: this.#index }, (_, i) => paidOn(i));
-    const { count } = this.#agreement;
     this.#payDue(this.due);
-    while (this.#index < count || this.running + this.#ahead.interest > 0n) {
-      this.advanceTo(this.#period.end);
-      paid.push(paidOn(this.#index - 1));
+    while (this.#index < this.#agreement.count || this.running + this.#ahead.interest > 0n) {
+      this.advanceTo(Math.min(this.nextDue, this.#coming[0]?.day ?? Number.POSITIVE_INFINITY));
+      while (paid.length < this.#index) paid.push(paidOn(paid.length));
       this.#payDue(this.due);
     }
     const all = Array.from({ length: this.#index }, (_, i) => {
-      const { principal, interest } = this.#row(i);
-      return { due: dueDay(this.#agreement, i + 1), principal, interest, paid: paid[i]! };
+      const { due, principal, interest } = this.#row(i);
+      return { due, principal, interest, paid: paid[i]! };
     });
-    return all.filter(({ interest }, i) => i < count || interest > 0n);
+    return all.filter(({ interest }, i) => i < this.#agreement.count || interest > 0n);
   }
 
   #row(index: number): Row {
-    this.#rows[index] ??= { principal: 0n, interest: 0n, paid: { principal: 0n, interest: 0n } };
+    const amounts = () => ({ principal: 0n, interest: 0n });
+    this.#rows[index] ??= { due: 0, hasLateFee: false, ...amounts(), paid: amounts() };
     return this.#rows[index];
+  }
+
+  #dueOf(index: number): Day {
+    return dueDay(this.#timing, index - this.#base + 1);
+  }
+
+  /** One minor unit costs this many parts at this rate, from one day until before the other. */
+  #costOf(rate: number, from: Day, to: Day, index = indexOn(this.#timing, from)): bigint {
+    let cost = 0n;
+    for (let day = from, period = periodAt(this.#timing, index); day < to; ) {
+      if (day === period.end) period = periodAt(this.#timing, ++index);
+      const turns = this.#pauses.flat().filter((one) => one > day);
+      const next = Math.min(to, period.end, ...turns);
+      const isPaused = this.#pauses.some(([first, end]) => first <= day && day < end);
+      if (!isPaused) cost += this.#exact.cost(rate, period, day, next);
+      day = next;
+    }
+    return cost;
+  }
+
+  /** The present arrears take interest out of the income from this day on. */
+  #suspendedFrom(late: LateRules | undefined): Day {
+    const since = late?.nonAccrualDays ? this.unpaidSince : null;
+    return since === null ? Number.POSITIVE_INFINITY : since + late!.nonAccrualDays;
+  }
+
+  /** One minor unit has cost so many parts from today until before `to`. */
+  #countLateness(cost: bigint, to: Day): void {
+    if (this.#late === undefined || this.#oldest === this.#index || this.#day < this.#lateFrom)
+      return;
+    const overdue = this.due - this.owed.interest;
+    const penalty = this.lateness.addPenalty(
+      overdue * this.#costOf(this.#late.penaltyRate, this.#day, to),
+    );
+    this.owed.fees += penalty;
+    if (this.#day < this.#suspendedFrom(this.#late)) return;
+    this.lateness.suspend(cost * this.owed.principal, penalty);
+    this.#limitSuspended();
+  }
+
+  #limitSuspended(): void {
+    this.lateness.limitTo({ fees: this.owed.fees, interest: this.owed.interest + this.running });
+  }
+
+  #lateRows(): Row[] {
+    if (!this.#late?.fee) return [];
+    const unpaid = this.#rows.slice(this.#oldest, Math.min(this.#index, this.#agreement.count));
+    return (unpaid as Row[]).filter(
+      ({ due, hasLateFee, principal, interest, paid }) =>
+        !hasLateFee &&
+        this.#day - due > this.#late!.feeDays &&
+        principal + interest > paid.principal + paid.interest,
+    );
+  }
+
+  #wait(interest: bigint): void {
+    this.#waiting += interest;
+    this.#moved += interest;
+  }
+
+  /** The overdue instalments keep only what was paid on them. Today's stays due. */
+  #deferArrears(capitalises: boolean): void {
+    for (const row of this.#rows.slice(this.#oldest, this.#index) as Row[]) {
+      if (row.due === this.#day) continue;
+      const interest = row.interest - row.paid.interest;
+      const added = capitalises ? interest : 0n;
+      this.owed.interest -= interest;
+      this.owed.principal += added;
+      this.capitalised.interest += added;
+      this.#notDue += row.principal - row.paid.principal + added;
+      this.#wait(interest - added);
+      Object.assign(row, row.paid);
+    }
+    this.#payDue(0n);
+    this.#limitSuspended();
+  }
+
+  /** What was paid ahead becomes an instalment of today, and covers no later one any more. */
+  #settleAhead(): void {
+    const { principal, interest } = this.#ahead;
+    this.#rows.length = this.#index;
+    if (principal + interest === 0n) return;
+    const paid = { principal, interest };
+    this.#rows.push({ due: this.#day, hasLateFee: false, ...paid, paid });
+    this.#index += 1;
+    this.#notDue -= principal;
+    this.#wait(-interest);
+    Object.assign(this.#ahead, { principal: 0n, interest: 0n });
+    this.#payDue(0n);
+  }
+
+  #takeOver({ arrears, fees, size }: TakenOver): void {
+    for (const row of arrears) {
+      this.#rows.push({ ...row, hasLateFee: true, paid: { principal: 0n, interest: 0n } });
+      this.#notDue -= row.principal;
+      this.owed.interest += row.interest;
+    }
+    this.owed.fees = fees;
+    const { count } = this.#agreement;
+    this.#agreement = { ...this.#agreement, count: count + arrears.length };
+    [this.#index, this.#base, this.#end] = [
+      arrears.length,
+      arrears.length,
+      this.#end + arrears.length,
+    ];
+    this.#payDue(0n);
+    this.#resize(size);
   }
 
   /** True if the instalment's size includes its interest. */
@@ -212,24 +458,37 @@ export class Course {
   #takeRates(): void {
     const was = this.#rate;
     while ((this.#rates[0]?.from ?? Number.POSITIVE_INFINITY) <= this.#day)
-      this.#rate = this.#rates.shift()!.rate;
+      ({ rate: this.#rate, late: this.#late } = this.#rates.shift()!);
     const isLevel = this.#agreement.method === 'equal-instalments';
     if (this.#rate !== was && isLevel && this.#index < this.#agreement.count) this.#resize();
   }
 
-  /** What was paid ahead plays no part. */
-  #resize(): void {
+  /** What was paid ahead plays no part. Instalments get the size that is `wanted`, if that fits. */
+  #resize(wanted = 0n): void {
     const agreement = this.#agreement;
     const costs: bigint[] = [];
-    const balance = { principal: this.#notDue, waiting: this.#waiting, carried: this.#carried };
+    const balance = {
+      principal: this.#notDue,
+      waiting: this.#waiting,
+      carried: this.#carried,
+      isSpread: this.#isRescheduled,
+    };
+    let [from, soFar] = [this.#day, this.#cost];
     for (let i = this.#index; i < agreement.count; i += 1) {
-      const period = periodAt(agreement, i);
-      const [from, soFar] = i === this.#index ? [this.#day, this.#cost] : [period.start, 0n];
-      const cost = soFar + this.#exact.cost(this.#rate, period, from, period.end);
+      const due = this.#dueOf(i);
+      const period = i === this.#index ? undefined : i - this.#base;
+      const cost = soFar + this.#costOf(this.#rate, from, due, period);
       if (i >= agreement.interestOnly) costs.push(cost);
-      else balance.carried = this.#exact.carried(balance.principal * cost + balance.carried);
+      else {
+        balance.carried = this.#exact.carried(balance.principal * cost + balance.carried);
+        // An instalment of interest alone takes what new terms have moved.
+        if (balance.isSpread) balance.waiting = 0n;
+      }
+      [from, soFar] = [due, 0n];
     }
-    const sizes = sizesOf(agreement, this.#exact, balance, costs, this.#day >= this.#revisedOn);
+    const sizes =
+      keptSizesOf(agreement, this.#exact, balance, costs, wanted, this.owed.principal) ??
+      sizesOf(agreement, this.#exact, balance, costs, this.#day >= this.#revisedOn);
     this.#sizes = [...Array<bigint>(agreement.count - sizes.length).fill(0n), ...sizes];
   }
 
@@ -237,13 +496,15 @@ export class Course {
     const index = this.#index;
     const row = this.#row(index);
     const { paid } = row;
+    row.due = this.#day;
     const interest = this.#exact.round(this.#parts);
     this.#waiting += interest;
     const isLevel = this.#isLevel(index);
     const movesMoney = this.#agreement.early === 'next' && this.#day > this.#revisedOn;
     // With its interest the instalment is one amount, whichever debts an early payment has paid.
     const hasInterest = isLevel || movesMoney;
-    const size = this.#sizeOf(index) + (movesMoney && !isLevel ? interest : 0n);
+    const size =
+      this.#sizeOf(index) + (movesMoney && !isLevel ? max(0n, interest + this.#moved) : 0n);
     if (movesMoney && index < this.#end) this.#fill(index, size);
     this.#ahead.interest -= paid.interest;
     this.#ahead.principal -= paid.principal;
@@ -264,9 +525,9 @@ export class Course {
     this.#carried = this.#exact.carried(this.#parts);
     this.#parts = this.#carried;
     this.#cost = 0n;
+    this.#moved = 0n;
     this.#index += 1;
     this.#end = Math.max(this.#end, this.#index);
-    this.#period = periodAt(this.#agreement, this.#index);
     this.#payDue(0n);
   }
 
@@ -305,6 +566,7 @@ export class Course {
       this.owed.interest -= row.paid.interest - before;
       if (row.paid.interest < row.interest || row.paid.principal < row.principal) break;
     }
+    if (this.#oldest === this.#index) this.lateness.endArrears();
     return left;
   }
 

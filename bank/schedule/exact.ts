@@ -16,7 +16,7 @@ export class ExactInterest {
   constructor(agreement: Agreement) {
     this.#agreement = agreement;
     const isMonthly = agreement.dayCount === 'MONTH/12';
-    const first = dueDay(agreement, 1) - agreement.start;
+    const first = dueDay(agreement, 1) - dueDay(agreement, 0);
     // Periods differ by up to three days, and those of more than a year by leap days too.
     const apart = agreement.every > 12 ? 5 : 3;
     for (let days = first - apart; isMonthly && days <= first + apart; days += 1)

@@ -14,6 +14,8 @@ export interface Balance {
   readonly waiting: bigint;
   /** The rounding `carry` has left these parts. */
   readonly carried: bigint;
+  /** After new terms, equal instalments are sized for these two as well, and not only for the principal. */
+  readonly isSpread?: boolean;
 }
 
 /**
@@ -31,7 +33,7 @@ export function sizesOf(
   const { count, sizedOver, method } = agreement;
   const { principal } = balance;
   const all = [...costs, ...Array<bigint>(Math.max(0, sizedOver - count)).fill(costs.at(-1)!)];
-  const { each, last } = equalSizesOf(agreement, exact, principal, costs, all);
+  const { each, last } = equalSizesOf(agreement, exact, balance, costs, all);
   // Equal principal is repaid like a loan without interest.
   const isLevel = method === 'equal-instalments';
   const owed = isLevel ? balance : { principal, waiting: 0n, carried: 0n };
@@ -43,14 +45,35 @@ export function sizesOf(
   return [...Array<bigint>(costs.length - 1).fill(each), last];
 }
 
+/**
+ * Gives the sizes with which the next instalment is the `wanted` one, unless that leaves a last one of
+ * more than twice as much, or none. `bearing` is the principal that costs interest, overdue or not.
+ */
+export function keptSizesOf(
+  { method, balloon }: Agreement,
+  exact: ExactInterest,
+  balance: Balance,
+  costs: readonly bigint[],
+  wanted: bigint,
+  bearing: bigint,
+): bigint[] | null {
+  if (wanted === 0n) return null;
+  const isLevel = method === 'equal-instalments';
+  const each = isLevel ? wanted : wanted - exact.round(bearing * costs[0]!);
+  const last = lastOf(exact, balance, isLevel ? costs : costs.map(() => 0n), each);
+  const fits = each > 0n && last > 0n && last <= 2n * each + balloon;
+  return fits ? [...Array<bigint>(costs.length - 1).fill(each), last] : null;
+}
+
 /** `all` has the costs of the periods over which the instalment is sized. */
 function equalSizesOf(
   agreement: Agreement,
   exact: ExactInterest,
-  principal: bigint,
+  whole: Balance,
   costs: readonly bigint[],
   all: readonly bigint[],
 ): { each: bigint; last: bigint } {
+  const { principal } = whole;
   const { sizedOver, method } = agreement;
   const rounding = agreement.rounding === 'nearest' ? 'nearest' : 'even';
   const balloon = min(agreement.balloon, principal);
@@ -60,8 +83,11 @@ function equalSizesOf(
     return { each, last: principal - min(principal, each * BigInt(costs.length - 1)) };
   }
   const { growth, sum, scale } = annuityOf(all, exact.unit);
-  let each = divide(principal * growth - balloon * scale, sum, rounding);
-  const balance = { principal, waiting: 0n, carried: 0n };
+  const balance = whole.isSpread ? whole : { principal, waiting: 0n, carried: 0n };
+  // Interest that is owed already is paid with the first instalment, as if it were that period's.
+  const owed = (balance.waiting * exact.unit + balance.carried) * growth;
+  const grown = principal * growth + owed / (exact.unit + all[0]!);
+  let each = divide(max(0n, grown - balloon * scale), sum, rounding);
   const excessOf = (size: bigint) => lastOf(exact, balance, costs, size) - balloon - size;
   let excess = excessOf(each);
   if (sizedOver > 0) return { each, last: each + excess };

@@ -49,6 +49,10 @@ export function numberIn(field: string, text: string): bigint {
   return number;
 }
 
+export function optionalNumberIn(field: string, text: string): bigint | undefined {
+  return text === '' ? undefined : numberIn(field, text);
+}
+
 export function partyIn(field: string, text: string): bigint {
   const party = numberIn(field, text);
   assertParty(field, party);

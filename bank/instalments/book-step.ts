@@ -1,0 +1,158 @@
+import { isDeepStrictEqual } from 'node:util';
+import { formatId, type NewTransfer } from '../../client/index.ts';
+import { blockOn } from '../basics/blocked.ts';
+import { BankError } from '../basics/error.ts';
+import { tooOldFor } from '../basics/too-old.ts';
+import { dayOfBooking, staleDay } from '../institution/calendar.ts';
+import { needVersion2, reviseSchedules } from '../institution/version.ts';
+import { claimIn, createMemoAccounts, writtenOff } from '../loans/claim.ts';
+import { isWithinLimits, type Loan, unreservedOf } from '../loans/loan.ts';
+import { shortageOf } from '../loans/offer.ts';
+import {
+  type BookedOrder,
+  bookedBefore,
+  isIdBooked,
+  isTaken,
+  type OrderNote,
+  type Receipt,
+  withNote,
+} from '../loans/order.ts';
+import { readRecent } from '../loans/recent.ts';
+import { nextVersion, sendAsVersion, untilBooked } from '../loans/version.ts';
+import type { Course } from '../schedule/course.ts';
+import { pricingOf } from './accruals.ts';
+import { readHistory } from './history.ts';
+import { type LoanSchedule, scheduleFrom } from './schedule.ts';
+import { courseAfter, type Reading, settle, stepsAfter } from './settle.ts';
+import { type NewStep, payoutIn } from './steps.ts';
+
+/** An order on an instalment loan. */
+export interface StepOrder {
+  /** Messages call the order so. */
+  readonly what: string;
+  readonly head: NewTransfer;
+  readonly note: OrderNote | undefined;
+  /** The order may come this long after a midnight that is not closed. Without this, at any time. */
+  readonly graceMs?: number;
+  /** A loan that is written off takes only such orders. */
+  readonly mayFollowWriteOff?: boolean;
+  /** Programs of release 0.3.0 would misread the order. This field of it is named if they still run. */
+  readonly newField?: string | undefined;
+  /** The course stands at today. */
+  readonly decide: (reading: Reading, course: Course) => NewStep | BankError;
+  /** Gives the order's own transfers, which come before those that settle the loan, and after them. */
+  readonly before?: (reading: Reading) => NewTransfer[];
+  readonly after?: (reading: Reading, step: NewStep) => NewTransfer[];
+}
+
+/** Reads all that a step rests on, in three calls. */
+export async function readLoan(loan: Loan): Promise<Reading> {
+  // The open day is read second, so that it is no earlier than that of any step.
+  const history = await readHistory(loan);
+  const present = await loan.institution.present();
+  const recent = await readRecent(loan, history.version, present.today);
+  const pricing = await pricingOf(loan, history.accruals, present.today);
+  return { ...present, history, uncharged: recent, pricing, accounts: recent.accounts };
+}
+
+/** True if no step has come since the reading, whose parts are then of one state. */
+export async function isCurrent({ history: { loan, version } }: Reading): Promise<boolean> {
+  return (await nextVersion(loan)).number === version.number;
+}
+
+export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Receipt> {
+  const { what, head, note } = order;
+  const { institution } = loan;
+  const again = async (): Promise<BookedOrder & Receipt> => {
+    const booked = await bookedBefore(loan, head, note);
+    const step = (await readHistory(loan)).steps.find(({ id }) => id === head.id);
+    return {
+      ...booked,
+      day: step?.day ?? (await dayOfBooking(institution, loan.unit, booked.timestamp)),
+    };
+  };
+  return untilBooked(what, async () => {
+    const reading = await readLoan(loan);
+    const chain = chainOf(reading, order);
+    if (chain instanceof BankError) {
+      if (await isIdBooked(loan, head)) return again();
+      if (await isCurrent(reading)) throw chain;
+      return null;
+    }
+    if (order.newField !== undefined && institution.version < 2) {
+      await needVersion2(institution, order.newField);
+      return null;
+    }
+    if (needsRevision(reading, chain.step) && (await reviseSchedules(institution))) return null;
+    await createMemoAccounts(loan, chain.transfers, reading.accounts);
+    const transfers = withNote(loan, chain.transfers, note, chain.step.day);
+    const { version } = reading.history;
+    const results = await sendAsVersion(loan, version, transfers, chain.mark).catch(
+      tooOldFor('note'),
+    );
+    if (results === null) return null;
+    const { status, timestamp } = results[0]!;
+    if (isTaken(status)) return again();
+    const isBooked = isWithinLimits(what, head.id, results);
+    return isBooked ? { isNew: true, timestamp, transfers, day: chain.step.day } : null;
+  });
+}
+
+/** Gives the schedule that the loan would have after the order, or throws the order's refusal. Nothing is booked. */
+export function previewStep(loan: Loan, order: StepOrder): Promise<LoanSchedule> {
+  return untilBooked(order.what, async () => {
+    const read = await readLoan(loan);
+    const reading = { ...read, revisedOn: Math.min(read.revisedOn, read.today) };
+    const chain = chainOf(reading, order);
+    if (!(chain instanceof BankError))
+      return scheduleFrom({ ...reading.history, steps: stepsAfter(reading, chain.step) }, reading);
+    if (await isCurrent(reading)) throw chain;
+    return null;
+  });
+}
+
+/** True if the books have the former rules, and the revised ones give another schedule after the step. */
+function needsRevision(reading: Reading, step: NewStep): boolean {
+  if (Number.isFinite(reading.revisedOn)) return false;
+  const revised = courseAfter({ ...reading, revisedOn: reading.today }, step);
+  return !isDeepStrictEqual(revised.finish(), courseAfter(reading, step).finish());
+}
+
+function chainOf(
+  reading: Reading,
+  { what, head, graceMs, mayFollowWriteOff, decide, before, after }: StepOrder,
+): { mark: NewTransfer; transfers: NewTransfer[]; step: NewStep } | BankError {
+  const {
+    history: { loan, steps },
+    accounts,
+    today,
+  } = reading;
+  if (loan.contract.isImported && payoutIn(steps) === undefined)
+    return new BankError(
+      'loan_unknown',
+      `loan: the import of loan ${loan.number} of borrower ${formatId(loan.party)} broke off; repeat 'evenkeel loan import'`,
+    );
+  if (!mayFollowWriteOff && claimIn(loan, accounts) !== null) return writtenOff(loan, what);
+  const stale = graceMs === undefined ? null : staleDay(loan.institution, today, what, graceMs);
+  const settled = stale ?? settle(reading, (course) => decide(reading, course))!;
+  if (settled instanceof BankError) return settled;
+  const { step, mark } = settled;
+  const members = [
+    ...(before?.(reading) ?? []),
+    ...settled.transfers,
+    ...(after?.(reading, step) ?? []),
+  ];
+  const current = accounts.find(({ id }) => id === loan.account('current'))!;
+  const isSeen = (one: NewTransfer) =>
+    [one.debitAccountId, one.creditAccountId].includes(current.id);
+  const transfers = [
+    head,
+    ...members.map((one) =>
+      isSeen(one) ? { ...one, userData128: head.id, userData32: step.day } : one,
+    ),
+  ];
+  const moving = transfers.filter(({ amount }) => amount > 0n);
+  const refusal =
+    blockOn(what, moving, accounts) ?? shortageOf(loan, -unreservedOf(current), transfers);
+  return refusal ?? { mark, transfers, step };
+}

@@ -1,0 +1,85 @@
+import { type Day, formatDay } from '../basics/dates.ts';
+import type { Present } from '../institution/institution.ts';
+import { formatRate } from '../interest/rate.ts';
+import type { Loan } from '../loans/loan.ts';
+import { type Change, describeChange } from '../schedule/change.ts';
+import type { History } from './history.ts';
+import { type Step, standingIn } from './steps.ts';
+
+/** Something that the lender has done to an instalment loan. */
+export interface LoanChange {
+  /** The id of its order. */
+  readonly id: bigint;
+  readonly kind:
+    | 'new terms'
+    | 'waiver'
+    | 'backdated rate'
+    | 'write-off'
+    | 'cancellation'
+    | 'import';
+  /** It counts from this day. */
+  readonly day: Day;
+  readonly bookedOn: Day;
+  /** Says in words what it is, without its amount. */
+  readonly description: string;
+  /** This much was waived, written off or imported. Other kinds have null. */
+  readonly amount: bigint | null;
+  readonly terms: Change | null;
+  /** The text of the order's note. */
+  readonly reason: string | null;
+  readonly isUndone: boolean;
+}
+
+const KINDS: Partial<Record<Step['kind'], readonly [LoanChange['kind'], string]>> = {
+  'waiver of fees': ['waiver', 'fees waived'],
+  'waiver of interest': ['waiver', 'interest waived'],
+  'write-off': ['write-off', 'written off'],
+  cancellation: ['cancellation', 'cancelled'],
+  import: ['import', 'imported from another system'],
+};
+
+/** These have no reasons yet. */
+export function changesIn({ loan, steps }: History, { backdated }: Present): LoanChange[] {
+  const standing = new Set(standingIn(steps));
+  let repriced = 0;
+  return steps.flatMap((step): LoanChange | LoanChange[] => {
+    const { id, day, bookedOn, change } = step;
+    const shared = {
+      id,
+      day,
+      bookedOn,
+      amount: null,
+      terms: null,
+      reason: null,
+      isUndone: !standing.has(step),
+    };
+    if (change !== undefined)
+      return { ...shared, kind: 'new terms', description: describeChange(change), terms: change };
+    if (step.kind === 'repricing') {
+      const rates = backdated.slice(repriced, Number(step.amount));
+      repriced = Number(step.amount);
+      return rates
+        .filter(({ product }) => product === loan.contract.product)
+        .map(({ from, to, rate }) => ({
+          ...shared,
+          kind: 'backdated rate',
+          day: from,
+          description: `the product's rate is ${formatRate(rate)} for the closed days up to ${formatDay(to - 1)}`,
+        }));
+    }
+    const [kind, description] = KINDS[step.kind] ?? [];
+    return kind === undefined
+      ? []
+      : { ...shared, kind, description: description!, amount: step.amount || null };
+  });
+}
+
+export async function withReasons(
+  loan: Loan,
+  changes: readonly LoanChange[],
+): Promise<readonly LoanChange[]> {
+  if (changes.every(({ kind }) => kind === 'import')) return changes;
+  const rows = loan.institution.client.statement(loan.account('undrawn'), { notes: true });
+  const texts = new Map(await Array.fromAsync(rows, ({ id, note }) => [id, note?.text] as const));
+  return changes.map((one) => ({ ...one, reason: texts.get(one.id) || null }));
+}

@@ -1,0 +1,416 @@
+// A running loan of another system becomes an instalment loan whose first due day is its next one, and
+// whose first step brings its debts. Its accounts and that step have ids that follow from the borrower
+// and the number, so an import that broke off is simply repeated.
+import { hash } from 'node:crypto';
+import { type Account, formatId, id, type NewAccount } from '../../client/index.ts';
+import { BorrowerCode, numberedId, OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
+import { createSpare } from '../basics/create-accounts.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
+import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { inParallel } from '../basics/in-parallel.ts';
+import { assertParty, createCurrent, currentIdsOf, principalIdsOf } from '../customers/current.ts';
+import { staleDay } from '../institution/calendar.ts';
+import { BANK_CHART, chartOf } from '../institution/chart.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import { createCoded, needVersion2 } from '../institution/version.ts';
+import { costOfDays, type Pricing, UNIT_PARTS } from '../interest/accrual.ts';
+import { dueDay } from '../interest/periods.ts';
+import { RATE_MAX, termsOn } from '../interest/terms.ts';
+import { missingMemoAccounts } from '../loans/claim.ts';
+import { LOAN_NUMBER_MAX } from '../loans/contract.ts';
+import { assertAmount, assertNumber, Loan } from '../loans/loan.ts';
+import { ownAccountsOf, termsToOpenWith } from '../loans/open.ts';
+import { recordOf } from '../loans/order.ts';
+import { sendMark } from '../loans/version.ts';
+import {
+  type Agreement,
+  assertAgreement,
+  INSTALMENTS_MAX,
+  isWithin,
+  refuse,
+  WAIT_DAYS_MAX,
+} from '../schedule/agreement.ts';
+import { scheduleOf } from '../schedule/plan.ts';
+import { agreementOf, timingIn, userDataOfAgreement } from './agreement.ts';
+import { replay } from './history.ts';
+import { assertValid, type NewInstalmentLoan } from './open.ts';
+import { type Reading, settle, stepsAfter } from './settle.ts';
+import { type NewStep, rowsOfImport } from './steps.ts';
+
+type Shared =
+  | 'party'
+  | 'number'
+  | 'product'
+  | 'margin'
+  | 'fixedRate'
+  | 'every'
+  | 'step'
+  | 'method'
+  | 'balloon'
+  | 'dayOfMonth';
+
+/** A loan as another system has it. It needs `count`, `instalment` or both. */
+export interface RunningLoan extends Pick<NewInstalmentLoan, Shared> {
+  /** All principal that is left, whether it is overdue or not. */
+  readonly principal: bigint;
+  readonly nextDue: Day;
+  /** So many instalments are yet to fall due. */
+  readonly count?: number;
+  /** The other system would collect this much on the next due day. */
+  readonly instalment?: bigint;
+  /** The next instalment has the interest from this day on. The default is the due day before. */
+  readonly interestFrom?: Day;
+  /** Instalments that have fallen due lack this much, of which `arrearsInterest` is interest. */
+  readonly arrears?: bigint;
+  readonly arrearsInterest?: bigint;
+  /** The oldest of them fell due on this day. */
+  readonly arrearsSince?: Day;
+  readonly fees?: bigint;
+}
+
+/** A loan would be imported so. */
+export interface ImportPlan {
+  /** An earlier import has begun this loan, and may have finished it. */
+  readonly isKnown: boolean;
+  readonly count: number;
+  /** The sizes of the next instalment and of the last. */
+  readonly next: bigint;
+  readonly last: bigint;
+  /** This interest has accrued and is not due. */
+  readonly running: bigint;
+}
+
+/** One call looks up the accounts of so many loans. */
+export const IMPORT_BATCH = 512;
+/** A last instalment may be this much larger than the others, in place of one more that is tiny. */
+const LAST_SHARE_MORE = 0.05;
+
+export class LoanImport {
+  readonly #institution: Institution;
+  readonly #code: number;
+
+  /** The loans' debts are booked against an account with this code, which the chart must have. */
+  static async against(institution: Institution, code: number): Promise<LoanImport> {
+    const found = (await chartOf(institution)).get(code);
+    if (found === undefined || !['asset', 'liability', 'equity'].includes(found.class))
+      refuse(
+        'against',
+        `${code} is no code of an asset, a liability or equity; add one for the migration to the chart with 'evenkeel bank open'`,
+      );
+    if (BANK_CHART.has(code) && code !== OwnCode.cash)
+      refuse('against', `${code} is one of the bank's own codes; take another`);
+    return new LoanImport(institution, code);
+  }
+
+  private constructor(institution: Institution, code: number) {
+    this.#institution = institution;
+    this.#code = code;
+  }
+
+  /** Checks up to `IMPORT_BATCH` loans, and books nothing. Gives for each its plan, or why it can't be imported. */
+  async check(loans: readonly RunningLoan[]): Promise<(ImportPlan | BankError)[]> {
+    const [present, accounts] = await Promise.all([
+      this.#institution.present(),
+      this.#accountsOf(loans),
+    ]);
+    return loans.map((asked) => {
+      try {
+        const { reading, step, isKnown } = this.#prepare(asked, present, accounts);
+        const { history, today } = reading;
+        const { course } = replay(
+          history,
+          { ...present, revisedOn: 0 },
+          stepsAfter(reading, step),
+          Math.min(today, asked.nextDue - 1),
+        );
+        const { running, due, last } = course;
+        course.advanceTo(asked.nextDue);
+        return {
+          isKnown,
+          count: history.agreement.count,
+          next: course.due - due,
+          last: last.size,
+          running,
+        };
+      } catch (error) {
+        if (error instanceof BankError) return error;
+        throw error;
+      }
+    });
+  }
+
+  /** Books up to `IMPORT_BATCH` loans. Gives for each true, or false if an earlier call has booked it. */
+  async book(loans: readonly RunningLoan[]): Promise<boolean[]> {
+    const institution = this.#institution;
+    const stale = staleDay(institution, (await institution.present()).today, 'an import', 0);
+    if (stale !== null) throw stale;
+    await needVersion2(institution, 'loan');
+    await createCoded(institution, [['migration', this.#code]]);
+    const [present, accounts] = await Promise.all([institution.present(), this.#accountsOf(loans)]);
+    const booked: boolean[] = [];
+    await inParallel([...loans.entries()], LOANS_AT_ONCE, async ([i, asked]) => {
+      const { party } = asked;
+      const hasCurrent = currentIdsOf(institution, party).some((one) => accounts.has(one));
+      const currentId = hasCurrent ? undefined : await createCurrent(institution, party);
+      booked[i] = await this.#bookOne(this.#prepare(asked, present, accounts, currentId));
+    });
+    return booked;
+  }
+
+  async #bookOne({ reading, step, isKnown, accounts }: Prepared): Promise<boolean> {
+    const { loan, version } = reading.history;
+    const { client } = this.#institution;
+    const migration = this.#institution.coded('migration', this.#code);
+    const settled = settle(reading, () => step, migration)!;
+    if (settled instanceof BankError) throw settled;
+    const debts = [
+      loan.transfer(TransferCode.takenOver, loan.account('principal'), migration, step.amount),
+      loan.transfer(
+        TransferCode.takenOver,
+        loan.account('feesDue'),
+        migration,
+        step.imported!.fees,
+      ),
+    ].filter(({ amount }) => amount > 0n);
+    if (!isKnown) await createSpare(client, "the borrower's accounts", accounts);
+    for (const memo of missingMemoAccounts(loan, settled.transfers, []))
+      await createSpare(client, `the borrower's account ${memo.code}`, [memo]);
+    const head = recordOf(loan, TransferCode.imported, id(), 0n);
+    const chain = [
+      head,
+      settled.mark,
+      ...rowsOfImport(loan, step.imported!),
+      ...debts,
+      ...settled.transfers,
+    ];
+    const results = await sendMark(loan, version, chain, 1);
+    const reason = reasonOf(results);
+    if (reason === 'created' || results[1]!.status.startsWith('exists'))
+      return reason === 'created';
+    throw refused('the import', results);
+  }
+
+  async #accountsOf(loans: readonly RunningLoan[]): Promise<Map<bigint, Account>> {
+    const institution = this.#institution;
+    const ids = loans.filter(hasValidName).flatMap(({ party, number }) => {
+      const principal = numberedId(principalIdsOf(institution, party)[1], number);
+      return [
+        principal,
+        siblingId(principal, BorrowerCode.undrawn),
+        ...currentIdsOf(institution, party),
+      ];
+    });
+    const found = ids.length === 0 ? [] : await institution.client.lookupAccounts(ids);
+    return new Map(
+      found
+        .filter(({ ledger }) => ledger === institution.ledger.number)
+        .map((one) => [one.id, one]),
+    );
+  }
+
+  /** Makes up the reading of a loan without any booking. Throws if the loan can't be imported. */
+  #prepare(
+    asked: RunningLoan,
+    present: Present,
+    found: ReadonlyMap<bigint, Account>,
+    currentId?: bigint,
+  ): Prepared {
+    const institution = this.#institution;
+    const {
+      party,
+      number,
+      principal,
+      instalment = 0n,
+      arrears = 0n,
+      arrearsInterest = 0n,
+      fees = 0n,
+    } = asked;
+    assertParty('borrower', party);
+    assertNumber(number);
+    assertValid({ ...asked, count: 1 });
+    const principalId = numberedId(principalIdsOf(institution, party)[1], number);
+    const [stored, undrawn] = [
+      found.get(principalId),
+      found.get(siblingId(principalId, BorrowerCode.undrawn)),
+    ];
+    const known = stored && Loan.of(institution, stored);
+    const fingerprint = fingerprintOf(asked);
+    if (known && (!known.contract.isImported || undrawn!.userData32 !== fingerprint))
+      throw new BankError(
+        'loan_differs',
+        `loan: borrower ${formatId(party)} has a loan ${number} that was ${known.contract.isImported ? 'imported with other values' : 'opened here'}; give this one another number`,
+      );
+    const agreement = known
+      ? agreementOf(known, undrawn!)
+      : agreementFor(institution, asked, present);
+    const [usual, spare] = currentIdsOf(institution, party);
+    const loan =
+      known ??
+      new Loan(institution, party, {
+        ...pricingFor(asked, agreement),
+        ...{ firstDay: present.today, number, isImported: true },
+        hasSpareCurrent: (currentId ?? (found.has(usual) ? usual : spare)) === spare,
+      });
+    const accounts = ownAccountsOf(loan, {
+      ...userDataOfAgreement(agreement),
+      userData32: fingerprint,
+    });
+    const empty = (name: 'undrawn' | 'interestDue' | 'feesDue') =>
+      ({ ...EMPTY, id: loan.account(name) }) as Account;
+    const version = { number: 0, undrawn: empty('undrawn') };
+    const charged = { through: loan.contract.firstDay - 1, carried: 0n, dropped: 0n };
+    const reading = {
+      ...present,
+      history: { loan, agreement, version, steps: [], accruals: [] },
+      uncharged: {
+        loan,
+        charged,
+        principal: { opening: 0n, movements: [] },
+        interestDue: empty('interestDue'),
+      },
+      pricing: loan.contract,
+      accounts: [empty('feesDue')],
+    };
+    const imported = {
+      instalment,
+      arrears,
+      arrearsInterest,
+      fees,
+      arrearsSince: BigInt(asked.arrearsSince ?? 0),
+    };
+    const step = { kind: 'import', day: present.today, amount: principal, imported } as const;
+    return { reading, step, isKnown: Boolean(known), accounts };
+  }
+}
+
+interface Prepared {
+  readonly reading: Reading;
+  readonly step: NewStep;
+  readonly isKnown: boolean;
+  readonly accounts: readonly NewAccount[];
+}
+
+const EMPTY = { debitsPosted: 0n, creditsPosted: 0n };
+const LOANS_AT_ONCE = 128;
+
+function hasValidName({ party, number }: RunningLoan): boolean {
+  return party > 0n && party < 2n ** 64n - 2n && isWithin(number, 1, LOAN_NUMBER_MAX);
+}
+
+/** A repeat must bring the same figures. They are not stored as they were given, so a hash of them is. */
+function fingerprintOf(asked: RunningLoan): number {
+  const given = Object.entries(asked).filter(([name, value]) =>
+    name === 'fixedRate' || name === 'margin' ? value !== undefined : Boolean(value),
+  );
+  const text = given
+    .map(([name, value]) => `${name}=${String(value)}`)
+    .sort()
+    .join();
+  return hash('sha256', text, 'buffer').readUInt32BE();
+}
+
+function pricingFor(
+  { product, margin = 0, fixedRate }: RunningLoan,
+  agreement: Agreement,
+): Pricing {
+  return {
+    product,
+    margin: fixedRate ?? margin,
+    dueDate: 0,
+    instalments: timingIn(agreement, fixedRate !== undefined),
+  };
+}
+
+function agreementFor(institution: Institution, asked: RunningLoan, present: Present): Agreement {
+  const { today } = present;
+  const {
+    principal,
+    nextDue,
+    instalment,
+    arrears = 0n,
+    arrearsInterest = 0n,
+    arrearsSince,
+  } = asked;
+  const {
+    dayCount,
+    rounding,
+    repayment,
+    early = 'next',
+  } = termsToOpenWith(institution, present, asked.product);
+  if (!isWithin(asked.margin ?? 0, -RATE_MAX, RATE_MAX))
+    refuse('margin', 'must be -1000% to 1000%');
+  if (nextDue < today)
+    refuse(
+      'next-due',
+      `lies before the open day ${formatDay(today)}; give the next day that is to come, and what is unpaid as arrears`,
+    );
+  for (const [field, amount] of Object.entries({
+    instalment,
+    arrears,
+    'arrears-interest': arrearsInterest,
+    fees: asked.fees,
+  }))
+    if (amount) assertAmount(field, amount);
+  if (arrearsInterest > arrears)
+    refuse('arrears-interest', 'is more than the arrears, of which it is a part');
+  if (arrears - arrearsInterest > principal)
+    refuse('arrears', 'have more principal than is left; the principal includes what is overdue');
+  if (
+    arrears > 0n &&
+    !isWithin(Math.min(today, nextDue - 1) - (arrearsSince ?? Number.NaN), 0, WAIT_DAYS_MAX)
+  )
+    refuse(
+      'arrears-since',
+      'must be the due day of the oldest unpaid instalment, up to the open day and before the next due day',
+    );
+  if (asked.count === undefined && !instalment)
+    refuse('count', 'missing; give the instalments that are left, or their size');
+  const schedule = scheduleOf(
+    { ...asked, count: asked.count ?? 1, firstDue: nextDue },
+    nextDue - 1,
+  );
+  const rules = { ...schedule, dayCount, rounding, repayment, early };
+  const notDue = principal - arrears + arrearsInterest;
+  assertAgreement(rules, notDue);
+  const start = asked.interestFrom ?? Math.min(dueDay(rules, 0), today);
+  if (start > today || !isWithin(nextDue - start, 1, WAIT_DAYS_MAX))
+    refuse('interest-from', 'must be before the next due day, and not after the open day');
+  const agreement = {
+    ...rules,
+    start,
+    count: asked.count ?? countFor({ ...rules, start }, asked, notDue, present),
+  };
+  assertAgreement(agreement, notDue);
+  return agreement;
+}
+
+/** Gives the number of equal instalments that repay the principal, at the first year's mean rate. */
+function countFor(
+  agreement: Agreement,
+  asked: RunningLoan,
+  principal: bigint,
+  { terms, today }: Present,
+): number {
+  if (agreement.method !== 'equal-instalments')
+    refuse('count', 'missing; a loan with equal principal needs it');
+  const periods = 12;
+  const now = [{ ...termsOn(terms, asked.product, today)!, from: 0 }];
+  const parts = costOfDays(
+    now,
+    pricingFor(asked, agreement),
+    dueDay(agreement, 1),
+    dueDay(agreement, 1 + periods) - 1,
+  );
+  const rate = Number(parts) / Number(UNIT_PARTS) / periods;
+  const [size, balloon] = [Number(asked.instalment), Number(agreement.balloon)];
+  const exact =
+    rate === 0
+      ? (Number(principal) - balloon) / size
+      : Math.log((size - balloon * rate) / (size - Number(principal) * rate)) / Math.log1p(rate);
+  const count = Math.max(1, Math.ceil(exact - LAST_SHARE_MORE));
+  if (count <= INSTALMENTS_MAX && exact >= 0) return count;
+  return refuse(
+    'instalment',
+    `does not repay the loan in ${INSTALMENTS_MAX} instalments; check it and the rate, or give the count`,
+  );
+}

@@ -1,0 +1,201 @@
+// The orders by which a lender changes an instalment loan, and none of which is a payment.
+import { formatId, id as newId } from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
+import { BankError, BusyError } from '../basics/error.ts';
+import type { Present } from '../institution/institution.ts';
+import { claimIn, closingOfClaim, refusalToUndo, writtenOff } from '../loans/claim.ts';
+import { readCredit } from '../loans/credit.ts';
+import type { Loan } from '../loans/loan.ts';
+import { type OrderNote, type Receipt, recordOf } from '../loans/order.ts';
+import { amountToWaive, headOfWaiver, type Waiver } from '../loans/waiver.ts';
+import { LAST_DAY, refuse } from '../schedule/agreement.ts';
+import { assertChange, type Change } from '../schedule/change.ts';
+import type { Course } from '../schedule/course.ts';
+import { bookStep, type StepOrder } from './book-step.ts';
+import { readHistory, replay } from './history.ts';
+import { lapseOf } from './orders.ts';
+import { type Reading, stepsAfter } from './settle.ts';
+import { type NewStep, payoutIn, type Step, standingIn, userDataOfChange } from './steps.ts';
+
+export interface NewTerms extends Omit<Change, 'day'> {
+  readonly id: bigint;
+  /** The terms hold from this day, which may be past or future. The default is the open day. */
+  readonly from?: Day | undefined;
+  /** Its text is listed as the reason. */
+  readonly note?: OrderNote | undefined;
+}
+
+export interface Undoing {
+  readonly id: bigint;
+  /** The id of new terms, a waiver or a write-off. The default is the write-off. */
+  readonly orderId?: bigint | undefined;
+  readonly note?: OrderNote | undefined;
+}
+
+const UNDOABLE: readonly Step['kind'][] = [
+  'change',
+  'waiver of fees',
+  'waiver of interest',
+  'write-off',
+];
+
+export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms): StepOrder {
+  // All that does not depend on the day must hold before it is packed.
+  const earliest = Math.min((terms.nextDue ?? LAST_DAY) - 1, terms.pauseUntil ?? LAST_DAY);
+  assertChange({ ...terms, day: from ?? (earliest < LAST_DAY - 1 ? earliest : 1) });
+  const decide = (reading: Reading, course: Course): NewStep | BankError => {
+    const { history, today } = reading;
+    const change = { ...terms, day: from ?? today };
+    const payout = payoutIn(history.steps);
+    if (payout === undefined || course.payOff === course.owed.fees)
+      return new BankError(
+        'loan_ended',
+        `loan: ${nameOf(loan)} is ${payout ? 'repaid' : 'not paid out'}, so it takes no new terms; ${payout ? 'open another loan' : 'cancel it and open another'}`,
+      );
+    try {
+      assertChange(change);
+      const then = replay(history, reading, history.steps, Math.max(change.day, payout.day)).course;
+      const last = Math.max(today, then.last.due - 1);
+      if (change.day < payout.day || change.day > last)
+        refuse(
+          'from',
+          `is outside the loan's days; take one from ${formatDay(payout.day)} to ${formatDay(last)}`,
+        );
+      if (change.arrears !== undefined && (then.unpaidSince ?? change.day) >= change.day)
+        refuse('arrears', `nothing is overdue on ${formatDay(change.day)}; leave it out`);
+      const step = { kind: 'change', day: change.day, amount: 0n, change } as const;
+      if (
+        replay(history, reading, stepsAfter(reading, step), change.day).course.last.due <= LAST_DAY
+      )
+        return step;
+      return refuse(
+        'count',
+        `the last instalment would be due after ${formatDay(LAST_DAY)}; take fewer`,
+      );
+    } catch (error) {
+      if (error instanceof BankError) return error;
+      throw error;
+    }
+  };
+  const head = recordOf(loan, TransferCode.change, id, userDataOfChange(terms, from ?? 0));
+  return { what: 'the change', head, note, graceMs: 0, newField: 'terms', decide };
+}
+
+export async function waiveStep(
+  loan: Loan,
+  waiver: Waiver,
+): Promise<Receipt & { readonly amount: bigint }> {
+  const { id, debt, note } = waiver;
+  const decide = ({ today }: Reading, { owed, running }: Course): NewStep | BankError => {
+    const amount = amountToWaive(loan, waiver, owed[debt] + (debt === 'interest' ? running : 0n));
+    return amount instanceof BankError ? amount : { kind: `waiver of ${debt}`, day: today, amount };
+  };
+  const head = headOfWaiver(loan, waiver);
+  const { isNew, day } = await bookStep(loan, {
+    what: 'the waiver',
+    head,
+    note,
+    graceMs: 0,
+    newField: debt,
+    decide,
+  });
+  const { amount } = (await readHistory(loan)).steps.find((step) => step.id === id)!;
+  return { isNew, day, amount };
+}
+
+export function cancelStep(loan: Loan, { id, note }: Omit<Undoing, 'orderId'>): Promise<Receipt> {
+  const decide = ({ history: { steps }, today }: Reading): NewStep | BankError => {
+    if (payoutIn(steps) !== undefined) return paidOut(loan);
+    if (!steps.some(({ kind }) => kind === 'cancellation'))
+      return { kind: 'cancellation', day: today, amount: 0n };
+    return new BankError(
+      'loan_ended',
+      `loan: ${nameOf(loan)} was cancelled under another id; nothing more is needed`,
+    );
+  };
+  const head = recordOf(loan, TransferCode.cancelled, id, 0n);
+  return bookStep(loan, {
+    what: 'the cancellation',
+    head,
+    note,
+    newField: 'loan',
+    decide,
+    before: lapseOf,
+  });
+}
+
+export function paidOut(loan: Loan): BankError {
+  return new BankError(
+    'loan_paid_out',
+    `loan: ${nameOf(loan)} was paid out, so it can't be cancelled; have it repaid, or write it off`,
+  );
+}
+
+/** The loan then stands as if the order had never been given, so a write-off's days cost interest again. */
+export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing): Promise<Receipt> {
+  const { claim } = await readCredit(loan);
+  const refusal = await refusalToUndo(loan, claim);
+  const isMeant = (step: Step) =>
+    orderId === 0n
+      ? step.kind === 'write-off'
+      : step.id === orderId && UNDOABLE.includes(step.kind);
+  const decide = ({ history: { steps }, accounts }: Reading): NewStep | BankError => {
+    const step = standingIn(steps).findLast(isMeant);
+    if (step === undefined && orderId !== 0n)
+      return steps.some(isMeant)
+        ? new BankError(
+            'already_reversed',
+            `order: ${formatId(orderId)} was undone under another id; nothing more is needed`,
+          )
+        : new BankError(
+            'order_unknown',
+            `order: ${nameOf(loan)} has no new terms, waiver or write-off ${formatId(orderId)}; 'evenkeel loan show' lists them`,
+          );
+    if (claimIn(loan, accounts) !== claim)
+      return new BusyError('the claim has changed meanwhile; ask again');
+    if (step?.kind !== 'write-off' && claim !== null)
+      return writtenOff(loan, 'undoing another order');
+    if ((step === undefined || claim !== null) && refusal !== null) return refusal;
+    return { kind: 'reversal', day: step!.day, amount: BigInt(step!.version) };
+  };
+  const after = () => (claim === null ? [] : [closingOfClaim(loan)]);
+  const head = recordOf(loan, TransferCode.undo, id, orderId);
+  return bookStep(loan, {
+    what: 'the undoing',
+    head,
+    note,
+    graceMs: 0,
+    mayFollowWriteOff: true,
+    newField: 'order',
+    decide,
+    after,
+  });
+}
+
+/** Gives a loan the backdated rates of its product, unless it has them. Gives true if this call has booked that. */
+export async function repriceStep(loan: Loan, { backdated }: Present): Promise<boolean> {
+  const { product, instalments } = loan.contract;
+  const { steps } = await readHistory(loan);
+  const standing = standingIn(steps);
+  const known = Number(steps.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
+  const follows =
+    !instalments!.isFixed || standing.some(({ change }) => change?.margin !== undefined);
+  const first = payoutIn(steps) === undefined ? Number.POSITIVE_INFINITY : instalments!.start;
+  const isAffected = backdated
+    .slice(known)
+    .some((rate) => rate.product === product && rate.to > first);
+  if (!follows || !isAffected || standing.some(({ kind }) => kind === 'write-off')) return false;
+  const decide = ({ today, backdated: { length } }: Reading): NewStep => ({
+    kind: 'repricing',
+    day: today,
+    amount: BigInt(length),
+  });
+  const head = recordOf(loan, TransferCode.repriced, newId(), 0n);
+  return (await bookStep(loan, { what: 'the backdated rate', head, note: undefined, decide }))
+    .isNew;
+}
+
+function nameOf({ number, party }: Loan): string {
+  return `loan ${number} of borrower ${formatId(party)}`;
+}

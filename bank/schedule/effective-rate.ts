@@ -1,0 +1,52 @@
+import type { Day } from '../basics/dates.ts';
+import { partsBetween, YEAR_PARTS } from '../interest/day-count.ts';
+import { dueDay, indexOn, type Timing } from '../interest/periods.ts';
+
+/** Halving the range this often leaves less than a double can tell apart. */
+const HALVINGS = 80;
+/** The logarithm of one plus the effective rate is looked for up to this. */
+const GROWTH_MAX = 20;
+
+/**
+ * Gives the annual percentage rate of charge of Directive 2008/48/EC, Annex I, as a fraction. The
+ * borrower receives an amount on the start, and makes a payment on each due day.
+ */
+export function effectiveRateOf(
+  timing: Timing,
+  received: bigint,
+  payments: readonly { readonly due: Day; readonly amount: bigint }[],
+): number {
+  const years = payments.map(({ due }, i) => yearsUntil(timing, i + 1, due));
+  const worthAt = (growth: number) =>
+    payments.reduce(
+      (sum, { amount }, i) => sum + Number(amount) * Math.exp(-growth * years[i]!),
+      0,
+    );
+  let [low, high] = [0, GROWTH_MAX];
+  for (let i = 0; i < HALVINGS; i += 1) {
+    const middle = (low + high) / 2;
+    if (worthAt(middle) > Number(received)) low = middle;
+    else high = middle;
+  }
+  return Math.expm1(low);
+}
+
+/**
+ * The directive's year has 12 equal months, 52 weeks, or 365 days and 366 in a leap year. Whole years,
+ * months or weeks are counted back from a due day. The days that are left are a part of the year that
+ * ends with them.
+ */
+function yearsUntil(timing: Timing, periods: number, due: Day): number {
+  const { start, every, step, firstDue } = timing;
+  if (step === 'days' && every % 7 !== 0) {
+    const term = { start, end: due, months: 0, isLast: false };
+    return partsBetween('ACT/ACT', term, start, due) / YEAR_PARTS;
+  }
+  const [unit, inYear] = step === 'days' ? [7, 52] : every % 12 === 0 ? [12, 1] : [1, 12];
+  if (firstDue === undefined) return (periods * every) / unit / inYear;
+  const units = { ...timing, every: unit };
+  const first = indexOn(units, start - 1) + 1;
+  const end = dueDay(units, first);
+  const yearDays = end - dueDay({ start: end, count: 0, every: 12, step: 'months' }, -1);
+  return (1 - first + ((periods - 1) * every) / unit) / inYear + (end - start) / yearDays;
+}
