@@ -19,7 +19,7 @@ import type { LedgerCall } from '../../server/api/bank/messages.ts';
 import { JobThread } from '../../server/api/jobs/thread.ts';
 import { BANK_CALLS_MAX } from '../../server/api/services/limits.ts';
 import { encodeMessage } from '../../server/core/codec/messages.ts';
-import { newBank, SAVINGS, TERMS } from '../bank-setup.ts';
+import { MIGRATION, newBank, SAVINGS, TERMS } from '../bank-setup.ts';
 import { forFile } from './support/defer.ts';
 
 const WAIT_MS = 40_000;
@@ -43,6 +43,10 @@ afterEach(() => vi.restoreAllMocks());
 let ledgers = 7_000;
 const nameOf = (status: BankStatus) => BankStatusSchema.value[status]!.localName;
 const newId = () => `${id()}`;
+const loggedFor = async (name: string, chain: 'calls' | 'refusals' = 'calls') =>
+  (await stored(cluster.path('data-1'), chain))
+    .filter(({ who }) => who === name)
+    .map(({ call, outcome }) => `${call} ${outcome}`);
 
 /** Opens an institution, and as its lender a loan with a limit of 5,000.00. */
 async function start(fields: object = {}, limits: Limits = {}) {
@@ -386,6 +390,104 @@ test("keeps a customer's account and deposit, and gives the statement and the jo
   expect(nameOf(foreign.status)).toBe('ACCOUNT_UNKNOWN');
 });
 
+describe('servicing', () => {
+  test('goes through all orders, which the access log has by name', async () => {
+    const { lender, ledger, name } = await start({ chart: [MIGRATION] });
+    const loan = { ledger, borrower: '8', loan: 1 };
+    const twice = async <Answer extends object>(ask: () => Promise<Answer>) => {
+      const first = await ask();
+      expect(first).toMatchObject({ status: CREATED, message: '' });
+      expect(await ask()).toEqual({ ...first, status: EXISTS });
+      return first;
+    };
+    const debts = { principal: '300000', fees: '500', nextDueDay: '2024-01-05', count: 3 };
+    const running = { ...loan, ...debts, product: 1, against: MIGRATION.code, every: '4d' };
+    expect(await lender.call(method.importLoan, { ...running, dryRun: true })).toMatchObject({
+      status: OK,
+      nextInstalment: '100801',
+    });
+    await twice(() => lender.call(method.importLoan, running));
+    const terms = { holiday: 1, rate: '12%' };
+    const preview = await lender.call(method.previewChange, { ...loan, terms });
+    const change = { ...loan, id: newId(), terms, note: { text: 'Parental leave' } };
+    await twice(() => lender.call(method.changeLoan, change));
+    const schedule = async () => (await lender.call(method.getLoan, loan)).schedule!;
+    expect((await schedule()).instalments).toEqual(preview.schedule!.instalments);
+    const waiver = { ...loan, id: newId(), debt: 'fees', note: { text: 'Goodwill' } };
+    const refused = [
+      await lender.call(method.waive, { ...waiver, amount: '501' }),
+      await lender.call(method.cancelLoan, { ...loan, id: newId() }),
+      await lender.call(method.undoOrder, { ...loan, id: newId(), orderId: '5' }),
+    ];
+    expect(refused.map(({ status }) => nameOf(status))).toEqual([
+      'MORE_THAN_OWED',
+      'LOAN_PAID_OUT',
+      'ORDER_UNKNOWN',
+    ]);
+    for (const [field, ask] of Object.entries({
+      debt: () => lender.call(method.waive, { ...waiver, debt: 'principal' }),
+      'note.text': () => lender.call(method.waive, { ...waiver, note: {} }),
+      'terms.next_due_day': () =>
+        lender.call(method.previewChange, { ...loan, terms: { nextDueDay: '2023-01-01' } }),
+      next_due_day: () =>
+        lender.call(method.importLoan, { ...running, loan: 2, nextDueDay: '2023-01-01' }),
+    }))
+      await expect(ask()).rejects.toThrow(new RegExp(`^INVALID_ARGUMENT ${field}: `));
+    expect(await twice(() => lender.call(method.waive, waiver))).toMatchObject({ amount: '500' });
+    const undoing = { ...loan, id: newId(), orderId: change.id };
+    await twice(() => lender.call(method.undoOrder, undoing));
+    expect((await schedule()).changes).toMatchObject([
+      { kind: 'import' },
+      { id: change.id, terms, reason: 'Parental leave', undone: true },
+      { amount: '500', reason: 'Goodwill' },
+    ]);
+    await lender.call(method.closeDay, { ledger, day: '2024-01-02', withMissed: true });
+    expect(await lender.call(method.workDays, { ledger, limit: 1 })).toMatchObject({
+      days: [{ day: '2024-01-01', interest: '300' }],
+      unworkedDays: 1,
+    });
+    expect((await lender.call(method.workDays, { ledger })).days).toHaveLength(1);
+    expect((await lender.call(method.workDays, { ledger })).status).toBe(EXISTS);
+    await expect
+      .poll(() => loggedFor(name), { timeout: WAIT_MS })
+      .toEqual(
+        expect.arrayContaining(
+          ['ImportLoan', 'ChangeLoan', 'Waive', 'UndoOrder', 'WorkDays'].map(
+            (call) => `Bank/${call} ok`,
+          ),
+        ),
+      );
+  });
+
+  test('opens an institution and its ledger only for an operator who may read and write', async () => {
+    const { lender, file: other } = await start();
+    const ledger = ++ledgers;
+    const charter = { ...other, name: 'opened', ledger };
+    const opening = { ledger, file: JSON.stringify(charter) };
+    const name = 'cert:founder';
+    for (const role of ['reader', 'writer'] as const) await cluster.grant(name, role);
+    const founder = await cluster.as(name);
+    await expect(lender.call(method.openInstitution, opening)).rejects.toThrow(
+      /^PERMISSION_DENIED/,
+    );
+    await expect(founder.call(method.openInstitution, opening)).rejects.toThrow(
+      /^PERMISSION_DENIED.*role operator/,
+    );
+    await cluster.grant(name, 'operator');
+    const open = (file: string) => founder.call(method.openInstitution, { ledger, file });
+    await expect(open(JSON.stringify(other))).rejects.toThrow(/INVALID_ARGUMENT.* ledger: /);
+    await expect(open('{')).rejects.toThrow(/INVALID_ARGUMENT.* file: /);
+    expect(await open(opening.file)).toMatchObject({ status: CREATED, addedTerms: 1 });
+    expect(await open(opening.file)).toMatchObject({ status: EXISTS, addedTerms: 0 });
+    expect(
+      nameOf((await open(JSON.stringify({ ...charter, firstDay: '2023-12-31' }))).status),
+    ).toBe('INSTITUTION_DIFFERS');
+    await expect
+      .poll(() => loggedFor(name), { timeout: WAIT_MS })
+      .toContain('Bank/OpenInstitution ok');
+  });
+});
+
 describe('rights', () => {
   test('hold a lender to its ledger, and the access log names it', async () => {
     const [{ ledger, name, lender }, other] = [await start(), await start()];
@@ -397,14 +499,12 @@ describe('rights', () => {
       { ledger },
     ]);
     await lender.call(method.closeDay, { ledger, day: '2024-01-01' });
-    const lines = async (chain: 'calls' | 'refusals') =>
-      (await stored(cluster.path('data-1'), chain))
-        .filter(({ who }) => who === name)
-        .map(({ call, outcome }) => `${call} ${outcome}`);
     const patiently = { timeout: WAIT_MS };
-    await expect.poll(() => lines('refusals'), patiently).toContain('Bank/Draw permission_denied');
     await expect
-      .poll(() => lines('calls'), patiently)
+      .poll(() => loggedFor(name, 'refusals'), patiently)
+      .toContain('Bank/Draw permission_denied');
+    await expect
+      .poll(() => loggedFor(name), patiently)
       .toEqual([
         'Bank/OpenLoan begun',
         'Bank/OpenLoan ok',

@@ -1,23 +1,19 @@
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { startBanks } from '../bank-setup.ts';
-import { forFile, tempFolder } from './support/defer.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const RECIPES = join(ROOT, 'docs/recipes/python');
 const httpListen = `127.0.0.1:${(await freePorts(1))[0]}`;
-const { client, addresses } = await startBanks({ httpListen });
-const bin = tempFolder(forFile());
-const command = `exec '${process.execPath}' '${ROOT}/cmd/main.ts' "$@" --servers ${addresses[0]}`;
-writeFileSync(join(bin, 'evenkeel'), `#!/bin/sh\n${command}\n`, { mode: 0o755 });
+const { client } = await startBanks({ httpListen });
 
 function python(file: string) {
   const env = {
-    PATH: `${bin}:${process.env.PATH}`,
+    PATH: process.env.PATH,
     PYTHONPATH: RECIPES,
     EVENKEEL_URL: `http://${httpListen}`,
   };
@@ -32,7 +28,7 @@ it('the recipes in Python do what they say, also when they are repeated', async 
 
 it("the small bank's month prints what the manual shows", async () => {
   const page = readFileSync(join(ROOT, 'docs/develop/recipes.md'), 'utf8');
-  const shown = /small_bank\.py\n\.\.\.\n(.*?)```/s.exec(page)![1]!;
+  const shown = /small_bank\.py\n(.*?)```/s.exec(page)![1]!;
   const { stdout } = await python(join(RECIPES, 'small_bank.py'));
-  expect(stdout.slice(stdout.indexOf('available'))).toBe(shown);
+  expect(stdout).toBe(shown);
 });

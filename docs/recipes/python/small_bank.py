@@ -1,6 +1,5 @@
-"""A month of a small bank. With `evenkeel up` running, and `evenkeel` on the PATH: python3 small_bank.py"""
+"""A month of a small bank. Start `evenkeel up`, and then: python3 small_bank.py"""
 
-import subprocess
 from datetime import date, timedelta
 from pathlib import Path
 
@@ -30,7 +29,7 @@ def receive(number, account, amount, **note):
     payments.receive(f"00000000-0000-4000-8000-{number:012}", LEDGER, NOSTRO, account, amount, **note)
 
 
-subprocess.run(["evenkeel", "bank", "open", Path(__file__).with_name("small-bank.json")], check=True)
+bank("OpenInstitution", file=Path(__file__).with_name("small-bank.json").read_text())
 own = {NOSTRO: 1020, NETWORK: 2100, FEES: 4020}
 accounts = [dict(id=id, ledger=LEDGER, code=code, flags=["spread"]) for id, code in own.items()]
 call("Ledger/CreateAccounts", accounts=accounts)
@@ -60,7 +59,7 @@ for number in range(1, 33):
         for account in (saver, debtor, landlord):
             recurring.charge_fee("2026-01", LEDGER, account, FEES, 4_90)
     bank("CloseDay", day=str(day))
-subprocess.run(["evenkeel", "day", "run", "--institution", "small-bank"], check=True, capture_output=True)
+    bank("WorkDays")
 
 statement = bank("GetStatement", name=IBANS["2"], toDay="2026-01-31")
 print(f"\nStatement of {statement['name']}")

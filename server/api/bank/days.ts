@@ -4,6 +4,7 @@ import { GUARD_PRODUCT } from '../../../bank/diary/entries.ts';
 import {
   BankError,
   balanceSheet,
+  type Charter,
   type ClosedDay,
   chartOf,
   closeDay,
@@ -15,10 +16,15 @@ import {
   formatRate,
   type Institution,
   journal,
+  openInstitution,
+  parseCharter,
   parseDay,
   profitAndLoss,
   type ReportSection,
+  repriceLoans,
   type Terms,
+  WorkPace,
+  workDays,
 } from '../../../bank/index.ts';
 import { overdueDays } from '../../../bank/institution/calendar.ts';
 import type { Ledger } from '../../../client/index.ts';
@@ -26,9 +32,12 @@ import { currencyCodeOf } from '../../../proto/currency.ts';
 import { ReportKind } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { ALL_LEDGERS } from '../../core/access/grant.ts';
 import { invalid } from '../../core/codec/reader.ts';
+import { parseJson } from '../../core/json-text.ts';
 import { type Answerers, pageRowsIn, statusOfWrite } from './fields.ts';
 
 const DAYS_AT_ONCE = 8;
+/** All institutions that are worked in this server share the pace. */
+const PACE = new WorkPace();
 
 /** The calls about institutions, their business days and their reports. */
 export const DAY_CALLS = {
@@ -45,6 +54,58 @@ export const DAY_CALLS = {
       institutions: found.rows.slice(0, count),
       unreadableLedgers: found.unreadable.filter((ledger) => next === undefined || ledger < next),
       nextPageToken: `${next ?? ''}`,
+    };
+  },
+
+  async openInstitution({ ledger, file, backdate }, { institutions }) {
+    const charter = charterIn(file);
+    if (charter.ledger.number !== ledger)
+      throw invalid(`ledger: the file has ${charter.ledger.number}; give the same`);
+    const opening = openInstitution(institutions.client, charter, { backdates: backdate });
+    const { institution, addedTerms, chartedCodes, ...opened } = await opening.catch(reworded);
+    const repriced = backdate ? await repriceLoans(institution) : null;
+    return {
+      status: statusOfWrite({
+        isNew: opened.isNew || addedTerms + chartedCodes + opened.corrected.length > 0,
+      }),
+      institution: await institutionMessage(institution, charter.ledger),
+      addedTerms,
+      chartedCodes,
+      repricedLoans: repriced?.loans ?? 0,
+      refusedLoans: repriced?.refusals.count ?? 0,
+      firstRefusal: repriced?.refusals.first ?? '',
+    };
+  },
+
+  async workDays({ limit }, context) {
+    const count = pageRowsIn(limit);
+    const institution = await context.institution();
+    const days = [];
+    for await (const { day, loans, charges, totals, refusals, deposits } of workDays(
+      institution,
+      undefined,
+      PACE,
+    )) {
+      const interest = totals.reduce((sum, { amount }) => sum + amount, 0n);
+      const counts = {
+        loans,
+        charges,
+        postings: deposits?.postings ?? 0,
+        refusals: refusals.count,
+      };
+      days.push({
+        day: formatDay(day),
+        interest: `${interest}`,
+        ...counts,
+        firstRefusal: refusals.first,
+      });
+      if (days.length === count) break;
+    }
+    const { open, unworked } = await progressOf(institution);
+    return {
+      status: statusOfWrite({ isNew: days.length > 0 }),
+      days,
+      unworkedDays: Math.max(0, open - unworked),
     };
   },
 
@@ -169,7 +230,7 @@ export const DAY_CALLS = {
   },
 } satisfies Partial<Answerers>;
 
-export function termsMessage({ from, rate, repayment, graceDays, deposit, ...terms }: Terms) {
+export function termsMessage({ from, rate, repayment, graceDays, deposit, late, ...terms }: Terms) {
   return {
     early: deposit ? '' : 'next',
     ...terms,
@@ -179,6 +240,12 @@ export function termsMessage({ from, rate, repayment, graceDays, deposit, ...ter
     graceDays: graceDays ?? 0,
     hasGraceDays: graceDays !== undefined,
     ...(deposit && { deposit: depositMessage(deposit) }),
+    ...(late && {
+      penaltyRate: formatRate(late.penaltyRate),
+      lateFee: `${late.fee}`,
+      lateFeeDays: late.feeDays,
+      nonAccrualDays: late.nonAccrualDays,
+    }),
   };
 }
 
@@ -197,9 +264,20 @@ function reworded(error: unknown): never {
   if (!(error instanceof BankError)) throw error;
   const message = error.message
     .replace('--with-missed', 'with_missed')
+    .replace('--backdate', 'backdate')
     .replace(/^to:/, 'day:')
     .replace(/^from:/, 'from_day:');
   throw new BankError(error.code, message);
+}
+
+function charterIn(file: string): Charter {
+  let json: unknown;
+  try {
+    json = parseJson(file);
+  } catch (error) {
+    throw invalid(`file: can't be read as JSON: ${(error as Error).message}`);
+  }
+  return parseCharter(json);
 }
 
 export function dayIn(field: string, text: string): Day | undefined {

@@ -19,6 +19,7 @@ import { LOAN_READS } from './loan-reads.ts';
 import { LOAN_CALLS } from './loans.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from './messages.ts';
 import { NAME_CALLS } from './names.ts';
+import { SERVICING_CALLS } from './servicing.ts';
 
 interface RunningJob {
   readonly ask: Ask<LedgerCall, LedgerAnswer>;
@@ -30,6 +31,7 @@ const CALLS: Answerers = {
   ...CUSTOMER_CALLS,
   ...LOAN_CALLS,
   ...LOAN_READS,
+  ...SERVICING_CALLS,
   ...DAY_CALLS,
   ...NAME_CALLS,
 };

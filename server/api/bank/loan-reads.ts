@@ -15,7 +15,7 @@ import {
   standingsOf,
 } from '../../../bank/index.ts';
 import { dayIn, termsMessage, tokenIn } from './days.ts';
-import { type Answerers, pageRowsIn } from './fields.ts';
+import { type Answerers, optionalNumberIn, pageRowsIn } from './fields.ts';
 import { accountsMessage, borrowerIn, loanIn } from './loans.ts';
 import {
   instalmentMessage,
@@ -50,18 +50,30 @@ export const LOAN_READS = {
     };
   },
 
-  async previewSchedule({ schedule: terms, rate, dayCount, rounding }) {
+  async previewSchedule({
+    schedule: terms,
+    rate,
+    dayCount,
+    rounding,
+    fee,
+    instalmentFee,
+    finalFee,
+  }) {
     try {
-      const { schedule, interest, effectiveRate } = planLoan({
+      const { schedule, interest, fees, effectiveRate } = planLoan({
         ...scheduleIn(terms),
         start: parseDay('schedule.start_day', terms!.startDay),
         rate: parseRate('rate', rate),
         dayCount: parseDayCount('day_count', dayCount),
         rounding: parseRounding('rounding', rounding || 'even'),
+        fee: optionalNumberIn('fee', fee) ?? 0n,
+        instalmentFee: optionalNumberIn('instalment_fee', instalmentFee) ?? 0n,
+        finalFee: optionalNumberIn('final_fee', finalFee) ?? 0n,
       });
       return {
         schedule: schedule.map(instalmentMessage),
         interest: `${interest}`,
+        fees: `${fees}`,
         effectiveRate: formatRate(effectiveRate),
       };
     } catch (error) {
@@ -88,11 +100,13 @@ export const LOAN_READS = {
 function loanMessage(loan: Loan, standing: Standing) {
   const { contract } = loan;
   const { terms, chargedThrough, schedule, claim } = standing;
-  const rate = formatRate(contract.margin);
+  const pricing = schedule?.isFixed
+    ? { fixedRate: formatRate(schedule.rate) }
+    : { margin: formatRate((schedule ?? contract).margin) };
   return {
     number: loan.number,
     product: contract.product,
-    ...(contract.instalments?.isFixed ? { fixedRate: rate } : { margin: rate }),
+    ...pricing,
     dueDay: contract.dueDate,
     firstDay: formatDay(contract.firstDay),
     ...(terms && { terms: termsMessage(terms) }),

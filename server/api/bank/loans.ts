@@ -41,11 +41,15 @@ export const LOAN_CALLS = {
   },
 
   async repay(request, context) {
-    const order = { ...orderIn(request, context), paysIn: request.payIn };
+    const order = {
+      ...orderIn(request, context),
+      paysIn: request.payIn,
+      lowersInstalment: request.lowerInstalment,
+    };
     const { paid, recovered, ...receipt } = await bookRepayment(
       await loanIn(request, context),
       order,
-    );
+    ).catch(withFieldNames);
     return {
       ...receiptMessage(receipt),
       paidFees: `${paid.fees}`,
@@ -139,12 +143,12 @@ function orderIn({ id, amount }: Readonly<Record<'id' | 'amount', string>>, cont
   return { id: numberIn('id', id), amount: numberIn('amount', amount), ...noteOf(context) };
 }
 
-function noteOf(context: Context) {
+export function noteOf(context: Context) {
   const note = context.note();
   return note === undefined ? {} : { note };
 }
 
-function receiptMessage(receipt: Receipt) {
+export function receiptMessage(receipt: Receipt) {
   return { status: statusOfWrite(receipt), day: formatDay(receipt.day) };
 }
 

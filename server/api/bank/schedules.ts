@@ -1,24 +1,28 @@
+import type { DescMessage } from '@bufbuild/protobuf';
 import {
   BankError,
+  type Change,
   formatDay,
   formatEvery,
   formatRate,
+  type LoanChange,
   type LoanSchedule,
   type NewSchedule,
   type Plan,
   parseDay,
   parseEvery,
 } from '../../../bank/index.ts';
-import type { ScheduleTerms } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { type ScheduleTerms, ScheduleTermsSchema } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { numberIn } from './fields.ts';
 
 export function scheduleIn(terms: ScheduleTerms | undefined): NewSchedule & { principal: bigint } {
   if (terms === undefined) throw invalid('schedule: missing; give principal, count and every');
-  const { count, interestOnly, sizedOver, startDay, balloon } = terms;
+  const { count, interestOnly, sizedOver, startDay, firstDueDay, balloon } = terms;
   return {
     principal: numberIn('schedule.principal', terms.principal),
     ...(startDay !== '' && { start: parseDay('schedule.start_day', startDay) }),
+    ...(firstDueDay !== '' && { firstDue: parseDay('schedule.first_due_day', firstDueDay) }),
     count,
     ...parseEvery('schedule.every', terms.every),
     method: terms.equalPrincipal ? 'equal-principal' : 'equal-instalments',
@@ -28,30 +32,43 @@ export function scheduleIn(terms: ScheduleTerms | undefined): NewSchedule & { pr
   };
 }
 
-/** The bank's messages begin with its own name for a part of the schedule. */
-const FIELDS: ReadonlyMap<string, string> = new Map([
-  ['principal', 'principal'],
-  ['start', 'start_day'],
-  ['count', 'count'],
-  ['every', 'every'],
-  ['method', 'equal_principal'],
-  ['interest-only', 'interest_only'],
-  ['balloon', 'balloon'],
-  ['sized-over', 'sized_over'],
-]);
+/** The bank's messages begin with its own name for a field. These have another here, beyond underscores. */
+const FIELDS: Readonly<Record<string, string>> = {
+  start: 'start_day',
+  method: 'equal_principal',
+  from: 'from_day',
+  'first-due': 'first_due_day',
+  'next-due': 'next_due_day',
+  'pause-until': 'pause_until_day',
+  'interest-from': 'interest_from_day',
+  'arrears-since': 'arrears_since_day',
+  order: 'order_id',
+  reason: 'note.text',
+};
 
-export function withFieldNames(error: unknown): never {
-  if (!(error instanceof BankError)) throw error;
-  const named = (name: string) => (FIELDS.has(name) ? `schedule.${FIELDS.get(name)}` : name);
-  const message = error.message.replace(/^[^:]+/, named);
-  throw message === error.message ? error : new BankError(error.code, message);
+/** Makes a handler of errors that gives them the names of a request's fields. `part` is a message within it. */
+export function withNamesOf(name: string, part?: DescMessage): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof BankError)) throw error;
+    const message = error.message.replace(/^[a-z-]+(?=:)/, (own) => {
+      const field = FIELDS[own] ?? own.replaceAll('-', '_');
+      return part?.fields.some((one) => one.name === field) ? `${name}.${field}` : field;
+    });
+    throw message === error.message ? error : new BankError(error.code, message);
+  };
 }
 
+export const withFieldNames: (error: unknown) => never = withNamesOf(
+  'schedule',
+  ScheduleTermsSchema,
+);
+
 export function scheduleTermsMessage({ agreement, principal }: LoanSchedule) {
-  const { start, count, method, interestOnly, balloon, sizedOver } = agreement;
+  const { start, firstDue, count, method, interestOnly, balloon, sizedOver } = agreement;
   return {
     principal: `${principal}`,
     startDay: formatDay(start),
+    firstDueDay: dayText(firstDue),
     count,
     every: formatEvery(agreement),
     equalPrincipal: method === 'equal-principal',
@@ -89,7 +106,53 @@ export function scheduleMessage(schedule: LoanSchedule) {
     daysPastDue: schedule.daysPastDue,
     payOff: `${schedule.payOff}`,
     writtenOffDay: writtenOffOn === null ? '' : formatDay(writtenOffOn),
+    changes: schedule.changes.map(changeMessage),
+    lateCharges: `${schedule.lateCharges}`,
+    suspended: `${schedule.suspended}`,
+    cancelledDay: dayText(schedule.cancelledOn ?? undefined),
   };
+}
+
+function changeMessage({
+  id,
+  kind,
+  day,
+  bookedOn,
+  description,
+  amount,
+  terms,
+  reason,
+  isUndone,
+}: LoanChange) {
+  return {
+    ...{ id: `${id}`, kind, day: formatDay(day), bookedDay: formatDay(bookedOn), description },
+    ...{ amount: `${amount ?? ''}`, reason: reason ?? '', undone: isUndone },
+    ...(terms && { terms: newTermsMessage(terms) }),
+  };
+}
+
+function newTermsMessage({
+  day,
+  rate,
+  margin,
+  nextDue,
+  pauseUntil,
+  lowersInstalment = false,
+  ...others
+}: Change) {
+  return {
+    ...others,
+    fromDay: formatDay(day),
+    rate: rate === undefined ? '' : formatRate(rate),
+    margin: margin === undefined ? '' : formatRate(margin),
+    nextDueDay: dayText(nextDue),
+    pauseUntilDay: dayText(pauseUntil),
+    lowerInstalment: lowersInstalment,
+  };
+}
+
+function dayText(day: number | undefined): string {
+  return day === undefined ? '' : formatDay(day);
 }
 
 export function instalmentMessage({ due, principal, interest }: Plan['schedule'][number]) {

@@ -51,16 +51,35 @@ const REQUIRED = [
   'CloseDepositRequest.deposit',
   'CloseYearRequest.year',
   'CloseYearRequest.into',
+  'WaiveRequest.debt',
+  'ImportLoanRequest.product',
+  'ImportLoanRequest.against',
+  'ImportLoanRequest.next_due_day',
+  'OpenInstitutionRequest.file',
 ];
 
-const SCHEDULE_AMOUNTS = ['ScheduleTerms.principal', 'ScheduleTerms.balloon'];
+const FURTHER_AMOUNTS = [
+  'ScheduleTerms.balloon',
+  ...['fee', 'instalment_fee', 'final_fee'].map((name) => `PreviewScheduleRequest.${name}`),
+  ...['instalment', 'balloon', 'arrears', 'arrears_interest', 'fees'].map(
+    (name) => `ImportLoanRequest.${name}`,
+  ),
+];
+const SCHEDULE_AMOUNTS = [
+  'ScheduleTerms.principal',
+  'ImportLoanRequest.principal',
+  ...FURTHER_AMOUNTS,
+];
 /** Only some requests have these amounts and ids. */
 const OPTIONAL = [
   'OpenDepositRequest.amount',
   'CloseDepositRequest.penalty',
   'GetStatementRequest.account_id',
   'OpenLoanRequest.limit',
-  'ScheduleTerms.balloon',
+  'PreviewChangeRequest.amount',
+  'WaiveRequest.amount',
+  'UndoOrderRequest.order_id',
+  ...FURTHER_AMOUNTS,
 ];
 
 /** A void, a block and a transfer that only closes an account need no amount. */

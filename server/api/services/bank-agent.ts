@@ -5,6 +5,9 @@ import { Caller, type CallerDeps } from '../access/caller.ts';
 import { refusal } from '../access/refusals.ts';
 import type { Rule } from '../access/rules.ts';
 
+/** Only this call may create a ledger, and no lender may make it. */
+export const OPENING = 'Bank/OpenInstitution';
+
 /**
  * The bank as it works for one caller during one call. It has the caller's name, and so its share
  * and its rate limit, but reads and books only in the ledgers of the call. It is refused as soon as
@@ -52,7 +55,8 @@ export class BankAgent extends Caller {
 
   #denied(where: string): EvenkeelError {
     const others = isWrite(this.rule) ? 'reader and writer' : 'reader';
-    const text = `${this.name} may not call ${this.rule.call} in ${where}: ask an administrator for the role lender there, or for ${others} in all codes`;
+    const role = this.rule.call === OPENING ? 'operator, and' : 'lender there, or';
+    const text = `${this.name} may not call ${this.rule.call} in ${where}: ask an administrator for the role ${role} for ${others} in all codes`;
     return refusal('permission_denied', text);
   }
 }
@@ -80,6 +84,8 @@ export function isWrite({ who }: Rule): boolean {
 /** Any answer of the bank may rest on accounts of every code, so a grant for some gives nothing. */
 function mayUse(rights: Rights, ledger: number, rule: Rule): boolean {
   const holds = (role: Role) => holdsWhole(rights, role, ledger);
+  if (rule.call === OPENING)
+    return rights.roles.has('operator') && holds('reader') && holds('writer');
   if (holds('lender') || (rule.who.includes('compliance') && holds('compliance'))) return true;
   return holds('reader') && (!isWrite(rule) || holds('writer'));
 }

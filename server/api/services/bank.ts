@@ -21,7 +21,7 @@ import type { Caller, CallerDeps } from '../access/caller.ts';
 import { detailOfBankCall } from '../access/loan-log.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
-import { BankAgent, isWrite, RelayedAgent } from './bank-agent.ts';
+import { BankAgent, isWrite, OPENING, RelayedAgent } from './bank-agent.ts';
 import { askerOf } from './doors.ts';
 import { callerOf, headersFor } from './gate.ts';
 import { BANK_CALLS_MAX, BANK_REQUEST_BYTES_MAX, CALLS_RESERVE } from './limits.ts';
@@ -43,7 +43,11 @@ export interface BankDeps {
 /** Another server may read this long for the first event of a ledger. */
 const RELAY_MS_MAX = 60_000;
 
-const WRITES: readonly DescMethod[] = [Ledger.method.createAccounts, Ledger.method.createTransfers];
+const WRITES: readonly DescMethod[] = [
+  Ledger.method.createAccounts,
+  Ledger.method.createTransfers,
+  Cluster.method.createLedger,
+];
 /** The bank can make these calls, and no others. */
 const LEDGER_CALLS: ReadonlyMap<string, DescMethod> = new Map(
   [
@@ -168,7 +172,9 @@ async function runJob(
     try {
       agent.rights();
       const wanted = LEDGER_CALLS.get(asked.method);
-      if (wanted === undefined) throw new Error(`the bank may not call ${asked.method}`);
+      const isAllowed = wanted !== Cluster.method.createLedger || agent.rule.call === OPENING;
+      if (wanted === undefined || !isAllowed)
+        throw new Error(`the bank may not call ${asked.method}`);
       hasWritten ||= WRITES.includes(wanted);
       const request = Buffer.from(asked.request.buffer);
       const parts = { request, metadata, getDeadline: () => call.getDeadline() };

@@ -38,6 +38,7 @@ export function instalmentFacts(
   return [
     ['Principal', money(principal)],
     ['Start', startDay],
+    ['First due day', loan.scheduleTerms!.firstDueDay || null],
     ['Paid out', drawnDay === '' ? 'not yet' : `${money(loan.limit)} on ${drawnDay}`],
     [
       'Instalments',

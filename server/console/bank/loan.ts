@@ -11,7 +11,7 @@ import { instalmentFacts, kindOf, lineFacts } from './agreement.ts';
 import type { BorrowerProps } from './borrowers.ts';
 import { ofBorrower } from './find-borrower.ts';
 import { type Institution, inInstitution } from './frame.ts';
-import { paymentsSection, scheduleSection } from './schedule.ts';
+import { changesSection, paymentsSection, scheduleSection } from './schedule.ts';
 
 const ACCOUNTS = {
   principal: 'Principal',
@@ -73,7 +73,8 @@ function loanSections(all: Shown): Markup {
         ...(schedule ? instalmentFacts(institution, loan, schedule) : lineFacts(loan)),
       ]),
     ),
-    schedule && scheduleSection(institution, schedule),
+    schedule && changesSection(institution, schedule),
+    schedule?.cancelledDay === '' && scheduleSection(institution, schedule),
     schedule && schedule.drawnDay !== '' && paymentsSection(institution, schedule),
     section('Accounts', table({ name: 'Accounts of the loan', columns, rows })),
   ];
@@ -83,7 +84,7 @@ function standing(all: Shown): Markup {
   const { institution, loan, schedule } = all;
   const { session, money } = institution;
   if (schedule?.drawnDay === '' && loan.owed === '0')
-    return html`<p class="note">The loan is not paid out.</p>`;
+    return html`<p class="note">${schedule.cancelledDay === '' ? 'The loan is not paid out.' : `The loan was cancelled on ${schedule.cancelledDay}.`}</p>`;
   const { daysPastDue } = loan;
   const pastDue: Tile = {
     name: 'Days past due',
@@ -99,6 +100,24 @@ function standing(all: Shown): Markup {
         { name: 'Pay-off figure', value: money(schedule.payOff), about },
         { name: 'Principal', ...principal },
         pastDue,
+        ...(schedule.lateCharges === '0'
+          ? []
+          : [
+              {
+                name: 'Late charges so far',
+                value: money(schedule.lateCharges),
+                about: 'late fees and penalty interest',
+              },
+            ]),
+        ...(schedule.suspended === '0'
+          ? []
+          : [
+              {
+                name: 'In suspense',
+                value: money(schedule.suspended),
+                about: 'no income until it is paid',
+              },
+            ]),
       ]),
       payOffForm(all, schedule),
     ];

@@ -1,4 +1,9 @@
-import type { Instalment, LoanPayment, LoanSchedule } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import type {
+  Instalment,
+  LoanChange,
+  LoanPayment,
+  LoanSchedule,
+} from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { badge, idLink, section } from '../parts/pieces.ts';
 import { type Column, longTable } from '../parts/table.ts';
@@ -123,5 +128,33 @@ export function paymentsSection({ session, money }: Institution, schedule: LoanS
     rows.length === 0
       ? html`<p class="quiet">There is no payment.</p>`
       : longTable({ name, columns, rows }, session.format, paging),
+  );
+}
+
+export function changesSection({ session, money }: Institution, { changes }: LoanSchedule): Markup {
+  const columns: Column<LoanChange>[] = [
+    { name: 'From', cell: ({ day }) => day },
+    { name: 'Booked', cell: ({ bookedDay }) => bookedDay },
+    { name: 'Order', cell: ({ id }) => idLink('transfer', BigInt(id)) },
+    {
+      name: 'Change',
+      cell: ({ description, undone }) => [description, undone && [' ', badge('quiet', 'undone')]],
+    },
+    {
+      name: 'Reason',
+      isOptional: true,
+      cell: ({ reason }) => reason !== '' && html`<bdi>${reason}</bdi>`,
+    },
+    {
+      name: 'Amount',
+      isNumber: true,
+      isOptional: true,
+      cell: ({ amount }) => amount !== '' && money(amount),
+    },
+  ];
+  const rows = changes.toReversed();
+  return (
+    rows.length > 0 &&
+    section('Changes', longTable({ name: 'Changes', columns, rows }, session.format))
   );
 }
