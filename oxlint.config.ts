@@ -37,7 +37,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/backup': ['package', ...SERVER],
   'tools/feed': ['tools/backup', 'server/system', 'server/core', 'client', 'proto'],
   'tools/promote': ['tools/terminal', 'package', 'proto', ...SERVER],
-  'tools/migrate': ['tools/terminal', 'client'],
+  'tools/migrate': ['tools/terminal', 'bank', 'client'],
   'tools/salvage': ['tools/promote', 'tools/terminal', ...SERVER, 'client', 'bank'],
   'tools/doctor': SERVER,
   'tools/health': ['server/system', 'consensus', 'client'],

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import {
+  BankError,
   type Charter,
   closeYear,
   formatDay,
@@ -7,6 +8,8 @@ import {
   type Institution,
   openInstitution,
   parseCharter,
+  type Repriced,
+  repriceLoans,
   type Terms,
 } from '../../bank/index.ts';
 import { BACKDATED_DAYS_MAX, isRehearsed } from '../../bank/institution/calendar.ts';
@@ -15,6 +18,7 @@ import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { register as demo } from './demo.ts';
@@ -27,9 +31,20 @@ import {
   withInstitution,
 } from './institutions.ts';
 
+interface OpenFlags extends ConnectionFlags {
+  readonly backdate?: true;
+}
+
 export function register(program: Command): void {
   const bank = program.command('bank');
-  withConnection(bank.command('open <file>')).action((file: string, flags: ConnectionFlags) => {
+  withConnection(
+    bank
+      .command('open <file>')
+      .option(
+        '--backdate',
+        'let terms give a loan product another rate from a closed day, and book the differences',
+      ),
+  ).action((file: string, flags: OpenFlags) => {
     const charter = readCharter(file);
     return withClient(flags, (client) => open(client, charter, flags));
   });
@@ -91,13 +106,24 @@ function readCharter(file: string): Charter {
   return charter;
 }
 
-async function open(
-  client: EvenkeelClient,
-  charter: Charter,
-  flags: ConnectionFlags,
-): Promise<void> {
+async function reprice(institution: Institution): Promise<Repriced> {
+  const progress = new Progress({ plain: true });
+  progress.step('booking the differences');
+  const repriced = await repriceLoans(institution, {
+    tell: (loans) => progress.update(`${loans} loans are done`),
+  });
+  const { count, first } = repriced.refusals;
+  if (count === 0) return repriced;
+  throw new BankError(
+    'refused',
+    `the rate is entered, and ${counted(count, 'loan')} refused the difference; repeat this command when that is mended. The first was of ${first}`,
+  );
+}
+
+async function open(client: EvenkeelClient, charter: Charter, flags: OpenFlags): Promise<void> {
   const { institution, isNew, corrected, addedTerms, chartedCodes, ...opened } =
-    await openInstitution(client, charter);
+    await openInstitution(client, charter, { backdates: flags.backdate === true });
+  const repriced = flags.backdate && (await reprice(institution));
   const status = isNew ? 'created' : 'exists';
   const open = await institution.today();
   const today = formatDay(open);
@@ -110,7 +136,14 @@ async function open(
   const unlistedTerms = opened.unlistedTerms.map(shown);
   const lateTerms = opened.lateTerms.map(shown);
   if (flags.json) {
-    const changes = { corrected, addedTerms, lateTerms, unlistedTerms, chartedCodes };
+    const changes = {
+      corrected,
+      addedTerms,
+      lateTerms,
+      unlistedTerms,
+      chartedCodes,
+      ...(repriced && { repricedLoans: repriced.loans }),
+    };
     console.log(
       toJson({ ...namesOf(institution), status, ...changes, today, isRehearsal, ok: true }),
     );
@@ -123,6 +156,8 @@ async function open(
     console.log(
       '  instalment loans that are open keep their day count, rounding and rules of payment; a new rate changes the instalment of those without a fixed one',
     );
+  if (repriced)
+    console.log(`  backdated: the difference was booked for ${counted(repriced.loans, 'loan')}`);
   if (chartedCodes > 0) console.log(`  chart: ${counted(chartedCodes, 'code')} added or corrected`);
   if (isRehearsal)
     console.log(

@@ -47,6 +47,7 @@ type Opener = (institution: Institution) => Promise<{ loan: Loan; isNew: boolean
 const OF_SCHEDULE: (keyof OpenFlags)[] = [
   'principal',
   'start',
+  'firstDue',
   'count',
   'every',
   'equalPrincipal',

@@ -7,7 +7,7 @@ import { formatRate, parseRate } from '../../bank/interest/rate.ts';
 import { type Plan, planLoan } from '../../bank/schedule/plan.ts';
 import { parseDayCount, parseRounding } from '../../bank/schedule/text.ts';
 import { formatMoney } from '../../tools/terminal/money.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
+import { parseAmount, parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import {
   amountsOf,
@@ -25,6 +25,9 @@ interface PlanFlags extends ScheduleFlags {
   readonly dayCount: string;
   readonly rounding: string;
   readonly scale: string;
+  readonly fee?: string;
+  readonly instalmentFee?: string;
+  readonly finalFee?: string;
   readonly json?: true;
 }
 
@@ -46,6 +49,9 @@ export function addPlan(loan: Command): void {
       .requiredOption(...EVERY)
       .requiredOption('--day-count <name>', `one of ${DAY_COUNTS.join(', ')}`),
   )
+    .option('--fee <amount>', 'what the borrower pays at the payout')
+    .option('--instalment-fee <amount>', 'what the borrower pays on top of each instalment')
+    .option('--final-fee <amount>', 'what the borrower pays on top of the last instalment')
     .option('--rounding <rule>', 'how interest is rounded: even, nearest or carry', 'even')
     .option('--scale <n>', "the currency's decimal places", '2')
     .option('--json', 'print JSON')
@@ -54,11 +60,13 @@ export function addPlan(loan: Command): void {
 
 function showPlan(flags: PlanFlags): void {
   const scale = parseWhole('--scale', flags.scale, SCALE_MAX);
-  const { principal, schedule, interest, effectiveRate } = planOf(flags, scale);
+  const { principal, schedule, interest, fees, effectiveRate } = planOf(flags, scale);
   const [total, rate] = [principal + interest, formatRate(effectiveRate)];
   if (flags.json) {
     const rows = schedule.map((row) => ({ ...row, due: formatDay(row.due) }));
-    console.log(toJson({ schedule: rows, scale, principal, interest, total, effectiveRate: rate }));
+    console.log(
+      toJson({ schedule: rows, scale, principal, interest, total, fees, effectiveRate: rate }),
+    );
     return;
   }
   const money = (minor: bigint) => formatMoney(minor, { code: '', numeric: 0, scale });
@@ -71,13 +79,18 @@ function showPlan(flags: PlanFlags): void {
   const head = ['', 'due', 'instalment', 'principal', 'interest', 'principal left'];
   const sums = ['', 'total', ...[total, principal, interest].map(money)];
   console.log(table([head, ...rows, sums], [0, 2, 3, 4, 5]));
-  console.log(`\ntotal cost ${money(interest)}, effective yearly rate ${rate}`);
+  const withFees = fees === 0n ? '' : ` with ${money(fees)} of fees`;
+  console.log(`\ntotal cost ${money(interest + fees)}${withFees}, effective yearly rate ${rate}`);
 }
 
 function planOf(flags: PlanFlags, scale: number): Plan & { principal: bigint } {
+  const ledger = { number: 0, currency: '', scale };
   const request = {
     ...scheduleOf(flags),
-    ...amountsOf(flags, { number: 0, currency: '', scale }),
+    ...amountsOf(flags, ledger),
+    fee: parseAmount(flags.fee ?? '0', ledger, '--fee'),
+    instalmentFee: parseAmount(flags.instalmentFee ?? '0', ledger, '--instalment-fee'),
+    finalFee: parseAmount(flags.finalFee ?? '0', ledger, '--final-fee'),
     start: parseDay('--start', flags.start),
     rate: parseRate('--rate', flags.rate),
     dayCount: parseDayCount('--day-count', flags.dayCount),

@@ -1,27 +1,31 @@
 import {
+  type Change,
   formatDay,
   formatEvery,
   formatRate,
   type Loan,
   type LoanSchedule,
 } from '../../bank/index.ts';
+import { quoted } from '../../tools/terminal/note.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { counted, moneyText } from './institutions.ts';
 
 /** Gives what `loan show --json` has only for an instalment loan. */
-export function scheduleFacts({ contract }: Loan, schedule: LoanSchedule): object {
-  const { agreement, principal, drawn, writtenOffOn } = schedule;
-  const { step: _, ...terms } = agreement;
+export function scheduleFacts(schedule: LoanSchedule): object {
+  const { agreement, principal, drawn, writtenOffOn, cancelledOn, lateCharges, suspended } =
+    schedule;
+  const { step: _, firstDue, ...terms } = agreement;
   const rate = formatRate(schedule.rate);
   return {
-    ...(contract.instalments!.isFixed && { rate, margin: null }),
+    ...(schedule.isFixed ? { rate, margin: null } : { margin: formatRate(schedule.margin) }),
     dayCount: agreement.dayCount,
     dueDay: null,
     agreement: {
       principal,
       ...terms,
       start: formatDay(agreement.start),
+      ...(firstDue !== undefined && { firstDue: formatDay(firstDue) }),
       every: formatEvery(agreement),
       rate,
     },
@@ -29,6 +33,25 @@ export function scheduleFacts({ contract }: Loan, schedule: LoanSchedule): objec
     writtenOffOn: writtenOffOn === null ? null : formatDay(writtenOffOn),
     schedule: schedule.instalments.map((row) => ({ ...row, due: formatDay(row.due) })),
     payments: schedule.payments.map((row) => ({ ...row, day: formatDay(row.day) })),
+    changes: schedule.changes.map(({ day, bookedOn, terms, ...change }) => ({
+      ...change,
+      day: formatDay(day),
+      bookedOn: formatDay(bookedOn),
+      terms: terms && termsFacts(terms),
+    })),
+    cancelledOn: cancelledOn === null ? null : formatDay(cancelledOn),
+    lateCharges,
+    suspended,
+  };
+}
+
+function termsFacts({ day: _, rate, margin, nextDue, pauseUntil, ...terms }: Change): object {
+  return {
+    ...terms,
+    ...(rate !== undefined && { rate: formatRate(rate) }),
+    ...(margin !== undefined && { margin: formatRate(margin) }),
+    ...(nextDue !== undefined && { nextDue: formatDay(nextDue) }),
+    ...(pauseUntil !== undefined && { pauseUntil: formatDay(pauseUntil) }),
   };
 }
 
@@ -36,11 +59,10 @@ export function agreementLines({ institution, contract }: Loan, schedule: LoanSc
   const { agreement, principal, drawn } = schedule;
   const { count, every, step, interestOnly, balloon, sizedOver } = agreement;
   const money = (minor: bigint) => moneyText(institution, minor);
-  const pricing = contract.instalments!.isFixed
-    ? 'fixed'
-    : `with a margin of ${formatRate(contract.margin)}`;
+  const pricing = schedule.isFixed ? 'fixed' : `with a margin of ${formatRate(schedule.margin)}`;
   const shape = [
     `${counted(count, 'instalment')} every ${counted(every, step.slice(0, -1))} from ${formatDay(agreement.start)}`,
+    agreement.firstDue !== undefined && `the first due on ${formatDay(agreement.firstDue)}`,
     agreement.method === 'equal-principal' && 'of equal principal',
     interestOnly > 0 && `the first ${interestOnly} of interest alone`,
     balloon > 0n && `with a balloon of ${money(balloon)}`,
@@ -50,8 +72,8 @@ export function agreementLines({ institution, contract }: Loan, schedule: LoanSc
     `  product ${contract.product}: ${formatRate(schedule.rate)} ${pricing}, ${agreement.dayCount}, rounding ${agreement.rounding}`,
     `  ${shape.filter(Boolean).join(', ')}`,
     drawn === null
-      ? `  ${money(principal)} are not paid out yet; 'evenkeel loan draw' does that`
-      : `  ${money(drawn.amount)} paid out on ${formatDay(drawn.day)}`,
+      ? `  ${money(principal)} ${schedule.cancelledOn === null ? "are not paid out yet; 'evenkeel loan draw' does that" : 'were never paid out'}`
+      : `  ${money(drawn.amount)} ${contract.isImported ? 'imported' : 'paid out'} on ${formatDay(drawn.day)}`,
   ];
 }
 
@@ -75,10 +97,20 @@ export function scheduleLines({ institution }: Loan, schedule: LoanSchedule): st
     formatId(id),
   ]);
   const paidHead = ['  paid on', 'amount', 'principal', 'interest', 'fees', 'kind', 'id'];
+  // A reason is the user's text, and comes last.
+  const changes = schedule.changes.map(({ id, day, description, amount, reason, isUndone }) => [
+    `  ${formatDay(day)}`,
+    formatId(id),
+    `${description}${amount === null ? '' : `: ${money(amount)}`}${isUndone ? ' (undone)' : ''}`,
+    reason === null ? '' : quoted(reason),
+  ]);
+  const title = `schedule ${writtenOffOn === null ? 'on' : 'before the write-off on'} ${formatDay(day)}`;
+  const head = ['', 'due', 'instalment', 'principal', 'interest', 'paid'];
   return [
-    '',
-    `schedule ${writtenOffOn === null ? 'on' : 'before the write-off on'} ${formatDay(day)}`,
-    table([['', 'due', 'instalment', 'principal', 'interest', 'paid'], ...rows], [0, 2, 3, 4, 5]),
+    ...(rows.length === 0 ? [] : ['', title, table([head, ...rows], [0, 2, 3, 4, 5])]),
     ...(paid.length === 0 ? [] : ['', table([paidHead, ...paid], [1, 2, 3, 4])]),
+    ...(changes.length === 0
+      ? []
+      : ['', table([['  from', 'order', 'change', 'reason'], ...changes])]),
   ];
 }

@@ -56,7 +56,7 @@ export async function showLoan(
   ] as const;
   if (json) {
     const ids = accounts.map(([, , name]) => [`${name}AccountId`, loan.account(name)] as const);
-    const more = schedule && scheduleFacts(loan, schedule);
+    const more = schedule && scheduleFacts(schedule);
     console.log(toJson({ ...facts, ...amounts, ...Object.fromEntries(ids), ...ofDay, ...more }));
     return;
   }
@@ -90,6 +90,12 @@ export async function showLoan(
         ...(schedule === null ? [['  limit', money(amounts.limit), overNote]] : []),
         ['  interest not charged', money(amounts.uncharged), unchargedNote],
         ['  owed in all', money(amounts.owed), 'principal, interest and fees'],
+        ...(now?.lateCharges
+          ? [['  late charges so far', money(now.lateCharges), 'late fees and penalty interest']]
+          : []),
+        ...(now?.suspended && !isLost
+          ? [['  in suspense', money(now.suspended), 'no income until it is paid']]
+          : []),
       ]),
       ...(schedule === null ? [] : [...scheduleLines(loan, schedule), '']),
       ...(schedule?.drawn || isLost || due > 0n || ofLine !== null ? [state] : []),

@@ -13,6 +13,7 @@ import { parseAmount, parseWhole } from '../../tools/terminal/parse.ts';
 export interface ScheduleFlags {
   readonly principal?: string;
   readonly start?: string;
+  readonly firstDue?: string;
   readonly count?: string;
   readonly every?: string;
   readonly equalPrincipal?: true;
@@ -24,6 +25,7 @@ export interface ScheduleFlags {
 /** Adds the options that say how the principal is spread over the instalments. */
 export function withShape(command: Command): Command {
   return command
+    .option('--first-due <date>', 'the first due day (default: one period after the start)')
     .option('--equal-principal', 'repay equal principal, in place of equal instalments')
     .option('--interest-only <n>', 'so many of the first instalments have no principal')
     .option('--balloon <amount>', 'principal that is due on top of the last instalment')
@@ -40,9 +42,10 @@ export const EVERY = [
 ] as const;
 
 export function scheduleOf(flags: ScheduleFlags): NewSchedule {
-  const { start, count, every, interestOnly = '0', sizedOver } = flags;
+  const { start, firstDue, count, every, interestOnly = '0', sizedOver } = flags;
   return {
     ...(start !== undefined && { start: parseDay('--start', start) }),
+    ...(firstDue !== undefined && { firstDue: parseDay('--first-due', firstDue) }),
     count: parseWhole('--count', given('--count', count), INSTALMENTS_MAX, 1),
     ...parseEvery('--every', given('--every', every)),
     method: flags.equalPrincipal ? 'equal-principal' : 'equal-instalments',
@@ -77,6 +80,6 @@ export function withFlagName(error: unknown): never {
   const message = error.message.replace(/^method:/, 'equal-principal:');
   throw new BankError(
     error.code,
-    message.replace(/^(?!borrower:|customer:)(?=[a-z][a-z-]*:)/, '--'),
+    message.replace(/^(?!borrower:|customer:|terms:)(?=[a-z][a-z-]*:)/, '--'),
   );
 }

@@ -211,8 +211,34 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'loan write-off': [
     'write a loan off',
-    'Take the principal, interest and fees of a loan to the losses. Interest stops, and the borrower still owes the sum. This cannot be undone.',
+    'Take the principal, interest and fees of a loan to the losses. Interest stops, and the borrower still owes the sum.',
     'loan write-off 7 --loan 1',
+  ],
+  'loan change': [
+    'give an instalment loan new terms',
+    'Change the rate, the number of instalments or the due day, grant a payment holiday, or defer the arrears. What you leave out stays. If the day is past, the loan is worked out again, and the difference is booked today.',
+    "loan change 7 --holiday 3 --reason 'Parental leave' --preview",
+    'loan change 7 --arrears capitalise --count 36 --rate 6%',
+  ],
+  'loan waive': [
+    'waive fees or interest',
+    'Waive fees, with late fees and penalty interest, or interest, in part or whole. It lowers the income.',
+    "loan waive 7 --fees all --reason 'First time late'",
+  ],
+  'loan cancel': [
+    'cancel a loan that was never paid out',
+    'Cancel a loan that was never paid out, so that it cannot be drawn. A credit line gets the limit 0.',
+    'loan cancel 7 --loan 2',
+  ],
+  'loan undo': [
+    'undo a write-off, new terms or a waiver',
+    'Take back an order that was a mistake. Without the id of an order, this is the write-off. An instalment loan then stands as if the order had never been given.',
+    "loan undo 7 --loan 1 --reason 'Wrong borrower'",
+  ],
+  'loan import': [
+    'bring running loans from another system',
+    'Read instalment loans from a CSV file with the columns borrower, principal, next_due, rate, and count or instalment. docs/operate/migrate.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
+    'loan import loans.csv --against 2990 --product 1 --dry-run',
   ],
   'loan cost': [
     'estimate what a loan costs to run',

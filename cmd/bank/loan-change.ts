@@ -1,0 +1,164 @@
+import { type Command, Option } from 'commander';
+import {
+  cancelLoan,
+  changeLoan,
+  type Loan,
+  type LoanSchedule,
+  type NewTerms,
+  parseDay,
+  parseRate,
+  previewChange,
+  undoOrder,
+  waive,
+} from '../../bank/index.ts';
+import { INSTALMENTS_MAX } from '../../bank/schedule/agreement.ts';
+import { ARREARS_RULES, HOLIDAY_MAX } from '../../bank/schedule/change.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
+import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { loanName } from './borrower-arg.ts';
+import { namesOf } from './institutions.ts';
+import { book, type OrderFlags, withId, withLoan } from './loan-order.ts';
+import { scheduleFacts, scheduleLines } from './loan-schedule.ts';
+import { withFlagName } from './schedule-flags.ts';
+
+interface ReasonFlags extends OrderFlags {
+  readonly reason?: string;
+}
+
+interface ChangeFlags
+  extends ReasonFlags,
+    Partial<
+      Record<'from' | 'rate' | 'margin' | 'count' | 'nextDue' | 'holiday' | 'pauseUntil', string>
+    > {
+  readonly withoutInterest?: true;
+  readonly arrears?: NonNullable<NewTerms['arrears']>;
+  readonly lowerInstalment?: true;
+  readonly preview?: true;
+}
+
+interface WaiveFlags extends ReasonFlags {
+  readonly fees?: string;
+  readonly interest?: string;
+}
+
+export const PREVIEW = [
+  '--preview',
+  'show the schedule that this would leave, and book nothing',
+] as const;
+const REASON = [
+  '--reason <text>',
+  "why; it is kept with the order, and 'loan show' lists it",
+] as const;
+
+export function addChanges(loan: Command): void {
+  const reasoned = (command: Command) =>
+    withId(command.option(...REASON).option('--reference <text>', 'a case number, for example'));
+  reasoned(
+    loan
+      .command('change <borrower>')
+      .option('--from <date>', 'the day from which the terms hold, past or future (default: today)')
+      .option('--rate <rate>', 'a fixed yearly rate')
+      .option('--margin <rate>', "follow the product's rate, with this margin")
+      .option('--count <n>', 'the number of instalments that are left')
+      .option('--next-due <date>', 'the next due day, from which later ones are counted')
+      .option('--holiday <n>', 'skip so many due days; all coming instalments move')
+      .option('--without-interest', 'with --holiday: its periods cost no interest')
+      .option('--pause-until <date>', 'charge no interest up to and including this day')
+      .addOption(
+        new Option(
+          '--arrears <rule>',
+          'add what is overdue to the principal, or spread it and keep its interest apart',
+        ).choices(ARREARS_RULES),
+      )
+      .option('--lower-instalment', 'let what is paid ahead lower all coming instalments')
+      .option(...PREVIEW),
+  ).action(change);
+  reasoned(
+    loan
+      .command('waive <borrower>')
+      .addOption(
+        new Option(
+          '--fees <amount>',
+          "so much of the fees and penalty interest, or 'all'",
+        ).conflicts('interest'),
+      )
+      .option('--interest <amount>', "so much of the interest, or 'all'"),
+  ).action(waiveDebt);
+  reasoned(loan.command('cancel <borrower>')).action((borrower: string, flags: ReasonFlags) =>
+    book('cancellation', borrower, noted(flags), (found, id, note) =>
+      cancelLoan(found, { id, note }),
+    ),
+  );
+  reasoned(loan.command('undo <borrower> [order]')).action(
+    (borrower: string, order: string | undefined, flags: ReasonFlags) => {
+      const orderId = order === undefined ? undefined : parseId('order', order);
+      return book('undoing', borrower, noted(flags), (found, id, note) =>
+        undoOrder(found, { id, orderId, note }),
+      );
+    },
+  );
+}
+
+function noted({ reason, ...flags }: ReasonFlags): OrderFlags {
+  return { ...flags, ...(reason !== undefined && { text: reason }) };
+}
+
+function change(borrower: string, flags: ChangeFlags): Promise<void> {
+  const { from, rate, margin, count, nextDue, holiday, pauseUntil, arrears } = flags;
+  const terms = {
+    ...(from !== undefined && { from: parseDay('--from', from) }),
+    ...(rate !== undefined && { rate: parseRate('--rate', rate) }),
+    ...(margin !== undefined && { margin: parseRate('--margin', margin) }),
+    ...(count !== undefined && { count: parseWhole('--count', count, INSTALMENTS_MAX, 1) }),
+    ...(nextDue !== undefined && { nextDue: parseDay('--next-due', nextDue) }),
+    ...(holiday !== undefined && { holiday: parseWhole('--holiday', holiday, HOLIDAY_MAX, 1) }),
+    ...(flags.withoutInterest && { withoutInterest: true }),
+    ...(pauseUntil !== undefined && { pauseUntil: parseDay('--pause-until', pauseUntil) }),
+    ...(arrears !== undefined && { arrears }),
+    ...(flags.lowerInstalment && { lowersInstalment: true }),
+  };
+  if (flags.preview) return showPreview(borrower, flags, (loan) => previewChange(loan, terms));
+  return book('change', borrower, noted(flags), (loan, id, note) =>
+    changeLoan(loan, { ...terms, id, note }).catch(withFlagName),
+  );
+}
+
+function waiveDebt(borrower: string, flags: WaiveFlags): Promise<void> {
+  const debt = flags.fees === undefined ? 'interest' : 'fees';
+  const text = flags[debt];
+  if (text === undefined)
+    throw new MisuseError("waive takes --fees or --interest, with an amount or 'all'");
+  if (!flags.reason?.trim()) throw new MisuseError('--reason is missing: a waiver needs one');
+  return book('waiver', borrower, noted(flags), (loan, id, note) => {
+    const amount =
+      text === 'all' ? undefined : parseAmount(text, loan.institution.ledger, `--${debt}`);
+    return waive(loan, { id, debt, amount, note: note! });
+  });
+}
+
+export function showPreview(
+  borrower: string,
+  flags: OrderFlags,
+  preview: (loan: Loan) => Promise<LoanSchedule>,
+): Promise<void> {
+  return withLoan(borrower, flags, async (loan) => {
+    const schedule = await preview(loan).catch(withFlagName);
+    const { due, payOff } = schedule;
+    const facts = {
+      ...namesOf(loan.institution),
+      borrower: loan.party,
+      loan: loan.number,
+      due,
+      payOff,
+    };
+    console.log(
+      flags.json
+        ? toJson({ ...facts, ...scheduleFacts(schedule), isPreview: true })
+        : [
+            `${loanName(loan)} would have this schedule; nothing is booked`,
+            ...scheduleLines(loan, { ...schedule, payments: [], changes: [] }),
+          ].join('\n'),
+    );
+  });
+}

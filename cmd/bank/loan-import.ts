@@ -1,0 +1,49 @@
+import { type Command, Option } from 'commander';
+import { type InstitutionFlags, withInstitution } from './institutions.ts';
+
+export interface ImportFlags extends InstitutionFlags {
+  readonly against: string;
+  readonly product?: string;
+  readonly column?: readonly string[];
+  readonly encoding?: string;
+  readonly decimal?: 'point' | 'comma';
+  readonly dateOrder?: 'dmy' | 'mdy' | 'ymd';
+  readonly minorUnits?: true;
+  readonly dryRun?: true;
+}
+
+export function addImport(loan: Command): void {
+  const learnt = '(default: detected, if the file leaves no doubt)';
+  withInstitution(
+    loan
+      .command('import <file>')
+      .requiredOption(
+        '--against <code>',
+        'the account code against which the debts are booked, such as that of a migration account',
+      )
+      .option('--product <n>', 'the product of rows that name none')
+      .option(
+        '--column <ours=theirs>',
+        "the file's name for a column, such as principal=Balance; may be repeated",
+        (text: string, given: string[] | undefined) => [...(given ?? []), text],
+      )
+      .option('--encoding <name>', `such as gbk or windows-1250 ${learnt}`)
+      .addOption(
+        new Option('--decimal <mark>', `the decimal mark ${learnt}`).choices(['point', 'comma']),
+      )
+      .addOption(
+        new Option('--date-order <order>', `how to read a date such as 01/02/26 ${learnt}`).choices(
+          ['dmy', 'mdy', 'ymd'],
+        ),
+      )
+      .option('--minor-units', 'amounts count minor units, such as cents')
+      .option(
+        '--dry-run',
+        'check the file, list the loans whose instalments would differ, and book nothing',
+      ),
+  ).action(async (file: string, flags: ImportFlags) => {
+    // No other loan command needs the parser of CSV.
+    const { runImport } = await import('./loan-import-run.ts');
+    await runImport(file, flags);
+  });
+}

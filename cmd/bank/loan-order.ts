@@ -1,0 +1,122 @@
+// What the commands that name a loan have in common, and those that book an order on it.
+
+import type { Command } from 'commander';
+import {
+  formatDay,
+  type Institution,
+  type Loan,
+  type OrderNote,
+  type Receipt,
+} from '../../bank/index.ts';
+import { ClientError, id } from '../../client/index.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { formatId, parseId } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { withClient } from '../cluster/connect.ts';
+import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
+import { type LoanFlags, loanNumberOf, loanOf, parseBorrower, partyOf } from './borrower-arg.ts';
+import {
+  type InstitutionFlags,
+  institutionOf,
+  moneyText,
+  namesOf,
+  withInstitution,
+} from './institutions.ts';
+
+export interface OrderFlags extends LoanFlags, NoteFlags {
+  readonly id?: string;
+  readonly payIn?: true;
+}
+
+/** A repayment also tells how much of each debt it has paid, and of a claim. */
+export type Outcome = Receipt & {
+  readonly paid?: Record<string, bigint>;
+  readonly recovered?: bigint;
+};
+export type Booking = (
+  loan: Loan,
+  id: bigint,
+  note: OrderNote | undefined,
+) => Promise<Outcome & { readonly amount?: bigint }>;
+
+export function withOrder(command: Command): Command {
+  return withId(withNote(command));
+}
+
+export function withId(command: Command): Command {
+  return withNumber(
+    command.option(
+      '--id <id>',
+      "the order's id; give the same one to retry safely (default: a new one)",
+    ),
+  );
+}
+
+export function withNumber(command: Command): Command {
+  return withInstitution(
+    command.option(
+      '--loan <n>',
+      "the loan's number (default: 0, or else the borrower's only loan)",
+    ),
+  );
+}
+
+export function withBorrower(
+  borrower: string,
+  flags: InstitutionFlags,
+  use: (institution: Institution, party: bigint) => Promise<void>,
+): Promise<void> {
+  const arg = parseBorrower(borrower);
+  return withClient(flags, async (client) => {
+    const institution = await institutionOf(client, flags);
+    await use(institution, await partyOf(institution, arg));
+  });
+}
+
+export function withLoan(
+  borrower: string,
+  flags: LoanFlags,
+  use: (loan: Loan) => Promise<void>,
+): Promise<void> {
+  const number = loanNumberOf(flags);
+  return withBorrower(borrower, flags, async (institution, party) =>
+    use(await loanOf(institution, party, number)),
+  );
+}
+
+export function book(
+  what: string,
+  borrower: string,
+  flags: OrderFlags,
+  booking: Booking,
+): Promise<void> {
+  const orderId = flags.id === undefined ? id() : parseId('--id', flags.id);
+  const note = noteOf(flags);
+  return withLoan(borrower, flags, async (loan) => {
+    const { institution, party } = loan;
+    const failed = (error: unknown): never => {
+      // Reads follow the booking, so any failure of the client may come after it.
+      if (!(error instanceof ClientError)) throw error;
+      const hint = `repeat this command with --id ${formatId(orderId)}`;
+      throw new FailedError(error.message, { hint, transferId: orderId, cause: error });
+    };
+    const { isNew, amount, paid, recovered, ...receipt } = await booking(loan, orderId, note).catch(
+      failed,
+    );
+    const day = formatDay(receipt.day);
+    if (flags.json) {
+      const status = isNew ? 'created' : 'exists';
+      const facts = { ...namesOf(institution), borrower: party, loan: loan.number, amount, day };
+      console.log(toJson({ id: orderId, ...facts, paid, recovered, status, ok: true }));
+      return;
+    }
+    const money = (minor: bigint) => moneyText(institution, minor);
+    const lines = recovered
+      ? [`${money(recovered)} recovered of what was written off`]
+      : Object.entries(paid ?? {}).map(([debt, part]) => `${money(part)} of ${debt} paid`);
+    if (!isNew) lines.push('an earlier try booked it, and nothing was booked now');
+    const on = loan.number === 0 ? '' : ` on loan ${loan.number}`;
+    const head = `${what} ${formatId(orderId)}: booked${on}${amount === undefined ? '' : `, ${money(amount)}`}; counts for ${day}`;
+    console.log([head, ...lines].join('\n  '));
+  });
+}

@@ -1,0 +1,196 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import {
+  draw,
+  formatDay,
+  Loan,
+  loanBook,
+  openInstalmentLoan,
+  profitAndLoss,
+  readSchedule,
+  standingOf,
+} from '../../bank/index.ts';
+import { id } from '../../client/index.ts';
+import { until } from '../../live/until.ts';
+import { FIRST, MIGRATION, startBanks, TERMS } from '../bank-setup.ts';
+import { Command, run } from './support/command.ts';
+import { forFile, tempFolder } from './support/defer.ts';
+
+const defer = forFile();
+const { addresses, newBank, client } = await startBanks();
+const folder = tempFolder(defer);
+type Bank = Awaited<ReturnType<typeof newBank>>;
+
+const argsOf = ({ file }: Bank, line: string) => [
+  ...line.match(/'[^']*'|\S+/g)!.map((word) => word.replaceAll("'", '')),
+  ...['--institution', file.name, '--servers', addresses[0]!],
+];
+async function say(bank: Bank, line: string): Promise<string> {
+  const end = await run(defer, argsOf(bank, line));
+  return `${end.code} ${end.stdout}${end.stderr}`;
+}
+function saved(name: string, text: string | Buffer): string {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+}
+
+it('services a loan by command', async () => {
+  const late = { penaltyRate: '5%', lateFee: '15.00', lateFeeDays: 3 };
+  const bank = await newBank([{ ...TERMS, rate: '9%', ...late }], { currency: 'EUR' });
+  const ask = (line: string) => say(bank, line);
+  const open = 'loan open 7 --product 1 --principal 3,000.00 --count 6 --every 1m';
+  expect(await ask(`${open} --first-due 2023-12-15`)).toMatch(
+    /^2 .*--first-due: .*after the payout/,
+  );
+  expect(await ask(`${open} --first-due 2024-01-15`)).toMatch(/^0 /);
+  expect(await ask('loan draw 7 3,000.00')).toMatch(/^0 /);
+  const loan = await Loan.load(bank.institution, 7n, 1);
+  const [current, cash] = [loan.account('current'), bank.institution.own('cash')];
+  await bank.pay(current, cash, 2_400_00n);
+  await bank.liveThrough(19);
+  expect(await ask('loan change 7 --holiday 1 --preview')).toMatch(
+    /^0 .*nothing is booked.*2024-03-15 +515\.11/s,
+  );
+  const holiday = "loan change 7 --holiday 1 --reason 'Parental leave' --id 101";
+  expect(await ask(holiday)).toMatch(/^0 change 101: booked/);
+  expect(await ask(holiday)).toMatch(/^0 .*an earlier try/s);
+  await bank.liveThrough(83);
+  expect(await ask('loan waive 7 --fees 99 --reason Why')).toMatch(/^1 .*more_than_owed.*15\.59/);
+  expect(await ask('loan waive 7 --fees 15')).toMatch(/^2 .*--reason/);
+  expect(await ask("loan waive 7 --fees 15 --reason 'First time late' --id 102")).toMatch(/^0 /);
+  const terms = "--arrears capitalise --count 8 --rate 6% --reason 'Lower income' --id 103";
+  expect(await ask(`loan change 7 ${terms}`)).toMatch(/^0 /);
+  expect(await ask('loan show 7')).toMatch(/Parental leave.*First time late.*Lower income/s);
+  expect(await ask('loan repay 7 1,000 --pay-in --lower-instalment --preview')).toMatch(
+    /^0 .*2024-04-15 +185\.73/s,
+  );
+  expect(await ask('loan repay 7 1,000 --pay-in --lower-instalment')).toMatch(/^0 /);
+  expect(await ask('loan show 7')).toMatch(/2024-04-15 +185\.73/);
+  expect(await ask('loan cancel 7')).toMatch(/^1 .*paid out/);
+  expect(await ask('loan write-off 7')).toMatch(/^0 /);
+  expect(await ask("loan undo 7 --reason 'Wrong borrower'")).toMatch(/^0 /);
+  const { payOff } = await readSchedule(loan);
+  expect(await ask(`loan repay 7 ${Number(payOff) / 100} --pay-in`)).toMatch(/^0 /);
+  expect(await ask('loan change 7 --count 3')).toMatch(/^1 .*repaid/);
+  await bank.liveThrough(85);
+  expect(await standingOf(loan)).toMatchObject({ owed: 0n });
+});
+
+describe('loan import', () => {
+  const IMPORT = `--against ${MIGRATION.code} --product 1`;
+  const HEAD = 'borrower,principal,rate,next_due,count';
+  const rowsOf = (count: number) =>
+    Array.from({ length: count }, (_, i) => `${i + 1},${1_000 + i}.50,9.5%,2024-01-15,12`);
+  const importing = (fields = {}, terms: object = TERMS) =>
+    newBank([terms], { chart: [MIGRATION], ...fields });
+  const bookOf = async ({ institution }: Bank) =>
+    (await loanBook(institution)).bands.reduce((sum, { loans }) => sum + loans, 0);
+
+  it('brings a book that closes its next month like the old core', async () => {
+    const terms = { ...TERMS, rate: '9%', rounding: 'even' };
+    const old = await newBank([terms]);
+    const loans: Loan[] = [];
+    for (let i = 1; i <= 12; i += 1) {
+      const party = BigInt(i);
+      const { loan } = await openInstalmentLoan(old.institution, {
+        ...{ party, number: 1, product: 1, principal: 1_234_57n * party, count: 3 * i + 3 },
+        ...{
+          every: 1,
+          step: 'months',
+          firstDue: FIRST + 2 * i,
+          method: i % 4 ? 'equal-instalments' : 'equal-principal',
+        },
+        ...(i % 3 === 0 && { fixedRate: 12_500 * i }),
+      });
+      await draw(loan, { id: id(), amount: 1_234_57n * party });
+      loans.push(loan);
+    }
+    const spend = (bank: Bank, loan: Loan) =>
+      bank
+        .balance(loan.account('current'))
+        .then((all) => bank.pay(loan.account('current'), bank.institution.own('cash'), all));
+    await spend(old, loans[4]!);
+    await old.liveThrough(30);
+    const money = (minor: bigint) => (Number(minor) / 100).toFixed(2);
+    const lines = [`${HEAD},instalment,method,arrears,arrears_interest,arrears_since`];
+    for (const [i, loan] of loans.entries()) {
+      const { instalments, owed, due, agreement } = await readSchedule(loan);
+      const [first, next] = instalments;
+      const rate = (i + 1) % 3 === 0 ? `${1.25 * (i + 1)}%` : '';
+      const arrears =
+        due > 0n ? [money(due), money(first!.interest), formatDay(first!.due)] : ['', '', ''];
+      const coming = [
+        formatDay(next!.due),
+        agreement.count - 1,
+        money(next!.principal + next!.interest),
+      ];
+      lines.push([i + 1, money(owed.principal), rate, coming, agreement.method, arrears].join());
+    }
+    const bank = await importing({ firstDay: '2024-02-01' }, { ...terms, from: '2024-02-01' });
+    const line = `loan import ${saved('book.csv', lines.join('\r\n'))} ${IMPORT}`;
+    expect(await say(bank, `${line} --dry-run`)).not.toMatch(/another next instalment/);
+    expect(await say(bank, line)).toMatch(/^0 .*12 loans imported/s);
+    const imported = await Promise.all(
+      loans.map(({ party }) => Loan.load(bank.institution, party, 1)),
+    );
+    for (const [i, loan] of imported.entries())
+      await bank.pay(
+        bank.institution.own('cash'),
+        loan.account('current'),
+        await old.balance(loans[i]!.account('current')),
+      );
+    const monthOf = async (one: Bank, book: Loan[]) => {
+      await one.liveThrough(59);
+      const standings = await Promise.all(book.map((loan) => standingOf(loan)));
+      return {
+        loans: standings.map(({ principal, interest, owed, due, daysPastDue, current }) =>
+          [principal, interest, owed, due, daysPastDue, current].join(),
+        ),
+        income: (await profitAndLoss(one.institution, { from: FIRST + 31, to: FIRST + 59 })).result,
+      };
+    };
+    const [ours, theirs] = [await monthOf(bank, imported), await monthOf(old, loans)];
+    expect(ours.loans).toEqual(theirs.loans);
+    // The accrued interest of each loan comes along in whole cents.
+    expect(Math.abs(Number(ours.income - theirs.income))).toBeLessThanOrEqual(loans.length / 2);
+  });
+
+  it('books nothing of a file with one bad row, and lists instalments that differ', async () => {
+    const bank = await importing();
+    const refusal = (row: string) =>
+      say(
+        bank,
+        `loan import ${saved('bad.csv', [HEAD, ...rowsOf(1_500), row].join('\n'))} ${IMPORT}`,
+      );
+    expect(await refusal('1501,12.5x,9%,2024-01-15,12')).toMatch(/^2 .*1502.*principal/s);
+    expect(await refusal('1501,12.50,9%,2023-12-15,12')).toMatch(/^2 .*1502.*next_due/s);
+    expect(await refusal('7,12.50,9%,2024-01-15,12')).toMatch(/^2 .*1502.*also in line 8/s);
+    const german =
+      'Kunde;Saldo;rate;next_due;count;instalment\r\n7;1.000,00;12 %;15.01.2024;2;400,00\r\n';
+    const file = saved('german.csv', Buffer.from(`\uFEFF${german}`, 'utf16le'));
+    const columns = '--column borrower=Kunde --column principal=Saldo';
+    expect(await say(bank, `loan import ${file} ${IMPORT} ${columns} --dry-run`)).toMatch(
+      /^0 .*1 loan would have another.*400\.00/s,
+    );
+    expect(await bookOf(bank)).toBe(0);
+  });
+
+  it('goes on after a kill', async () => {
+    const bank = await importing();
+    const line = `loan import ${saved('many.csv', [HEAD, ...rowsOf(1_500)].join('\n'))} ${IMPORT}`;
+    const killed = new Command(defer, argsOf(bank, line));
+    const migration = bank.institution.coded('migration', MIGRATION.code);
+    await until('the first loans', 120_000, async () => {
+      const [account] = await client.lookupAccounts([migration]);
+      return (account?.creditsPosted ?? 0n) > 0n;
+    });
+    killed.signalGroup('SIGKILL');
+    expect((await killed.ended).signal).toBe('SIGKILL');
+    expect(await say(bank, line)).toMatch(/^0 .*loans imported, and [1-9]\d* before/s);
+    expect(await say(bank, line)).toMatch(/^0 .*0 loans imported, and 1500 before/s);
+    await bank.liveThrough(0);
+    const [band] = (await loanBook(bank.institution)).bands;
+    expect(band).toMatchObject({ loans: 1_500, principal: 2_625_000_00n });
+  });
+});
