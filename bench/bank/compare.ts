@@ -29,7 +29,7 @@ export function writeLists(
   ]);
   write('orders.csv', [ORDERS_HEADER, ...orders]);
   write('agreements.csv', [
-    'borrower,loan,product,principal,margin,fixed_rate,start,count,every,step,method,interest_only,balloon,sized_over',
+    'borrower,loan,product,principal,margin,fixed_rate,start,count,every,step,method,interest_only,balloon,sized_over,first_due',
     ...households.flatMap(({ party, start, loans }) =>
       loans.map((loan) => {
         const { number, product, principal, margin = 0, fixedRate } = loan;
@@ -37,7 +37,7 @@ export function writeLists(
           loan,
           start,
         );
-        const rates = [formatRate(margin), fixedRate === undefined ? '' : formatRate(fixedRate)];
+        const rates = [formatRate(margin), rateText(fixedRate)];
         const timing = [formatDay(start), count, every, step];
         return [
           party,
@@ -50,15 +50,25 @@ export function writeLists(
           interestOnly,
           balloon,
           sizedOver,
+          dayText(loan.firstDue),
         ].join();
       }),
     ),
   ]);
   write('deeds.csv', [
-    'borrower,day,kind,loan,amount,counts_from',
+    'borrower,day,kind,loan,amount,counts_from,rate,margin,count,next_due,holiday,without_interest,pause_until,arrears',
     ...households.flatMap(({ party, deeds }) =>
-      deeds.map(({ day, kind, loan, amount, countsFrom }) =>
-        [party, formatDay(day), kind, loan, amount, formatDay(countsFrom)].join(),
+      deeds.map(({ day, kind, loan, amount, countsFrom, terms = {} }) =>
+        [
+          [party, formatDay(day), kind, loan, amount, formatDay(countsFrom)],
+          [rateText(terms.rate), rateText(terms.margin), terms.count, dayText(terms.nextDue)],
+          [
+            terms.holiday,
+            terms.withoutInterest ? 'yes' : '',
+            dayText(terms.pauseUntil),
+            terms.arrears,
+          ],
+        ].join(),
       ),
     ),
   ]);
@@ -67,6 +77,14 @@ export function writeLists(
   copyFileSync(INTEREST_PROGRAM, join(folder, 'interest.py'));
   copyFileSync(INSTALMENTS_PROGRAM, join(folder, 'instalments.py'));
   copyFileSync(DEPOSITS_PROGRAM, join(folder, 'deposits.py'));
+}
+
+function rateText(rate: number | undefined): string {
+  return rate === undefined ? '' : formatRate(rate);
+}
+
+function dayText(day: Day | undefined): string {
+  return day === undefined ? '' : formatDay(day);
 }
 
 /** Gives the lines that Python works out from the lists, or null without python3. */

@@ -1,4 +1,4 @@
-import type { NewInstalmentLoan } from '../../bank/index.ts';
+import type { Change, NewInstalmentLoan } from '../../bank/index.ts';
 import { drawn, FIRST_DAY } from './plan.ts';
 
 /** A borrower with instalment loans, which all start on one day. A merchant has a credit line too. */
@@ -13,18 +13,44 @@ export interface Household {
 
 /**
  * A `repayment` is paid in, and a `bounce` takes the newest one back. A `recall` takes back the newest
- * collection. A `draw` is asked of the credit line, and may be refused.
+ * collection. A `draw` is asked of the credit line, and may be refused. A `change` gives new terms from
+ * `countsFrom` on, unless the loan takes none. A waiver is for up to its amount. An `undo` takes back the write-off.
  */
 export interface Deed {
-  readonly kind: 'salary' | 'repayment' | 'bounce' | 'recall' | 'fee' | 'draw' | 'write-off';
+  readonly kind:
+    | 'salary'
+    | 'repayment'
+    | 'bounce'
+    | 'recall'
+    | 'fee'
+    | 'draw'
+    | 'write-off'
+    | 'change'
+    | 'lowering repayment'
+    | 'waiver of fees'
+    | 'waiver of interest'
+    | 'undo';
   readonly day: number;
   readonly countsFrom: number;
   readonly loan: number;
   readonly amount: bigint;
+  readonly terms?: Omit<Change, 'day'>;
 }
 
 const KINDS = ['car', 'consumer', 'merchant', 'saver', 'home'] as const;
-const HABITS = ['punctual', 'late', 'early', 'backdated', 'bounced', 'jobless', 'lost'] as const;
+const HABITS = [
+  'punctual',
+  'late',
+  'early',
+  'backdated',
+  'bounced',
+  'jobless',
+  'lost',
+  'on leave',
+  'restructured',
+  'lowering',
+  'forgiven',
+] as const;
 const BORROWERS_A_HOUSEHOLD = 20;
 export const RENTS = 12;
 
@@ -42,6 +68,7 @@ export function householdsOf(borrowers: number, days: number): Household[] {
       party,
       start,
       number: at + 1,
+      ...(i % 3 === 1 && { firstDue: start + 1 + drawn(`first due day ${i}`, 2 * period) }),
     }));
     const household = { party, kind, habit, start, loans };
     const deeds = deedsOf(household, period).filter(({ day }) => day < FIRST_DAY + days);
@@ -88,7 +115,17 @@ function deedsOf(household: Omit<Household, 'deeds'>, period: number): Deed[] {
   const add = (what: Deed['kind'], index: number, amount = 0n, loan = 1, from = index) =>
     deeds.push({ kind: what, day: dayIn(index), countsFrom: dayIn(from), loan, amount });
   const salaries = { jobless: 3, lost: 1 }[habit as string] ?? 2 * RENTS;
-  for (let index = 0; index < salaries; index += 1) {
+  const firstSalary = habit === 'restructured' || habit === 'forgiven' ? 4 : 0;
+  const change = (loan: number, index: number, terms: NonNullable<Deed['terms']>, from = index) =>
+    deeds.push({
+      kind: 'change',
+      day: dayIn(index),
+      countsFrom: dayIn(from),
+      loan,
+      amount: 0n,
+      terms,
+    });
+  for (let index = firstSalary; index < salaries; index += 1) {
     if (habit !== 'late') add('salary', index, all / 7n);
     else if (index % 2 === 1) add('salary', index, all / 6n);
   }
@@ -104,6 +141,22 @@ function deedsOf(household: Omit<Household, 'deeds'>, period: number): Deed[] {
       add('repayment', 1, principal / 6n, number);
       add('bounce', 2, 0n, number);
       add('recall', 4, 0n, number);
+    }
+    if (habit === 'on leave') {
+      change(number, 1, { holiday: 2, withoutInterest: party % 2n === 0n }, 2);
+      change(number, 6, { pauseUntil: dayIn(7) });
+      change(number, 8, { rate: 45_000 }, 5);
+    }
+    if (habit === 'restructured') {
+      change(number, 3, { arrears: party % 2n === 0n ? 'capitalise' : 'spread', count: 7 });
+      change(number, 5, { nextDue: dayIn(6), margin: 10_000 });
+    }
+    if (habit === 'lowering') add('lowering repayment', 2, principal / 3n, number);
+    if (habit === 'forgiven') {
+      add('write-off', 2, 0n, number);
+      add('undo', 3, 0n, number);
+      add('waiver of fees', 3, 20_00n, number);
+      add('waiver of interest', 3, principal / 100n, number);
     }
     if (habit === 'lost' && number === loans.length) {
       add('write-off', 6, 0n, number);

@@ -18,6 +18,9 @@ export interface LendingFigures {
   readonly loans: number;
   readonly collections: number;
   readonly refused_draws: number;
+  readonly new_terms: number;
+  readonly late_charges: string;
+  readonly waived: string;
   /** The first car, whose buyer is punctual. */
   readonly car: Record<'price' | 'down' | 'rent' | 'balloon' | 'owed', string>;
   /** The loan that is the most days past due. */
@@ -41,7 +44,7 @@ export async function readLending(
   const { households, refused, writeOffs } = lending;
   const today = await institution.today();
   const standings = new Map<Loan, Standing>();
-  const lines = [...refused, ...writeOffs];
+  const lines = [...refused, ...lending.refusedChanges, ...writeOffs];
   await inParallel(households, HOUSEHOLDS_AT_ONCE, async (household) => {
     const loans = household.loans.map(({ number }) => lending.loanOf(household, number));
     for (const loan of loans) {
@@ -58,13 +61,23 @@ export async function readLending(
   const [late, { daysPastDue, due }] = [...standings].reduce((a, b) =>
     b[1].daysPastDue > a[1].daysPastDue ? b : a,
   );
-  const lost = writeOffs.reduce((sum, line) => sum + BigInt(line.split(',').at(-1)!), 0n);
+  const changes = [...standings.values()]
+    .flatMap(({ schedule }) => schedule!.changes)
+    .filter(({ isUndone }) => !isUndone);
+  const sumOf = (kind: string) =>
+    changes.reduce((sum, one) => sum + (one.kind === kind ? one.amount! : 0n), 0n);
+  const lost = sumOf('write-off');
   const { bands, writtenOff } = await loanBook(institution);
   const figures = {
     borrowers: households.length,
     loans: standings.size,
     collections: lines.filter((line) => line.startsWith('collection,')).length,
     refused_draws: refused.length,
+    new_terms: changes.filter(({ kind }) => kind === 'new terms').length,
+    late_charges: text(
+      [...standings.values()].reduce((sum, { schedule }) => sum + schedule!.lateCharges, 0n),
+    ),
+    waived: text(sumOf('waiver')),
     car: {
       price: text(drawn!.amount + drawn!.amount / 9n),
       down: text(drawn!.amount / 9n),
@@ -94,7 +107,7 @@ export async function readLending(
   return { lines, figures };
 }
 
-/** Fees, interest and principal of the line `loan` are the balances of the accounts. */
+/** Interest and principal of the line `loan` are the balances of the accounts. Penalty interest may not be booked yet. */
 function linesOf({ party, number }: Loan, standing: Standing): string[] {
   const { fees, interest, principal, owed, daysPastDue, claim, schedule } = standing;
   const line = (kind: string, ...fields: unknown[]) => [kind, party, number, ...fields].join();
@@ -104,9 +117,9 @@ function linesOf({ party, number }: Loan, standing: Standing): string[] {
   if (claim !== null) return [...payments, line('claim', claim + fees + interest + principal)];
   return [
     ...payments,
-    line('loan', fees, interest, principal, owed, daysPastDue),
+    line('loan', schedule!.owed.fees, interest, principal, owed, daysPastDue, schedule!.suspended),
     ...schedule!.instalments
-      .slice(0, schedule!.agreement.count)
+      .filter(({ due }) => due <= schedule!.lastDue)
       .map((one) => line('instalment', formatDay(one.due), one.interest, one.principal)),
   ];
 }

@@ -1,6 +1,7 @@
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import {
   BankError,
+  changeLoan,
   chargeFee,
   correct,
   type Day,
@@ -13,6 +14,8 @@ import {
   readSchedule,
   repay,
   reverseRepayment,
+  undoOrder,
+  waive,
   writeOff,
 } from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
@@ -35,6 +38,7 @@ export class Lending {
   readonly draws: (Omit<Sent, 'borrower'> & { readonly line: number })[] = [];
   /** These have the form of the lines that instalments.py prints. */
   readonly refused: string[] = [];
+  readonly refusedChanges: string[] = [];
   readonly writeOffs: string[] = [];
   readonly #institution: Institution;
   /** These are the ids of the payments from and to the outside. */
@@ -76,7 +80,7 @@ export class Lending {
     });
   }
 
-  async #do(loan: Loan, { kind, day, countsFrom, amount }: Deed): Promise<unknown> {
+  async #do(loan: Loan, { kind, day, countsFrom, amount, terms }: Deed): Promise<unknown> {
     const order = { id: id(), amount };
     switch (kind) {
       case 'salary':
@@ -86,6 +90,26 @@ export class Lending {
       case 'repayment':
         if (countsFrom === day) return repay(loan, { ...order, paysIn: true });
         return correct(loan, { ...order, kind, day: countsFrom, paysIn: true });
+      case 'lowering repayment':
+        return repay(loan, { ...order, paysIn: true, lowersInstalment: true });
+      case 'change':
+        return changeLoan(loan, { id: order.id, from: countsFrom, ...terms }).catch(
+          (error: unknown) => {
+            if (!(error instanceof BankError) || !['loan_ended', 'bad_input'].includes(error.code))
+              throw error;
+            this.refusedChanges.push(['unchanged', loan.party, loan.number, formatDay(day)].join());
+          },
+        );
+      case 'waiver of fees':
+      case 'waiver of interest': {
+        const debt = kind === 'waiver of fees' ? 'fees' : 'interest';
+        const { owed } = await readSchedule(loan);
+        const most = owed[debt] + (debt === 'interest' ? owed.running : 0n);
+        const waiver = { id: order.id, debt, note: { text: 'Hardship' } } as const;
+        return most > 0n && waive(loan, { ...waiver, amount: amount < most ? amount : undefined });
+      }
+      case 'undo':
+        return undoOrder(loan, order);
       case 'bounce':
       case 'recall': {
         const { payments } = await readSchedule(loan);

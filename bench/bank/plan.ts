@@ -26,7 +26,16 @@ export function charterOf(days: number) {
   const from = formatDay(FIRST_DAY);
   const later = formatDay(FIRST_DAY + (days >> 1));
   const instalments = [
-    { product: 11, rate: '7.9%', dayCount: 'ACT/365', rounding: 'even' },
+    {
+      product: 11,
+      rate: '7.9%',
+      dayCount: 'ACT/365',
+      rounding: 'even',
+      penaltyRate: '5%',
+      lateFee: '15',
+      lateFeeDays: days >> 6,
+      nonAccrualDays: 1 + (days >> 3),
+    },
     { product: 12, rate: '9.4822%', dayCount: 'MONTH/12', rounding: 'even' },
     {
       product: 13,
@@ -36,7 +45,7 @@ export function charterOf(days: number) {
       repayment: ['principal', 'interest', 'fees'],
       early: 'last',
     },
-    { product: 14, rate: '11%', dayCount: '30/360', rounding: 'carry' },
+    { product: 14, rate: '11%', dayCount: '30/360', rounding: 'carry', penaltyRate: '9%' },
   ];
   const codes = DEPOSIT_CODES;
   const tiers = [

@@ -81,6 +81,7 @@ function describeInstalments(report: InstalmentsReport): string[] {
     `a car for ${car.price}: ${car.down} down, twelve rents of ${car.rent} and a balloon of ${car.balloon}; ${car.owed} is still owed`,
     `loan ${arrears.loan} of borrower ${arrears.borrower} is ${arrears.days_past_due} days past due with ${arrears.due}; ${report.refused_draws} draws were refused for arrears`,
     `${lost.loans} loans were written off with ${lost.amount}, of which ${lost.recovered} is recovered`,
+    `new terms were agreed ${report.new_terms} times; late fees and penalty interest came to ${report.late_charges}, and ${report.waived} were waived`,
     'the loan book, with the credit lines:',
     ...book.split('\n').map((line) => `  ${line}`),
     ...(killed === 0 ? [] : [`a runner was killed ${killed} times while it collected`]),

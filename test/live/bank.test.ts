@@ -181,6 +181,7 @@ it('agrees with Python though leaders are killed', { timeout: 240_000 }, async (
         car: { owed: '0.00' },
         arrears: { days_past_due: some },
         write_offs: { loans: 5 },
+        new_terms: some,
       },
     },
   ]);
