@@ -10,7 +10,7 @@ import garnishment
 import payments
 import recurring
 from exchange import exchange
-from ledger import Refused, book, call, derived, spread_id, transfer
+from ledger import Refused, book, call, derived, resolve, spread_id, transfer
 
 EUR, USD = 978, 840
 numbers = itertools.count(1)
@@ -40,6 +40,12 @@ def customer(amount=0, ledger=EUR):
 
 def pay_in(account, amount, ledger=EUR):
     assert book(transfer(str(uuid.uuid4()), own(ledger), account, amount, ledger, 1)) == "ok"
+
+
+def block(key, account, amount, flag):
+    blocks, code = spread_id(0xB10CB10C << 32 | EUR), garnishment.BLOCK
+    call("Ledger/CreateAccounts", accounts=[dict(id=blocks, ledger=EUR, code=code, flags=["spread"])])
+    return transfer(derived(key), account, blocks, amount, EUR, code, "pending", flag, note={"text": "Order"})
 
 
 def state(account):
@@ -102,10 +108,10 @@ class Recipes(unittest.TestCase):
 
     def test_a_month_is_paid_once_however_many_attempts_there_are(self):
         account, payee = customer(), customer()
-        pay = lambda day: recurring.pay("Rent", "2026-03", day, EUR, account, payee, 500_00)  # noqa: E731
-        self.assertEqual(pay(1), "exceeds_credits")
+        pay = lambda: recurring.pay("Rent", "2026-03", EUR, account, payee, 500_00)  # noqa: E731
+        self.assertEqual(pay(), "exceeds_credits")
         pay_in(account, 1_200_00)
-        self.assertEqual([pay(2), pay(2), pay(3)], ["ok"] * 3)
+        self.assertEqual([pay(), pay(), pay()], ["ok"] * 3)
         twice(recurring.charge_fee, "2026-03", EUR, account, own(), 800_00)
         self.assertEqual(state(account), (-100_00, 0))
 
@@ -123,6 +129,27 @@ class Recipes(unittest.TestCase):
         pay_in(account, 300_00)
         twice(garnishment.pay_creditors, "e3", account, creditors)
         self.assertEqual((paid(), state(account)), ([1_500_00, 700_00], (44_42, 44_42)))
+
+    def test_a_creditor_gets_nothing_of_the_limit_beside_a_block_without_a_case(self):
+        account, creditor = customer(100_00), customer()
+        number = int(call("Ledger/LookupAccounts", ids=[account])["accounts"][0]["id"])
+        limit = str(number >> 64 << 64 | number * 0x9E3779B97F4A7C15 % 2**64 >> 32 << 32 | 0xBA4D0001)
+        call("Ledger/CreateAccounts", accounts=[dict(id=limit, ledger=EUR, code=9100)])
+        book(transfer(derived("f1"), limit, account, 500_00, EUR, 1))
+        garnishment.garnish("F", EUR, account, 1_500_00, "Order")
+        book(block("f2", account, 50_00, "blocking_amount"))
+        self.assertEqual(garnishment.pay_creditors("f3", account, {"F": creditor}), "ok")
+        self.assertEqual((state(creditor), state(account)), ((100_00, 100_00), (500_00, 0)))
+
+    def test_a_tip_waits_for_the_end_of_a_block(self):
+        account = customer(100_00)
+        _, hold = cards.authorise("g1", EUR, account, own(), 10_00)
+        order = block("g2", account, 0, "blocking_debit")
+        self.assertEqual(book(order), "ok")
+        self.assertEqual(cards.present("g3", hold, 11_00), "debit_account_blocked")
+        self.assertEqual(state(account)[0], 90_00)
+        book(resolve(derived("g4"), order, 0, "void_pending_transfer", "blocking_debit"))
+        self.assertEqual((twice(cards.present, "g3", hold, 11_00), state(account)[0]), ("ok", 89_00))
 
     def test_an_unknown_flag_is_refused_by_its_place(self):
         with self.assertRaisesRegex(Refused, r"transfers\[0\]\.flags\[0\]: .*overdrawing"):

@@ -3,7 +3,7 @@
 Each function gives a status. Those that leave a hold give that too: keep it for the next message.
 """
 
-from ledger import book, call, derived, resolve, seconds_left, transfer
+from ledger import book, book_once, call, derived, resolve, seconds_left, transfer
 
 CARD = 200
 WEEK = 7 * 86_400
@@ -37,14 +37,18 @@ def capture_part(key, hold, amount):
 
 
 def present(key, hold, amount):
-    """Books the final amount, which the bank owes the network. It needs the role `overdrawer`."""
+    """Books the final amount, which the bank owes the network. It needs the role `overdrawer`.
+
+    A block of debits refuses all that the hold does not cover. Repeat the call when it is lifted.
+    """
 
     def forced(name, part):
         changed = {"amount": str(part), "flags": ["overdrawing"], "timeout": 0}
         return {**hold, **changed, "id": derived(key, name)}
 
     held = min(amount, int(hold["amount"]))
-    tip = [forced("tip", amount - held)] if amount > held else []
-    status = book(resolve(derived(key), hold, held, "post_pending_transfer"), *tip)
+    status = book(resolve(derived(key), hold, held, "post_pending_transfer"))
     # The hold has expired, or an earlier message has ended it.
-    return book(forced("late", amount)) if status.startswith("pending_transfer_") else status
+    if status.startswith("pending_transfer_"):
+        return book_once(forced("late", amount))
+    return book_once(forced("tip", amount - held)) if status == "ok" and amount > held else status

@@ -1,6 +1,6 @@
 """Blocks what courts have ordered, and pays their creditors. It needs the roles `compliance` and `writer`."""
 
-from ledger import book, call, derived, resolve, seconds_left, spread_id, transfer
+from ledger import book, call, derived, overdraft_limit, resolve, seconds_left, spread_id, transfer
 
 BLOCK, SEIZURE, BLOCKING_AMOUNT = 65_535, 700, 8_192
 
@@ -24,16 +24,17 @@ def pay_creditors(key, account, creditors):
     orders = [order for order in rows if order["flags"] & BLOCKING_AMOUNT]
     own = found["account"]
     held = int(own["debitsPending"]) - sum(int(order["amount"]) for order in orders)
-    money = max(0, int(own["creditsPosted"]) - int(own["debitsPosted"]) - held)
+    money = max(0, int(own["creditsPosted"]) - int(own["debitsPosted"]) - held - overdraft_limit(own["id"]))
     lifts, payments, rests = [], [], []
     for i, order in enumerate(orders):
-        ledger, amount, case = order["ledger"], int(order["amount"]), order["note"]["reference"]
+        ledger, amount, given = order["ledger"], int(order["amount"]), order.get("note") or {}
+        case = given.get("reference", "")
         # An order without a creditor yet keeps its share from the younger ones.
         share = min(money, amount)
         money -= share
         paid = share if case in creditors else 0
         lifts.append(resolve(derived(key, "lift", i), order, 0, "void_pending_transfer", "blocking_amount"))
-        note = {"text": order["note"]["text"] or "Court order", "reference": case}
+        note = {"text": given.get("text") or "Court order", **({"reference": case} if case else {})}
         if paid:
             id = derived(key, "payment", i)
             payments.append(transfer(id, account, creditors[case], paid, ledger, SEIZURE, note=note))

@@ -6,6 +6,7 @@ import os
 import time
 import urllib.error
 import urllib.request
+import uuid
 
 URL = os.environ.get("EVENKEEL_URL", "http://127.0.0.1:7421")
 ATTEMPTS = 8
@@ -42,6 +43,13 @@ def spread_id(number):
     return str((2**64 - 2) << 64 | number)
 
 
+def overdraft_limit(account):
+    """Gives what the account's limit, if it has one, has added to its credits."""
+    party, hashed = int(account) >> 64, int(account) * 0x9E3779B97F4A7C15 % 2**64 >> 32
+    found = call("Ledger/LookupAccounts", ids=[str(party << 64 | hashed << 32 | 0xBA4D0001)])
+    return sum(int(one["debitsPosted"]) - int(one["creditsPosted"]) for one in found["accounts"])
+
+
 def transfer(id, debit, credit, amount, ledger, code, *flags, **more):
     sides = {"debitAccountId": debit, "creditAccountId": credit}
     return dict(id=id, **sides, amount=str(amount), ledger=ledger, code=code, flags=flags, **more)
@@ -60,6 +68,17 @@ def book(*chain):
     if all(result["ok"] for result in results):
         return "ok"
     return next(one["status"] for one in results if one["status"] != "linked_event_failed")
+
+
+def book_once(payment):
+    """Books a payment that may be tried again after a refusal, which would burn its id.
+
+    So a transfer of 0 has the id, and lets only one attempt through.
+    """
+    way = payment["debitAccountId"], payment["creditAccountId"]
+    guard = transfer(payment["id"], *way, 0, payment["ledger"], payment["code"])
+    status = book(guard, {**payment, "id": derived(uuid.uuid4().hex)})
+    return "ok" if status == "exists" else status
 
 
 def seconds_left(hold):

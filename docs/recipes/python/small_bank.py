@@ -52,7 +52,7 @@ for number in range(1, 33):
         receive(3, debtor, 1_800_00, text="Salary", partyName="Example Ltd")
         print("available after the salary:", money(bank("GetCustomer", customer="2")["available"]))
     if number >= 10:
-        recurring.pay("Rent", "2026-01", str(day), LEDGER, debtor, landlord, 442_00)
+        recurring.pay("Rent", "2026-01", LEDGER, debtor, landlord, 442_00)
     if number == 20:
         garnishment.pay_creditors("payout 1", debtor, {"M 17/26": NOSTRO})
     if number == 31:

@@ -123,14 +123,14 @@ export type GetCustomerResponse = Message<"evenkeel.v1.GetCustomerResponse"> & {
   accountId: string;
 
   /**
-   * Its posted credits less its posted debits.
+   * Its posted credits less its posted debits, without an overdraft limit.
    *
    * @generated from field: string balance = 4;
    */
   balance: string;
 
   /**
-   * Its balance less holds and blocked amounts, or 0 if that is negative.
+   * Its balance and limit, less holds and blocked amounts, or 0 if that is negative.
    *
    * @generated from field: string available = 5;
    */

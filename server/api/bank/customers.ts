@@ -16,6 +16,7 @@ import {
   resolveNames,
 } from '../../../bank/index.ts';
 import { availableOf, formatId } from '../../../client/index.ts';
+import { limitAccountId } from '../../../proto/statement.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { dayIn } from './days.ts';
 import {
@@ -57,7 +58,10 @@ export const CUSTOMER_CALLS = {
     await inParallel([...all.entries()], DEPOSITS_AT_ONCE, async ([i, deposit]) => {
       deposits[i] = (await depositMessages(deposit)).deposit;
     });
-    const balance = current.creditsPosted - current.debitsPosted;
+    const [lending] = await institution.client.lookupAccounts([limitAccountId(current.id)]);
+    const limit =
+      lending?.ledger === current.ledger ? lending.debitsPosted - lending.creditsPosted : 0n;
+    const balance = current.creditsPosted - current.debitsPosted - limit;
     return {
       accountId: `${current.id}`,
       balance: `${balance}`,
