@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   balanceSheet,
+  closeDay,
   closeDeposit,
   Deposit,
   depositStandingOf,
@@ -215,6 +216,29 @@ describe('a term deposit', () => {
     expect((await profitAndLoss(bank.institution)).result).toBe(8_00n);
   });
 
+  it('loses no interest to a block that stands on a posting day', async () => {
+    const term = { maturity: FIRST + 70 };
+    const [free, bank] = [await saver(TAXED, term), await saver(TAXED, term)];
+    const order = block({ ...bank.order(bank.own), sides: 'debits' });
+    await client.transfer(order);
+    await bank.liveThrough(40);
+    expect(await bank.standing()).toMatchObject({ postings: [], available: 0n });
+    await client.transfer(liftOf(order, { id: id() }));
+    for (const one of [free, bank]) await one.liveThrough(70);
+    const { postings, ending } = await free.standing();
+    expect(postings).toHaveLength(3);
+    expect(await bank.standing()).toMatchObject({ postings, ending });
+  });
+
+  it("does not get the rate of another amount's tier from a call that failed", async () => {
+    const bank = await saver({ tiers: [{ above: '2,000.00', rate: '40%' }] });
+    const contract = { ...bank.deposit.contract, ...TERM, number: 2, fixedRate: 400_000 };
+    await client.createAccounts(new Deposit(bank.institution, bank.party, contract).newAccounts);
+    const asked = (amount: bigint) =>
+      refusal(openDeposit(bank.institution, { ...bank.request, ...TERM, number: 2, amount }));
+    expect([await asked(1_00n), await asked(3_500_00n)]).toEqual(['deposit_differs', 'done']);
+  });
+
   it('keeps a blocked amount past its maturity, and pays it out when the block is lifted', async () => {
     const bank = await saver({ post: 'maturity' }, TERM);
     const order = blockAmount({ ...bank.order(bank.own), amount: 300_00n });
@@ -226,6 +250,21 @@ describe('a term deposit', () => {
     expect(await bank.balance(bank.current)).toBe(5_005_00n);
     expect((await bank.standing()).ending).not.toBeNull();
   });
+});
+
+it('leaves the first day to be corrected until a deposit is opened, which no scheduler then pays for years', async () => {
+  const bank = await newBank([SAVINGS]);
+  const correct = (firstDay: string) =>
+    openInstitution(client, parseCharter({ ...bank.file, firstDay }));
+  const { institution } = await correct('2023-12-31');
+  await correct('2024-01-01');
+  const { party } = await bank.customer(1_000_00n);
+  await institution.present();
+  await openDeposit(institution, { party, number: 1, product: SAVINGS.product, amount: 1_000_00n });
+  expect(await refusal(correct('2023-12-31'))).toBe('institution_differs');
+  const nowMs = Date.UTC(2024, 5, 1, 12);
+  const closing = closeDay([institution], { day: FIRST + 151, withMissed: true, nowMs });
+  expect(await refusal(closing)).toBe('day_stale');
 });
 
 it('refuses bad deposits with their field, and makes nothing of them', async () => {

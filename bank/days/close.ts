@@ -177,11 +177,18 @@ async function assertNext(
   // A scheduler must not charge today's borrowers for a first day that was copied from an example.
   if (open !== firstDay || day === open || day < date - 1 || !isRehearsed(institution, open))
     return;
-  const { transfers } = await client.accountTransfers(institution.own('granted'), { limit: 1 });
-  if (transfers.length === 0) return;
+  const accrued = (await institution.present()).terms.flatMap(({ deposit }) =>
+    deposit ? [institution.coded('accrued', deposit.codes.accrued)] : [],
+  );
+  const firsts = await Promise.all(
+    [institution.own('granted'), ...new Set(accrued)].map((id) =>
+      client.accountTransfers(id, { limit: 1 }),
+    ),
+  );
+  if (firsts.every(({ transfers }) => transfers.length === 0)) return;
   throw new BankError(
     'day_stale',
-    `the loans of ${ledger.currency} count from its first day ${formatDay(open)}, long before it was opened, and would be charged for all days since; correct firstDay with 'evenkeel bank open', or if it is right, close that date by itself`,
+    `the loans and deposits of ${ledger.currency} count from its first day ${formatDay(open)}, long before it was opened, and would bear interest for all days since; correct firstDay with 'evenkeel bank open', or if it is right, close that date by itself`,
   );
 }
 

@@ -9,7 +9,7 @@ import { assertParty, currentIdsOf, findCurrent, idsTaken } from '../customers/c
 import { businessDay } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
 import { tierOf } from '../interest/deposit-interest.ts';
-import { RATE_MAX, type Terms } from '../interest/terms.ts';
+import { RATE_MAX, type Terms, termsOn } from '../interest/terms.ts';
 import { assertAmount } from '../loans/loan.ts';
 import { termsToOpenWith } from '../loans/open.ts';
 import { Deposit } from './deposit.ts';
@@ -69,12 +69,14 @@ export async function openDeposit(
   if (amount > 0n && current.flags & AccountFlag.debitsBlocked)
     throw refused('the deposit', [{ status: 'debit_account_blocked' }]);
   if (amount > availableOf(current)) throw lacks(institution, availableOf(current));
+  await institution.fixFirstDay();
   await createUnlessTaken(institution.client, "the deposit's accounts", made.newAccounts, {
     isSpare: true,
   });
   // Another call may have made them first.
   const deposit = known ?? (await Deposit.find(institution, party, number)) ?? idsTaken(party);
   assertSame(deposit, asked);
+  await assertTier(deposit, asked);
   return { deposit, isNew: await payIn(deposit, amount) };
 }
 
@@ -131,6 +133,13 @@ function assertSame(
     (fixedRate ?? contract.fixedRate) !== contract.fixedRate
   )
     throw differs(deposit, 'rate');
+}
+
+/** A call that broke off, or lacked the money, may have fixed the rate of another amount's tier. */
+async function assertTier(deposit: Deposit, asked: NewDeposit): Promise<void> {
+  const { product, firstDay, fixedRate } = deposit.contract;
+  const terms = termsOn((await deposit.institution.present()).terms, product, firstDay)!;
+  if (fixedRate !== (asked.fixedRate ?? fixedRateOf(terms, asked))) throw differs(deposit, 'rate');
 }
 
 /** The chain begins with a transfer of 0, so that a lack of money does not burn its derived id. */

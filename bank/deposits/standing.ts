@@ -1,4 +1,4 @@
-import { type AccountTransfer, availableOf } from '../../client/index.ts';
+import { AccountFlag, type AccountTransfer, availableOf } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
@@ -66,7 +66,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
   return {
     today,
     balance,
-    available: availableOf(account),
+    available: account.flags & AccountFlag.debitsBlocked ? 0n : availableOf(account),
     rate: contract.fixedRate ?? tierOf([{ above: 0n, rate }, ...rulesNow!.tiers], balance).rate,
     accrued,
     nextPosting: hasEnded || next <= posted.through + 1 ? null : next,

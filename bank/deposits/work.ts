@@ -136,6 +136,8 @@ async function worksOf(
       const current = currents.find(({ id }) => id === deposit.account('current'));
       if (isLast) transfers.push(...payOutOf(reading, current, added));
     } else if (lock !== null && added > 0n) {
+      // A blocked account could not be closed again. The posting waits, and earns from its day all the same.
+      if (reading.account.flags & BLOCKED) return null;
       transfers.splice(1, 0, ...unlockOf(reading));
       transfers.push(lockOf(deposit));
     }

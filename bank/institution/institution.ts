@@ -199,6 +199,11 @@ export class Institution {
     );
   }
 
+  /** Ends the time in which the first day and the time zone can be corrected. */
+  async fixFirstDay(): Promise<void> {
+    if (!this.#setUp.isFixed) await this.fixOpening(await this.today());
+  }
+
   /**
    * After the first time this takes one call, which reads what the diary has gained. The answer is
    * always fresh, so `isFresh` has no effect.

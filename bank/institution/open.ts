@@ -11,7 +11,7 @@ import { assertClasses, assertKeepsCharts, enterChart } from './chart.ts';
 import type { Charter } from './charter.ts';
 import { assertClusterFits, Institution } from './institution.ts';
 import { enterOpening } from './own-accounts.ts';
-import { assertUpgraded, createCoded, needVersion2, reviseSchedules } from './version.ts';
+import { assertUpgraded, createCoded, enterVersion2, reviseSchedules } from './version.ts';
 
 export interface Opened {
   readonly institution: Institution;
@@ -109,7 +109,7 @@ function assertSame(field: string, holds: string, asked: string): void {
   if (holds === asked) return;
   throw new BankError(
     'institution_differs',
-    `${field}: the institution has ${holds}, which its first close or its first numbered loan has fixed; write that in place of ${asked}`,
+    `${field}: the institution has ${holds}, which its first close, numbered loan or deposit has fixed; write that in place of ${asked}`,
   );
 }
 
@@ -125,9 +125,10 @@ async function addTerms(
     const { added, unlistedTerms } = termsToAdd(setUp, asked, today, backdates);
     if (added.length === 0) return { addedTerms: 0, lateTerms: [], unlistedTerms };
     const codes = codesIn(added);
-    if (codes.length > 0) await needVersion2(institution, 'terms.kind');
+    if (codes.length > 0) await enterVersion2(institution, 'terms.kind');
     const isBackdated = ({ from }: Terms) => from < today;
-    if (added.some((one) => one.late || isBackdated(one))) await needVersion2(institution, 'terms');
+    if (added.some((one) => one.late || isBackdated(one)))
+      await enterVersion2(institution, 'terms');
     await createCoded(
       institution,
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),

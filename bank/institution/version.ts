@@ -9,18 +9,23 @@ import type { Institution } from './institution.ts';
 /** The cluster does not have this version while a server of release 0.3.0 is left. */
 const REVISED_CLUSTER_VERSION = 25;
 
-/**
- * Must precede an institution's first loan with a number. A runner of release 0.2.0 would skip such
- * loans, and book totals that are too low for good. It reads no version, so its close is stopped by a
- * notice that it takes for the time zone, and its work by an account that it takes for a loan of the
- * guard's product. Later releases stop at a version that they don't know.
- */
+/** Must precede an institution's first loan with a number. */
 export async function allowNumberedLoans(institution: Institution): Promise<void> {
+  // Due days are dates, which could not move with the first day.
+  await institution.fixFirstDay();
+  await enterVersion1(institution);
+}
+
+/**
+ * A runner of release 0.2.0 would skip numbered loans, and book totals that are too low for good. It
+ * reads no version, so its close is stopped by a notice that it takes for the time zone, and its work by
+ * an account that it takes for a loan of the guard's product. Later releases stop at a version that they
+ * don't know.
+ */
+async function enterVersion1(institution: Institution): Promise<void> {
   if (institution.version > 0) return;
   const { client, diary, ledger, secret } = institution;
   const { today } = await institution.present();
-  // Due days are dates, which could not move with the first day.
-  await institution.fixOpening(today);
   await diary.enter(0, 'the guard', [guardEntry(today), ...noticeEntries()]);
   const party = hash('sha256', `${secret}/the guard`, 'buffer').readBigUInt64BE() >> 1n;
   await createSpare(client, 'the account that stops runners of earlier releases', [
@@ -60,9 +65,15 @@ export async function reviseSchedules(institution: Institution): Promise<boolean
  * during a rolling upgrade, and changes nothing then. `field` names what needs the version.
  */
 export async function needVersion2(institution: Institution, field: string): Promise<void> {
+  await enterVersion2(institution, field);
+  await institution.fixFirstDay();
+}
+
+/** Works as `needVersion2` for terms, under which the first day can still be corrected. */
+export async function enterVersion2(institution: Institution, field: string): Promise<void> {
   if (institution.version >= 2) return;
   await assertUpgraded(institution.client, field);
-  await allowNumberedLoans(institution);
+  await enterVersion1(institution);
   await reviseSchedules(institution);
 }
 

@@ -1,11 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
+import { blockAccount } from '../../client/index.ts';
 import { BankError } from '../basics/error.ts';
-import { DEPOSIT_DAY_COUNTS, type DepositRules } from './deposit-rules.ts';
+import { DEPOSIT_DAY_COUNTS } from './deposit-rules.ts';
 import { RATE_MAX, type Terms } from './terms.ts';
 
 export const TIERS_MAX = 16;
 export const SURCHARGES_MAX = 4;
 const ALL = 1_000_000;
+/** All terms of a deposit product agree in these. */
+const LASTING = ['codes', 'post', 'compound', 'payOut', 'dayCount', 'rounding'] as const;
 
 /** The codes of a product get these names and classes, unless the chart has its own. */
 export const CODE_ROLES = {
@@ -43,6 +46,9 @@ export function assertRules(path: string, { rate, dayCount, deposit }: Terms): v
   if (!isRate(tax, ALL)) throw refuse('tax: must be 0% to 100%');
   if (surcharges.length > SURCHARGES_MAX || !surcharges.every((one) => isRate(one, ALL)))
     throw refuse(`surcharges: at most ${SURCHARGES_MAX}, each 0% to 100% of the tax`);
+  for (const [role, code] of Object.entries(codes))
+    if (code === blockAccount(1).code)
+      throw refuse(`codes.${role}: ${code} is the code of blocks; take another`);
   if (tax > 0 && codes.tax === 0)
     throw refuse('codes.tax: missing; name the account code to which the tax goes');
 }
@@ -59,9 +65,12 @@ export function assertFits(path: string, terms: Terms, others: readonly Terms[])
       throw refuse(
         `product: ${deposit ? 'loans' : 'deposits'} use the number ${product}; take another`,
       );
-    const field = (
-      ['codes', 'post', 'compound', 'payOut'] as const satisfies (keyof DepositRules)[]
-    ).find((one) => !isDeepStrictEqual(deposit?.[one], other.deposit?.[one]));
+    if (deposit === undefined) continue;
+    const [ours, theirs] = [
+      { ...terms, ...deposit },
+      { ...other, ...other.deposit },
+    ];
+    const field = LASTING.find((one) => !isDeepStrictEqual(ours[one], theirs[one]));
     if (field !== undefined)
       throw refuse(
         `${field}: differs from the other terms of product ${product}; only rates, tiers and tax can change, so take a new product`,

@@ -48,7 +48,7 @@ export async function journal(
   if (from > to || to - from >= JOURNAL_DAYS_MAX)
     throw new BankError(
       'bad_input',
-      `from: a journal has 1 to ${JOURNAL_DAYS_MAX} days; take a day from ${formatDay(to - JOURNAL_DAYS_MAX + 1)} to ${formatDay(to)}`,
+      `from: a journal has 1 to ${JOURNAL_DAYS_MAX} days; take a day from ${formatDay(Math.max(institution.firstDay, to - JOURNAL_DAYS_MAX + 1))} to ${formatDay(to)}`,
     );
   if (!(await isInterestBooked(institution, to))) throw notWorked('to', to);
   const [chart, ends] = await Promise.all([chartOf(institution), yearEndsOf(institution)]);

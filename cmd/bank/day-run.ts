@@ -54,7 +54,7 @@ async function run(
   if (refused.count === 0) return;
   throw new BankError(
     'refused',
-    `${name}: ${chargesText(institution, refused.count)} refused; the next charge or posting makes up for it. The first was of ${refused.first}`,
+    `${name}: ${counted(refused.count, institution.version === 0 ? 'charge' : 'booking')} refused; the next charge or posting makes up for it. The first was of ${refused.first}`,
   );
 }
 

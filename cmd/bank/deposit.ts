@@ -121,6 +121,10 @@ function open(customer: string, flags: OpenFlags): Promise<void> {
     const { deposit, isNew } = await openDeposit(institution, { ...asked, party, amount });
     const status = isNew ? 'created' : 'exists';
     const standing = await depositStandingOf(deposit);
+    if (standing.ending !== null)
+      console.error(
+        `note: this deposit was closed on ${formatDay(standing.ending.day)}; give --deposit another number to open a new one`,
+      );
     console.log(
       flags.json
         ? toJson({ ...factsOf(deposit, standing), status, ok: true })
