@@ -53,8 +53,19 @@ function grant(name: string, role: string, flags: Flags): Promise<void> {
   const wanted = { ...holderOf(name, role, flags), ...limitsOf(flags) };
   return withClient(flags, async (client) => {
     const known = await client.ledgers();
-    const { changed } = await client.grant({ ...wanted, ledgers: ledgersOf(flags, known) });
+    const { changed } = await client
+      .grant({ ...wanted, ledgers: ledgersOf(flags, known) })
+      .catch(withOlderServer);
     await reportRights(client, name, changed, known, flags);
+  });
+}
+
+/** The command has checked the role, so only an older server can fail to know it. */
+function withOlderServer(error: unknown): never {
+  if (!(error instanceof Error) || !/role: \d+ is not known/.test(error.message)) throw error;
+  throw new FailedError('role: the server is too old for it; upgrade all servers first', {
+    code: 'release_too_old',
+    cause: error,
   });
 }
 

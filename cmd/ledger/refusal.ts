@@ -113,6 +113,8 @@ function hintOf(status: TransferStatus, names: string): string | undefined {
     return `'evenkeel account show ${names}' shows its balance`;
   if (status.endsWith('_account_blocked')) return `'evenkeel block list ${names}' shows why`;
   if (status === 'amount_block_needs_debit_limit') return 'block it with --debits instead';
+  if (status === 'reserved_flag')
+    return 'flags: the server is too old for these; upgrade all servers';
   if (status.endsWith('_blocking_flags')) return "'evenkeel block lift' lifts it";
   if (status.includes('_the_same_ledger'))
     return `'evenkeel account show ${names}' shows their ledgers`;
