@@ -1,0 +1,110 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { inParallel } from '../../bank/basics/in-parallel.ts';
+import {
+  draw,
+  formatDay,
+  type Institution,
+  openAccount,
+  openDeposit,
+  openInstitution,
+  openLoan,
+  parseCharter,
+  workDays,
+} from '../../bank/index.ts';
+import { id } from '../../client/index.ts';
+import { MAIN } from '../../package/files.ts';
+import { onCluster, SETTLE_MS_MAX } from '../on-cluster.ts';
+import { inTurns } from '../runner/turns.ts';
+import { DATES } from './book.ts';
+import { type Cpu, charterFor, closeThrough, cpuOf, cpuOfOne, type Stage } from './stage.ts';
+
+// CPU time of runner and servers for a day's work, on average over a month: for savings with tax, and
+// for as many credit lines. An institution with neither tells what a day costs anyway.
+//   node bench/loans/measure-deposits.ts [CUSTOMERS]
+
+const CUSTOMERS = Number(process.argv[2] ?? 5_600);
+const [ROUNDS, DAYS_A_ROUND] = [8, 4];
+const OPENED_AT_ONCE = 128;
+const AMOUNT = 1_000_00n;
+const [LINE, SAVINGS] = [1, 2];
+
+const options = {
+  dataDir: mkdtempSync(join(tmpdir(), 'evenkeel-measure-')),
+  units: 4,
+  command: [process.execPath, fileURLToPath(MAIN), 'server'],
+  signal: new AbortController().signal,
+  progress: (text: string) => console.error(text),
+};
+const cpu = await onCluster(options, { zones: 3 }, async (cluster, [client]) => {
+  const stage = { ...options, cluster, client: client! };
+  const turns = {
+    lines: await daysOf(stage, 7001, CUSTOMERS, lend),
+    deposits: await daysOf(stage, 7002, CUSTOMERS, save),
+    empty: await daysOf(stage, 7003, 0, lend),
+  };
+  await cluster.seal(SETTLE_MS_MAX);
+  return inTurns({ rounds: ROUNDS, alternates: true, progress: options.progress }, turns);
+}).finally(() => rmSync(options.dataDir, { recursive: true }));
+const [lines, deposits, empty] = [cpu.lines, cpu.deposits, cpu.empty].map((rounds) => {
+  const { own, servers } = cpuOfOne(rounds, ROUNDS * DAYS_A_ROUND);
+  return own + servers;
+}) as [number, number, number];
+const ratio = ((deposits - empty) / (lines - empty)).toFixed(2);
+console.log(
+  `lines ${lines.toFixed(0)} ms, deposits ${deposits.toFixed(0)} ms, neither ${empty.toFixed(0)} ms: ${ratio} times`,
+);
+
+/** Opens an institution with its customers, and gives the function that works its next days. */
+async function daysOf(
+  stage: Stage,
+  ledger: number,
+  customers: number,
+  open: (institution: Institution, party: bigint) => Promise<unknown>,
+): Promise<() => Promise<Cpu>> {
+  const name = `bank-${ledger}`;
+  const from = formatDay(charterFor(name, ledger, ROUNDS * DAYS_A_ROUND).firstDay);
+  const terms = { product: LINE, from, rate: '8.25%', dayCount: 'ACT/360' };
+  const codes = { deposit: 2020, accrued: 2030, expense: 5010, tax: 2040 };
+  const savings = {
+    ...terms,
+    product: SAVINGS,
+    kind: 'deposit',
+    post: 'monthly',
+    tax: '25%',
+    codes,
+  };
+  const file = { name, ledger, scale: 2, timeZone: 'UTC', firstDay: from };
+  const charter = parseCharter({ ...file, terms: [open === save ? savings : terms] });
+  const { institution } = await openInstitution(stage.client, charter);
+  stage.progress(`opening ${customers} customers of ${name}`);
+  const parties = Array.from({ length: customers }, (_, i) => BigInt(i + 1));
+  await inParallel(parties, OPENED_AT_ONCE, async (party) => void (await open(institution, party)));
+  return () =>
+    cpuOf(stage, async () => {
+      for (let i = 0; i < DAYS_A_ROUND; i += 1) {
+        await closeThrough([institution], await institution.today());
+        for await (const { refusals } of workDays(institution))
+          if (refusals.count > 0) throw new Error(refusals.first);
+      }
+      // Servers write their books and audit logs after they have answered.
+      await stage.cluster.seal(SETTLE_MS_MAX);
+    });
+}
+
+async function lend(institution: Institution, party: bigint): Promise<unknown> {
+  // No line is charged twice within the measured days, and no deposit is posted twice.
+  const dueDate = 6 + (Number(party) % (DATES - 5));
+  const asked = { party, product: LINE, margin: 0, dueDate, limit: AMOUNT };
+  return draw((await openLoan(institution, asked)).loan, { id: id(), amount: AMOUNT });
+}
+
+async function save(institution: Institution, party: bigint): Promise<unknown> {
+  const { accountId } = await openAccount(institution, { party });
+  const way = { debitAccountId: institution.own('cash'), creditAccountId: accountId };
+  const { number: ledger } = institution.ledger;
+  await institution.client.transfer({ id: id(), ...way, amount: AMOUNT, ledger, code: 99 });
+  return openDeposit(institution, { party, number: 1, product: SAVINGS, amount: AMOUNT });
+}
