@@ -20,6 +20,7 @@ import {
   changeOrder,
   type NewTerms,
   paidOut,
+  repriceStep,
   type Undoing,
   undoStep,
   waiveStep,
@@ -42,6 +43,7 @@ import {
   type Receipt,
 } from './loans/order.ts';
 import { type Repaid, repaidBy, repayLine } from './loans/repay.ts';
+import { repriceLine } from './loans/reprice.ts';
 import { type Reversal, reverseOnLine } from './loans/reverse.ts';
 import { type LineStanding, standingOfLine } from './loans/standing.ts';
 import { type Waiver, waiveOnLine } from './loans/waiver.ts';
@@ -114,7 +116,7 @@ export async function bookCorrection(loan: Loan, correction: Correction): Promis
   }
   if (correction.lowersInstalment) assertSchedule(loan, 'lower-instalment');
   if (isLine(loan)) return correctLine(loan, correction);
-  if (correction.kind === 'draw') return plain(drawOnce(loan, correction, correction.day));
+  if (correction.kind === 'draw') return repriced(loan, drawOnce(loan, correction, correction.day));
   return plain(bookStep(loan, repaymentOrder(loan, correction, correction.day)));
 }
 
@@ -171,7 +173,7 @@ export async function changeLoan(loan: Loan, terms: NewTerms): Promise<Receipt> 
   assertId('id', terms.id);
   assertNote(terms.note);
   assertSchedule(loan, 'loan');
-  return plain(bookStep(loan, changeOrder(loan, terms)));
+  return repriced(loan, bookStep(loan, changeOrder(loan, terms)));
 }
 
 /** Gives the schedule that `changeLoan` would leave, or its refusal. Nothing is booked. */
@@ -222,8 +224,8 @@ export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> 
   assertId('id', undoing.id);
   assertId('order', undoing.orderId ?? 1n);
   assertNote(undoing.note);
-  if (!isLine(loan)) return plain(undoStep(loan, undoing));
-  if (undoing.orderId === undefined) return undoWriteOffOfLine(loan, undoing);
+  if (!isLine(loan)) return repriced(loan, undoStep(loan, undoing));
+  if (undoing.orderId === undefined) return repriced(loan, undoWriteOffOfLine(loan, undoing));
   throw new BankError(
     'bad_input',
     'order: of a credit line only the write-off can be undone; leave it out',
@@ -286,6 +288,14 @@ function assertSchedule(loan: Loan, field: string): void {
 async function plain(booking: Promise<Receipt>): Promise<Receipt> {
   const { isNew, day } = await booking;
   return { isNew, day };
+}
+
+/** The order may give the loan days of a backdated rate that has passed it by. A repeat makes up for a break. */
+async function repriced(loan: Loan, booking: Promise<Receipt>): Promise<Receipt> {
+  const receipt = await plain(booking);
+  const present = await loan.institution.present();
+  if (present.backdated.length > 0) await (isLine(loan) ? repriceLine : repriceStep)(loan, present);
+  return receipt;
 }
 
 /** A retry of a draw that was booked is no new draw. */

@@ -213,6 +213,42 @@ describe('a backdated rate of a product', () => {
     },
   );
 
+  it('reaches a loan that gets its days only afterwards', async () => {
+    const [bank, fixed, timely] = [await lent(), await lent({}, { fixedRate: 1 }), await lent()];
+    const [line, twin] = [await bank.lend(1_000_00n), await timely.lend(1_000_00n)];
+    const asked = { ...ASKED, party: fixed.loan.party, number: 2 };
+    const { loan: undrawn } = await openInstalmentLoan(fixed.institution, asked);
+    await backdate(timely.file, { ...HALF, from: '2024-01-02' }, false);
+    for (const one of [bank, fixed, timely]) await one.liveThrough(1);
+    for (const loan of [bank.loan, line]) await writeOff(loan, { id: id() });
+    for (const { file } of [bank, fixed]) await backdate(file, { ...HALF, from: '2024-01-02' });
+    for (const one of [bank, fixed, timely]) await one.liveThrough(2);
+    for (const loan of [bank.loan, line]) await undoOrder(loan, { id: id() });
+    const terms = { from: FIRST, margin: 0 };
+    expect(rowsOf(await previewChange(fixed.loan, terms))).toBe(await timely.rows());
+    await changeLoan(fixed.loan, { id: id(), ...terms });
+    await correct(undrawn, { id: id(), kind: 'draw', day: FIRST, amount: ASKED.principal });
+    for (const loan of [bank.loan, fixed.loan, undrawn])
+      expect(rowsOf(await readSchedule(loan))).toBe(await timely.rows());
+    const net = async (one: Loan) => standingOf(one).then(({ owed, current }) => owed - current);
+    expect(await net(line)).toBe(await net(twin));
+    for (const one of [bank, fixed]) await one.liveThrough(4);
+  });
+
+  it('leaves the days before an import as they are', async () => {
+    const bank = await newBank([EVEN], { chart: [MIGRATION] });
+    const running = { ...ASKED, party: 7n, every: 10, nextDue: FIRST + 4 };
+    await (await LoanImport.against(bank.institution, MIGRATION.code)).book([running]);
+    await bank.liveThrough(1);
+    const free = parseCharter({ ...bank.file, terms: [{ ...EVEN, rate: '0%' }] });
+    await repriceLoans((await openInstitution(client, free, { backdates: true })).institution);
+    await bank.liveThrough(2);
+    expect(await standingOf(await Loan.load(bank.institution, 7n, 1))).toMatchObject({
+      owed: 3_018_00n,
+    });
+    expect((await profitAndLoss(bank.institution)).result).toBe(0n);
+  });
+
   it('ends where the next terms begin, and changes nothing but a rate of loans', async () => {
     const bank = await lent();
     const file = {
@@ -338,7 +374,7 @@ it('waives on a credit line, and undoes its write-off', async () => {
   expect(await standingOf(line)).toMatchObject({
     claim: null,
     principal: 1_000_00n,
-    interest: 2_00n,
+    interest: 4_00n,
     fees: 7_00n,
     undrawn: 4_000_00n,
     owed: 1_011_00n,
@@ -355,6 +391,22 @@ it('waives on a credit line, and undoes its write-off', async () => {
   expect(await bank.wrong()).toEqual([]);
   // 900.00 are left, and cost 0.90 on each of four days. The waiver of 1.00 stays whole.
   expect(await writeOff(line, { id: id() })).toMatchObject({ amount: 902_60n });
+});
+
+it("takes all of a credit line's interest on the day on which its write-off is undone", async () => {
+  const bank = await newBank();
+  const line = await bank.lend(1_000_00n);
+  await bank.close(1);
+  await writeOff(line, { id: id() });
+  await bank.close(11);
+  await undoOrder(line, { id: id() });
+  expect(await repay(line, { id: id(), amount: 2_000_00n, paysIn: true })).toMatchObject({
+    interest: 12_00n,
+  });
+  await bank.work();
+  await bank.liveThrough(13);
+  expect(await standingOf(line)).toMatchObject({ owed: 0n });
+  expect((await profitAndLoss(bank.institution)).result).toBe(12_00n);
 });
 
 it('cancels only a loan that was never paid out', async () => {
@@ -441,6 +493,18 @@ describe('an imported loan', () => {
     expect(await later.check([{ ...running, principal: running.principal + 1n }])).toMatchObject([
       { code: 'loan_differs' },
     ]);
+  });
+
+  it('is collected at once if it is due on the open day', async () => {
+    const bank = await newBank([{ ...EVEN, penaltyRate: '36%' }], { chart });
+    const { party } = await bank.customer(5_000_00n);
+    const running = { ...ASKED, party, nextDue: FIRST };
+    await (await LoanImport.against(bank.institution, 2990)).book([running]);
+    await bank.liveThrough(1);
+    expect(await readSchedule(await Loan.load(bank.institution, party, 1))).toMatchObject({
+      payments: [{ day: FIRST, amount: 1_012_00n }],
+      lateCharges: 0n,
+    });
   });
 
   it('keeps a due day that the next month lacks, and is refused with its field', async () => {

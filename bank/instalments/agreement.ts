@@ -75,11 +75,15 @@ export function ratesOf(
   steps: readonly Step[],
 ): Rate[] {
   const repriced = Number(steps.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
-  const terms = withBackdated(
-    present.terms,
-    present.backdated.slice(0, repriced),
-    contract.product,
-  );
+  // The days before an import were another system's.
+  const first = contract.isImported ? contract.firstDay : 0;
+  const backdated = present.backdated
+    .slice(0, repriced)
+    .filter(({ to }) => to > first)
+    .map((one) => ({ ...one, from: Math.max(one.from, first) }));
+  const terms = withBackdated(present.terms, backdated, contract.product);
+  const oldest = present.terms.find(({ product }) => product === contract.product)!;
+  if (contract.isImported && oldest.rate !== terms[0]!.rate) terms.unshift({ ...oldest, from: 0 });
   const changes = steps.flatMap(({ change }) =>
     change && (change.rate ?? change.margin) !== undefined ? change : [],
   );

@@ -104,11 +104,19 @@ export function previewStep(loan: Loan, order: StepOrder): Promise<LoanSchedule>
     const read = await readLoan(loan);
     const reading = { ...read, revisedOn: Math.min(read.revisedOn, read.today) };
     const chain = chainOf(reading, order);
-    if (!(chain instanceof BankError))
-      return scheduleFrom({ ...reading.history, steps: stepsAfter(reading, chain.step) }, reading);
+    if (!(chain instanceof BankError)) {
+      const history = { ...reading.history, steps: stepsAfter(reading, chain.step) };
+      const steps = stepsAfter({ ...reading, history }, repricingOf(reading));
+      return scheduleFrom({ ...history, steps }, reading);
+    }
     if (await isCurrent(reading)) throw chain;
     return null;
   });
+}
+
+/** This step gives a loan all backdated rates that there are. */
+export function repricingOf({ today, backdated }: Reading): NewStep {
+  return { kind: 'repricing', day: today, amount: BigInt(backdated.length) };
 }
 
 /** True if the books have the former rules, and the revised ones give another schedule after the step. */

@@ -32,6 +32,7 @@ import {
 } from '../schedule/agreement.ts';
 import { scheduleOf } from '../schedule/plan.ts';
 import { agreementOf, timingIn, userDataOfAgreement } from './agreement.ts';
+import { collect } from './collect.ts';
 import { replay } from './history.ts';
 import { assertValid, type NewInstalmentLoan } from './open.ts';
 import { type Reading, settle, stepsAfter } from './settle.ts';
@@ -152,7 +153,11 @@ export class LoanImport {
       const { party } = asked;
       const hasCurrent = currentIdsOf(institution, party).some((one) => accounts.has(one));
       const currentId = hasCurrent ? undefined : await createCurrent(institution, party);
-      booked[i] = await this.#bookOne(this.#prepare(asked, present, accounts, currentId));
+      const prepared = this.#prepare(asked, present, accounts, currentId);
+      booked[i] = await this.#bookOne(prepared);
+      // The work that collects today's instalments is past. The next names a loan that refuses this.
+      if (asked.nextDue === present.today)
+        await collect([prepared.reading.history.loan], present.today);
     });
     return booked;
   }

@@ -12,7 +12,7 @@ import { amountToWaive, headOfWaiver, type Waiver } from '../loans/waiver.ts';
 import { LAST_DAY, refuse } from '../schedule/agreement.ts';
 import { assertChange, type Change } from '../schedule/change.ts';
 import type { Course } from '../schedule/course.ts';
-import { bookStep, type StepOrder } from './book-step.ts';
+import { bookStep, repricingOf, type StepOrder } from './book-step.ts';
 import { readHistory, replay } from './history.ts';
 import { lapseOf } from './orders.ts';
 import { type Reading, stepsAfter } from './settle.ts';
@@ -186,14 +186,10 @@ export async function repriceStep(loan: Loan, { backdated }: Present): Promise<b
     .slice(known)
     .some((rate) => rate.product === product && rate.to > first);
   if (!follows || !isAffected || standing.some(({ kind }) => kind === 'write-off')) return false;
-  const decide = ({ today, backdated: { length } }: Reading): NewStep => ({
-    kind: 'repricing',
-    day: today,
-    amount: BigInt(length),
-  });
   const head = recordOf(loan, TransferCode.repriced, newId(), 0n);
-  return (await bookStep(loan, { what: 'the backdated rate', head, note: undefined, decide }))
-    .isNew;
+  return (
+    await bookStep(loan, { what: 'the backdated rate', head, note: undefined, decide: repricingOf })
+  ).isNew;
 }
 
 function nameOf({ number, party }: Loan): string {

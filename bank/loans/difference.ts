@@ -61,7 +61,7 @@ export function differenceOf(
 }
 
 /** The second transfer repeats the amount on the principal, whose rows alone the next charge reads. */
-function chargeAtOnce(loan: Loan, id: bigint, amount: bigint): NewTransfer[] {
+export function chargeAtOnce(loan: Loan, id: bigint, amount: bigint): NewTransfer[] {
   if (amount === 0n) return [];
   const { institution } = loan;
   const code = TransferCode.backdatedCharge;

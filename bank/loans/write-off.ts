@@ -3,7 +3,8 @@ import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { needVersion2 } from '../institution/version.ts';
-import { DEBTS, type Debt } from '../interest/terms.ts';
+import { costOfDays, rounded } from '../interest/accrual.ts';
+import { DEBTS, type Debt, roundingOn } from '../interest/terms.ts';
 import {
   claimTransfer,
   closingOfClaim,
@@ -13,6 +14,7 @@ import {
   writtenOff,
 } from './claim.ts';
 import { creditTransfers } from './credit.ts';
+import { chargeAtOnce } from './difference.ts';
 import { limitsOf } from './limit.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
 import { type Basis, bookOffer } from './offer.ts';
@@ -52,10 +54,10 @@ export async function writeOffLine(
   return { isNew, timestamp, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
 }
 
-/** The debts and the limit come back, and the next charge has the interest of the days in between. */
+/** The debts and the limit come back, and the interest of the days in between is charged. */
 export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Promise<Receipt> {
   const { institution } = loan;
-  const sequel = async ({ credit, today }: Basis) => {
+  const sequel = async ({ credit, today, terms, unchargedParts }: Basis) => {
     const refusal = await refusalToUndo(loan, credit.claim);
     if (refusal !== null) return refusal;
     await needVersion2(institution, 'loan');
@@ -71,14 +73,18 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
       userData32: day,
     });
     const { limit } = (await limitsOf(loan, credit)).at(-1)!;
+    const lostOn = await dayOfBooking(institution, loan.unit, timestamp, today);
+    const parts = unchargedParts + principal * costOfDays(terms, loan.contract, lostOn, today - 1);
+    const { amount: interest } = rounded(parts, roundingOn(terms, loan.contract.product, today));
     const debts = [
       ...losses.map(({ account, amount }) =>
         loan.transfer(TransferCode.loss, account, institution.own('losses'), amount),
       ),
-      countsFrom(await dayOfBooking(institution, loan.unit, timestamp, today), principal),
+      countsFrom(lostOn, principal),
       countsFrom(today, -principal),
     ];
     return [
+      ...chargeAtOnce(loan, id, interest < 0n ? 0n : interest),
       ...debts.filter(({ amount }) => amount > 0n),
       claimTransfer(loan, -credit.claim!),
       closingOfClaim(loan),
