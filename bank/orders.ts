@@ -216,7 +216,7 @@ export async function cancelLoan(loan: Loan, order: WriteOff): Promise<Receipt> 
   if (!isLine(loan)) return plain(cancelStep(loan, order));
   const [principal] = await loan.institution.client.lookupAccounts([loan.account('principal')]);
   if (principal!.debitsPosted > 0n) throw paidOut(loan);
-  return setLimitOfLine(loan, { id: order.id, limit: 0n });
+  return setLimitOfLine(loan, { id: order.id, limit: 0n }, order.note);
 }
 
 /** Takes back a write-off, or on an instalment loan also new terms or a waiver. */

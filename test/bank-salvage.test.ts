@@ -11,10 +11,15 @@ import {
   depositStandingOf,
   type Institution,
   Loan,
+  LoanImport,
   openDeposit,
   openInstalmentLoan,
+  openInstitution,
+  parseCharter,
+  repriceLoans,
   reverseRepayment,
   setLimit,
+  standingOf,
   TransferCode,
   writeOff,
 } from '../bank/index.ts';
@@ -59,6 +64,7 @@ async function startBank(terms: object[] = [TERMS]) {
     customer: bank.customer,
     balance: bank.balance,
     current: () => bank.institution,
+    file: bank.file,
     institution: bank.institution,
     /** The bank keeps what it has read, so each cluster needs its own. */
     reload: (loan: Loan) => Loan.load(bank.institution, loan.party, loan.number),
@@ -283,3 +289,29 @@ it('pays no interest twice, and leaves the closing of a deposit to be asked for 
   await bank.endDay(31);
   expect(await bank.wrong()).toEqual([]);
 });
+
+it.each([true, false])(
+  'has a lost import and backdated rate once (repeated: %s)',
+  async (isRepeated) => {
+    const bank = await startBank();
+    const loan = await lendInInstalments(bank.institution);
+    await bank.endDay(0);
+    const charter = parseCharter({ ...bank.file, terms: [{ ...TERMS, rate: '72%' }] });
+    const open = async () =>
+      (await openInstitution(bank.client, charter, { backdates: true })).institution;
+    const orders = async () => {
+      const institution = await open();
+      await repriceLoans(institution);
+      const running = { party: 77n, number: 1, product: 1, every: 9, step: 'days' } as const;
+      const importing = await LoanImport.against(institution, 1010);
+      await importing.book([{ ...running, principal: 1_000_00n, nextDue: FIRST + 10, count: 3 }]);
+    };
+    await bank.lose(orders);
+    if (isRepeated) await orders();
+    expect((await bank.salvage()).filter(needsPerson).map(lineFields)).toEqual([]);
+    const institution = await open();
+    const owed = async (party: bigint) =>
+      (await standingOf(await Loan.load(institution, party, 1))).owed;
+    expect([await owed(loan.party), await owed(77n)]).toEqual([601_20n, 1_000_00n]);
+  },
+);

@@ -495,6 +495,17 @@ describe('an imported loan', () => {
     ]);
   });
 
+  it('is booked with the figures of one of two imports that come at once', async () => {
+    const { institution } = await newBank([EVEN], { chart });
+    const importing = await LoanImport.against(institution, 2990);
+    const book = (principal: bigint) =>
+      refusal(importing.book([{ ...RUNNING, principal, nextDue: FIRST + 1, count: 2 }]));
+    const both = await Promise.all([book(100_00n), book(200_00n)]);
+    expect(both.toSorted()).toEqual(['done', 'loan_differs']);
+    const { principal } = await standingOf(await Loan.load(institution, 7n, 1));
+    expect(principal).toBe(both[0] === 'done' ? 100_00n : 200_00n);
+  });
+
   it('is collected at once if it is due on the open day', async () => {
     const bank = await newBank([{ ...EVEN, penaltyRate: '36%' }], { chart });
     const { party } = await bank.customer(5_000_00n);

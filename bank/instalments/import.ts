@@ -2,10 +2,11 @@
 // whose first step brings its debts. Its accounts and that step have ids that follow from the borrower
 // and the number, so an import that broke off is simply repeated.
 import { hash } from 'node:crypto';
-import { type Account, formatId, id, type NewAccount } from '../../client/index.ts';
+import { type Account, chain, formatId, type NewAccount } from '../../client/index.ts';
 import { BorrowerCode, numberedId, OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
+import { derivedId } from '../basics/derived-id.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { assertParty, createCurrent, currentIdsOf, principalIdsOf } from '../customers/current.ts';
@@ -177,22 +178,37 @@ export class LoanImport {
         step.imported!.fees,
       ),
     ].filter(({ amount }) => amount > 0n);
-    if (!isKnown) await createSpare(client, "the borrower's accounts", accounts);
+    if (!isKnown) await this.#create(loan, accounts);
     for (const memo of missingMemoAccounts(loan, settled.transfers, []))
       await createSpare(client, `the borrower's account ${memo.code}`, [memo]);
-    const head = recordOf(loan, TransferCode.imported, id(), 0n);
-    const chain = [
+    // By this id a salvage knows an import that was repeated.
+    const id = derivedId(
+      loan.contract.firstDay,
+      `the import of account ${loan.account('undrawn')}`,
+      0,
+    );
+    const head = recordOf(loan, TransferCode.imported, id, 0n);
+    const transfers = [
       head,
       settled.mark,
       ...rowsOfImport(loan, step.imported!),
       ...debts,
       ...settled.transfers,
     ];
-    const results = await sendMark(loan, version, chain, 1);
+    const results = await sendMark(loan, version, transfers, 1);
     const reason = reasonOf(results);
-    if (reason === 'created' || results[1]!.status.startsWith('exists'))
-      return reason === 'created';
+    if (reason === 'created' || reason.startsWith('exists')) return reason === 'created';
     throw refused('the import', results);
+  }
+
+  /** Another import may have come first, with other figures. */
+  async #create(loan: Loan, accounts: readonly NewAccount[]): Promise<void> {
+    const { client } = this.#institution;
+    if (reasonOf(await client.createAccounts(chain(accounts))) === 'created') return;
+    const ours = accounts.find(({ id }) => id === loan.account('undrawn'))!;
+    const [theirs] = await client.lookupAccounts([ours.id]);
+    if (theirs !== undefined && theirs.userData32 !== ours.userData32) throw importedBefore(loan);
+    await createSpare(client, "the borrower's accounts", accounts);
   }
 
   async #accountsOf(loans: readonly RunningLoan[]): Promise<Map<bigint, Account>> {
@@ -240,11 +256,12 @@ export class LoanImport {
     ];
     const known = stored && Loan.of(institution, stored);
     const fingerprint = fingerprintOf(asked);
-    if (known && (!known.contract.isImported || undrawn!.userData32 !== fingerprint))
+    if (known && !known.contract.isImported)
       throw new BankError(
         'loan_differs',
-        `loan: borrower ${formatId(party)} has a loan ${number} that was ${known.contract.isImported ? 'imported with other values' : 'opened here'}; give this one another number`,
+        `loan: borrower ${formatId(party)} has a loan ${number} that was opened here; give this one another number`,
       );
+    if (known && undrawn!.userData32 !== fingerprint) throw importedBefore(known);
     const agreement = known
       ? agreementOf(known, undrawn!)
       : agreementFor(institution, asked, present);
@@ -297,6 +314,13 @@ interface Prepared {
 
 const EMPTY = { debitsPosted: 0n, creditsPosted: 0n };
 const LOANS_AT_ONCE = 128;
+
+function importedBefore({ party, number }: Loan): BankError {
+  return new BankError(
+    'loan_differs',
+    `loan: loan ${number} of borrower ${formatId(party)} was imported with other values; leave it out, and correct it with 'evenkeel loan change'. Give it another number only if it is a second loan`,
+  );
+}
 
 function hasValidName({ party, number }: RunningLoan): boolean {
   return party > 0n && party < 2n ** 64n - 2n && isWithin(number, 1, LOAN_NUMBER_MAX);
@@ -398,6 +422,8 @@ function countFor(
 ): number {
   if (agreement.method !== 'equal-instalments')
     refuse('count', 'missing; a loan with equal principal needs it');
+  if (agreement.balloon >= principal)
+    refuse('count', 'missing; a loan that is all balloon needs it');
   const periods = 12;
   const now = [{ ...termsOn(terms, asked.product, today)!, from: 0 }];
   const parts = costOfDays(

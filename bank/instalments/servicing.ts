@@ -1,7 +1,8 @@
 // The orders by which a lender changes an instalment loan, and none of which is a payment.
-import { formatId, id as newId } from '../../client/index.ts';
+import { formatId } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
+import { derivedId } from '../basics/derived-id.ts';
 import { BankError, BusyError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { claimIn, closingOfClaim, refusalToUndo, writtenOff } from '../loans/claim.ts';
@@ -150,7 +151,7 @@ export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing):
           )
         : new BankError(
             'order_unknown',
-            `order: ${nameOf(loan)} has no new terms, waiver or write-off ${formatId(orderId)}; 'evenkeel loan show' lists them`,
+            `order: ${nameOf(loan)} has no new terms, waiver or write-off ${formatId(orderId)}; 'evenkeel loan show' lists them, and 'evenkeel loan reverse' takes a repayment back`,
           );
     if (claimIn(loan, accounts) !== claim)
       return new BusyError('the claim has changed meanwhile; ask again');
@@ -174,7 +175,7 @@ export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing):
 }
 
 /** Gives a loan the backdated rates of its product, unless it has them. Gives true if this call has booked that. */
-export async function repriceStep(loan: Loan, { backdated }: Present): Promise<boolean> {
+export async function repriceStep(loan: Loan, { backdated, today }: Present): Promise<boolean> {
   const { product, instalments } = loan.contract;
   const { steps } = await readHistory(loan);
   const standing = standingIn(steps);
@@ -186,7 +187,9 @@ export async function repriceStep(loan: Loan, { backdated }: Present): Promise<b
     .slice(known)
     .some((rate) => rate.product === product && rate.to > first);
   if (!follows || !isAffected || standing.some(({ kind }) => kind === 'write-off')) return false;
-  const head = recordOf(loan, TransferCode.repriced, newId(), 0n);
+  // By this id a salvage knows a repricing that was repeated.
+  const name = `the backdated rate ${backdated.length} of account ${loan.account('undrawn')}`;
+  const head = recordOf(loan, TransferCode.repriced, derivedId(today, name, 0), 0n);
   return (
     await bookStep(loan, { what: 'the backdated rate', head, note: undefined, decide: repricingOf })
   ).isNew;

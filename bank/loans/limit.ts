@@ -8,7 +8,15 @@ import { dayOfBooking } from '../institution/calendar.ts';
 import { createMemoAccounts, writtenOff } from './claim.ts';
 import { type Credit, creditTransfers, readCredit } from './credit.ts';
 import { assertAmount, isWithinLimits, type Loan } from './loan.ts';
-import { assertId, bookedBefore, isIdBooked, isTaken, type Receipt } from './order.ts';
+import {
+  assertId,
+  bookedBefore,
+  isIdBooked,
+  isTaken,
+  type OrderNote,
+  type Receipt,
+  withNote,
+} from './order.ts';
 import { markOf, nextVersion, sendAsVersion, untilBooked } from './version.ts';
 
 export interface NewLimit {
@@ -24,7 +32,11 @@ export interface Limit {
   readonly timestamp: bigint;
 }
 
-export async function setLimitOfLine(loan: Loan, { id, limit }: NewLimit): Promise<Receipt> {
+export async function setLimitOfLine(
+  loan: Loan,
+  { id, limit }: NewLimit,
+  note?: OrderNote,
+): Promise<Receipt> {
   assertId('id', id);
   if (limit < 0n) throw new BankError('bad_input', 'limit: must be 0 or more');
   if (limit > 0n) assertAmount('limit', limit);
@@ -46,10 +58,14 @@ export async function setLimitOfLine(loan: Loan, { id, limit }: NewLimit): Promi
     const transfers = [head, ...creditTransfers(loan, credit, limit - before.limit)];
     const block = blockOn(what, [...transfers, markOf(loan, version)], [version.undrawn]);
     if (block !== null && !(await isIdBooked(loan, head))) throw block;
-    const results = await sendAsVersion(loan, version, transfers);
+    const results = await sendAsVersion(
+      loan,
+      version,
+      note ? withNote(loan, transfers, note, await loan.institution.today()) : transfers,
+    );
     if (results === null) return null;
     const { status, timestamp } = results[0]!;
-    if (isTaken(status)) return bookedBefore(loan, head, undefined);
+    if (isTaken(status)) return bookedBefore(loan, head, note);
     return isWithinLimits(what, id, results) ? { isNew: true, timestamp } : null;
   });
   return { isNew, day: await dayOfBooking(loan.institution, loan.unit, timestamp) };

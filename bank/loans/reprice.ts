@@ -24,7 +24,11 @@ export async function repriceLine(loan: Loan, present: Present): Promise<boolean
     );
     const [first, ...others] = transfersOfRepricing(loan, was!, is!, principal!, present);
     const account = loan.account('interestDue');
-    const once = { day: rate.from, name: `backdated rate ${i} of account ${account}`, account };
+    const once = {
+      day: rate.from,
+      name: `the backdated rate ${i + 1} of account ${account}`,
+      account,
+    };
     isNew = (await bookOnce(loan.institution, once, first!, others)) === 'created' || isNew;
   }
   return isNew;

@@ -1,6 +1,7 @@
 import type { Day } from '../basics/dates.ts';
 import { partsBetween, YEAR_PARTS } from '../interest/day-count.ts';
 import { dueDay, indexOn, type Timing } from '../interest/periods.ts';
+import { refuse } from './agreement.ts';
 
 /** Halving the range this often leaves less than a double can tell apart. */
 const HALVINGS = 80;
@@ -22,6 +23,8 @@ export function effectiveRateOf(
       (sum, { amount }, i) => sum + Number(amount) * Math.exp(-growth * years[i]!),
       0,
     );
+  if (worthAt(GROWTH_MAX) > Number(received))
+    refuse('fee', 'the fees make an effective rate of over 48 billion per cent; check them');
   let [low, high] = [0, GROWTH_MAX];
   for (let i = 0; i < HALVINGS; i += 1) {
     const middle = (low + high) / 2;

@@ -45,7 +45,8 @@ export function scheduleFacts(schedule: LoanSchedule): object {
   };
 }
 
-function termsFacts({ day: _, rate, margin, nextDue, pauseUntil, ...terms }: Change): object {
+function termsFacts(change: Change): object {
+  const { day: _, rate, margin, nextDue, pauseUntil, ...terms } = change;
   return {
     ...terms,
     ...(rate !== undefined && { rate: formatRate(rate) }),

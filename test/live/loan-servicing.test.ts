@@ -166,6 +166,13 @@ describe('loan import', () => {
     expect(await refusal('1501,12.5x,9%,2024-01-15,12')).toMatch(/^2 .*1502.*principal/s);
     expect(await refusal('1501,12.50,9%,2023-12-15,12')).toMatch(/^2 .*1502.*next_due/s);
     expect(await refusal('7,12.50,9%,2024-01-15,12')).toMatch(/^2 .*1502.*also in line 8/s);
+    const misnamed = saved(
+      'misnamed.csv',
+      `${HEAD.replace('rate', 'Interest rate')}\n${rowsOf(1)[0]}`,
+    );
+    expect(await say(bank, `loan import ${misnamed} ${IMPORT}`)).toMatch(
+      /^2 .*--column rate=NAME/s,
+    );
     const german =
       'Kunde;Saldo;rate;next_due;count;instalment\r\n7;1.000,00;12 %;15.01.2024;2;400,00\r\n';
     const file = saved('german.csv', Buffer.from(`\uFEFF${german}`, 'utf16le'));

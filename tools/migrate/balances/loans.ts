@@ -135,6 +135,13 @@ export async function readLoans(
   }));
   if (wrong !== null) throw new FileError(path, wrong.line, `the row has no borrower; ${NO_TOTAL}`);
   const unread = cells.filter((cell, i) => cell !== '' && !table.header.places.includes(i));
+  // An import can't be undone, so a rate under another name must not give way to the product's.
+  if (unread.length > 0 && !columns.includes('rate') && !columns.includes('margin'))
+    throw new FileError(
+      path,
+      null,
+      `has no column rate, and these are not read: ${unread.map(shown).join(', ')}; name it by --column rate=NAME, or add an empty one if all loans follow their product`,
+    );
   if (unread.length > 0)
     notes.push(`${path}: these columns are not read: ${unread.map(shown).join(', ')}`);
   return { rows, notes };
@@ -177,7 +184,7 @@ class Reader {
       throw new FileError(this.#path, place.line, `column ${this.#nameOf(column)}: missing${hint}`);
     };
     const whole = (column: LoanColumn) =>
-      this.#read(place, column, (cell) => Number(accountOf(cell)));
+      this.#read(place, column, (cell) => (cell === '0' ? 0 : Number(accountOf(cell))));
     const rate = (column: LoanColumn) => this.#read(place, column, rateOf);
     const optional = {
       fixedRate: rate('rate'),
