@@ -1,6 +1,7 @@
 import { AccountFlag, formatId, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
+import { derivedId } from '../basics/derived-id.ts';
 import { BankError, refused } from '../basics/error.ts';
 import { staleDay } from '../institution/calendar.ts';
 import type { Terms } from '../interest/terms.ts';
@@ -56,7 +57,9 @@ export async function closeDeposit(
       return null;
     }
     const once = posting && onceOf(deposit, posting.first);
-    if (!(await send(deposit, WHAT, { transfers: chainOf(reading, posting, penalty), once })))
+    if (
+      !(await send(deposit, WHAT, { transfers: chainOf(reading, posting, penalty, today), once }))
+    )
       return null;
     return { ...(await endingOf(deposit))!, isNew: true };
   });
@@ -86,7 +89,12 @@ function assertFree({ deposit, account, lock }: Reading): void {
 }
 
 /** The exact amount fails if money has left since the read, and the sweep takes what has come. */
-function chainOf(reading: Reading, posting: Posting | null, penalty: bigint): NewTransfer[] {
+function chainOf(
+  reading: Reading,
+  posting: Posting | null,
+  penalty: bigint,
+  today: Day,
+): NewTransfer[] {
   const { deposit, account } = reading;
   const { institution, rules } = deposit;
   const [own, current] = [deposit.account('principal'), deposit.account('current')];
@@ -114,6 +122,7 @@ function chainOf(reading: Reading, posting: Posting | null, penalty: bigint): Ne
     ...interest,
     ...paid.filter(({ amount }) => amount > 0n),
     sweepOf(deposit),
-    closingOf(deposit, penalty),
+    // By this id a salvage knows a closing that was repeated.
+    { ...closingOf(deposit, penalty), id: derivedId(today, `the closing of account ${own}`, 0) },
   ];
 }

@@ -54,7 +54,9 @@ export class BankChains {
     }
     const isOutdated = isOvertaken || role.reads.some(hasParted);
     if (role.kind !== 'order') return isOutdated ? 'replaced' : undefined;
-    if (batch.isPresent(head)) return 'replaced';
+    // A closing has no id of its caller's, and ends with a derived one.
+    const closing = chain.members.find(({ asked }) => asked.code === TransferCode.depositClosed);
+    if (batch.isPresent(closing ?? head)) return 'replaced';
     if (!isOutdated || batch.found.has(head.asked.id)) return undefined;
     return !isOvertaken && hasParted(`open day ${head.asked.ledger}`)
       ? 'day_not_closed'
