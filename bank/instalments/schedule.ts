@@ -83,7 +83,7 @@ export function scheduleFrom(history: History, present: Present, on?: Day): Loan
   const day = writeOff?.day ?? on ?? today;
   const { course, payments } = replay(history, present, steps, day);
   const { owed, running, due, payOff, unpaidSince, lateness } = course;
-  const suspended = lateness.suspended.fees + lateness.suspended.interest;
+  const suspended = course.suspended.fees + course.suspended.interest;
   const figures = {
     owed: { ...owed, running },
     due,

@@ -314,6 +314,35 @@ function live({
   expect(dropped / UNIT_PARTS).toBe(0n);
 }
 
+const PLAIN: Life = {
+  ...{ count: 1, isMonthly: true, firstDays: undefined, method: 'equal-instalments' },
+  ...{ interestOnly: 0, balloon: 0n, dayCount: 'ACT/365', rounding: 'nearest', early: 'next' },
+  ...{ repayment: [...DEBTS], principal: 34_168_08n, rate: 0, late: undefined },
+  ...{ events: [], daysEarly: [0] },
+};
+const event = (gap: number, more: Partial<Life['events'][number]>): Life['events'][number] => ({
+  ...{ gap, pays: false, kind: 'change', shift: 0, share: 1n, move: {} },
+  ...{ rate: undefined, count: undefined, arrears: undefined, ...more },
+});
+
+it('has the same suspense however often the loan was worked out on the way', () => {
+  const late = { penaltyRate: 0, fee: 0n, feeDays: 0, nonAccrualDays: 1 };
+  const [moved, dearer] = [
+    event(0, { move: { nextDue: 3 } }),
+    event(8, { shift: -4, rate: 136_767 }),
+  ];
+  live({ ...PLAIN, late, events: [moved, dearer, event(8, { kind: 'write-off' })] });
+});
+
+it('costs no more if the rest of an instalment that is partly paid comes early too', () => {
+  const capitalised = event(1, { pays: true, shift: -4, arrears: 'capitalise' });
+  live({
+    ...{ ...PLAIN, count: 3, firstDays: 1, principal: 400_00n, balloon: 400_00n },
+    ...{ dayCount: 'ACT/360', rounding: 'carry', repayment: ['fees', 'principal', 'interest'] },
+    ...{ events: [event(0, { rate: 67_499 }), event(5, {}), capitalised], daysEarly: [4, 0] },
+  });
+});
+
 it('ends at 0 without arrears if the printed schedule is paid on time or early, and has earned what was paid', () => {
   fc.assert(fc.property(lives, live), { numRuns: process.env.EVENKEEL_EXHAUSTIVE ? 10_000 : 60 });
 }, 1_800_000);

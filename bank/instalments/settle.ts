@@ -138,8 +138,8 @@ function tallyOf({
   capitalised,
   lostSuspended,
   lateness,
+  suspended: { fees, interest },
 }: Course): Tally {
-  const { fees, interest } = lateness.suspended;
   return {
     ...{ paid: { ...paid }, waived: { ...waived }, lost: { ...lost } },
     interest: [owed, paid, waived, lost, capitalised].reduce((sum, one) => sum + one.interest, 0n),

@@ -198,6 +198,12 @@ export class Course {
     return !isPaused && this.#day < this.#suspendedFrom(late);
   }
 
+  /** This much of what is owed is no income yet. Rounding must not make it more than is owed. */
+  get suspended(): Earnings {
+    const { fees, interest } = this.lateness.suspended;
+    return { fees, interest: min(interest, this.owed.interest + this.running) };
+  }
+
   /** True if `chargeLateFees` would charge one. */
   get owesLateFee(): boolean {
     return this.#lateRows().length > 0;
@@ -290,7 +296,7 @@ export class Course {
   }
 
   writeOff(): void {
-    Object.assign(this.lostSuspended, this.lateness.suspended);
+    Object.assign(this.lostSuspended, this.suspended);
     Object.assign(this.lost, this.pay(this.payOff));
     for (const debt of DEBTS) this.paid[debt] -= this.lost[debt];
   }
@@ -373,7 +379,6 @@ export class Course {
     this.owed.fees += penalty;
     if (this.#day < this.#suspendedFrom(this.#late)) return;
     this.lateness.suspend(cost * this.owed.principal, penalty);
-    this.#limitSuspended();
   }
 
   #limitSuspended(): void {
@@ -579,7 +584,7 @@ export class Course {
     const most = this.#end - first;
     for (let i = 0, left = amount; i <= most && left > 0n; i += 1) {
       const index = isLast ? this.#end - i : first + i;
-      const interest = index === first ? this.running : 0n;
+      const interest = index === first && !this.#wouldWait(first, amount) ? this.running : 0n;
       const rest = this.owed.principal;
       const principal = i === most ? rest : min(rest, this.#roomIn(index, interest));
       if (interest + principal === 0n) continue;
@@ -590,6 +595,20 @@ export class Course {
       this.#ahead.principal += row.paid.principal - before.principal;
     }
     while (isLast && this.#end > first && this.#roomIn(this.#end, 0n) === 0n) this.#end -= 1;
+  }
+
+  /**
+   * True if the amount is part of what the running instalment lacks, and that will be principal because
+   * the period's interest does not fit. Paid as interest, it would cost more than on the due day.
+   */
+  #wouldWait(index: number, amount: bigint): boolean {
+    const isOpen = index === this.#index && index < this.#end && this.#isLevel(index);
+    const applies = isOpen && this.#agreement.early === 'next' && this.#day >= this.#revisedOn;
+    if (!applies || !this.#rows[index]?.paid.principal) return false;
+    const coming = this.#costOf(this.#rate, this.#day, this.nextDue) * this.owed.principal;
+    const interest = this.#exact.round(this.#parts + coming) + this.#waiting - this.#ahead.interest;
+    const lack = this.#roomIn(index, 0n);
+    return amount <= lack && interest > lack;
   }
 
   /** An instalment that is not due can take this much more principal beside that interest. */

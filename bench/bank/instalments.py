@@ -281,6 +281,15 @@ class Course:
         size = self.sizes[k] + (c.balloon if k == c.count - 1 else 0)
         return max(0, size - paid["principal"] - (paid["interest"] if c.is_annuity else 0))
 
+    def lacks_only_principal(self, k: int) -> bool:
+        """Tells whether the running period's interest will not fit into its instalment."""
+        c = self.c
+        if c.early != "next" or k != self.k or k == c.count - 1 or not self.rows[k].paid["principal"]:
+            return False
+        days = (self.day + i * DAY for i in range((c.due(k) - self.day).days))
+        exact = self.accrued + self.principal * self.rate * sum(map(c.share, days))
+        return self.running() - c.rounded(self.accrued) + c.rounded(exact) > self.room(k)
+
     def open_ones(self) -> list[int]:
         c = self.c
         last = c.count - 1 if c.early == "next" else None
@@ -473,6 +482,8 @@ class Course:
         for k in ahead if c.early == "next" else reversed(ahead):
             interest, room = self.running() if k == ahead[0] else 0, self.room(k)
             if c.is_annuity and k >= c.interest_only:
+                if money - sum(split.values()) <= room and self.lacks_only_principal(k):
+                    interest = 0
                 room = max(0, room - interest)
             fill(self.rows[k], {"interest": interest, "principal": min(room, self.principal)}, True)
         rest = {"interest": self.running(), "principal": self.principal}
