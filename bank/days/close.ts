@@ -245,7 +245,7 @@ async function withCuts(
       if (!(await needsArchived(dates, balance, error.horizon))) return;
       throw new BankError(
         'archived',
-        `${dates.institution.ledger.currency} can't close ${formatDay(dates.first)}, because the transfers after that day's end are archived; restore the backup to a second cluster, and name it with 'evenkeel day close --restored' (docs/operate/archive.md#an-open-day-behind-the-horizon)`,
+        `${dates.institution.ledger.currency} can't close ${formatDay(dates.first)}, because the transfers after that day's end are archived; restore the backup to a second cluster, and name it with 'evenkeel day close --restored' (docs/reference/backups.md#an-open-day-behind-the-horizon)`,
       );
     });
     return withCuts(others, balance, refuse, tell, error.horizon);

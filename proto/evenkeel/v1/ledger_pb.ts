@@ -3297,7 +3297,7 @@ export const Ledger: GenService<{
    * Erases the notes of 1 to 256 transfers, except for their value days. The transfers and all audit proofs
    * stay valid. Needs the role `compliance` in their ledgers, and an answer from every unit. It can be
    * repeated safely. Where a second person must approve, the call fails with FAILED_PRECONDITION and names
-   * the waiting request. docs/develop/notes.md says when each copy of an erased note is gone.
+   * the waiting request. docs/reference/erasure.md says when each copy of an erased note is gone.
    *
    * The id of a loan order erases its note from all of the order's transfers. The id of a post or void
    * without a note erases that of its pending transfer.

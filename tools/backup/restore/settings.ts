@@ -7,7 +7,7 @@ import type { ConfigInput } from '../../../server/system/config/schema.ts';
 
 /** The new cluster lacks this of the former one. */
 export interface Dropped {
-  /** Scripts rely on this: a setting of the configuration, or a word of docs/operate/backup.md. */
+  /** Scripts rely on this: a setting of the configuration, or a word of docs/reference/backups.md. */
   readonly what: string;
   /** Says why, and what to do. */
   readonly text: string;
