@@ -238,7 +238,7 @@ class Course:
         self.accrued, self.earned = Fraction(0), 0
         # Deferred interest, less what is waived, comes on top of an instalment that is not equal.
         self.deferred = 0
-        # The penalty is that of the running spell of arrears. It and the suspense are exact.
+        # The penalty is that of the running spell of arrears. It and the suspended interest are exact.
         self.penalty, self.suspense = Fraction(0), {"fees": 0, "interest": 0}
 
     def due(self, debt: str) -> int:
@@ -318,12 +318,13 @@ class Course:
         penalty_rate = percent(c.terms_on(c.product, self.day).get("penaltyRate", "0%"))
         interest = self.principal * self.rate * share
         penalty = self.due("principal") * penalty_rate * share
-        self.fees += c.rounded(self.penalty + penalty) - c.rounded(self.penalty)
+        charged = c.rounded(self.penalty + penalty) - c.rounded(self.penalty)
+        self.fees += charged
         self.accrued += interest
         self.penalty += penalty
         if not self.accrues():
             self.suspense["interest"] += interest
-            self.suspense["fees"] += penalty
+            self.suspense["fees"] += charged
 
     def late_fees(self) -> dict[date, int]:
         """Gives the fees that today's work has to charge, by their instalments' due days."""
