@@ -172,6 +172,22 @@ describe('a chain over units', () => {
     expect(units.of(3).account(till)).toMatchObject({ creditsPending: 0n, creditsPosted: most });
   });
 
+  it('keeps the money that it was found to have from an overdrawing debit', () => {
+    const units = world();
+    const [till, flags] = [accountIn(2, 0), TransferFlag.overdrawing];
+    const apply = (fields: Partial<TransferFields>) =>
+      statuses(
+        units.of(2).apply({ kind: 'transfers', events: [transferOf(fields)], balances: false }),
+      );
+    apply({ id: 90n, debit: till, credit: customer, amount: 100n });
+    const payment = { debit: customer, amount: 50n };
+    units.begin(2, chainOf({ ...payment, credit: bank }, { ...payment, credit: fees }));
+    const forced = { id: 91n, debit: customer, credit: till, amount: 1n, flags };
+    expect(apply(forced)).toEqual([InternalStatus.undecided]);
+    units.settle();
+    expect(apply(forced)).toEqual([created]);
+  });
+
   it('gives way to an open crossing of one of its ids, or two could wait for each other', () => {
     const units = world();
     const there = transferOf({ id: 2n, debit: customer, credit: fees, amount: 0n });

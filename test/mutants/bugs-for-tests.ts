@@ -570,5 +570,15 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'keeps closed accounts, holds and notes, and begins the backup of the restored cluster',
     },
   ],
+  overdrawing: [
+    {
+      name: 'overdrawing-overtakes',
+      fault: 'An overdrawing debit takes the money that a crossing under way was found to have.',
+      in: 'isUndecided',
+      find: '!== 0 ? !isQuiet : amount <= most',
+      replace: '!== 0 ? false : amount <= most',
+      test: 'keeps the money that it was found to have from an overdrawing debit',
+    },
+  ],
   'the loss of a city': CITY_TEST_BUGS,
 });

@@ -40,13 +40,4 @@ export const NOTE_SWARM_BUGS: readonly SwarmBug[] = [
     plans: 'promotions',
     notes: true,
   },
-  {
-    name: 'overdrawing-overtakes',
-    fault: 'An overdrawing debit takes the money that a crossing under way was found to have.',
-    in: 'isUndecided',
-    find: '!== 0 ? !isQuiet : amount <= most',
-    replace: '!== 0 ? false : amount <= most',
-    plans: 'contended',
-    notes: true,
-  },
 ];
