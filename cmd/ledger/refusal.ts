@@ -110,7 +110,7 @@ function hintOf(status: TransferStatus, names: string): string | undefined {
   if (status.endsWith('_account_not_found'))
     return `'evenkeel account create ${names}' makes the account`;
   if (status === 'exceeds_credits' || status === 'exceeds_debits')
-    return `'evenkeel account show ${names}' shows its balance`;
+    return `'evenkeel account show ${names}' shows its balance, and what holds and blocks leave of it`;
   if (status.endsWith('_account_blocked')) return `'evenkeel block list ${names}' shows why`;
   if (status === 'amount_block_needs_debit_limit') return 'block it with --debits instead';
   if (status === 'reserved_flag')
