@@ -479,6 +479,7 @@ describe('servicing', () => {
     await expect(open('{')).rejects.toThrow(/INVALID_ARGUMENT.* file: /);
     expect(await open(opening.file)).toMatchObject({ status: CREATED, addedTerms: 1 });
     expect(await open(opening.file)).toMatchObject({ status: EXISTS, addedTerms: 0 });
+    await founder.call(method.closeDay, { ledger, day: '2024-01-01' });
     expect(
       nameOf((await open(JSON.stringify({ ...charter, firstDay: '2023-12-31' }))).status),
     ).toBe('INSTITUTION_DIFFERS');
