@@ -121,17 +121,20 @@ export async function enterChart(
   asked: readonly ChartCode[],
 ): Promise<number> {
   if (asked.length === 0) return 0;
+  let entered = 0;
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const entries = await entriesOf(institution);
     const chart = chartFrom(entries, []);
     const changed = asked.filter(
       (one) => chart.get(one.code)?.name !== one.name || chart.get(one.code)?.class !== one.class,
     );
-    if (changed.length === 0) return 0;
+    if (changed.length === 0) return entered;
     const booked = await institution.diary
       .enter(0, `the chart after ${entries.length}`, changed.map(chartEntry))
       .catch(tooOldFor('chart'));
     if (booked === 'created') return changed.length;
+    // The client's own retry finds them too.
+    if (booked === 'exists') entered = changed.length;
   }
   throw new BankError('refused', 'others kept changing the chart; ask again');
 }

@@ -119,11 +119,12 @@ async function addTerms(
   asked: readonly Terms[],
   backdates: boolean,
 ): Promise<Pick<Opened, 'addedTerms' | 'lateTerms' | 'unlistedTerms'>> {
+  let entered = 0;
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const today = await institution.today();
     const setUp = await institution.readSetUp();
     const { added, unlistedTerms } = termsToAdd(setUp, asked, today, backdates);
-    if (added.length === 0) return { addedTerms: 0, lateTerms: [], unlistedTerms };
+    if (added.length === 0) return { addedTerms: entered, lateTerms: [], unlistedTerms };
     const codes = codesIn(added);
     if (codes.length > 0) await enterVersion2(institution, 'terms.kind');
     const isBackdated = ({ from }: Terms) => from < today;
@@ -144,7 +145,10 @@ async function addTerms(
       ...termsEntries(one),
       ...(isBackdated(one) ? [backdatedEntry(today)] : []),
     ]);
-    if ((await institution.diary.enter(0, setUp.nextTerms, entries)) !== 'created') continue;
+    const booked = await institution.diary.enter(0, setUp.nextTerms, entries);
+    // The client's own retry finds them too.
+    if (booked === 'exists') entered = added.length;
+    if (booked !== 'created') continue;
     const now = await institution.present();
     const lateTerms = added.filter(
       (one) =>
