@@ -231,13 +231,13 @@ describe('a request that is refused whole', () => {
       );
       expect(other.code).toBe(status.INVALID_ARGUMENT);
       expect(other.details).toContain('accounts[1].ledger: there is no ledger 999');
-      const strange = Buffer.concat([account(second, LEDGER), varintField(13, 1)]);
+      const strange = Buffer.concat([account(second, LEDGER), varintField(99, 1)]);
       const unknown = await wire().unary(
         'CreateAccounts',
         request(account(first, LEDGER), strange),
       );
       expect(unknown.code).toBe(status.INVALID_ARGUMENT);
-      expect(unknown.details).toContain('accounts[1]: unknown field 13: this server is older');
+      expect(unknown.details).toContain('accounts[1]: unknown field 99: this server is older');
       expect(await client.lookupAccounts([first, second])).toEqual([]);
     },
     BUDGET_MS,

@@ -280,9 +280,10 @@ describe('the console of a bank', BUDGET, () => {
     await follow(page, 'No. 0');
     await sees(page.locator('.value')).toEqual(['1,027.00 CNY', '2.00 CNY', '4,000.00 CNY', '0']);
     await page.getByTitle(formatId(loan.account('feesDue'))).click();
-    await sees(page.locator('.value').first()).toEqual(['-25.00 CNY']);
+    await sees(page.locator('.value').first()).toEqual(['25.00 CNY']);
+    await page.getByText('Debit balance').waitFor();
     await follow(page, `${PARTY}`);
-    await sees(page.locator('h1')).toEqual([`Borrower ${PARTY}`]);
+    await sees(page.locator('h1')).toEqual([`Customer ${PARTY}`]);
     // An account of another ledger has this number too, and is no rival here.
     await goTo(page, `#/borrower/${BANK}/${NUMBER}`);
     await sees(page.locator('.names dd')).toEqual([IBAN, NUMBER]);
@@ -293,7 +294,7 @@ describe('the console of a bank', BUDGET, () => {
 
   test('lists each borrower once, with all loans, and leads to the loan book', async () => {
     const page = await open(`#/institution/${CAR_BANK}`);
-    await seesRows(page, 'Borrowers', (row) => row[0]).toEqual(
+    await seesRows(page, 'Customers', (row) => row[0]).toEqual(
       [DEFAULTED, PUNCTUAL, LATE].map(String),
     );
     await follow(page, `${LATE}`);
@@ -450,7 +451,7 @@ describe('the console of a bank', BUDGET, () => {
       [`#/transfers?ledger=${EUR}`]: 'td[data-name=Note]',
       '#/institutions': 'table[aria-label=Institutions]',
       [`#/institution/${BANK}`]:
-        'main:has(table[aria-label=Borrowers]) table[aria-label="Business days"]',
+        'main:has(table[aria-label=Customers]) table[aria-label="Business days"]',
       [`#/borrower/${BANK}/${PARTY}`]: '.names',
       [`#/loan/${BANK}/${PARTY}`]: 'section[aria-label=Agreement]',
       [`#/borrower/${CAR_BANK}/${LATE}`]: 'table[aria-label=Loans]',
@@ -495,7 +496,7 @@ describe('the console of a bank', BUDGET, () => {
     await pay(neighbour, current.account, 1_00n, 'Holder');
     const page = await open(`#/account/${formatId(current.account)}`);
     await seesRows(page, 'Statement', (row) => row.slice(3, 7)).toEqual([
-      [expect.stringMatching(/^0x/), '', '+1.00 CNY', '-200.00 CNY'],
+      ['NEIGHBOUR', '', '+1.00 CNY', '-200.00 CNY'],
       ['Interest income', '', '-211.00 CNY', '-201.00 CNY'],
       ['Cash', 'Payer', '+10.00 CNY', '10.00 CNY'],
       ['Overdraft limit', '', '(+500.00 CNY)', '0.00 CNY'],

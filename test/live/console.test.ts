@@ -238,7 +238,7 @@ describe('the console', BUDGET, () => {
       '0.00 EUR',
     ]);
     await seesRows(page, 'Statement', (row) => row[2]).toEqual(['booked']);
-    await page.getByTitle(formatId(bob)).click();
+    await page.getByRole('table', { name: 'Statement' }).getByTitle(formatId(bob)).click();
     await sees(page.locator('h1')).toEqual([`Account ${formatId(bob)}`]);
 
     await goTo(page, `#/find?value=${posted}`);
