@@ -289,7 +289,7 @@ describe('the console of a bank', BUDGET, () => {
     await sees(page.locator('.names dd')).toEqual([IBAN, NUMBER]);
     expect(await page.locator('.note').count()).toBe(0);
     await goTo(page, `#/borrower/${BANK}/5`);
-    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('5 has no loan')]);
+    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('5 has no account')]);
   });
 
   test('lists each borrower once, with all loans, and leads to the loan book', async () => {
@@ -502,7 +502,13 @@ describe('the console of a bank', BUDGET, () => {
       ['Overdraft limit', '', '(+500.00 CNY)', '0.00 CNY'],
     ]);
     const tiles = region(page, 'Balances now').locator('.value');
-    await sees(tiles).toEqual(['-200.00 CNY', '500.00 CNY', '511.00 CNY', '211.00 CNY']);
+    await sees(tiles).toEqual([
+      '-200.00 CNY',
+      '300.00 CNY',
+      '500.00 CNY',
+      '511.00 CNY',
+      '211.00 CNY',
+    ]);
   });
 
   test("lists an institution whose control records can't be read", async () => {

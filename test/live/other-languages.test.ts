@@ -166,7 +166,7 @@ test.for(LANGUAGES)(
     );
     const { cluster, client } = await start();
     const tutorial = readFileSync(join(ROOT, 'docs/start.md'), 'utf8');
-    const charter = parseCharter(JSON.parse(blockOf('Give a loan', 0, tutorial)));
+    const charter = parseCharter(JSON.parse(blockOf('Open a bank', 0, tutorial)));
     await openInstitution(client, charter);
     const link = await linkTo(cluster.addresses[0]!);
     // A slow answer sends the example to its next address, so the first few all lead to server 1.
