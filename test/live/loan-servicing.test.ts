@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import {
@@ -181,6 +181,20 @@ describe('loan import', () => {
       /^0 .*1 loan would have another.*400\.00/s,
     );
     expect(await bookOf(bank)).toBe(0);
+  });
+
+  it("takes the manual's example", async () => {
+    const page = readFileSync(new URL('../../docs/operate/migrate.md', import.meta.url), 'utf8');
+    const [, csv, lines] = /## Running loans.*?```csv\n(.*?)```.*?```sh\n(.*?)\n```/s.exec(page)!;
+    const firstDay = '2026-03-01';
+    const bank = await importing({ firstDay }, { ...TERMS, from: firstDay });
+    const file = saved('loans.csv', csv!);
+    for (const line of lines!.split('\n'))
+      expect(await say(bank, line.replace('evenkeel ', '').replace('loans.csv', file))).toMatch(
+        /^0 /,
+      );
+    const late = await standingOf(await Loan.load(bank.institution, 8n, 1));
+    expect(late).toMatchObject({ principal: 5_200_00n, due: 620_00n, daysPastDue: 45 });
   });
 
   it('goes on after a kill', async () => {
