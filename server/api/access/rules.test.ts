@@ -40,10 +40,18 @@ const TABLE = `
   Bank/ChargeFee               .      .     .      x      .        .       .             .      x      .
   Bank/Correct                 .      .     .      x      .        .       .             .      x      .
   Bank/WriteOff                .      .     .      x      .        .       .             .      x      .
+  Bank/ChangeLoan              .      .     .      x      .        .       .             .      x      .
+  Bank/Waive                   .      .     .      x      .        .       .             .      x      .
+  Bank/CancelLoan              .      .     .      x      .        .       .             .      x      .
+  Bank/UndoOrder               .      .     .      x      .        .       .             .      x      .
+  Bank/ImportLoan              .      .     .      x      .        .       .             .      x      .
+  Bank/WorkDays                .      .     .      x      .        .       .             .      x      .
+  Bank/OpenInstitution         .      .     .      x      .        .       .             .      .      .
   Bank/CloseDay                .      .     .      x      .        .       .             .      x      .
   Bank/ClaimName               .      .     .      x      .        .       .             .      x      .
   Bank/GetLoan                 .      .     x      .      .        .       .             .      x      .
   Bank/ListLoans               .      .     x      .      .        .       .             .      x      .
+  Bank/PreviewChange           .      .     x      .      .        .       .             .      x      .
   Bank/PreviewSchedule         .      .     x      .      .        .       .             .      x      .
   Bank/GetLoanBook             .      .     x      .      .        .       .             .      x      .
   Bank/ListInstitutions        .      .     x      .      .        .       .             .      x      .
