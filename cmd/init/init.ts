@@ -146,14 +146,15 @@ function checkEmpty(root: string): void {
 /** Writes the files of one more server, and prints how to add it to the cluster. */
 async function initJoiner(root: string, flags: JoinFlags & { json?: true }): Promise<void> {
   const localCerts = existsSync(join(root, CLUSTER_FILE)) ? certsFolderOf(root) : null;
-  const { row, folder, newZones } = await writeJoiner(root, modelIn(root, localCerts), flags);
+  const model = modelIn(root, localCerts);
+  const { row, folder, newZones, canBalance } = await writeJoiner(root, model, flags);
   const commands = [
     ...newZones.map(
       ({ name, city, leaderWeight }) =>
         `evenkeel zone add ${name} --city '${city.replaceAll("'", "'\\''")}' --leader-weight ${leaderWeight}`,
     ),
     `evenkeel member add ${row.id} --zone ${row.zone} --address ${row.address} --peer-address ${row.peerAddress}${row.certName === undefined ? '' : ` --cert-name ${row.certName}`}`,
-    'evenkeel unit balance --apply',
+    ...(canBalance ? ['evenkeel unit balance --apply'] : []),
   ];
   const text = `server ${row.id} in ${row.zone}: ${folder}
 

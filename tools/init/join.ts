@@ -3,6 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { hostAndPort } from '../../client/connection/address.ts';
 import { SERVER_ID_MAX } from '../../consensus/types.ts';
 import { movedConsole } from '../../server/api/console/addresses.ts';
+import { COPIES_BY_DEFAULT } from '../../server/core/topology.ts';
 import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { writeWhole, writeWholeText } from '../../server/system/files/whole-file.ts';
@@ -28,6 +29,8 @@ export interface Joiner {
   readonly folder: string;
   /** The cluster must add these before the server. */
   readonly newZones: NonNullable<ConfigInput['zones']>;
+  /** With fewer zones, as after a promotion, every server holds every unit. */
+  readonly canBalance: boolean;
 }
 
 /** Adds the files of one more server to a folder that `init` wrote: all of them, or none. */
@@ -58,7 +61,9 @@ export async function writeJoiner(root: string, model: Model, flags: JoinFlags):
     rmSync(folder, { recursive: true, force: true });
     throw error;
   }
-  return { row, folder, newZones: config.zones!.slice(model.config.zones!.length) };
+  const newZones = config.zones!.slice(model.config.zones!.length);
+  const canBalance = new Set(config.servers.map(({ zone }) => zone)).size >= COPIES_BY_DEFAULT;
+  return { row, folder, newZones, canBalance };
 }
 
 /** Names the file of the audit secret. A promotion writes one of its own, which must be there. */
