@@ -41,7 +41,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   watch: '--from 0 --count 1',
   feed: './lake --until now',
   'bank open': 'bank.json',
-  'bank close-year': '2024 --institution 99',
+  'bank close-year': '2024 --into 3000 --institution 99',
   'day close': '2024-01-01 --institution 99',
   'loan open': '99 --product 99 --limit 99',
   'loan correct': '99 --day 2024-01-01 --draw 1',
