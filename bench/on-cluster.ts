@@ -4,6 +4,7 @@ import type { LocalCluster, LocalClusterOptions } from '../live/cluster/local-cl
 import { type WithClusterOptions, withCluster } from '../live/cluster/with-cluster.ts';
 import { until } from '../live/until.ts';
 import { isMemoryFileSystem } from '../server/system/files/data-folder.ts';
+import { watchExits } from './server-exit.ts';
 
 /** The options that all benches on servers of their own have. */
 export interface OnClusterOptions
@@ -26,7 +27,10 @@ export function onCluster<T>(
   const { dataDir, progress } = options;
   mustBeOnDisk(dataDir);
   progress('starting servers');
-  return withCluster({ ...options, ...more }, async (cluster) => {
+  const failure = new AbortController();
+  const signal = AbortSignal.any([options.signal, failure.signal]);
+  return withCluster({ ...options, ...more, signal }, async (cluster) => {
+    watchExits(cluster, signal, (error) => failure.abort(error));
     await cluster.start();
     return work(cluster, clientsOf(cluster));
   });

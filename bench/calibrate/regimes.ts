@@ -1,8 +1,9 @@
+import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { loneClientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import { type WithClusterOptions, withCluster } from '../../live/cluster/with-cluster.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
+import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
 import { type Load, loadAtRate, loadFully, openLoad } from '../runner/load.ts';
 import { type ThreadUsage, threadUsageBy, threadUsageOf } from '../threads.ts';
 import type { Sample } from './solve.ts';
@@ -41,10 +42,8 @@ export interface Samples {
   readonly client: Sample[];
 }
 
-export interface RegimeOptions
-  extends Pick<WithClusterOptions, 'dataDir' | 'command' | 'onWait' | 'signal'> {
+export interface RegimeOptions extends Omit<OnClusterOptions, 'units'> {
   readonly seconds: number;
-  readonly progress: (text: string) => void;
 }
 
 const ACCOUNTS = 10_000;
@@ -72,10 +71,9 @@ function measureAll(
   samples: Samples,
 ): Promise<void> {
   const { progress, seconds, signal } = options;
-  progress(`starting servers of ${units} units`);
   const dataDir = `${options.dataDir}/units-${units}`;
-  return withCluster({ ...options, dataDir, units, zones: 3, drill: true }, async (cluster) => {
-    await cluster.start();
+  mkdirSync(dataDir);
+  return onCluster({ ...options, dataDir, units }, { zones: 3, drill: true }, async (cluster) => {
     // Crossings are no other work than their steps are, and those are counted worse.
     const load = await openLoad(loneClientsOf(cluster), { accounts: ACCOUNTS, crossings: 0 });
     for (const batch of new Set(regimes.map((regime) => regime.batch))) {

@@ -142,7 +142,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     if (restarts === 'after any end' && this.#child === null) this.#restartSoon();
   }
 
-  get #logFile(): string {
+  get logFile(): string {
     return join(this.plan.folder, 'server.log');
   }
 
@@ -160,7 +160,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     const { command, drill, log } = this.#options;
     this.writeLinks();
     const flags = ['--config', configFileOf(folder), '--supervised', ...(drill ? ['--drill'] : [])];
-    const child = new SupervisedChild([...command, ...flags], this.#logFile);
+    const child = new SupervisedChild([...command, ...flags], this.logFile);
     this.#child = child;
     this.#state = 'starting';
     this.#isPaused = false;
@@ -194,7 +194,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
         return;
       } catch (cause) {
         if (this.#wasKilled(await child.exited)) continue;
-        const message = `server ${this.id} (${this.zone}) ${(cause as Error).message}\nIts log is ${this.#logFile}`;
+        const message = `server ${this.id} (${this.zone}) ${(cause as Error).message}\nIts log is ${this.logFile}`;
         throw new Error(message, { cause });
       }
     }

@@ -74,7 +74,7 @@ export class SupervisedChild {
       closeSync(logFd);
       ready.reject(
         new Error(
-          `${describeExit({ code, signal })} before it was ready:\n${tail(logFile, logStart)}`,
+          `${describeExit({ code, signal })} before it was ready:\n${logTail(logFile, logStart)}`,
         ),
       );
       exit.resolve({ code, signal });
@@ -140,7 +140,7 @@ function reportIn(line: string): Report {
  * Reads the end of the log from `start` on: what earlier processes have written says nothing of
  * this one.
  */
-function tail(logFile: string, start: number): string {
+export function logTail(logFile: string, start: number): string {
   return readFileSync(logFile)
     .toString('utf8', start)
     .trimEnd()

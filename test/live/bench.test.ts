@@ -1,15 +1,17 @@
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { DayBenchReport } from '../../bench/day/run.ts';
 import type { LoansBenchReport } from '../../bench/loans/run.ts';
 import type { BenchReport } from '../../bench/transfers.ts';
 import type { VersusReport } from '../../bench/versus.ts';
-import { run } from './support/command.ts';
+import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { CHECKOUT } from './support/releases.ts';
 
 const bench = (words: string) => run(onTestFinished, ['bench', ...words.split(' ')]);
+const keptLog = ({ stderr }: Command) =>
+  readFileSync(/the whole log is (\S+)/.exec(stderr)![1]!, 'utf8');
 const benchDay = (flags: string) => bench(`day ${flags}`);
 
 test('bench measures latency at the rate that is asked for, also without bundles', async () => {
@@ -39,6 +41,33 @@ test('bench versus compares with another checkout, and refuses a folder that is 
   for (const { mean } of [ratio, rate_ratio, settled_ratio]) expect(mean).toBeGreaterThan(0);
   const refused = await bench(`versus --checkout ${tempFolder(onTestFinished)}`);
   expect([refused.code, refused.stderr]).toEqual([2, expect.stringContaining('no cmd/main.ts')]);
+}, 120_000);
+
+test('a bench whose server is killed has no result, and keeps the log', async () => {
+  const args = 'bench --zones 1 --accounts 100 --seconds 60'.split(' ');
+  const running = new Command(onTestFinished, args, { TMPDIR: tempFolder(onTestFinished) });
+  await running.says('stderr', /accounts/, 60_000);
+  process.kill(
+    running.members().find(({ command }) => command.includes('--supervised'))!.pid,
+    'SIGKILL',
+  );
+  expect([(await running.ended).code, running.stdout]).toEqual([1, '']);
+  expect(running.stderr).toContain("server_exited: Evenkeel's server 1 was ended by SIGKILL");
+  expect(keptLog(running)).toContain('listening');
+}, 120_000);
+
+test("a comparison says why a peer's server has ended", async () => {
+  const other = tempFolder(onTestFinished);
+  mkdirSync(join(other, 'cmd'));
+  writeFileSync(
+    join(other, 'cmd/main.ts'),
+    "console.error('the disk is on fire'); process.exit(3);",
+  );
+  const args = `bench versus --checkout ${other} --accounts 100`.split(' ');
+  const running = new Command(onTestFinished, args, { TMPDIR: other });
+  expect((await running.ended).code).toBe(1);
+  expect(running.stderr).toMatch(/server_exited: .* exited with code 3.*the disk is on fire/s);
+  expect(keptLog(running)).toContain('on fire');
 }, 120_000);
 
 test('bench peers ends on a signal while a TigerBeetle hangs', async () => {

@@ -9,6 +9,7 @@ import { addressesFrom } from '../../../live/cluster/clients.ts';
 import { LocalCluster, type LocalClusterOptions } from '../../../live/cluster/local-cluster.ts';
 import { until } from '../../../live/until.ts';
 import { LEDGER, refuseNone } from '../../accounts.ts';
+import { watchExits } from '../../server-exit.ts';
 import { NO_TIMED_SEALS, settle } from '../../settle.ts';
 import { threadUsageOf } from '../../threads.ts';
 import { diskBytes } from '../../usage.ts';
@@ -53,7 +54,7 @@ export async function startEvenkeel(
     metrics: true,
   });
   site.defer(() => cluster.stop());
-  cluster.on('exit', ({ id }) => site.fail(new Error(`Evenkeel's server ${id} has ended`)));
+  watchExits(cluster, site.signal, site.fail);
   site.signal.throwIfAborted();
   await cluster.start();
   const views = new Views(cluster);

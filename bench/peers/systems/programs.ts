@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { SupervisedChild } from '../../../live/cluster/supervised-child.ts';
+import { serverExited } from '../../server-exit.ts';
 import type { Site } from './system.ts';
 
 /** Runs a program to its end, or until `signal` is aborted, and gives its output. */
@@ -21,8 +22,9 @@ export function serve(
 ): number {
   site.signal.throwIfAborted();
   const child = new SupervisedChild(command, logFileOf(site, name));
-  // A peer never says that it is ready, so any end is told here, with the end of its log.
-  child.ready.catch((error: Error) => site.fail(new Error(`${name} ${error.message}`)));
+  void child.exited.then((exit) => {
+    if (!site.signal.aborted) site.fail(serverExited(name, exit, logFileOf(site, name)));
+  });
   site.defer(() => {
     child.kill(stopSignal);
     return child.exited;
