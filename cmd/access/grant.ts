@@ -17,8 +17,8 @@ const PURPOSES: Readonly<Record<Role, string>> = {
   writer: 'create accounts and transfers; reading them needs the role reader',
   operator: 'change servers, zones, units and ledgers; cannot book',
   auditor: 'export and back up all books, and read the access log',
-  administrator: 'grant and revoke roles, and change the audit keys; cannot book',
-  lender: 'keep loans through the service Bank; cannot create accounts or transfers directly',
+  administrator: 'grant and revoke roles, change the audit keys, and archive; cannot book',
+  lender: 'keep accounts, deposits and loans through the service Bank; cannot book directly',
   compliance: 'set and lift blocks, and erase notes; cannot move money',
   overdrawer: 'debit an account past its limit; this needs the role writer too',
 };
@@ -111,7 +111,10 @@ function rolesText(): string {
   const lines = ROLES.flatMap((role) => {
     const calls = callsOf(role).map((call) => call.split('/')[1]);
     const wrapped = new Help().boxWrap(calls.join(', '), CALLS_CHARS_MAX).split('\n');
-    return [`  ${role}: ${PURPOSES[role]}`, ...wrapped.map((line) => `      ${line}`)];
+    return [
+      `  ${role}: ${PURPOSES[role]}`,
+      ...wrapped.filter(Boolean).map((line) => `      ${line}`),
+    ];
   });
   return ['\nRoles, and the calls of the API that each may make:', ...lines].join('\n');
 }

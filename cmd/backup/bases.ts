@@ -39,7 +39,7 @@ export function withBases(command: Command): Command {
     )
     .option(
       '--keep-codes <list>',
-      'with --base: also keep transfers with these codes, such as 6,9001-9007',
+      'with --base: also keep transfers with these codes, such as 6,100-199',
     )
     .option('--keep-ids', 'with --base: retire no ids; for ids that do not begin with their time')
     .addOption(

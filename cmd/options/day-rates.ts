@@ -15,7 +15,7 @@ export function withRates(command: Command): Command {
   return command
     .option(
       '--max-read-rate <n>',
-      'loans read a second; a higher rate slows other requests',
+      'loans and deposits read a second; a higher rate slows other requests',
       `${DEFAULT_RATES.readsPerSecondMax}`,
     )
     .option(

@@ -2953,8 +2953,8 @@ export const TransferStatus = {
   PENDING_TRANSFER_HAS_DIFFERENT_BLOCKING_FLAGS: 135,
 
   /**
-   * The id begins with a time from before the horizon. Nothing was booked now, but a transfer with
-   * this id may have been booked before.
+   * The id begins with a time a day or more before the horizon. Nothing was booked now, but a
+   * transfer with this id may have been booked before.
    *
    * @generated from enum value: TRANSFER_STATUS_ID_TOO_OLD = 136;
    */
