@@ -32,7 +32,16 @@ import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
 import { formatNote, signText } from '../ledger/audit/note.ts';
 import type { BackupRequest } from '../ledger/backup/cut.ts';
 import { isRemoteNotesRule } from '../ledger/horizon.ts';
-import { ACCOUNT_ROW_WORDS, AccountWord, TransferRowWord, TransferWord } from '../ledger/layout.ts';
+import {
+  ACCOUNT_ROW_WORDS,
+  AccountWord,
+  CHANNEL_ROW_WORDS,
+  ChannelRowWord,
+  TransferRowWord,
+  TransferWord,
+} from '../ledger/layout.ts';
+import { Machine } from '../ledger/machine/machine.ts';
+import { brokenChannels } from '../ledger/promotion/halves.ts';
 import { joinRows } from '../ledger/state/seals.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { getWords } from '../ledger/testing/records.ts';
@@ -188,6 +197,11 @@ const start = (config: ConfigInput, faults: unknown[] = []) =>
     (error) => faults.push(error),
   );
 
+/** A restore lets each unit forget its decisions, and changes nothing else of the channels. */
+function sequencesOf(channels: Uint32Array): Uint32Array {
+  return channels.filter((_, at) => at % CHANNEL_ROW_WORDS !== ChannelRowWord.forgottenThrough);
+}
+
 describe(`a restored cluster (seed ${seed})`, () => {
   it('finds the settings of its cut, and none in a cut of an older server', async () => {
     expect(await (await open(sound)).settings()).toEqual(SETTINGS);
@@ -206,12 +220,27 @@ describe(`a restored cluster (seed ${seed})`, () => {
       expect(readState(checked)).toMatchObject({ rowSum, burntSum, keyGeneration, ruleVersion });
       expect(joinRows([...is.accounts])).toEqual(joinRows([...was.accounts]));
       expect(joinRows([...is.timeouts])).toEqual(joinRows([...was.timeouts]));
-      expect([is.seals, is.channels, is.slots]).toEqual([was.seals, was.channels, was.slots]);
+      expect([is.seals, is.slots]).toEqual([was.seals, was.slots]);
+      expect(sequencesOf(is.channels)).toEqual(sequencesOf(was.channels));
       const all = { source: { kind: 'all' }, ...EVER } as const;
       expect(joinRows(reader.scan(all))).toEqual(joinRows(books.scan(all)));
       checked.database.close();
       reader.close();
     }
+  });
+
+  it('can be promoted before any further transfer has crossed', async () => {
+    await restored(await open(sound));
+    const machines = UNITS.map((unit) => {
+      const reader = new BooksReader(booksFile(join(into, 'data', 'books'), unit));
+      onTestFinished(() => reader.close());
+      const idFilter = { bytesMax: 0, windowIds: 1_024 };
+      return Machine.load(
+        { unit, hashSeed: 1, residentTransfersMax: 1_024, idFilter },
+        reader.image(),
+      );
+    });
+    expect(brokenChannels(machines)).toEqual([]);
   });
 
   it('ends what was on its way at the cut, and proves that it goes on with the former logs', async () => {
@@ -645,7 +674,8 @@ describe(`a base (seed ${seed})`, () => {
       expect(readState(checked)).toMatchObject({ rowSum, keyGeneration, baseEpoch: 5 });
       expect(joinRows([...is.accounts])).toEqual(joinRows([...was.accounts]));
       expect(joinRows([...is.timeouts])).toEqual(joinRows([...was.timeouts]));
-      expect([is.seals, is.channels, is.slots]).toEqual([was.seals, was.channels, was.slots]);
+      expect([is.seals, is.slots]).toEqual([was.seals, was.slots]);
+      expect(sequencesOf(is.channels)).toEqual(sequencesOf(was.channels));
       const fromTimestamp = BigInt(bases[1]!.horizon.units[unit - 1]!.row) + 1n;
       const later = { source: { kind: 'all' }, ...EVER, fromTimestamp } as const;
       expect(joinRows(reader.scan(later))).toEqual(joinRows(books.scan(later)));

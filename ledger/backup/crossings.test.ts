@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import {
+  CHANNEL_ROW_WORDS,
+  ChannelRowWord,
   CrossingKind,
   DECISION_ROW_WORDS,
   DecisionRowWord,
@@ -27,14 +29,26 @@ function decision(homeUnit: number, sequence: number, kind = 0): Uint32Array {
   return row;
 }
 
-it('keeps the decisions that their home unit will ask for again, each with its kind', () => {
+function channel(otherUnit: number, lastSequence: number, forgottenThrough: number): Uint32Array {
+  const row = new Uint32Array(CHANNEL_ROW_WORDS);
+  row[ChannelRowWord.otherUnit] = otherUnit;
+  row[ChannelRowWord.lastSequence] = lastSequence;
+  row[ChannelRowWord.forgottenThrough] = forgottenThrough;
+  return row;
+}
+
+it('forgets the decisions before the first open crossing, and leaves no gap after it', () => {
   const opened = joinRows([open(2, 8, CrossingKind.account), open(3, 7, CrossingKind.transfer)]);
-  const decisions = joinRows([decision(1, 7), decision(1, 8), decision(3, 8)]);
-  const [home, far] = crossingsForBooks([
-    { channels: NONE, opened, decisions: NONE },
-    { channels: NONE, opened: NONE, decisions },
-    { channels: NONE, opened: NONE, decisions: NONE },
+  const decisions = joinRows([decision(1, 7), decision(1, 8), decision(1, 9), decision(3, 8)]);
+  const [home, far, third] = crossingsForBooks([
+    { channels: joinRows([channel(2, 9, 0), channel(3, 7, 0)]), opened, decisions: NONE },
+    { channels: joinRows([channel(1, 0, 6), channel(3, 0, 7)]), opened: NONE, decisions },
+    { channels: joinRows([channel(1, 0, 5), channel(2, 8, 0)]), opened: NONE, decisions: NONE },
   ]);
   expect(home!.opened).toEqual(opened);
-  expect(far!.decisions).toEqual(decision(1, 8, CrossingKind.account));
+  expect(far!.channels).toEqual(joinRows([channel(1, 0, 7), channel(3, 0, 8)]));
+  expect(far!.decisions).toEqual(
+    joinRows([decision(1, 8, CrossingKind.account), decision(1, 9, CrossingKind.chain)]),
+  );
+  expect(third!.channels).toEqual(joinRows([channel(1, 0, 6), channel(2, 8, 0)]));
 });

@@ -74,6 +74,27 @@ class Cluster {
 
 const refused = expect.objectContaining({ code: 'release_too_old' });
 
+it('an upgrade has units forget the decisions of idle channels, where a restore has left gaps', () => {
+  const cluster = new Cluster([1, 2, 3]);
+  cluster.runFor(1);
+  cluster.end();
+  const unforgotten = () =>
+    cluster.world.hosts.flatMap(({ server }) => {
+      const [one, other] = server!.units.map(({ machine }) => machine.channels.all[0]!);
+      return [
+        one!.lastSequence - other!.forgottenThrough,
+        other!.lastSequence - one!.forgottenThrough,
+      ];
+    });
+  expect(unforgotten()).not.toContain(0);
+  for (const id of [1, 2, 3]) {
+    cluster.restartAs(id, RELEASE);
+    cluster.runFor(3);
+  }
+  cluster.end();
+  expect([cluster.rules, unforgotten()]).toEqual([[last], [0, 0, 0, 0, 0, 0]]);
+});
+
 describe('four eyes become strict', () => {
   const grant = (name: string) =>
     ({ change: 'grant', ...unlimitedGrant(name, 'auditor'), ledgers: [] }) as const;

@@ -6,6 +6,7 @@ import {
   OpenRowWord,
   ResultFlag,
   ResultWord,
+  RuleVersion,
   SubBatchKind,
   TransferFlag,
   TransferWord,
@@ -60,6 +61,8 @@ export class Crossings {
    */
   #farResults = new Map<string, Uint32Array>();
   #driving = false;
+  /** The unit is yet to adopt the rules at which `#remindAll` is due. */
+  #mustRemind = false;
   /** The far unit itself waits for an answer of ours before it can decide these. */
   #askAgain: [farUnit: number, sequence: number][] = [];
   #askAgainMs = 0;
@@ -83,6 +86,7 @@ export class Crossings {
   /** This server leads the unit now, and drives on whatever is open. */
   start(): void {
     this.#driving = true;
+    this.#mustRemind = this.#state.machine.ruleVersion < RuleVersion.reminders;
     const open = this.#state.machine.openCrossings();
     for (let at = 0; at < open.length; at += OPEN_ROW_WORDS) {
       this.#queue(open[at + OpenRowWord.farUnit]!, safeIntegerAt(open, at + OpenRowWord.sequence));
@@ -125,6 +129,19 @@ export class Crossings {
         else this.#opened(results.words, at);
       }
     }
+    if (this.#mustRemind && this.#state.machine.ruleVersion >= RuleVersion.reminders)
+      this.#remindAll();
+  }
+
+  /**
+   * Sends each far unit a Decide without crossings, which tells it what to forget. Before these rules
+   * a restore left gaps among the decisions, and on an idle channel they kept a promotion from
+   * finding its cut.
+   */
+  #remindAll(): void {
+    this.#mustRemind = false;
+    for (const [farUnit, last] of this.#state.machine.progress.lastSequences())
+      if (last > 0) this.#channelOf(farUnit, false).toSend.push([]);
   }
 
   get hasWork(): boolean {
@@ -208,7 +225,7 @@ export class Crossings {
     const { machine } = this.#state;
     // An entry of an earlier leader may have completed some meanwhile.
     const sequences = queued.filter((sequence) => machine.findOpen(farUnit, sequence) >= 0);
-    if (sequences.length === 0) return;
+    if (sequences.length === 0 && queued.length > 0) return;
     const words = decideOf(machine, farUnit, sequences);
     const sent = this.#router.propose(farUnit, words, (outcome, results) => {
       channel.sent.delete(sent);
