@@ -80,7 +80,7 @@ it('an upgrade has units forget the decisions of idle channels, where a restore 
   cluster.end();
   const unforgotten = () =>
     cluster.world.hosts.flatMap(({ server }) => {
-      const [one, other] = server!.units.map(({ machine }) => machine.channels.all[0]!);
+      const [one, other] = server!.units.map(({ machine }, i) => machine.channels.find(2 - i)!);
       return [
         one!.lastSequence - other!.forgottenThrough,
         other!.lastSequence - one!.forgottenThrough,
