@@ -1,0 +1,127 @@
+// The steps by which operators keep the books, as bank.md, notes.md, backup.md and archive.md give them.
+import { deepStrictEqual, ok } from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { formatDay } from '../../bank/index.ts';
+import { id } from '../../client/index.ts';
+import { filesWith } from '../live/support/erased.ts';
+import { unarchived } from './checks.ts';
+import { wakeOn } from './clock.ts';
+import { LEDGER, PAYERS } from './customers.ts';
+import type { Life } from './life.ts';
+import { BUCKET, isUpgraded } from './servers.ts';
+
+export const DAYS_MAX = 100;
+/** A horizon must be this far back. */
+const HORIZON_DAYS = 36;
+
+export async function closeDays(life: Life): Promise<string> {
+  const { office, customers, model, random, onFailure } = life;
+  const days = random.pick([9, 40, 70, DAYS_MAX, DAYS_MAX]);
+  await customers.finish();
+  customers.paysOnly = true;
+  customers.start(onFailure);
+  // A late runner corrects interest on the day on which it runs. Reports have that day once it is closed too.
+  for (const jump of [days - 1, 1]) {
+    for (let i = 0; i < jump; i += 1) model.closeDay();
+    await wakeOn(model.day);
+    await office.type('day close', { as: 'core' });
+  }
+  customers.paysOnly = false;
+  await office.type('day check', { as: 'core' });
+  return `${days}, until ${formatDay(model.day)}`;
+}
+
+/** Blocks a customer, or lifts the block that stands. */
+export async function block(life: Life): Promise<string> {
+  const { office, customers, random, blocks } = life;
+  const party = blocks.size > 1 ? random.pick([...blocks.keys()]) : random.pick(PAYERS);
+  const [standing, account] = [blocks.get(party), customers.accounts.get(party)!];
+  if (standing !== undefined) {
+    await office.type(`block lift ${standing} --id ${id()}`, { as: 'ann' });
+    await customers.finish();
+    blocks.delete(party);
+    customers.blocked.delete(party);
+    return `lifted for customer ${party}`;
+  }
+  const kind = isUpgraded(life) && random.chance(0.5) ? '--amount 900000000' : '--debits';
+  blocks.set(party, id());
+  customers.blocked.add(party);
+  await office.type(`block add ${account} ${kind} --reason Order --id ${blocks.get(party)}`, {
+    as: 'ann',
+  });
+  await office.untilWell();
+  const way = { debitAccountId: account, creditAccountId: customers.institution.own('cash') };
+  const { status } = await customers.client.transfer({
+    id: id(),
+    ...way,
+    amount: 1n,
+    ledger: LEDGER,
+    code: 1,
+  });
+  deepStrictEqual(status, kind === '--debits' ? 'debit_account_blocked' : 'exceeds_credits');
+  return `${kind} for customer ${party}`;
+}
+
+export function erasable(life: Life): { id?: bigint; text?: string | undefined }[] {
+  return unarchived(life).filter(({ text }) => text && !life.erased.has(text));
+}
+
+export async function erase(life: Life): Promise<string> {
+  const { office, random, erased } = life;
+  const all = erasable(life);
+  const orders = [...new Set([random.pick(all), all.at(-1)!])];
+  const { data } = office.machines.find(({ isFar }) => isFar)!;
+  ok(filesWith(orders[0]!.text!, { folder: data }).length > 0, 'no search would find this text');
+  await office.type(`note erase ${orders.map(({ id }) => id).join(' ')}`, { as: 'ann' });
+  for (const { text } of orders) erased.add(text!);
+  return `${orders.length} notes`;
+}
+
+/** Each cluster has a location of its own. */
+export function placeOf({ setting, clusters }: Life, cluster = clusters): string {
+  return `${setting.hasBucket ? `s3://${BUCKET}/` : ''}backup-${cluster}`;
+}
+
+/** Gives the options with which a backup is written, and read. */
+export function keysOf({ office, setting }: Life): { recipient: string; identity: string } {
+  if (!setting.isEncrypted) return { recipient: '', identity: '' };
+  const file = office.path('identity.txt');
+  if (!existsSync(file)) execFileSync('age-keygen', ['-o', file], { stdio: 'ignore' });
+  const key = execFileSync('age-keygen', ['-y', file], { encoding: 'utf8' }).trim();
+  return { recipient: `--recipient ${key}`, identity: '--identity identity.txt' };
+}
+
+export async function backUp(life: Life): Promise<string> {
+  const { office, model, cuts } = life;
+  const [backup, { recipient, identity }] = [
+    `backup ${placeOf(life)} --policy policy.txt`,
+    keysOf(life),
+  ];
+  await office.type(`${backup} ${recipient}`, { as: 'backup' });
+  cuts.push(model.day);
+  await office.type(`${backup} --verify ${identity}`);
+  return placeOf(life);
+}
+
+/** Gives the day of the cut up to which the cluster could archive now. */
+export function nextHorizon({ cuts, model, horizon }: Life): number | undefined {
+  return cuts.findLast((day) => day <= model.day - HORIZON_DAYS && day > (horizon?.day ?? 0));
+}
+
+export async function archive(life: Life): Promise<string> {
+  const { office } = life;
+  const day = nextHorizon(life);
+  ok(day !== undefined, `archiving needs a backup that is ${HORIZON_DAYS} days old`);
+  await backUp(life);
+  const { recipient, identity } = keysOf(life);
+  const shared = `--before ${formatDay(day + 1)} --policy policy.txt ${identity}`;
+  await office.type(`backup ${placeOf(life)} --base ${shared} ${recipient}`);
+  const line = `archive --backup ${placeOf(life)} ${shared}`;
+  const plan = await office.json<{ confirmation: string; epoch: number }>(`${line} --dry-run`, {
+    as: 'ann',
+  });
+  life.horizon = { day, epoch: plan.epoch };
+  await office.type(`${line} --confirm ${plan.confirmation}`, { as: 'ann' });
+  return `up to ${formatDay(day)}`;
+}

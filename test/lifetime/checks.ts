@@ -1,0 +1,134 @@
+// What must hold after every step. The customers are silent meanwhile.
+import { deepStrictEqual, ok } from 'node:assert/strict';
+import { copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DuckDBInstance } from '@duckdb/node-api';
+import { Deposit, depositStandingOf, Loan, profitAndLoss, standingOf } from '../../bank/index.ts';
+import { ERASED_MS_MAX, filesWith } from '../live/support/erased.ts';
+import type { Acknowledged } from './customers.ts';
+import type { Life } from './life.ts';
+
+const RETRIES = 12;
+
+export async function checkAll(life: Life): Promise<void> {
+  await checkTransfers(life);
+  await checkRetries(life);
+  await Promise.all([checkBalances(life), checkDebts(life), checkReport(life)]);
+  await Promise.all([checkFeed(life), checkAudit(life)]);
+  await checkErased(life);
+}
+
+/** The servers must still have these. */
+export function unarchived({ customers, horizon }: Life): Acknowledged[] {
+  return customers.acknowledged.filter(({ id, day }) => id && day > (horizon?.day ?? 0));
+}
+
+async function checkTransfers(life: Life): Promise<void> {
+  const orders = unarchived(life);
+  for (let at = 0; at < orders.length; at += 1_000) {
+    const some = orders.slice(at, at + 1_000);
+    const rows = await life.customers.client.lookupTransfers(
+      some.map(({ id }) => id!),
+      { notes: true },
+    );
+    const texts = new Map(rows.map(({ id, note }) => [id, note?.text || undefined]));
+    for (const { id, what, text } of some) {
+      ok(texts.has(id!), `${what} was acknowledged, and is lost`);
+      const kept = text !== undefined && life.erased.has(text) ? undefined : text;
+      deepStrictEqual(texts.get(id!), kept, `the note of ${what}`);
+    }
+  }
+}
+
+/** The balances show afterwards that none was booked again. */
+async function checkRetries({ customers, random, erased }: Life): Promise<void> {
+  // The text of a transfer that is sent again goes into the log.
+  const orders = customers.acknowledged.filter(({ text }) => !erased.has(text!));
+  const some = Array.from({ length: RETRIES }, () => random.pick(orders));
+  const statuses = await customers.resend(some);
+  ok(!statuses.includes('created'), `${some[statuses.indexOf('created')]?.what} was booked twice`);
+}
+
+async function checkBalances({ customers: { client, accounts }, model }: Life): Promise<void> {
+  const found = await client.lookupAccounts([...accounts.values()]);
+  const currents = [...accounts.keys()].map((party, i) => {
+    const { creditsPosted, debitsPosted, debitsPending: held } = found[i]!;
+    return [party, { balance: creditsPosted - debitsPosted, held }] as const;
+  });
+  deepStrictEqual(new Map(currents), model.currents);
+}
+
+async function checkDebts({ customers: { institution }, model }: Life): Promise<void> {
+  const lines = model.lines.map((line) => ({ ...line, number: 0 }));
+  for (const { party, number, principal, interest } of [...lines, ...model.loans]) {
+    const standing = await standingOf(await Loan.load(institution, party, number));
+    deepStrictEqual(
+      { party, number, principal: standing.principal, owed: standing.owed },
+      { party, number, principal, owed: principal + interest },
+    );
+  }
+  for (const savings of model.savings) {
+    const { party } = savings;
+    const standing = await depositStandingOf((await Deposit.find(institution, party, 1))!);
+    deepStrictEqual({ party, principal: standing.balance, interest: standing.accrued }, savings);
+  }
+}
+
+async function checkReport({ customers, model, firstDay }: Life): Promise<void> {
+  if (model.day === firstDay) return;
+  const report = await profitAndLoss(customers.institution, { from: firstDay, to: model.day - 1 });
+  deepStrictEqual(
+    { income: report.income.total, expenses: report.expenses.total },
+    { income: model.income, expenses: model.expenses },
+  );
+}
+
+async function checkFeed({ office, customers, feed }: Life): Promise<void> {
+  await office.type(`feed ./${feed.folder} --until now ${feed.flags}`, { as: 'reports' });
+  const orders = customers.acknowledged.slice(feed.from).filter(({ id }) => id);
+  if (orders.length === 0) return;
+  const duck = await DuckDBInstance.create(':memory:', { autoinstall_known_extensions: 'false' });
+  const connection = await duck.connect();
+  const events = `read_parquet('${office.path(feed.folder)}/evenkeel/*/*/*.parquet')`;
+  const answer = await connection.runAndReadAll(
+    `select id::varchar, list(side order by side) from ${events} where kind <> 'account_created' group by id`,
+  );
+  const sides = new Map(answer.getRowsJson().map(([id, all]) => [id, JSON.stringify(all)]));
+  connection.closeSync();
+  duck.closeSync();
+  for (const { id, what } of orders) ok(sides.has(`${id}`), `the feed lacks ${what}`);
+  for (const [id, all] of sides)
+    ok(
+      ['["both"]', '["credit","debit"]'].includes(all),
+      `the feed has ${all} of ${JSON.stringify(id)}`,
+    );
+}
+
+/** The auditor keeps the checkpoint of each visit, and has the next bundle extend it. */
+async function checkAudit(life: Life): Promise<void> {
+  const { office } = life;
+  const since = existsSync(office.path('checkpoint')) ? '--since checkpoint' : '';
+  const former = life.hasSucceeded ? '--former-policy audited-policy.txt' : '';
+  await savePolicy(life);
+  const before = () => rmSync(office.path('bundle'), { recursive: true, force: true });
+  await office.type(`audit export bundle ${since}`, { as: 'backup', before });
+  await office.once(`audit verify bundle --policy policy.txt ${since} ${former}`);
+  copyFileSync(office.path('bundle/epochs/checkpoint'), office.path('checkpoint'));
+  copyFileSync(office.path('policy.txt'), office.path('audited-policy.txt'));
+  life.hasSucceeded = false;
+}
+
+export async function savePolicy({ office }: Life): Promise<void> {
+  writeFileSync(office.path('policy.txt'), await office.type('audit policy', { as: 'backup' }));
+}
+
+async function checkErased({ office, erased }: Life): Promise<void> {
+  const found = () =>
+    office.machines.flatMap(({ data }) =>
+      [...erased].flatMap((text) =>
+        filesWith(text, { folder: data }).map((file) => `${data}/${file}: ${text}`),
+      ),
+    );
+  for (const end = performance.now() + ERASED_MS_MAX; found().length > 0; await sleep(3_000))
+    ok(performance.now() < end, `erased texts are left: ${found().join(', ')}`);
+}

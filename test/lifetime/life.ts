@@ -1,0 +1,41 @@
+import type { Day } from '../../bank/index.ts';
+import type { Random } from '../../tools/migrate/generate/random.ts';
+import type { Customers } from './customers.ts';
+import type { Model } from './model.ts';
+import type { Office } from './office.ts';
+
+/** A seed draws these at the start. */
+export interface Setting {
+  /** A restore puts rights in force. */
+  rights: 'off' | 'on' | 'four eyes';
+  readonly servers: 3 | 5;
+  readonly hasBucket: boolean;
+  readonly isEncrypted: boolean;
+  readonly hasArbiter: boolean;
+}
+
+/** The steps and the checks share this. */
+export interface Life {
+  readonly setting: Setting;
+  readonly random: Random;
+  readonly office: Office;
+  readonly customers: Customers;
+  readonly model: Model;
+  readonly firstDay: Day;
+  readonly onFailure: (error: unknown) => void;
+  /** So many machines were ever bought, and so many clusters founded. */
+  machines: number;
+  clusters: number;
+  certifiedOn: Day;
+  /** The present location of the backup has cuts of these days. */
+  cuts: Day[];
+  /** Transfers up to some time of this day are archived. */
+  horizon: { readonly day: Day; readonly epoch: number } | null;
+  /** The ids of the standing blocks, by customer. */
+  readonly blocks: Map<bigint, bigint>;
+  readonly erased: Set<string>;
+  /** The feed's folder has the orders from the one with this index on. */
+  feed: { readonly folder: string; readonly from: number; readonly flags: string };
+  /** The auditor's checkpoint is of a cluster before this one. */
+  hasSucceeded: boolean;
+}

@@ -1,0 +1,64 @@
+// What the bank owes and is owed, by the manual alone. All products have 36% by ACT/360, and all
+// principal is a multiple of 10.00, so a day costs a whole number of cents and nothing is rounded.
+import type { Day } from '../../bank/index.ts';
+
+export const ROUND = 10_00n;
+export const INSTALMENTS = 6;
+export const PERIOD_DAYS = 30;
+
+/** A credit line, a loan or savings. The interest is not paid yet. */
+export interface Debt {
+  readonly party: bigint;
+  principal: bigint;
+  interest: bigint;
+}
+
+export interface InstalmentDebt extends Debt {
+  readonly number: number;
+  readonly paidOut: Day;
+  /** Each instalment has this much principal. */
+  readonly part: bigint;
+}
+
+export class Model {
+  /** The customers' current accounts, by party. */
+  readonly currents = new Map<bigint, { balance: bigint; held: bigint }>();
+  readonly lines: Debt[] = [];
+  readonly loans: InstalmentDebt[] = [];
+  readonly savings: Debt[] = [];
+  income = 0n;
+  expenses = 0n;
+  /** This day is open. */
+  day: Day;
+
+  constructor(day: Day) {
+    this.day = day;
+  }
+
+  credit(party: bigint, amount: bigint, held = 0n): void {
+    const was = this.currents.get(party) ?? { balance: 0n, held: 0n };
+    this.currents.set(party, { balance: was.balance + amount, held: was.held + held });
+  }
+
+  closeDay(): void {
+    const earn = (debts: readonly Debt[]) =>
+      debts.reduce((sum, debt) => {
+        debt.interest += debt.principal / ROUND;
+        return sum + debt.principal / ROUND;
+      }, 0n);
+    this.income += earn(this.lines) + earn(this.loans);
+    this.expenses += earn(this.savings);
+    this.day += 1;
+    for (const loan of this.loans) {
+      if (loan.principal === 0n || (this.day - loan.paidOut) % PERIOD_DAYS !== 0) continue;
+      this.credit(loan.party, -loan.part - loan.interest);
+      loan.principal -= loan.part;
+      loan.interest = 0n;
+    }
+    if (new Date(this.day * 86_400_000).getUTCDate() !== 1) return;
+    for (const savings of this.savings) {
+      this.credit(savings.party, savings.interest);
+      savings.interest = 0n;
+    }
+  }
+}

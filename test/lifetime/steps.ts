@@ -1,0 +1,88 @@
+import {
+  archive,
+  backUp,
+  block,
+  closeDays,
+  DAYS_MAX,
+  erasable,
+  erase,
+  nextHorizon,
+} from './books.ts';
+import { loseCity, restore } from './disasters.ts';
+import type { Life } from './life.ts';
+import {
+  isUpgraded,
+  moveUnit,
+  renewCertificates,
+  replaceDisk,
+  rotateAuditKeys,
+  upgrade,
+} from './servers.ts';
+
+export interface Step {
+  readonly name: string;
+  /** Gives what it has done. */
+  readonly take: (life: Life) => Promise<string>;
+  /** It lasts about this long, and a fault comes within that time. */
+  readonly seconds: number;
+  /** 0 if it can't be taken now. `taken` has the names of all steps so far. */
+  readonly weight: (life: Life, taken: readonly string[]) => number;
+}
+
+const CERTIFICATE_DAYS = 365;
+const RENEWING: Step = {
+  name: 'renew certificates',
+  take: renewCertificates,
+  seconds: 10,
+  weight: () => 0,
+};
+
+/** A life is short, so a step that takes long is likely only until it has been taken. */
+function rare(name: string, take: Step['take'], seconds: number): Step {
+  return { name, take, seconds, weight: (_, taken) => (taken.includes(name) ? 0.1 : 2) };
+}
+
+function losing(name: string, salvages: boolean): Step {
+  const step = rare(name, (life) => loseCity(life, salvages), 40);
+  // A cluster that 0.3.0 has restored can be promoted only after the upgrade.
+  const weight: Step['weight'] = (life, taken) =>
+    taken.includes('restore') && !isUpgraded(life) ? 0 : step.weight(life, taken) / 2;
+  return { ...step, weight };
+}
+
+const STEPS: readonly Step[] = [
+  { name: 'upgrade', take: upgrade, seconds: 6, weight: (life) => (isUpgraded(life) ? 0 : 14) },
+  { name: 'close days', take: closeDays, seconds: 15, weight: () => 7 },
+  { name: 'block', take: block, seconds: 2, weight: () => 1 },
+  {
+    name: 'erase',
+    take: erase,
+    seconds: 6,
+    weight: (life) => (erasable(life).length > 1 ? 1.5 : 0),
+  },
+  { name: 'back up', take: backUp, seconds: 4, weight: ({ cuts }) => (cuts.length === 0 ? 5 : 1) },
+  {
+    ...{ name: 'archive', take: archive, seconds: 15 },
+    weight: (life) => (isUpgraded(life) && nextHorizon(life) !== undefined ? 6 : 0),
+  },
+  rare('replace a disk', replaceDisk, 10),
+  rare('move a unit', moveUnit, 15),
+  rare('rotate audit keys', rotateAuditKeys, 3),
+  losing('lose a city', false),
+  losing('lose a city and salvage', true),
+  rare('restore', restore, 30),
+];
+
+export function drawStep(life: Life, taken: readonly string[]): Step {
+  if (life.model.day + DAYS_MAX >= life.certifiedOn + CERTIFICATE_DAYS) return RENEWING;
+  const lots = STEPS.flatMap((step) =>
+    Array<Step>(Math.round(10 * step.weight(life, taken))).fill(step),
+  );
+  return life.random.pick(lots);
+}
+
+export function stepNamed(name: string): Step {
+  const step = [...STEPS, RENEWING].find((one) => one.name === name);
+  if (step === undefined) throw new Error(`there is no step '${name}'`);
+  return step;
+}
