@@ -1,7 +1,7 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 
 /** As the systemd service has it. */
@@ -59,6 +59,11 @@ export class Machine {
   get certName(): string {
     const { server, servers } = this.#config();
     return servers.find(({ id }) => id === server)!.certName;
+  }
+
+  /** A promotion gives it another name. */
+  get secretFile(): string {
+    return join(this.etc, basename(this.#config().audit.secretFile));
   }
 
   /** Copies the files that `init` or `restore` wrote. Without administrators, rights are not in force. */
@@ -123,7 +128,12 @@ export class Machine {
     execFileSync('find', [this.data, '-mindepth', '1', '-delete']);
   }
 
-  #config(): { server: number; servers: { id: number; certName: string }[]; access?: unknown } {
+  #config(): {
+    server: number;
+    servers: { id: number; certName: string }[];
+    audit: { secretFile: string };
+    access?: unknown;
+  } {
     return JSON.parse(readFileSync(join(this.etc, 'config.json'), 'utf8'));
   }
 }

@@ -211,7 +211,7 @@ export async function untilPlaced({ office, customers }: Life): Promise<void> {
 
 export async function rotateAuditKeys({ office }: Life): Promise<string> {
   const line = `${randomBytes(32).toString('hex')}\n`;
-  for (const { etc } of office.machines) appendFileSync(join(etc, 'audit-secret.txt'), line);
+  for (const { secretFile } of office.machines) appendFileSync(secretFile, line);
   await office.type('audit rotate-keys', { as: 'ann' });
   return '';
 }
