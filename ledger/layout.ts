@@ -155,7 +155,7 @@ export const RuleVersion = {
   keptNotes: 25,
   /** Transfers may be `overdrawing`, and amounts may be blocked. */
   overdrawing: 25,
-  /** A unit that adopts these rules sends each far unit a Decide without crossings. */
+  /** Leaders that were upgraded to these rules send each far unit a Decide without crossings. */
   reminders: 25,
   /** This release can apply no newer rules. */
   last: 25,

@@ -74,26 +74,43 @@ class Cluster {
 
 const refused = expect.objectContaining({ code: 'release_too_old' });
 
-it('an upgrade has units forget the decisions of idle channels, where a restore has left gaps', () => {
-  const cluster = new Cluster([1, 2, 3]);
-  cluster.runFor(1);
-  cluster.end();
-  const unforgotten = () =>
-    cluster.world.hosts.flatMap(({ server }) => {
-      const [one, other] = server!.units.map(({ machine }, i) => machine.channels.find(2 - i)!);
-      return [
-        one!.lastSequence - other!.forgottenThrough,
-        other!.lastSequence - one!.forgottenThrough,
-      ];
-    });
-  expect(unforgotten()).not.toContain(0);
-  for (const id of [1, 2, 3]) {
-    cluster.restartAs(id, RELEASE);
+it.each([false, true])(
+  'an upgrade has units forget decisions, among which a restore has left gaps (leader killed: %s)',
+  (kills) => {
+    const cluster = new Cluster([1, 2, 3]);
+    cluster.runFor(1);
+    cluster.end();
+    const unforgotten = () =>
+      cluster.world.hosts.flatMap(({ server }) => {
+        const [one, other] = server!.units.map(({ machine }, i) => machine.channels.find(2 - i)!);
+        return [
+          one!.lastSequence - other!.forgottenThrough,
+          other!.lastSequence - one!.forgottenThrough,
+        ];
+      });
+    expect(unforgotten()).not.toContain(0);
+    for (const id of [1, 2, 3]) {
+      cluster.runFor(3);
+      cluster.restartAs(id, RELEASE);
+    }
+    const leadsAtLast = () =>
+      [1, 2, 3].find((id) =>
+        cluster.world
+          .host(id)
+          .server?.units.some(({ leads, machine }) => leads && machine.ruleVersion === last),
+      );
+    cluster.until('a leader at the new rules', () => leadsAtLast() !== undefined);
+    if (kills) {
+      const id = leadsAtLast()!;
+      cluster.world.kill(id);
+      cluster.runFor(2);
+      cluster.world.restart(id);
+    }
     cluster.runFor(3);
-  }
-  cluster.end();
-  expect([cluster.rules, unforgotten()]).toEqual([[last], [0, 0, 0, 0, 0, 0]]);
-});
+    cluster.end();
+    expect([cluster.rules, unforgotten()]).toEqual([[last], [0, 0, 0, 0, 0, 0]]);
+  },
+);
 
 describe('four eyes become strict', () => {
   const grant = (name: string) =>

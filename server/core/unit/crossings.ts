@@ -13,6 +13,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { resolves } from '../../../ledger/leg.ts';
 import type { Machine, Results } from '../../../ledger/machine/machine.ts';
+import { finishedThrough } from '../../../ledger/state/channels.ts';
 import { CREATED, InternalStatus } from '../../../ledger/status.ts';
 import { DECIDE_ITEMS_MAX, DECIDES_IN_FLIGHT_MAX, IN_FLIGHT_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
@@ -61,8 +62,9 @@ export class Crossings {
    */
   #farResults = new Map<string, Uint32Array>();
   #driving = false;
-  /** The unit is yet to adopt the rules at which `#remindAll` is due. */
-  #mustRemind = false;
+  /** This process has found the unit under older rules, and owes `#remind` its next leadership. */
+  #mustRemind: boolean;
+  #toRemind: [farUnit: number, lastSequence: number][] = [];
   /** The far unit itself waits for an answer of ours before it can decide these. */
   #askAgain: [farUnit: number, sequence: number][] = [];
   #askAgainMs = 0;
@@ -81,16 +83,21 @@ export class Crossings {
     this.#state = state;
     this.#proposals = proposals;
     this.#router = router;
+    const { initialised, ruleVersion } = state.machine;
+    this.#mustRemind = initialised && ruleVersion < RuleVersion.reminders;
   }
 
   /** This server leads the unit now, and drives on whatever is open. */
   start(): void {
     this.#driving = true;
-    this.#mustRemind = this.#state.machine.ruleVersion < RuleVersion.reminders;
     const open = this.#state.machine.openCrossings();
     for (let at = 0; at < open.length; at += OPEN_ROW_WORDS) {
       this.#queue(open[at + OpenRowWord.farUnit]!, safeIntegerAt(open, at + OpenRowWord.sequence));
     }
+    if (!this.#mustRemind) return;
+    const sequences = [...this.#state.machine.progress.lastSequences()];
+    this.#toRemind = sequences.filter(([, last]) => last > 0);
+    this.#remind();
   }
 
   stop(): void {
@@ -129,19 +136,22 @@ export class Crossings {
         else this.#opened(results.words, at);
       }
     }
-    if (this.#mustRemind && this.#state.machine.ruleVersion >= RuleVersion.reminders)
-      this.#remindAll();
+    if (this.#mustRemind) this.#remind();
   }
 
   /**
    * Sends each far unit a Decide without crossings, which tells it what to forget. Before these rules
    * a restore left gaps among the decisions, and on an idle channel they kept a promotion from
-   * finding its cut.
+   * finding its cut. A gap may lie behind an open crossing, so that must be complete first.
    */
-  #remindAll(): void {
-    this.#mustRemind = false;
-    for (const [farUnit, last] of this.#state.machine.progress.lastSequences())
-      if (last > 0) this.#channelOf(farUnit, false).toSend.push([]);
+  #remind(): void {
+    const { ruleVersion, channels } = this.#state.machine;
+    if (ruleVersion < RuleVersion.reminders) return;
+    for (const [farUnit, last] of this.#toRemind.splice(0)) {
+      if (finishedThrough(channels.find(farUnit)!) < last) this.#toRemind.push([farUnit, last]);
+      else this.#channelOf(farUnit, false).toSend.push([]);
+    }
+    this.#mustRemind = this.#toRemind.length > 0;
   }
 
   get hasWork(): boolean {
