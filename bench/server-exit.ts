@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { type ChildExit, describeExit, logTail } from '../live/cluster/supervised-child.ts';
-import { FailedError } from '../tools/terminal/exit.ts';
+import { EvenkeelError } from '../server/core/error.ts';
 
 /** Says why a server has ended, and saves its log from the folder that the bench removes. */
-export function serverExited(name: string, exit: ChildExit, logFile: string): FailedError {
+export function serverExited(name: string, exit: ChildExit, logFile: string): EvenkeelError {
   const kept = join(mkdtempSync(join(tmpdir(), 'evenkeel-log-')), basename(logFile));
   copyFileSync(logFile, kept);
   const text = `${name} ${describeExit(exit)}, so there is no result. Its log ends:\n${logTail(kept, 0)}`;
-  return new FailedError(text, { code: 'server_exited', hint: `the whole log is ${kept}` });
+  return new EvenkeelError('server_exited', `server_exited: ${text}\nthe whole log is ${kept}`);
 }
 
 /** Tells of the first server that ends unasked. Its restart would spoil the figures. */

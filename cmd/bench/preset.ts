@@ -34,7 +34,9 @@ type Register = (parent: Command) => Command;
 /** Makes the command of a bench that starts servers, in a folder that is removed afterwards. */
 export function preset<Values, Report>(bench: Preset<Values, Common, Report>): Register {
   return commandOf(bench, FOLDER, (values) =>
-    interruptible(async (signal) => {
+    interruptible(async (interrupted) => {
+      const failure = new AbortController();
+      const signal = AbortSignal.any([interrupted, failure.signal]);
       const dataDir = folderIn(values.data);
       try {
         const report = await withProgress((progress) =>
@@ -52,6 +54,8 @@ export function preset<Values, Report>(bench: Preset<Values, Common, Report>): R
         bench.after?.(report, values);
         if (bench.isOk?.(report) === false) process.exitCode = EXIT_FAILED;
       } catch (error) {
+        // The commands that a bench has started would wait for its servers for ever.
+        failure.abort(error);
         if (error instanceof RangeError) throw new MisuseError(error.message, { cause: error });
         throw error;
       } finally {
