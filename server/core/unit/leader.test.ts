@@ -16,6 +16,7 @@ function proposedRules(ruleVersion: number, current: number): number[] {
     ...{ ruleVersion, initialised: true, lastTimestamp: 1n, nextDeadline: null, unfoldedBytes: 0 },
     marked: { index: 0, a: 0, b: 0 },
     openCrossings: () => new Uint32Array(0),
+    progress: { lastSequences: () => new Map() } as unknown as Machine['progress'],
   };
   const group = {
     unit: 1,
