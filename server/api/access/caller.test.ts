@@ -122,7 +122,8 @@ it('counts each bundled message as a request, and lets one with an unknown ledge
   call.stream.write(frames(payment(101), payment(102), payment(103)));
   await until(() => call.answers.length === 3);
   call.stream.write(frames(payment(104), payment(105), { ...payment(106), ledger: 5 }));
-  expect([await call.end, call.answers.length]).toEqual([status.INVALID_ARGUMENT, 5]);
+  await until(() => call.code !== null);
+  expect([call.code, call.answers.length]).toEqual([status.INVALID_ARGUMENT, 5]);
   expect(call.details).toMatch(/^message 5: unknown_ledger: transfers\[0\]/);
   expect(creating.mock.calls.map(([, count]) => count)).toEqual([1, 3, 3, 1, 1, 1]);
   expect(gateway.ends).toEqual({
