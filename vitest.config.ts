@@ -18,16 +18,20 @@ const SLOW = [
   // Real sockets, threads, files and processes.
   'server/{api,arbiter,audit,books,node,system}/**/*.test.ts',
   'cmd/{access,cert,replay,servers}/*.test.ts',
+  'cmd/program.test.ts',
   'scripts/*.test.ts',
   'tools/backup/store/s3-store.test.ts',
   'tools/doctor/*.test.ts',
   'test/{backup,bank*,client-*,old-books,salvage,server-bundle}.test.ts',
   'test/docs/client-page.test.ts',
-  'test/mutants/test-runs.test.ts',
+  'test/mutants/*.test.ts',
   // Whole simulated clusters.
   'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',
+  'sim/world/served-gateway.test.ts',
+  'cmd/drill/report.test.ts',
   'test/envelopes.test.ts',
   // Very many cases.
+  'consensus/quorum-exhaustive.test.ts',
   'ledger/audit/published-proofs.test.ts',
   'server/core/codec/fuzz.test.ts',
   'test/random-bundles.test.ts',

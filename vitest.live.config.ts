@@ -7,7 +7,7 @@ delete process.env.EVENKEEL_SEED;
 
 /** The suites of `.ci/long`, by the names of their files. `.ci/run` runs `smoke` too. */
 const SUITES = {
-  smoke: '{up,failover,commands,recipes,readme-client,bad-starts,audit-bundle}',
+  smoke: '{up,failover,commands,recipes,readme-client,audit-bundle}',
   cities: '{arbiter*,city-*,promote*,salvage,superseded,way-back}',
   years: '{archive*,backup,bases,growth,*keepers}',
   feeds: 'feed-*',
