@@ -14,6 +14,8 @@ import { BUCKET, isUpgraded } from './servers.ts';
 export const DAYS_MAX = 100;
 /** A horizon must be this far back. */
 const HORIZON_DAYS = 36;
+/** No customer has so much. */
+const FROZEN = 900_000_000_00n;
 
 export async function closeDays(life: Life): Promise<string> {
   const { office, customers, model, random, onFailure } = life;
@@ -34,20 +36,23 @@ export async function closeDays(life: Life): Promise<string> {
 
 /** Blocks a customer, or lifts the block that stands. */
 export async function block(life: Life): Promise<string> {
-  const { office, customers, random, blocks } = life;
+  const { office, customers, model, random, blocks } = life;
   const party = blocks.size > 1 ? random.pick([...blocks.keys()]) : random.pick(PAYERS);
   const [standing, account] = [blocks.get(party), customers.accounts.get(party)!];
   if (standing !== undefined) {
-    await office.type(`block lift ${standing} --id ${id()}`, { as: 'ann' });
+    await office.type(`block lift ${standing.id} --id ${id()}`, { as: 'ann' });
     await customers.finish();
+    model.credit(party, 0n, -standing.frozen);
     blocks.delete(party);
     customers.blocked.delete(party);
     return `lifted for customer ${party}`;
   }
-  const kind = isUpgraded(life) && random.chance(0.5) ? '--amount 900000000' : '--debits';
-  blocks.set(party, id());
+  const added = { id: id(), frozen: isUpgraded(life) && random.chance(0.5) ? FROZEN : 0n };
+  const kind = added.frozen > 0n ? `--amount ${added.frozen / 100n}` : '--debits';
+  blocks.set(party, added);
+  model.credit(party, 0n, added.frozen);
   customers.blocked.add(party);
-  await office.type(`block add ${account} ${kind} --reason Order --id ${blocks.get(party)}`, {
+  await office.type(`block add ${account} ${kind} --reason Order --id ${added.id}`, {
     as: 'ann',
   });
   await office.untilWell();

@@ -31,8 +31,8 @@ export interface Life {
   cuts: Day[];
   /** Transfers up to some time of this day are archived. */
   horizon: { readonly day: Day; readonly epoch: number } | null;
-  /** The ids of the standing blocks, by customer. */
-  readonly blocks: Map<bigint, bigint>;
+  /** The standing blocks, by customer. A frozen amount counts as pending. */
+  readonly blocks: Map<bigint, { readonly id: bigint; readonly frozen: bigint }>;
   readonly erased: Set<string>;
   /** The feed's folder has the orders from the one with this index on. */
   feed: { readonly folder: string; readonly from: number; readonly flags: string };
