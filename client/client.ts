@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { setTimeout as sleep } from 'node:timers/promises';
 import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { PROBE_MS_MAX } from '../proto/arbiter.ts';
 import { Access } from '../proto/evenkeel/v1/access_pb.ts';
 import {
   ArchiveRequestSchema,
@@ -567,13 +568,16 @@ export class EvenkeelClient {
   /**
    * Sets whether a commit must be stored in two zones or in two cities. With `city`, `arbiter` may name
    * a bucket that decides which of two cities goes on alone. Without it any arbiter is dropped.
+   * The servers first check the bucket, which may take 40 s.
    */
   survive(
     survives: Survives,
     { arbiter, ...options }: CallOptions & { readonly arbiter?: string | undefined } = {},
   ): Promise<void> {
     const encode = () => encodeRequest(SurviveRequestSchema, { survives, arbiter }, ['survives']);
-    return this.#change('Survive', encode, options);
+    const workMs = arbiter === undefined ? 0 : PROBE_MS_MAX;
+    const call = { method: 'Cluster/Survive', encode, decode: () => {}, writes: true, workMs };
+    return this.#calls.ask(call, options);
   }
 
   /**

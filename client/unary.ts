@@ -46,6 +46,8 @@ export interface UnaryCall<T> {
   readonly decode: (response: Buffer) => T;
   /** Tries of a call end after so many, even if there is time for more. */
   readonly triesMax?: number | undefined;
+  /** A healthy server may work on it for so long, which does not count as a stall. */
+  readonly workMs?: number;
   /** Called in every try. */
   readonly onSent?: (() => void) | undefined;
 }
@@ -77,7 +79,8 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
         throw error;
       }
       const leftMs = Math.max(deadlineMs - performance.now(), 1);
-      const timeoutMs = Math.min(servers.timeoutMs(stallTimeoutMs, failures), leftMs);
+      const triedMs = servers.timeoutMs(stallTimeoutMs + (call.workMs ?? 0), failures);
+      const timeoutMs = Math.min(triedMs, leftMs);
       const answer = await once(connection, call, timeoutMs, signal);
       turns.leave(answer, sentMs);
       if ('value' in answer) {

@@ -1,5 +1,6 @@
 import { Argument, type Command } from 'commander';
 import type { EvenkeelClient, Survives, Topology } from '../../client/index.ts';
+import { PROBE_MS_MAX } from '../../proto/arbiter.ts';
 import { arbiterProblem } from '../../server/core/placement/request.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
@@ -13,6 +14,9 @@ import {
 } from './change.ts';
 import { layoutReport, ruleText } from './layout-text.ts';
 import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
+
+/** The servers check an arbiter before they answer. */
+const WAIT_SECONDS = PROBE_MS_MAX / 1_000 + 20;
 
 interface Flags extends ChangeFlags {
   readonly arbiter?: string;
@@ -33,6 +37,7 @@ export function register(program: Command): void {
       ),
     'all units have switched',
     COPY_TIMEOUT_SECONDS,
+    WAIT_SECONDS,
   ).action(async (survives: Survives | undefined, flags: Flags) => {
     const arbiter = arbiterOf(survives, flags);
     if (survives === undefined) show(await askViews(flags), flags);

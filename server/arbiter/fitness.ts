@@ -6,8 +6,6 @@ import type { Objects } from './objects.ts';
 const RACES = 4;
 const RACERS = 2;
 export const PROBE_ID = /^[0-9a-f-]{36}$/;
-/** This is more than a probe's requests can take one after the other. */
-export const PROBE_MS_MAX = 40_000;
 
 export const UNCONDITIONAL =
   'it lets two writers create one name, so both cities could go on; use a store that honours If-None-Match on PutObject';

@@ -21,10 +21,13 @@ const UNITS = 4;
 const MACHINES = ['a-1', 'b-2', 'c-3'];
 const ARBITER = 's3://arbiter/retail';
 
-type Mode = 'sound' | 'unconditional' | 'away' | 'read-only';
+type Mode = 'sound' | 'unconditional' | 'away' | 'read-only' | 'slow';
+
+/** A check of the bucket creates each name twice in a row, and so takes longer than other calls may. */
+const SLOW_CREATE_MS = 6_000;
 
 /** Stands before the store. An `unconditional` one confirms every create. */
-async function startProxy(endpoint: string): Promise<{ mode: Mode; readonly url: string }> {
+async function startProxy(endpoint: string) {
   const server = createServer((asked, answer) => {
     if (proxy.mode === 'away') return void asked.socket.destroy();
     const { method, headers } = asked;
@@ -36,12 +39,17 @@ async function startProxy(endpoint: string): Promise<{ mode: Mode; readonly url:
         answer.end();
       } else given.pipe(answer.writeHead(given.statusCode!, given.headers));
     });
-    asked.pipe(passed.on('error', () => answer.destroy()));
+    passed.on('error', () => answer.destroy());
+    const probeId = /\/probes\/([0-9a-f-]{36})-\d/.exec(asked.url!)?.[1];
+    if (proxy.mode === 'slow' && method === 'PUT' && probeId !== undefined) {
+      proxy.slowProbes.add(probeId);
+      setTimeout(() => asked.pipe(passed), SLOW_CREATE_MS);
+    } else asked.pipe(passed);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close().closeAllConnections());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const proxy = { mode: 'sound' as Mode, url };
+  const proxy = { mode: 'sound' as Mode, url, slowProbes: new Set<string>() };
   return proxy;
 }
 
@@ -141,7 +149,9 @@ test('with an arbiter either city goes on without the other, and never both', as
 
   await client.survive('city', { arbiter: 's3://arbiter/first' });
   await says('both');
+  proxy.mode = 'slow';
   expect(await evenkeel(set)).toContain(`arbiter ${ARBITER}: both (record 1): server 3 has every`);
+  expect(proxy.slowProbes.size).toBe(1);
 
   for (const [mode, withinMs] of [
     ['away', 15_000],

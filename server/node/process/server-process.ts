@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Server as GrpcServer } from '@grpc/grpc-js';
+import { PROBE_MS_MAX } from '../../../proto/arbiter.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { type Access, type AccessOptions, openAccess } from '../../api/access/access.ts';
 import { Issuers } from '../../api/access/issuers.ts';
@@ -18,7 +19,7 @@ import {
   type ServicesHandle,
 } from '../../api/services/register.ts';
 import { ArbiterCheck } from '../../arbiter/check.ts';
-import { PROBE_MS_MAX, probe } from '../../arbiter/fitness.ts';
+import { probe } from '../../arbiter/fitness.ts';
 import { arbiterHost, isPromotionDue } from '../../arbiter/host.ts';
 import { assertNoStopRequest } from '../../arbiter/stop-request.ts';
 import { ArbiterThread } from '../../arbiter/thread.ts';
