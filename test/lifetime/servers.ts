@@ -1,8 +1,8 @@
 // The steps by which operators found and change the cluster, as deploy.md, upgrade.md, change.md,
 // security.md and audit.md give them.
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, copyFileSync, cpSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { appendFileSync, copyFileSync, cpSync, readdirSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDay } from '../../bank/index.ts';
 import { until } from '../../live/until.ts';
@@ -211,7 +211,13 @@ export async function untilPlaced({ office, customers }: Life): Promise<void> {
 
 export async function rotateAuditKeys({ office }: Life): Promise<string> {
   const line = `${randomBytes(32).toString('hex')}\n`;
-  for (const { secretFile } of office.machines) appendFileSync(secretFile, line);
+  const folder = office.path(office.folder);
+  const names = office.machines.map(({ secretFile }) => basename(secretFile));
+  const copies = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((path) => names.includes(basename(path)))
+    .map((path) => join(folder, path));
+  for (const file of [...office.machines.map(({ secretFile }) => secretFile), ...copies])
+    appendFileSync(file, line);
   await office.type('audit rotate-keys', { as: 'ann' });
   return '';
 }

@@ -134,11 +134,23 @@ test(
       code: 1,
       stderr: expect.stringContaining('no_secret: the secret file ends with line 1'),
     });
-    appendFileSync(join(folder, 'audit-secret.txt'), `${'7'.repeat(64)}\n`);
+    const secretFile = join(folder, 'audit-secret.txt');
+    const [firstSecret, nextSecret] = [readFileSync(secretFile), `${'7'.repeat(64)}\n`];
+    appendFileSync(secretFile, nextSecret);
     expect(await audit('rotate-keys')).toMatchObject({ code: 0, stderr: '' });
     const { stdout: newPolicy } = await audit('policy');
     const isTold = () => readFileSync(join(folder, 'policy.txt'), 'utf8') === newPolicy;
     await until('the new policy', WAIT_MS, isTold);
+
+    // A server with the secret from before the rotation says so, also while nobody books.
+    writeFileSync(secretFile, firstSecret);
+    await cluster.restart(3);
+    await until('server 3 to say that it lacks a secret', WAIT_MS, async () => {
+      const { code, stdout } = await status();
+      return code === 1 && /server 3: the audit log of unit 1: no_secret: .*copy/.test(stdout);
+    });
+    appendFileSync(secretFile, nextSecret);
+    await until('the cluster to be well', WAIT_MS, async () => (await status()).code === 0);
 
     const booked = await client.lookupAccounts(accounts);
     await cluster.stop();

@@ -145,7 +145,11 @@ export class Auditor {
 
   get progress(): LogProgress[] {
     const all = [this.#epochs, ...this.#followers].flatMap((log) => log?.progress ?? []);
-    return all.map((progress) => ({ ...progress, differs: this.notary.differs(progress.log) }));
+    return all.map((progress) => ({
+      ...progress,
+      differs: this.notary.differs(progress.log),
+      error: progress.error || this.#keyProblem(progress.log),
+    }));
   }
 
   /** A checkpoint binds all epochs in it, so those of the units must cover the last of these. */
@@ -241,6 +245,17 @@ export class Auditor {
   #followEpochs(): void {
     if (!this.#sealsAreDue) return;
     this.#sealsAreDue = !this.#isOpening && this.#epochs?.follow(this.#stores) === true;
+  }
+
+  /** A server may have joined with a secret file from before a rotation, and then can't sign. */
+  #keyProblem(log: number): string {
+    try {
+      this.signatures.logKey(log, this.#openLog(log)?.generation ?? 0);
+      return '';
+    } catch (error) {
+      if (!(error instanceof EvenkeelError)) throw error;
+      return `${error.message}; copy the file that audit.secretFile names from another server`;
+    }
   }
 
   #openLog(number: number): OpenLog | null {
