@@ -1,7 +1,14 @@
 // The steps by which operators found and change the cluster, as deploy.md, upgrade.md, change.md,
 // security.md and audit.md give them.
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, copyFileSync, cpSync, readdirSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  cpSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDay } from '../../bank/index.ts';
@@ -218,7 +225,9 @@ export async function rotateAuditKeys({ office }: Life): Promise<string> {
     .map((path) => join(folder, path));
   for (const file of [...office.machines.map(({ secretFile }) => secretFile), ...copies])
     appendFileSync(file, line);
-  await office.type('audit rotate-keys', { as: 'ann' });
+  // A try that was interrupted may have done all.
+  const { length } = readFileSync(office.machines[0]!.secretFile, 'utf8').match(/^\w{64}$/gm)!;
+  await office.type('audit rotate-keys', { as: 'ann', mayRefuse: `ends with line ${length},` });
   return '';
 }
 

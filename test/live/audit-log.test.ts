@@ -138,6 +138,10 @@ test(
     const [firstSecret, nextSecret] = [readFileSync(secretFile), `${'7'.repeat(64)}\n`];
     appendFileSync(secretFile, nextSecret);
     expect(await audit('rotate-keys')).toMatchObject({ code: 0, stderr: '' });
+    expect(await audit('rotate-keys')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/line 2, which already signs .* the last rotation is complete/),
+    });
     const { stdout: newPolicy } = await audit('policy');
     const isTold = () => readFileSync(join(folder, 'policy.txt'), 'utf8') === newPolicy;
     await until('the new policy', WAIT_MS, isTold);

@@ -187,6 +187,11 @@ export class Auditor {
       throw new EvenkeelError('unavailable', `the audit log of unit ${i + 1} is not open`);
     });
     const generation = Math.min(...logs.map((log) => log.generation)) + 1;
+    // A rotation that is repeated after a lost answer looks like a new one that lacks its line.
+    if (generation > 1 && generation === this.signatures.view().generations) {
+      const text = `no_secret: the secret file ends with line ${generation}, which already signs all logs, so the last rotation is complete; for another one, append a line on every server first`;
+      throw new EvenkeelError('no_secret', text);
+    }
     const changes = logs
       .filter((log) => log.generation < generation)
       .map(({ unit }) => ({ unit, body: this.signatures.keyChange(unit, generation) }));
