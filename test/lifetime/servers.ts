@@ -148,6 +148,9 @@ export async function replaceDisk(life: Life): Promise<string> {
   const { serverId } = machine;
   await machine.stop('SIGKILL');
   machine.loseDisk();
+  // Its removal lets the cluster take the new version, if all others have the new release.
+  if (office.machines.every((one) => one === machine || one.options.program === EVENKEEL))
+    machine.options.program = EVENKEEL;
   await office.type(`member replace ${serverId} --config ${office.path('etc/config.json')}`, {
     as: 'ann',
     on: machine,
@@ -155,6 +158,7 @@ export async function replaceDisk(life: Life): Promise<string> {
   });
   machine.start();
   fetchFiles(life, machine);
+  await followServers(life);
   return `server ${serverId} on machine ${machine.options.number}`;
 }
 
