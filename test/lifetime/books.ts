@@ -5,10 +5,10 @@ import { existsSync } from 'node:fs';
 import { formatDay } from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
 import { filesWith } from '../live/support/erased.ts';
-import { unarchived } from './checks.ts';
 import { wakeOn } from './clock.ts';
-import { LEDGER, PAYERS } from './customers.ts';
+import { type Acknowledged, LEDGER, PAYERS } from './customers.ts';
 import type { Life } from './life.ts';
+import { STORE } from './office.ts';
 import { BUCKET, isUpgraded } from './servers.ts';
 
 export const DAYS_MAX = 100;
@@ -68,6 +68,11 @@ export async function block(life: Life): Promise<string> {
   return `${kind} for customer ${party}`;
 }
 
+/** The servers must still have these. */
+export function unarchived({ customers, horizon }: Life): Acknowledged[] {
+  return customers.acknowledged.filter(({ id, day }) => id && day > (horizon?.day ?? 0));
+}
+
 export function erasable(life: Life): { id?: bigint; text?: string | undefined }[] {
   return unarchived(life).filter(({ text }) => text && !life.erased.has(text));
 }
@@ -85,7 +90,7 @@ export async function erase(life: Life): Promise<string> {
 
 /** Each cluster has a location of its own. */
 export function placeOf({ setting, clusters }: Life, cluster = clusters): string {
-  return `${setting.hasBucket ? `s3://${BUCKET}/` : ''}backup-${cluster}`;
+  return `${setting.hasBucket ? `s3://${BUCKET}` : STORE}/backup-${cluster}`;
 }
 
 /** Gives the options with which a backup is written, and read. */
@@ -126,6 +131,11 @@ export async function archive(life: Life): Promise<string> {
   const plan = await office.json<{ confirmation: string; epoch: number }>(`${line} --dry-run`, {
     as: 'ann',
   });
+  // The salaries precede every backup. Other payments of the horizon's day may come after its cut.
+  const gone = unarchived(life).findLast(
+    (order) => order.what.startsWith('a salary') || (order.text && order.day < day),
+  );
+  if (gone !== undefined) life.archived = { id: gone.id!, place: placeOf(life) };
   life.horizon = { day, epoch: plan.epoch };
   await office.type(`${line} --confirm ${plan.confirmation}`, { as: 'ann' });
   return `up to ${formatDay(day)}`;

@@ -1,11 +1,18 @@
 // What must hold after every step. The customers are silent meanwhile.
-import { deepStrictEqual, ok } from 'node:assert/strict';
-import { copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { deepStrictEqual, ok, rejects } from 'node:assert/strict';
+import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DuckDBInstance } from '@duckdb/node-api';
-import { Deposit, depositStandingOf, Loan, profitAndLoss, standingOf } from '../../bank/index.ts';
+import {
+  balanceSheet,
+  Deposit,
+  depositStandingOf,
+  Loan,
+  profitAndLoss,
+  standingOf,
+} from '../../bank/index.ts';
 import { ERASED_MS_MAX, filesWith } from '../live/support/erased.ts';
-import type { Acknowledged } from './customers.ts';
+import { keysOf, unarchived } from './books.ts';
 import type { Life } from './life.ts';
 
 const RETRIES = 12;
@@ -15,12 +22,7 @@ export async function checkAll(life: Life): Promise<void> {
   await checkRetries(life);
   await Promise.all([checkBalances(life), checkDebts(life), checkReport(life)]);
   await Promise.all([checkFeed(life), checkAudit(life)]);
-  await checkErased(life);
-}
-
-/** The servers must still have these. */
-export function unarchived({ customers, horizon }: Life): Acknowledged[] {
-  return customers.acknowledged.filter(({ id, day }) => id && day > (horizon?.day ?? 0));
+  await Promise.all([checkArchived(life), checkErased(life)]);
 }
 
 async function checkTransfers(life: Life): Promise<void> {
@@ -41,12 +43,16 @@ async function checkTransfers(life: Life): Promise<void> {
 }
 
 /** The balances show afterwards that none was booked again. */
-async function checkRetries({ customers, random, erased }: Life): Promise<void> {
+async function checkRetries({ customers, random, erased, horizon }: Life): Promise<void> {
   // The text of a transfer that is sent again goes into the log.
   const orders = customers.acknowledged.filter(({ text }) => !erased.has(text!));
   const some = Array.from({ length: RETRIES }, () => random.pick(orders));
   const statuses = await customers.resend(some);
-  ok(!statuses.includes('created'), `${some[statuses.indexOf('created')]?.what} was booked twice`);
+  for (const [i, { what, day }] of some.entries()) {
+    const mayBeArchived = day <= (horizon?.day ?? 0);
+    const isRight = mayBeArchived ? statuses[i] !== 'created' : statuses[i] === 'exists';
+    ok(isRight, `${what}, sent again, got ${statuses[i]}`);
+  }
 }
 
 async function checkBalances({ customers: { client, accounts }, model }: Life): Promise<void> {
@@ -81,27 +87,50 @@ async function checkReport({ customers, model, firstDay }: Life): Promise<void> 
     { income: report.income.total, expenses: report.expenses.total },
     { income: model.income, expenses: model.expenses },
   );
+  const { assets, liabilities } = await balanceSheet(customers.institution, model.day - 1);
+  deepStrictEqual({ assets: assets.total, liabilities: liabilities.total }, model.sheet);
 }
 
-async function checkFeed({ office, customers, feed }: Life): Promise<void> {
+async function checkFeed({ office, customers, model, feed }: Life): Promise<void> {
   await office.type(`feed ./${feed.folder} --until now ${feed.flags}`, { as: 'reports' });
   const orders = customers.acknowledged.slice(feed.from).filter(({ id }) => id);
   if (orders.length === 0) return;
   const duck = await DuckDBInstance.create(':memory:', { autoinstall_known_extensions: 'false' });
   const connection = await duck.connect();
   const events = `read_parquet('${office.path(feed.folder)}/evenkeel/*/*/*.parquet')`;
-  const answer = await connection.runAndReadAll(
-    `select id::varchar, list(side order by side) from ${events} where kind <> 'account_created' group by id`,
+  const pairs = async (sql: string) =>
+    new Map((await connection.runAndReadAll(sql)).getRowsJson() as [string, string][]);
+  const sides = await pairs(
+    `select id, string_agg(side, ',' order by side) from ${events} where kind <> 'account_created' group by id`,
   );
-  const sides = new Map(answer.getRowsJson().map(([id, all]) => [id, JSON.stringify(all)]));
+  const repeated = await pairs(
+    `select id, kind from ${events} group by id, kind, unit having count(*) > 1`,
+  );
+  const balances = await pairs(
+    `select id, sum(amount)::varchar from (select credit_account_id as id, credited as amount from ${events}
+      union all select debit_account_id, -debited from ${events}) group by id`,
+  );
   connection.closeSync();
   duck.closeSync();
   for (const { id, what } of orders) ok(sides.has(`${id}`), `the feed lacks ${what}`);
   for (const [id, all] of sides)
-    ok(
-      ['["both"]', '["credit","debit"]'].includes(all),
-      `the feed has ${all} of ${JSON.stringify(id)}`,
-    );
+    ok(['both', 'credit,debit'].includes(all), `the feed has ${all} of ${id}`);
+  deepStrictEqual(repeated, new Map());
+  if (feed.from > 0) return;
+  // These also have the interest and the instalments that the bank has booked by itself.
+  for (const [party, id] of customers.accounts)
+    deepStrictEqual([id, balances.get(`${id}`)], [id, `${model.currents.get(party)!.balance}`]);
+}
+
+/** An archived transfer is refused by reads, and can be proved from the backup, also by a successor. */
+async function checkArchived(life: Life): Promise<void> {
+  const { office, customers, archived } = life;
+  if (archived === null) return;
+  await rejects(customers.client.lookupTransfers([archived.id]), { code: 'archived' });
+  rmSync(office.path('proof'), { recursive: true, force: true });
+  const backup = `--backup ${archived.place} ${keysOf(life).identity}`;
+  await office.once(`audit prove transfer ${archived.id} proof ${backup}`, { as: 'backup' });
+  await office.once('audit verify proof --policy policy.txt');
 }
 
 /** The auditor keeps the checkpoint of each visit, and has the next bundle extend it. */
@@ -123,6 +152,8 @@ export async function savePolicy({ office }: Life): Promise<void> {
 }
 
 async function checkErased({ office, erased }: Life): Promise<void> {
+  for (const { log } of office.machines)
+    for (const text of erased) ok(!readFileSync(log).includes(text), `${log} has ${text}`);
   const found = () =>
     office.machines.flatMap(({ data }) =>
       [...erased].flatMap((text) =>

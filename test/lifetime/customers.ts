@@ -3,15 +3,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   BankError,
   BusyError,
+  bookDraw,
+  bookRepayment,
   type Day,
   Deposit,
-  draw,
   Institution,
   Loan,
   openDeposit,
   openInstalmentLoan,
   openLoan,
-  repay,
 } from '../../bank/index.ts';
 import {
   ClientError,
@@ -107,7 +107,7 @@ export class Customers {
       this.accounts.set(party, loan.account('current'));
       this.#model.lines.push({ party, principal: 0n, interest: 0n });
       const salary = this.#transfer(this.institution.own('cash'), loan.account('current'), WEALTH);
-      await this.#place(this.#plain('a salary', salary, () => this.#model.credit(party, WEALTH)));
+      await this.#place(this.#plain('a salary', salary, () => this.#model.payIn(party, WEALTH)));
     }
   }
 
@@ -226,7 +226,7 @@ export class Customers {
 
   #borrow(): Order {
     const [line, order] = [this.#payersLine(), this.#roundOrder()];
-    const send = () => this.#loanOf(line.party, 0).then((loan) => draw(loan, order));
+    const send = () => this.#loanOf(line.party, 0).then((loan) => bookDraw(loan, order));
     return this.#ofBank('a draw', order.id, send, () => this.#lend(line, order.amount));
   }
 
@@ -234,7 +234,7 @@ export class Customers {
     const [line, { amount: principal }] = [this.#payersLine(), this.#roundOrder()];
     if (principal > line.principal) return null;
     const order = { id: id(), amount: principal + line.interest };
-    const send = () => this.#loanOf(line.party, 0).then((loan) => repay(loan, order));
+    const send = () => this.#loanOf(line.party, 0).then((loan) => bookRepayment(loan, order));
     const book = () => {
       this.#model.credit(line.party, -line.interest);
       line.interest = 0n;
@@ -254,7 +254,7 @@ export class Customers {
         ...{ party, number, product: CREDIT, principal: order.amount, method: 'equal-principal' },
         ...{ count: INSTALMENTS, every: PERIOD_DAYS, step: 'days', start: day },
       });
-      await draw(loan, order);
+      return bookDraw(loan, order);
     };
     return this.#ofBank('an instalment loan', order.id, send, () => {
       loans.push({ party, number, paidOut: day, part, principal: 0n, interest: 0n });
@@ -317,13 +317,13 @@ export class Customers {
   #ofBank(
     what: string,
     id: bigint | undefined,
-    send: () => Promise<unknown>,
+    send: () => Promise<{ readonly isNew: boolean }>,
     book: () => void,
   ): Order {
     return {
       what: `${what}, ${id}`,
       ...(id && { id }),
-      send: () => send().then(() => 'exists'),
+      send: () => send().then(({ isNew }) => (isNew ? 'created' : 'exists')),
       book,
     };
   }

@@ -7,6 +7,7 @@ import { backUp, keysOf, placeOf } from './books.ts';
 import { savePolicy } from './checks.ts';
 import type { Acknowledged } from './customers.ts';
 import type { Life } from './life.ts';
+import { STORE } from './office.ts';
 import {
   ADDING,
   buy,
@@ -24,6 +25,12 @@ import {
 const LOST_MS = 2_000;
 const ALONE = 'city_went_on_alone';
 
+interface PromotionPlan {
+  readonly confirmation: string;
+  readonly isLossless: boolean;
+  readonly resendFrom: string;
+}
+
 export async function loseCity(life: Life, salvages: boolean): Promise<string> {
   const { office, customers, setting } = life;
   const far = office.machines.find(({ isFar }) => isFar)!;
@@ -39,7 +46,9 @@ export async function loseCity(life: Life, salvages: boolean): Promise<string> {
   const promote = `promote --config ${office.path('etc/config.json')}`;
   const wasAlone = (await office.type(promote, { on: far, mayRefuse: ALONE })).includes(ALONE);
   const line = `${promote} ${wasAlone ? '--accept-loss' : ''}`;
-  const { confirmation } = await office.json<{ confirmation: string }>(line, { on: far });
+  const { confirmation, isLossless, resendFrom } = await office.json<PromotionPlan>(line, {
+    on: far,
+  });
   await office.type(`${line} --confirm ${confirmation} --reason Flood`, { on: far });
   far.start();
   await office.untilWell();
@@ -49,10 +58,8 @@ export async function loseCity(life: Life, salvages: boolean): Promise<string> {
     readdirSync(far.data).find((name) => name.startsWith('former-cluster-'))!,
   );
   const lost = await lostAmong(life, customers.acknowledged.slice(first));
-  ok(
-    !setting.hasArbiter || wasAlone || lost.length === 0,
-    `${lost[0]?.what} is lost under an arbiter`,
-  );
+  ok(isLossless || !setting.hasArbiter || wasAlone, 'the report admits loss under an arbiter');
+  assertNamed(lost, isLossless ? Infinity : Number(BigInt(resendFrom) / 1_000_000n));
   if (salvages)
     await salvage(
       life,
@@ -87,6 +94,15 @@ async function lostAmong({ customers }: Life, orders: Acknowledged[]): Promise<A
   return orders.filter(({ id }) => id && !rows.some((row) => row.id === id));
 }
 
+/** The operator was told that only what was answered from this time on may be lost. */
+function assertNamed(lost: readonly Acknowledged[], fromMs: number): void {
+  for (const { what, answeredMs } of lost)
+    ok(
+      answeredMs >= fromMs,
+      `${what} is lost, and was answered at ${answeredMs}, before ${fromMs}`,
+    );
+}
+
 async function salvage({ office }: Life, disks: string, lost: Acknowledged[]): Promise<void> {
   const lines = (await office.type(`salvage ${disks} --jsonl`, { as: 'rescue' }))
     .trim()
@@ -103,6 +119,8 @@ async function salvage({ office }: Life, disks: string, lost: Acknowledged[]): P
 export async function restore(life: Life): Promise<string> {
   const { office, customers, setting } = life;
   const first = customers.acknowledged.length;
+  await sleep(LOST_MS);
+  const backedUpMs = Date.now();
   await backUp(life);
   await sleep(LOST_MS);
   const old = office.machines;
@@ -112,9 +130,11 @@ export async function restore(life: Life): Promise<string> {
 
   office.machines = ['hz1', 'hz2', 'sh1'].map((zone) => buy(life, zone));
   office.folder = `retail-${life.clusters + 1}`;
-  const options = `--policy policy.txt --into ${office.folder} ${keysOf(life).identity}`;
-  const before = () => rmSync(office.path(office.folder), { recursive: true, force: true });
+  const into = office.path(STORE, office.folder);
+  const options = `--policy policy.txt --into ${into} ${keysOf(life).identity}`;
+  const before = () => rmSync(into, { recursive: true, force: true });
   await office.type(`restore ${placeOf(life)} ${options} ${layoutOf(life)}`, { before });
+  cpSync(into, office.path(office.folder), { recursive: true });
   for (const [i, { options, data }] of office.machines.entries())
     cpSync(office.path(office.folder, `${options.zone}-${i + 1}-data`), data, { recursive: true });
   const hadRights = setting.rights !== 'off';
@@ -124,7 +144,10 @@ export async function restore(life: Life): Promise<string> {
   await customers.connect();
   const flags = `--from ${new Date().toISOString()}`;
   const lost = await lostAmong(life, customers.acknowledged.slice(first));
-  life.feed = { folder: `lake-${life.clusters + 1}`, from: customers.acknowledged.length, flags };
+  assertNamed(lost, backedUpMs);
+  const start =
+    life.horizon === null ? { from: 0, flags: '' } : { from: customers.acknowledged.length, flags };
+  life.feed = { folder: `lake-${life.clusters + 1}`, ...start };
   await customers.resend(customers.acknowledged.slice(first));
   await customers.finish();
   await succeed(life);

@@ -1,7 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fillDisk } from './disk.ts';
 import type { Life } from './life.ts';
+import { STORE } from './office.ts';
 
 const FULL_MS = 4_000;
+/** After a fault the cluster may need this long, in which commands fail too. */
+const RECOVERY_MS = 15_000;
+/** A kill that finds no process is tried again after this time. */
+const AGAIN_MS = 700;
 
 export interface Fault {
   readonly kind: (typeof KINDS)[number];
@@ -21,26 +27,29 @@ export function drawFault({ random }: Life, stepMs: number): Fault | null {
   return random.chance(0.75) ? fault : null;
 }
 
-/** Gives what it has done, or null if the step was over. */
+/** Gives what it has done, or null if the step was over before there was anything to strike. */
 export async function strike(
   { office }: Life,
   { kind, afterMs, machine: index }: Fault,
   isOver: AbortSignal,
 ): Promise<string | null> {
-  await sleep(afterMs, null, { signal: isOver }).catch(() => {});
-  if (isOver.aborted) return null;
-  const machine = office.machines[index % office.machines.length]!;
-  office.faults += 1;
-  if (kind === 'kill -9 of the command') {
-    while (!isOver.aborted && !office.killCommand()) await sleep(700);
-  } else {
-    const free = kind === 'a full disk' ? machine.fillDisk() : machine.signal('SIGKILL');
+  const wait = (ms: number) => sleep(ms, null, { signal: isOver }).catch(() => {});
+  for (await wait(afterMs); !isOver.aborted; await wait(AGAIN_MS)) {
+    if (kind === 'kill -9 of the command') {
+      if (!office.killCommand()) continue;
+      // It has begun and ended.
+      office.faults += 2;
+      return `${kind} after ${afterMs} ms`;
+    }
+    const machine = office.machines[index % office.machines.length]!;
+    if (kind === 'kill -9 of a server' && !machine.signal('SIGKILL')) continue;
+    office.faults += 1;
+    const frees = kind === 'a full disk' ? [machine.fillDisk(), fillDisk(office.path(STORE))] : [];
     await sleep(FULL_MS);
-    free?.();
-    // The cluster may need a while longer, in which commands fail too.
-    await sleep(15_000, null, { signal: isOver }).catch(() => {});
+    for (const free of frees) free();
+    await wait(RECOVERY_MS);
+    office.faults += 1;
+    return `${kind} on machine ${machine.options.number} after ${afterMs} ms`;
   }
-  office.faults += 1;
-  const where = kind === 'kill -9 of the command' ? '' : ` on machine ${machine.options.number}`;
-  return `${kind}${where} after ${afterMs} ms`;
+  return null;
 }

@@ -31,6 +31,8 @@ export interface Life {
   cuts: Day[];
   /** Transfers up to some time of this day are archived. */
   horizon: { readonly day: Day; readonly epoch: number } | null;
+  /** One of the archived transfers, and the location of the backup that has it. */
+  archived: { readonly id: bigint; readonly place: string } | null;
   /** The standing blocks, by customer. A frozen amount counts as pending. */
   readonly blocks: Map<bigint, { readonly id: bigint; readonly frozen: bigint }>;
   readonly erased: Set<string>;

@@ -1,8 +1,9 @@
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
+import { fillDisk, mountDisk } from './disk.ts';
 
 /** As the systemd service has it. */
 const RESTART_MS = 2_000;
@@ -22,7 +23,7 @@ export interface MachineOptions {
 export class Machine {
   readonly etc: string;
   readonly data: string;
-  readonly #log: string;
+  readonly log: string;
   #process: ChildProcess | null = null;
   #isEnabled = false;
   /** A server may exit for a full disk until it has been ready after it. */
@@ -32,10 +33,9 @@ export class Machine {
   constructor(options: MachineOptions) {
     this.options = options;
     const folder = join(options.root, `machine-${options.number}`);
-    [this.etc, this.data, this.#log] = [join(folder, 'etc'), join(folder, 'var'), `${folder}.log`];
+    [this.etc, this.data, this.log] = [join(folder, 'etc'), join(folder, 'var'), `${folder}.log`];
     mkdirSync(this.etc, { recursive: true });
-    mkdirSync(this.data);
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=900m,mode=700', 'disk', this.data]);
+    mountDisk(this.data);
   }
 
   /** As `init` takes it. */
@@ -87,14 +87,14 @@ export class Machine {
     if (this.#process !== null) return;
     const { root, number, onCrash } = this.options;
     const [file, ...args] = [...this.command(), 'server', '--config', `${root}/etc/config.json`];
-    const log = openSync(this.#log, 'a');
+    const log = openSync(this.log, 'a');
     const env = { ...process.env, EVENKEEL_CONSENSUS_STALL_MS: `${TOLERANT.stallMs}` };
     this.#process = spawn(file!, args, { stdio: ['ignore', log, log], env });
     this.#process.on('exit', (code, signal) => {
       this.#process = null;
       if (!this.#isEnabled || code === SUPERSEDED) return;
       if (signal !== 'SIGKILL' && !this.#mayCrash)
-        onCrash(`the server on machine ${number} exited with ${code ?? signal}; see ${this.#log}`);
+        onCrash(`the server on machine ${number} exited with ${code ?? signal}; see ${this.log}`);
       setTimeout(() => this.#isEnabled && this.start(), RESTART_MS);
     });
   }
@@ -106,16 +106,15 @@ export class Machine {
     await once(this.#process, 'exit');
   }
 
-  signal(signal: NodeJS.Signals): void {
-    this.#process?.kill(signal);
+  /** Gives false if the server does not run. */
+  signal(signal: NodeJS.Signals): boolean {
+    return this.#process?.kill(signal) ?? false;
   }
 
   /** Takes all free space, and gives the function that frees it. */
   fillDisk(): () => void {
-    const ballast = join(this.data, 'ballast');
     this.#mayCrash = true;
-    spawnSync('dd', ['if=/dev/zero', `of=${ballast}`, 'bs=1M']);
-    return () => rmSync(ballast, { force: true });
+    return fillDisk(this.data);
   }
 
   /** The cluster is well, so no exit has an excuse any more. */

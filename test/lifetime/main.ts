@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
 import { parseDay } from '../../bank/index.ts';
 import { Random } from '../../tools/migrate/generate/random.ts';
-import { RELEASE_0_3, unpackRelease } from '../live/support/releases.ts';
+import { PREVIOUS_RELEASE, unpackRelease } from '../live/support/releases.ts';
 import { startS3 } from '../live/support/s3.ts';
 import { checkAll } from './checks.ts';
 import { clockEnvironment, wakeOn } from './clock.ts';
@@ -17,7 +17,7 @@ import { drawFault, strike } from './faults.ts';
 import type { Life, Setting } from './life.ts';
 import { Model } from './model.ts';
 import { Office } from './office.ts';
-import { BUCKET, found } from './servers.ts';
+import { BUCKET, found, isUpgraded } from './servers.ts';
 import { drawStep, stepNamed } from './steps.ts';
 
 const { values } = parseArgs({
@@ -71,8 +71,9 @@ async function live(root: string): Promise<void> {
   const life = await begin(root, setting, random);
   const given = values.steps?.split(',').map(stepNamed);
   const taken: string[] = [];
+  const lastDay = life.firstDay + Number(values.days);
   const goesOn = () =>
-    given ? taken.length < given.length : life.model.day < life.firstDay + Number(values.days);
+    given ? taken.length < given.length : life.model.day < lastDay || !isUpgraded(life);
   while (goesOn()) {
     const step = given?.[taken.length] ?? drawStep(life, taken);
     const [fault, isOver] = [drawFault(life, step.seconds * 1_000), new AbortController()];
@@ -103,14 +104,14 @@ async function begin(root: string, setting: Setting, random: Random): Promise<Li
     Object.assign(process.env, await startS3(() => {}, BUCKET));
   const firstDay = parseDay('day', '2031-01-01') + random.integer(0, 365);
   await wakeOn(firstDay);
-  const office = new Office(root, unpackRelease(RELEASE_0_3, join(root, 'previous')));
+  const office = new Office(root, unpackRelease(PREVIOUS_RELEASE, join(root, 'previous')));
   const model = new Model(firstDay);
   const life: Life = {
     ...{ setting, random, office, model, firstDay, onFailure: fail },
     // The number of orders depends on the timing, so they draw from a source of their own.
     customers: new Customers(office, model, new Random(seed + 1)),
     ...{ machines: 0, clusters: 1, certifiedOn: firstDay, cuts: [], horizon: null },
-    ...{ blocks: new Map(), erased: new Set(), hasSucceeded: false },
+    ...{ blocks: new Map(), erased: new Set(), hasSucceeded: false, archived: null },
     feed: { folder: 'lake-1', from: 0, flags: '' },
   };
   await found(life);
@@ -127,7 +128,7 @@ function fail(error: unknown): never {
     `\n${clockText()} seed ${seed} FAILED after the steps above: ${inspect(error, { depth: 4 })}`,
   );
   // The disks are in memory, and end with this process.
-  const keep = 'for disk in machine-*/var; do cp -a $disk $disk-kept; done';
+  const keep = 'for disk in store machine-*/var; do cp -a $disk $disk-kept; done';
   spawnSync('sh', ['-c', keep], { cwd: values.within });
   process.exit(1);
 }

@@ -28,6 +28,9 @@ export class Model {
   readonly savings: Debt[] = [];
   income = 0n;
   expenses = 0n;
+  /** The balance sheet of the last closed day. */
+  sheet = { assets: 0n, liabilities: 0n };
+  #cash = 0n;
   /** This day is open. */
   day: Day;
 
@@ -40,6 +43,11 @@ export class Model {
     this.currents.set(party, { balance: was.balance + amount, held: was.held + held });
   }
 
+  payIn(party: bigint, amount: bigint): void {
+    this.#cash += amount;
+    this.credit(party, amount);
+  }
+
   closeDay(): void {
     const earn = (debts: readonly Debt[]) =>
       debts.reduce((sum, debt) => {
@@ -48,6 +56,11 @@ export class Model {
       }, 0n);
     this.income += earn(this.lines) + earn(this.loans);
     this.expenses += earn(this.savings);
+    const balances = [...this.currents.values()].reduce((sum, { balance }) => sum + balance, 0n);
+    this.sheet = {
+      assets: this.#cash + totalOf(this.lines) + totalOf(this.loans),
+      liabilities: balances + totalOf(this.savings),
+    };
     this.day += 1;
     for (const loan of this.loans) {
       if (loan.principal === 0n || (this.day - loan.paidOut) % PERIOD_DAYS !== 0) continue;
@@ -61,4 +74,8 @@ export class Model {
       savings.interest = 0n;
     }
   }
+}
+
+function totalOf(debts: readonly Debt[]): bigint {
+  return debts.reduce((sum, { principal, interest }) => sum + principal + interest, 0n);
 }

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TlsOptions } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
+import { mountDisk } from './disk.ts';
 import type { Machine } from './machine.ts';
 
 /** Each has a certificate, and no more roles than its job needs. Bob approves what Ann asks for. */
@@ -37,6 +38,9 @@ export interface Ended {
   readonly said: string;
 }
 
+/** This disk has the backups, the result of a restore, and the commands' temporary files. */
+export const STORE = 'store';
+
 const TRIES_MAX = 10;
 const COMMAND_MS_MAX = 180_000;
 const WELL_MS_MAX = 180_000;
@@ -57,6 +61,7 @@ export class Office {
   constructor(root: string, program: readonly string[]) {
     this.root = root;
     this.program = program;
+    mountDisk(this.path(STORE));
   }
 
   get addresses(): string[] {
@@ -134,7 +139,8 @@ export class Office {
       : '';
     const words = `${line} ${connection}`.trim().split(/ +/);
     const [file, ...args] = [...(on?.command() ?? this.program), ...words];
-    const child = spawn(file!, args, { cwd: this.root, timeout: COMMAND_MS_MAX });
+    const env = { ...process.env, TMPDIR: this.path(STORE) };
+    const child = spawn(file!, args, { cwd: this.root, env, timeout: COMMAND_MS_MAX });
     if (isKillable) this.#running = child;
     let stderr = '';
     child.stderr.setEncoding('utf8').on('data', (more: string) => {

@@ -27,6 +27,7 @@ import {
   CHECKOUT,
   Installation,
   lackOfRelease,
+  PREVIOUS_RELEASE,
   RELEASE_0_1,
   RELEASE_0_2,
   RELEASE_0_3,
@@ -48,7 +49,7 @@ test('servers of 0.3.0 are upgraded one by one while crossings of every kind are
   skip(lack !== null, lack ?? '');
   const root = tempFolder(onTestFinished);
   const at = (...path: string[]) => join(root, ...path);
-  const installation = new Installation(root, RELEASE_0_3);
+  const installation = new Installation(root, PREVIOUS_RELEASE);
   const { command } = installation;
   const cluster = await startCluster(
     onTestFinished,
@@ -79,7 +80,7 @@ test('servers of 0.3.0 are upgraded one by one while crossings of every kind are
   };
   await customers.bookDuring(clients, async () => {
     // Server 2 goes back once, which it may until the last one is upgraded.
-    for (const [server, commit] of [[1], [2], [2, RELEASE_0_3], [2], [3]] as const) {
+    for (const [server, commit] of [[1], [2], [2, PREVIOUS_RELEASE], [2], [3]] as const) {
       await customers.untilBusy(client);
       expect(await versions()).toBe(`${CLUSTER_VERSION_MIN}`);
       installation.install(commit);
