@@ -139,3 +139,16 @@ test('under survive city nothing is lost after an orderly stop', async () => {
   }
   expect((await connect(port).lookupAccounts([77n, 78n])).map(({ id }) => id)).toEqual([77n]);
 }, 300_000);
+
+test('under survive city nothing is lost when all servers are killed under load', async () => {
+  const bank = await openBank();
+  const load = async (): Promise<void> => {
+    for (;;) await bank.book();
+  };
+  for (let i = 0; i < 8; i += 1) load().catch(() => {});
+  await until('enough transfers', 60_000, () => bank.acknowledged.length >= 3_000);
+  bank.servers.signalGroup('SIGKILL');
+  await until('the servers to end', 10_000, () => bank.servers.members().length === 0);
+  bank.client.close();
+  await expectAllKept(bank);
+}, 300_000);
