@@ -22,7 +22,7 @@ const SLOW = [
   'scripts/*.test.ts',
   'tools/backup/store/s3-store.test.ts',
   'tools/doctor/*.test.ts',
-  'test/{backup,bank*,client-*,old-books,salvage,server-bundle}.test.ts',
+  'test/{backup,bank*,client-*,long,old-books,salvage,server-bundle}.test.ts',
   'test/docs/client-page.test.ts',
   'test/mutants/*.test.ts',
   // Whole simulated clusters.

@@ -1,0 +1,56 @@
+import { execSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+
+/** Makes a repository with `.ci/long`, whose suite `book` prints its seed and runs a given command. */
+function checkout() {
+  const cwd = mkdtempSync(join(tmpdir(), 'evenkeel-long-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  cpSync(join(import.meta.dirname, '../.ci'), join(cwd, '.ci'), { recursive: true });
+  for (const folder of ['scripts', 'test/live']) mkdirSync(join(cwd, folder), { recursive: true });
+  writeFileSync(join(cwd, 'scripts/bootstrap.mjs'), '');
+  writeFileSync(join(cwd, 'test/live/demo.sh'), 'echo "ran with $EVENKEEL_SEED"; $THEN', {
+    mode: 0o755,
+  });
+  const env = { PATH: process.env.PATH, HOME: cwd };
+  const commit = () =>
+    execSync('git add -A && git -c user.name=test -c user.email= commit --allow-empty -m next', {
+      cwd,
+      env,
+    });
+  execSync('git init -q -b main', { cwd, env });
+  commit();
+  const resume = (seed: number, then: string) => {
+    const { status, stdout } = spawnSync('bash', ['.ci/long', '--resume', 'book'], {
+      cwd,
+      env: { ...env, EVENKEEL_SEED: `${seed}`, THEN: then },
+      encoding: 'utf8',
+    });
+    return { status, stdout, ranWith: /ran with (\d+)/.exec(stdout)?.[1] };
+  };
+  return { commit, resume };
+}
+
+test('a suite that has passed runs again only at another commit', () => {
+  const { commit, resume } = checkout();
+  expect(resume(1, 'true')).toMatchObject({ status: 0, ranWith: '1' });
+  expect(resume(2, 'false')).toMatchObject({ status: 0, ranWith: undefined });
+  commit();
+  expect(resume(3, 'false')).toMatchObject({ status: 1, ranWith: '3' });
+});
+
+test('a suite that has failed gets its seed again, and the failure stays in the summary', () => {
+  const { resume } = checkout();
+  expect(resume(1, 'false').status).toBe(1);
+  expect(resume(2, 'true')).toMatchObject({ status: 0, ranWith: '1' });
+  expect(resume(3, 'true').stdout).toMatch(/earlier: FAIL book .*=1\nPASS book .*=1\n/);
+});
+
+test('a pass during which the checkout has changed says that it is not recorded', () => {
+  const { resume } = checkout();
+  expect(resume(1, 'touch changed').stdout).toMatch(/PASS book .*not recorded/);
+  resume(2, 'rm changed');
+  expect(resume(3, 'true').ranWith).toBe('3');
+});
