@@ -88,7 +88,16 @@ async function checkReport({ customers, model, firstDay }: Life): Promise<void> 
     { income: model.income, expenses: model.expenses },
   );
   const { assets, liabilities } = await balanceSheet(customers.institution, model.day - 1);
-  deepStrictEqual({ assets: assets.total, liabilities: liabilities.total }, model.sheet);
+  // A payment at midnight may be credited on one day and debited on the next, which adds to both sides.
+  const between = assets.lines.find(({ kind }) => kind === 'between_units')?.amount ?? 0n;
+  ok(
+    between === 0n || customers.acknowledged.some(({ amount }) => amount === between),
+    `${between} is between units, and no payment has this amount`,
+  );
+  deepStrictEqual(
+    { assets: assets.total - between, liabilities: liabilities.total - between },
+    model.sheet,
+  );
 }
 
 async function checkFeed({ office, customers, model, feed }: Life): Promise<void> {
