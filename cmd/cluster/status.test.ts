@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Topology } from '../../client/index.ts';
-import { aheadText, auditText, recoveryText, upgradeText } from './status.ts';
+import { aheadText, ailmentText, auditText, recoveryText, upgradeText } from './status.ts';
 
 const AT = { unitId: 3, lastIndex: 120, heldIndex: 150, goalIndex: 155, leaderServerId: 1 };
 
@@ -51,4 +51,10 @@ it('servers that know different rules are told apart while an upgrade is under w
     'rules 3: server 1, 3; rules 2: server 2',
   );
   expect(upgradeText([server(1, 3), server(2, 3)])).toBe(null);
+});
+
+it("a clock's error is given only while it is too large", () => {
+  expect(ailmentText('clock off', -900)).toMatch(/: clock off by -900 ms$/);
+  expect(ailmentText('clock off', 0)).toMatch(/: clock off a moment ago$/);
+  expect(ailmentText('disk full', 900)).toMatch(/: disk full$/);
 });

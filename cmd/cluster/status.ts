@@ -6,6 +6,7 @@ import type {
   TopologyUnit,
 } from '../../client/index.ts';
 import { farServerOf } from '../../server/console/wire/far-server.ts';
+import { CLOCK_OFF_MS_MAX } from '../../server/core/limits.ts';
 import { bytesText, durationText } from '../../tools/doctor/forecast.ts';
 import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
 import { certificateNotes, expiredTexts } from '../../tools/health/certificates.ts';
@@ -92,12 +93,7 @@ export function describe(answers: readonly Answer[]): string {
       problems.push(
         `server ${serverId} and server ${peer.serverId} don't hear each other: ${peer.reason}`,
       );
-    if (ailment !== '') {
-      const clock = ailment === 'clock off' ? ` by ${clockErrorMs} ms` : '';
-      problems.push(
-        `server ${serverId} is unhealthy and hands over its leadership: ${ailment}${clock}`,
-      );
-    }
+    if (ailment !== '') problems.push(`server ${serverId} ${ailmentText(ailment, clockErrorMs)}`);
     for (const recovery of recoveries)
       problems.push(`server ${serverId} ${recoveryText(recovery)}`);
     if (isAdrift(answer.topology))
@@ -283,4 +279,11 @@ function lastCommits(answers: readonly Answer[]): Map<number, number> {
     }
   }
   return last;
+}
+
+/** An ailment outlasts its cause by a few seconds, so the clock may be right again. */
+export function ailmentText(ailment: string, clockErrorMs: number): string {
+  const off = Math.abs(clockErrorMs) > CLOCK_OFF_MS_MAX ? `by ${clockErrorMs} ms` : 'a moment ago';
+  const cause = ailment === 'clock off' ? `${ailment} ${off}` : ailment;
+  return `is unhealthy and hands over its leadership: ${cause}`;
 }
