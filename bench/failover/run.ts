@@ -13,6 +13,7 @@ import { type Goal, settle } from '../../live/drill/settle.ts';
 import { until } from '../../live/until.ts';
 import { Outcome } from '../../sim/load/request-log.ts';
 import type { FaultSeen } from '../../sim/plan/plan.ts';
+import { watchExits } from '../server-exit.ts';
 import { Draw } from './draw.ts';
 import { aim, type Blow } from './faults.ts';
 import { type Asked, longestGapMs, slowestMs } from './gaps.ts';
@@ -47,7 +48,12 @@ export function benchFailover(options: FailoverOptions): Promise<FailoverReport>
   const load = { accounts: units * ACCOUNTS_PER_UNIT, patienceMs: PATIENCE_MS };
   const setup: Setup = { seed, units, load, topology: '1-1-1', weights: '1:1:0' };
   options.progress('starting three zones');
-  return withEngine(setup, options, (engine) => new Rounds(options, engine).run());
+  const failure = new AbortController();
+  const signal = AbortSignal.any([options.signal, failure.signal]);
+  return withEngine(setup, { ...options, signal }, (engine) => {
+    watchExits(engine.cluster, signal, (error) => failure.abort(error));
+    return new Rounds(options, engine).run();
+  });
 }
 
 class Rounds {

@@ -43,16 +43,28 @@ test('bench versus compares with another checkout, and refuses a folder that is 
   expect([refused.code, refused.stderr]).toEqual([2, expect.stringContaining('no cmd/main.ts')]);
 }, 120_000);
 
+function killServerOf(running: Command): void {
+  const { pid } = running.members().find(({ command }) => command.includes('--supervised'))!;
+  process.kill(pid, 'SIGKILL');
+}
+
 test('a bench whose server is killed has no result, and keeps the log', async () => {
   const args = 'bench --zones 1 --accounts 100 --seconds 60'.split(' ');
   const running = new Command(onTestFinished, args, { TMPDIR: tempFolder(onTestFinished) });
   await running.says('stderr', /accounts/, 60_000);
-  process.kill(
-    running.members().find(({ command }) => command.includes('--supervised'))!.pid,
-    'SIGKILL',
-  );
+  killServerOf(running);
   expect([(await running.ended).code, running.stdout]).toEqual([1, '']);
   expect(running.stderr).toContain("server_exited: Evenkeel's server 1 was ended by SIGKILL");
+  expect(keptLog(running)).toContain('listening');
+}, 120_000);
+
+test('bench failover keeps the log of a server that it has not killed itself', async () => {
+  const args = 'bench failover --kinds isolate --rounds 50 --rate 50 --seed 1'.split(' ');
+  const running = new Command(onTestFinished, args, { TMPDIR: tempFolder(onTestFinished) });
+  await running.says('stderr', /gaps/, 60_000);
+  killServerOf(running);
+  expect([(await running.ended).code, running.stdout]).toEqual([1, '']);
+  expect(running.stderr).toMatch(/server_exited: Evenkeel's server \d was ended by SIGKILL/);
   expect(keptLog(running)).toContain('listening');
 }, 120_000);
 
