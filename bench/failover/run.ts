@@ -155,12 +155,13 @@ class Rounds {
     load.replaceClients();
     const draw = new Draw(seed, `load ${number}`);
     load.start(this.#transfers.traffic(this.#engine.nowMs(), perSecond, draw));
-    await until('answers from all units', FLOWING_MS_MAX, () =>
-      cluster.servers.every((_, client) => {
+    await until('answers from all units', FLOWING_MS_MAX, () => {
+      views.throwIfStopped();
+      return cluster.servers.every((_, client) => {
         const answered = this.#askedBy(client, firstRow).filter((one) => one.answeredMs !== null);
         return new Set(answered.flatMap((one) => one.units)).size === units;
-      }),
-    );
+      });
+    });
     // A server is unhealthy for 3 s after a pause, and a fault meanwhile would be a double one. On a
     // machine that stalls it may stay so.
     const untilMs = this.#engine.nowMs() + WELL_MS_MAX;
@@ -168,6 +169,7 @@ class Rounds {
     while ((await isUnwell()) && this.#engine.nowMs() < untilMs) await sleep(POLL_MS);
     await sleep(leadMs);
     await until('a leader of every unit', FLOWING_MS_MAX, async () => {
+      views.throwIfStopped();
       await views.look();
       return views.leading.flatMap(({ leads }) => leads).length === units;
     });

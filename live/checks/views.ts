@@ -121,7 +121,7 @@ export class Views {
     const startMs = performance.now();
     for (;;) {
       const views = await this.look();
-      if (this.#isStopping) throw new Error('the cluster is stopped');
+      this.throwIfStopped();
       const tookMs = performance.now() - startMs;
       if (views.length === this.#servers.length && areLevel(views)) return tookMs;
       if (tookMs > withinMs) {
@@ -131,6 +131,11 @@ export class Views {
       }
       await sleep(POLL_MS);
     }
+  }
+
+  /** Ends a wait that can no longer succeed, and that would keep the process from exiting. */
+  throwIfStopped(): void {
+    if (this.#isStopping) throw new Error('the cluster is stopped');
   }
 
   #look(server: Viewed): Promise<void> {

@@ -83,7 +83,10 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
   for (const goal of goals) {
     const { what, seconds, done } = steps[goal];
     const endMs = run.nowMs() + seconds * 1_000;
-    while (!done() && run.nowMs() < endMs) await sleep(POLL_MS);
+    while (!done() && run.nowMs() < endMs) {
+      views.throwIfStopped();
+      await sleep(POLL_MS);
+    }
     if (!done()) findings.push({ check: LIVENESS, text: `not within ${seconds} s: ${what}` });
     if (goal === 'answered') answeredMs = run.nowMs();
   }
