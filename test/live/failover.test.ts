@@ -6,6 +6,7 @@ import { roundLine } from '../../bench/failover/text.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { tempFolder } from './support/defer.ts';
+import { seededRandom } from './support/seed.ts';
 import { serversIn } from './support/processes.ts';
 
 /** The rounds start 12 servers, each of which takes many seconds on a busy machine. */
@@ -14,7 +15,7 @@ const BUDGET_MS = 480_000;
 test(
   'servers that are killed, stopped, paused and cut off at random lose, double and falsify nothing',
   async () => {
-    const seed = Number(process.env.EVENKEEL_SEED ?? 1);
+    const { seed } = seededRandom('failover');
     // Only the planned faults are to move leaders.
     vi.stubEnv('EVENKEEL_CONSENSUS_STALL_MS', String(TOLERANT.stallMs));
     onTestFinished(() => void vi.unstubAllEnvs());
