@@ -208,8 +208,7 @@ describe.skipIf(!HAS_KAFKA)(HAS_KAFKA ? 'a feed to Kafka' : NO_KAFKA, { timeout:
     async () => {
       const ledger = await FeedLedger.start(onTestFinished);
       const args = [`kafka://${kafka.plain}`];
-      // A second start of the broker takes too long for every run.
-      if (process.env.EVENKEEL_EXHAUSTIVE === '1') await killBrokerUnderFeed(ledger, args);
+      await killBrokerUnderFeed(ledger, args);
       await ledger.feedWithKills(args);
 
       const messages = await kafka.consumeWithJava('evenkeel.events');
