@@ -1,5 +1,5 @@
-import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { PeersReport } from '../../bench/peers/report.ts';
 import { postgresFolder } from '../../bench/peers/systems/postgres-cluster.ts';
@@ -84,7 +84,7 @@ test(
 );
 
 test(
-  'a peer that ends at its start is quoted, since its log goes with the folder',
+  'a peer that ends at its start is quoted, and its log outlives the data folder',
   async () => {
     const folder = tempFolder(onTestFinished);
     const program = join(folder, 'tigerbeetle');
@@ -102,7 +102,10 @@ esac
     ]);
     expect(code).not.toBe(0);
     expect(stderr).toContain('io_uring is not available');
-    expect(stderr).not.toContain('.log');
+    const log = /the whole log is (.+)/.exec(stderr)![1]!;
+    expect(readFileSync(log, 'utf8')).toContain('io_uring is not available');
+    rmSync(log);
+    rmdirSync(dirname(log));
     expect(readdirSync(folder)).toEqual(['tigerbeetle']);
   },
   BUDGET_MS,
