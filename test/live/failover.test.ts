@@ -6,8 +6,8 @@ import { roundLine } from '../../bench/failover/text.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { tempFolder } from './support/defer.ts';
-import { seededRandom } from './support/seed.ts';
 import { serversIn } from './support/processes.ts';
+import { seededRandom } from './support/seed.ts';
 
 /** The rounds start 12 servers, each of which takes many seconds on a busy machine. */
 const BUDGET_MS = 480_000;
