@@ -83,9 +83,11 @@ suite() {
   code=$? running=''
   # tee ends with the suite, unless a process that the suite left behind holds its pipe open.
   timeout 2 tail --pid=$tee --sleep-interval=0.05 --follow /dev/null
+  # After the limit, SIGKILL is timeout's. Before it, the machine may have run out of memory.
+  ((code == 137 && SECONDS - start >= SUITE_SECONDS_MAX)) && code=124
   case $code in
   0) line="PASS $name ($((SECONDS - start)) s)" && rm -f "$outputs/$name" ;;
-  124 | 137) line="FAIL $name ($((SECONDS - start)) s: timeout)" ;;
+  124) line="FAIL $name ($((SECONDS - start)) s: timeout)" ;;
   *) line="FAIL $name ($((SECONDS - start)) s: exit code $code)" ;;
   esac
   if ((code == 0)); then ((passed += 1)); else ((failed += 1)); fi

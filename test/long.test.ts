@@ -22,8 +22,8 @@ function checkout() {
     });
   execSync('git init -q -b main', { cwd, env });
   commit();
-  const resume = (seed: number, then: string) => {
-    const { status, stdout } = spawnSync('bash', ['.ci/long', '--resume', 'book'], {
+  const resume = (seed: number, then: string, flags = ['--resume']) => {
+    const { status, stdout } = spawnSync('bash', ['.ci/long', ...flags, 'book'], {
       cwd,
       env: { ...env, EVENKEEL_SEED: `${seed}`, THEN: then },
       encoding: 'utf8',
@@ -46,6 +46,26 @@ test('a suite that has failed gets its seed again, and the failure stays in the 
   expect(resume(1, 'false').status).toBe(1);
   expect(resume(2, 'true')).toMatchObject({ status: 0, ranWith: '1' });
   expect(resume(3, 'true').stdout).toMatch(/earlier: FAIL book .*=1\nPASS book .*=1\n/);
+});
+
+test('a pass with another seed does not clear a failure', () => {
+  const { resume } = checkout();
+  resume(1, 'false');
+  expect(resume(2, 'true', []).stdout).toContain('not recorded: seed 1 must pass first');
+  expect(resume(3, 'false')).toMatchObject({ status: 1, ranWith: '1' });
+});
+
+test('a new regression leaves the checkout clean, and a deleted one does not', () => {
+  const { commit, resume } = checkout();
+  const added = resume(1, 'install -D /dev/null sim/regressions/first.json');
+  expect(added.status).toBe(0);
+  commit();
+  expect(resume(2, 'touch sim/regressions/second.json').stdout).not.toContain('not recorded');
+  expect(resume(3, 'rm sim/regressions/first.json', []).stdout).toContain('not recorded');
+});
+
+test('a suite that is killed is not reported as a timeout', () => {
+  expect(checkout().resume(1, 'eval kill -9 $$').stdout).toMatch(/FAIL book .*exit code 137/);
 });
 
 test('a pass during which the checkout has changed says that it is not recorded', () => {
