@@ -1,61 +1,60 @@
-// Years of one bank on real processes, from the previous release on (docs/internals/hacking.md):
-//   npm run lifetime -- --seed 7 [--days 730] [--steps 'upgrade,close days']
+// Years of one bank on real processes, from the previous release on (docs/internals/hacking.md).
 // A seed fixes the setting, the steps and the faults, but not the timing of real processes.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
 import { parseDay } from '../../bank/index.ts';
 import { Random } from '../../tools/migrate/generate/random.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
 import { PREVIOUS_RELEASE, unpackRelease } from '../live/support/releases.ts';
 import { startS3 } from '../live/support/s3.ts';
 import { checkAll } from './checks.ts';
-import { clockEnvironment, wakeOn } from './clock.ts';
+import { wakeOn } from './clock.ts';
 import { Customers } from './customers.ts';
 import { drawFault, strike } from './faults.ts';
+import { isolate } from './isolate.ts';
 import type { Life, Setting } from './life.ts';
 import { Model } from './model.ts';
 import { Office } from './office.ts';
 import { BUCKET, found, isUpgraded } from './servers.ts';
-import { drawStep, stepNamed } from './steps.ts';
+import { drawStep, type Step, stepNamed } from './steps.ts';
 
-const { values } = parseArgs({
-  options: {
-    seed: { type: 'string', default: '1' },
-    days: { type: 'string', default: '730' },
-    steps: { type: 'string' },
-    within: { type: 'string' },
-  },
-});
-const seed = Number(values.seed);
-if (values.within === undefined) isolate();
-else await live(values.within).then(() => process.exit(0), fail);
+interface Options {
+  readonly seed: number;
+  readonly days: number;
+  /** The steps to take, where the seed is not to draw them. */
+  readonly given: readonly Step[] | undefined;
+  /** The life's folder, once this program runs in isolation. */
+  readonly within: string | undefined;
+}
 
-/** Runs this program again with its own clock, network, mounts and processes, all of which end with it. */
-function isolate(): never {
-  const root = mkdtempSync(join(tmpdir(), 'evenkeel-lifetime-'));
-  const clock = clockEnvironment(join(root, 'clock'));
-  if (clock === null || process.getuid!() !== 0) {
-    console.error('a lifetime needs root, and the packages faketime, iproute2, age and seaweedfs');
+const USAGE = "usage: npm run lifetime -- [--seed 1] [--days 730] [--steps 'upgrade,close days']";
+
+const { seed, days, given, within } = readOptions();
+if (within === undefined) isolate();
+else await live(within).then(() => process.exit(0), fail);
+
+function readOptions(): Options {
+  try {
+    const { values } = parseArgs({
+      options: {
+        seed: { type: 'string', default: '1' },
+        days: { type: 'string', default: '730' },
+        steps: { type: 'string' },
+        within: { type: 'string' },
+      },
+    });
+    return {
+      seed: parseWhole('--seed', values.seed, 2 ** 32 - 1),
+      days: parseWhole('--days', values.days, 36_500),
+      given: values.steps?.split(',').map((name) => stepNamed(name.trim())),
+      within: values.within,
+    };
+  } catch (error) {
+    console.error(`${(error as Error).message}\n${USAGE}`);
     process.exit(2);
   }
-  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('EVENKEEL_'));
-  const spaces = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
-  const settings = Object.entries(clock).map((pair) => pair.join('='));
-  const again = [process.execPath, ...process.argv.slice(1), '--within', root];
-  // The shell is the first process, and reaps those that lose their parents.
-  const { status } = spawnSync(
-    'unshare',
-    [...spaces, 'sh', '-c', '"$@"; exit', 'sh', 'env', ...settings, ...again],
-    {
-      stdio: 'inherit',
-      env: Object.fromEntries(inherited),
-    },
-  );
-  if (status === 0) rmSync(root, { recursive: true });
-  else console.error(`the disks, and the logs of the commands and servers, are in ${root}`);
-  process.exit(status ?? 1);
 }
 
 async function live(root: string): Promise<void> {
@@ -69,9 +68,8 @@ async function live(root: string): Promise<void> {
   };
   console.log(`seed ${seed}: ${JSON.stringify(setting)}`);
   const life = await begin(root, setting, random);
-  const given = values.steps?.split(',').map(stepNamed);
   const taken: string[] = [];
-  const lastDay = life.firstDay + Number(values.days);
+  const lastDay = life.firstDay + days;
   const goesOn = () =>
     given ? taken.length < given.length : life.model.day < lastDay || !isUpgraded(life);
   while (goesOn()) {
@@ -91,9 +89,9 @@ async function live(root: string): Promise<void> {
     await life.customers.finish();
     await checkAll(life);
   }
-  const days = life.model.day - life.firstDay;
+  const lived = life.model.day - life.firstDay;
   console.log(
-    `${clockText()} seed ${seed} passed: ${days} days, ${life.customers.acknowledged.length} orders`,
+    `${clockText()} seed ${seed} passed: ${lived} days, ${life.customers.acknowledged.length} orders`,
   );
 }
 
@@ -129,6 +127,6 @@ function fail(error: unknown): never {
   );
   // The disks are in memory, and end with this process.
   const keep = 'for disk in store machine-*/var; do cp -a $disk $disk-kept; done';
-  spawnSync('sh', ['-c', keep], { cwd: values.within });
+  spawnSync('sh', ['-c', keep], { cwd: within });
   process.exit(1);
 }

@@ -82,7 +82,9 @@ export function drawStep(life: Life, taken: readonly string[]): Step {
 }
 
 export function stepNamed(name: string): Step {
-  const step = [...STEPS, RENEWING].find((one) => one.name === name);
-  if (step === undefined) throw new Error(`there is no step '${name}'`);
+  const steps = [...STEPS, RENEWING];
+  const step = steps.find((one) => one.name === name);
+  if (step === undefined)
+    throw new Error(`there is no step '${name}', only: ${steps.map((one) => one.name).join(', ')}`);
   return step;
 }

@@ -22,7 +22,7 @@ import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { filesWith } from './support/erased.ts';
-import { Installation, lackOfRelease, RELEASE_0_3 } from './support/releases.ts';
+import { Installation, lackOfRelease, PREVIOUS_RELEASE } from './support/releases.ts';
 
 const WAIT_MS = 90_000;
 /** Once the books are synced the log lets go of what they hold: every two seconds. */
@@ -130,15 +130,15 @@ test('a server finds a corrupt block in the background, reports it, and fetches 
 });
 
 test.for([
-  ['from', RELEASE_0_3, undefined],
-  ['to', undefined, RELEASE_0_3],
+  ['from', PREVIOUS_RELEASE, undefined],
+  ['to', undefined, PREVIOUS_RELEASE],
 ])(
   'a snapshot goes %s a server of the previous release',
   async ([, senders, receiver], { skip }) => {
-    const lack = lackOfRelease(RELEASE_0_3);
+    const lack = lackOfRelease(PREVIOUS_RELEASE);
     skip(lack !== null, lack ?? '');
     const root = tempFolder(onTestFinished);
-    const installation = new Installation(root, RELEASE_0_3);
+    const installation = new Installation(root, PREVIOUS_RELEASE);
     const settings = { limits: { logKeepBytes } };
     const cluster = await startCluster(onTestFinished, join(root, 'cluster'), settings, {
       command: installation.command,
