@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../core/error.ts';
 import type { Server } from '../core/server/server.ts';
 import type { ServerRow } from '../system/config/servers.ts';
+import { withReconnect } from '../system/net/reconnect.ts';
 import type { AuditCalls } from './calls.ts';
 import type { ServerKeys } from './signing/signatures.ts';
 import type { AuditThread } from './thread/audit-thread.ts';
@@ -41,7 +42,7 @@ async function assertSame(
   { id, address }: ServerRow,
   calls: AuditCalls,
 ): Promise<void> {
-  const other = await calls.keys(address).catch((cause: unknown) => {
+  const other = await withReconnect(() => calls.keys(address)).catch((cause: unknown) => {
     const text = `server ${id} can't be asked whether it has the next secret: ${(cause as Error).message}`;
     throw new EvenkeelError('unavailable', text, { cause });
   });

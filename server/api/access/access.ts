@@ -4,6 +4,7 @@ import type { LogLine } from '../../core/log-line.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 import { serversOf } from '../../system/config/servers.ts';
+import { withReconnect } from '../../system/net/reconnect.ts';
 import type { ServerCalls } from '../../system/net/server-calls.ts';
 import { peersMaySpeakPlaintext, type ServerTls } from '../../system/tls/server-tls.ts';
 import { AccessLog } from '../access-log/access-log.ts';
@@ -56,7 +57,10 @@ export function openAccess(options: AccessOptions): Access {
   const witness = new Witness(accessLog, witnessed, log);
   const askServers = async () => {
     const asked = others().map(({ id, address }) =>
-      heardFrom(id, calls.call(address, AccessService.method.getReadiness, {})),
+      heardFrom(
+        id,
+        withReconnect(() => calls.call(address, AccessService.method.getReadiness, {})),
+      ),
     );
     return [readiness, ...(await Promise.all(asked))].sort((a, b) => a.serverId - b.serverId);
   };

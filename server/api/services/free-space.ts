@@ -1,5 +1,6 @@
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { withReconnect } from '../../system/net/reconnect.ts';
 
 /** Asks the server at this address for its view. */
 export type AskTopology = (address: string) => Promise<GetTopologyResponse>;
@@ -19,7 +20,7 @@ export async function assertFreeSpace(
     if (server === own.serverId) return own;
     const address = own.servers.find(({ id }) => id === server)?.address;
     if (address === undefined) throw new Error('its address is not known here yet');
-    return ask(address);
+    return withReconnect(() => ask(address));
   };
   const unitIn = ({ units }: GetTopologyResponse) => units.find(({ id }) => id === unit);
   const target = await viewOf(to).catch((cause: Error) => {

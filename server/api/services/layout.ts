@@ -11,6 +11,7 @@ import {
   type LayoutRequest,
 } from '../../core/placement/request.ts';
 import { isLayoutOperation } from '../../core/registry/access-change.ts';
+import { withReconnect } from '../../system/net/reconnect.ts';
 import type { Caller } from '../access/caller.ts';
 import { assertFreeSpace } from './free-space.ts';
 import { asyncHandlers } from './method-handler.ts';
@@ -109,7 +110,7 @@ export async function changeLayout(
     const { arbiter } = change;
     await ask(deps, { id, change, isTrial: true }, left);
     await assertFit(arbiter, deps.topology().servers, (address, probeId) =>
-      deps.probeArbiter(arbiter, probeId, address),
+      withReconnect(() => deps.probeArbiter(arbiter, probeId, address)),
     );
   }
   return ask(deps, { id, change, isTrial: false }, left);

@@ -11,6 +11,9 @@ import { encodeMessage } from '../../core/codec/messages.ts';
 /** An answer that takes longer counts as none, unless the caller says otherwise. */
 export const CALL_MS_MAX = 2_000;
 
+/** While a server is down, its channel tries to connect this often, give or take a fifth. */
+export const RECONNECT_MS_MAX = 1_000;
+
 const OPTIONS = {
   // Pings go while calls wait, so that a server that hangs is noticed. An export may take long.
   'grpc.keepalive_time_ms': 10_000,
@@ -18,7 +21,7 @@ const OPTIONS = {
   // By default a server that comes back would be asked again only after up to two minutes, and
   // would cosign nothing until then.
   'grpc.initial_reconnect_backoff_ms': 100,
-  'grpc.max_reconnect_backoff_ms': 1_000,
+  'grpc.max_reconnect_backoff_ms': RECONNECT_MS_MAX,
   // Servers reach each other directly. A proxy in their environment is for buckets and token keys.
   'grpc.enable_http_proxy': 0,
 };
