@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer as createHttp2 } from 'node:http2';
+import { createServer as createHttp2, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, createServer } from 'node:net';
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -10,7 +10,7 @@ import { ServerCalls } from './server-calls.ts';
 /** A server that drops connections until it is up, and then answers every call with an error of its own. */
 async function serverThatIsDown() {
   const state = { isUp: false, answered: 0 };
-  const http2 = createHttp2().on('stream', (stream) => {
+  const http2 = createHttp2().on('stream', (stream: ServerHttp2Stream) => {
     state.answered += 1;
     const answer = { 'grpc-status': status.UNAVAILABLE, 'grpc-message': 'busy' };
     stream.resume().respond({ 'content-type': 'application/grpc', ...answer }, { endStream: true });
