@@ -20,10 +20,9 @@ function bank(options: Partial<WorldOptions> = {}) {
   const says = (what: string) => rooms.until(what, () => world.bucket.newest?.says === what, 20);
   const books = (): boolean => {
     rooms.pause(0.3);
-    const leaders = [1, 2].map((unit) => [unit, rooms.leaderOf(unit)] as const);
     const commits = () =>
-      leaders.map(([unit, id]) =>
-        id === 0 ? 0 : world.host(id).server!.unit(unit)!.group.raft.commit,
+      [1, 2].map((unit) =>
+        Math.max(...world.hosts.map(({ server }) => server?.unit(unit)?.group.raft.commit ?? 0)),
       );
     const before = commits();
     rooms.pause(1);
@@ -109,7 +108,7 @@ describe('an arbiter', () => {
     rooms.settle();
     set();
     const { leader } = world.host(1).server!.registry.group;
-    cut([1, 2].map((unit) => rooms.leaderOf(unit)).find((id) => id !== leader)!, FAR);
+    cut([1, 2].map((unit) => rooms.waitForLeader(unit)).find((id) => id !== leader)!, FAR);
     says('alone');
     expect(books()).toBe(true);
     rooms.pause(3);
@@ -131,7 +130,7 @@ describe('an arbiter', () => {
     says('both');
     for (const id of [1, 2, FAR]) world.bucket.faults.set(id, AWAY);
     expect(books()).toBe(true);
-    const raft = () => world.host(rooms.leaderOf(1)).server!.unit(1)!.group.raft;
+    const raft = () => world.host(rooms.waitForLeader(1)).server!.unit(1)!.group.raft;
     const usable = raft().membership.waiver! + 2;
     expect(rooms.change({ change: 'survive', survives: 'city' })).toBe('done');
     expect(rooms.change({ change: 'survive', survives: 'zone' })).toBe('change_in_flight');

@@ -620,7 +620,9 @@ it('the balances of past times never show a transfer that another unit has refus
   leaveOpen(units, { credit: units.accountIn(2, 100n) });
   pause(units, 2, false);
   wait(units, 50);
-  expect(replicasOf(units, 1)[0]!.machine.openCrossingCount).toBe(0);
+  // Followers learn of the commit with the next heartbeat, which may come later.
+  const leader = replicasOf(units, 1).find((replica) => replica.leads)!;
+  expect(leader.machine.openCrossingCount).toBe(0);
   for (let ms = 0n; ms < 150n; ms += 10n) {
     const at = from + ms * 1_000_000n;
     const words = units.ask((to, done) => to.accountBalance(idWords(debit), at, done));

@@ -48,7 +48,7 @@ function placedUnit() {
 
 it('a leader that has not heard of a move does not take it back', () => {
   const { rooms, world, watch, move, cut, raftOf, hasVote } = placedUnit();
-  const leader = rooms.leaderOf(1);
+  const leader = rooms.waitForLeader(1);
   const behind = rooms.serversOf(1).find((id) => id >= REMOTE)!;
   const from = rooms.serversOf(1).find((id) => id !== leader && id !== behind)!;
   const to = neighbourOf(from);
@@ -76,7 +76,7 @@ it('a leader that has not heard of a move does not take it back', () => {
 
 it('a server whose copy was let go finds the next leader when the last one that it knew falls silent', () => {
   const { rooms, world, move, raftOf } = placedUnit();
-  const leader = rooms.leaderOf(1);
+  const leader = rooms.waitForLeader(1);
   // A keeper would follow on without a vote.
   const { keepers } = rooms.topology.layout!;
   const from = rooms.serversOf(1).find((id) => id !== leader && !keepers.includes(id))!;

@@ -133,7 +133,7 @@ it('replaces the only copy in the second city when that is lost for good', () =>
   rooms.settle();
   rooms.pause(3);
   const unit = [1, 2].find((one) => rooms.serversOf(one).includes(3))!;
-  const leader = rooms.leaderOf(unit);
+  const leader = rooms.waitForLeader(unit);
   for (const id of [3, leader]) rooms.world.kill(id);
   rooms.world.restart(leader);
   rooms.pause(3);

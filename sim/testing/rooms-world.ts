@@ -51,6 +51,12 @@ export class RoomsWorld {
     return this.#running.find(({ server }) => server!.unit(unit)?.group.serving)?.id ?? 0;
   }
 
+  /** Even a healthy unit has no leader for some milliseconds while it hands over to the preferred one. */
+  waitForLeader(unit: number): ServerId {
+    this.until(`unit ${unit} has a leader`, () => this.leaderOf(unit) !== 0, 1);
+    return this.leaderOf(unit);
+  }
+
   /** The result tells how long it took, ms. */
   until(what: string, isSo: () => boolean, seconds = 60): number {
     const { scheduler } = this.world;
