@@ -5,17 +5,22 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DuckDBInstance } from '@duckdb/node-api';
 import {
   balanceSheet,
+  type Day,
   Deposit,
   depositStandingOf,
   Loan,
   profitAndLoss,
   standingOf,
 } from '../../bank/index.ts';
+import { TransferFlag } from '../../client/index.ts';
 import { ERASED_MS_MAX, filesWith } from '../live/support/erased.ts';
 import { keysOf, unarchived } from './books.ts';
+import type { Customers } from './customers.ts';
 import type { Life } from './life.ts';
 
 const RETRIES = 12;
+const DAY_NS = 86_400_000_000_000n;
+const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 
 export async function checkAll(life: Life): Promise<void> {
   await checkTransfers(life);
@@ -88,16 +93,35 @@ async function checkReport({ customers, model, firstDay }: Life): Promise<void> 
     { income: model.income, expenses: model.expenses },
   );
   const { assets, liabilities } = await balanceSheet(customers.institution, model.day - 1);
-  // A payment at midnight may be credited on one day and debited on the next, which adds to both sides.
-  const between = assets.lines.find(({ kind }) => kind === 'between_units')?.amount ?? 0n;
-  ok(
-    between === 0n || customers.acknowledged.some(({ amount }) => amount === between),
-    `${between} is between units, and no payment has this amount`,
-  );
+  const [owed, owing] = [assets, liabilities].map(
+    ({ lines }) => lines.find(({ kind }) => kind === 'between_units')?.amount ?? 0n,
+  ) as [bigint, bigint];
   deepStrictEqual(
-    { assets: assets.total - between, liabilities: liabilities.total - between },
+    { betweenUnits: owed - owing },
+    { betweenUnits: await acrossMidnight(customers, model.day) },
+  );
+  // Money that is credited and not yet debited adds to both sides.
+  deepStrictEqual(
+    { assets: assets.total - owed, liabilities: liabilities.total - owed },
     model.sheet,
   );
+}
+
+/**
+ * Gives what customers' payments have debited since the day began, less what they have credited.
+ * Several may lie across midnight, because the servers' clocks do not reach it together.
+ */
+async function acrossMidnight({ client, accounts }: Customers, day: Day): Promise<bigint> {
+  const ids = new Set(accounts.values());
+  let sum = 0n;
+  for (const id of ids) {
+    for await (const row of client.statement(id, { from: BigInt(day) * DAY_NS })) {
+      const isPayment = ids.has(row.debitAccountId) && ids.has(row.creditAccountId);
+      if (!isPayment || (row.flags & NOT_POSTED) !== 0) continue;
+      sum += row.debitAccountId === id ? row.amount : -row.amount;
+    }
+  }
+  return sum;
 }
 
 async function checkFeed({ office, customers, model, feed }: Life): Promise<void> {

@@ -46,8 +46,6 @@ export interface Order {
   readonly what: string;
   /** The id of its first transfer, unless the bank makes that up. */
   readonly id?: bigint;
-  /** Payments and holds have it. */
-  readonly amount?: bigint;
   /** A block of this customer may refuse it. */
   readonly payer?: bigint;
   readonly text?: string | undefined;
@@ -313,13 +311,7 @@ export class Customers {
 
   #plain(what: string, transfer: NewTransfer, book: () => void): Order {
     const send = async () => (await this.client.transfer(transfer)).status;
-    return {
-      what: `${what}, ${transfer.id}`,
-      id: transfer.id,
-      amount: transfer.amount,
-      send,
-      book,
-    };
+    return { what: `${what}, ${transfer.id}`, id: transfer.id, send, book };
   }
 
   #ofBank(
