@@ -97,7 +97,7 @@ export async function startingOver<T>(progress: Progress, work: () => Promise<T>
       return await work();
     } catch (error) {
       if (!(error instanceof BrokeOffError) || starts === STARTS_MAX) throw error;
-      progress.note(`the server is lost, starting over: ${error.message}`);
+      progress.note(`interrupted, starting over: ${error.message}`);
     }
   }
 }

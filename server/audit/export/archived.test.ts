@@ -4,7 +4,7 @@ import { verifyBundle } from '../../../ledger/audit/bundle/verify.mjs';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { notedBank } from '../testing/noted-bank.ts';
 import { filesOf, inMemory } from '../testing/small-bank.ts';
-import type { ExportedLogs } from './bundle.ts';
+import { type ExportedLogs, exportBundle } from './bundle.ts';
 import { whole } from './questions.ts';
 
 const EPOCHS = 9;
@@ -101,6 +101,62 @@ describe.each([
   it('makes no cut from behind it', () => {
     const question = { kind: 'cutEnd', epoch: EPOCHS, fromEpoch: BASE - 1 } as const;
     expect(() => whole(logs.ask(1, question))).toThrow(/^archived: .*continue the backup/);
+  });
+});
+
+describe('an export during which the replica takes a base', () => {
+  const expected = manifestOf(before, { from: { epoch: BASE } });
+
+  /** Gives the outcomes with the base taken before each of the export's reads of the books. */
+  function outcomes(request: Partial<BundleRequest>): string[] {
+    const [unit, archived] = [books(), books()];
+    archived.archive(before.units[0]!, BASE);
+    const logs = madeUpLogs([unit], EPOCHS);
+    while (logs.units[0]!.store.shrink());
+    const read = unit.read.bind(unit);
+    let left = 0;
+    unit.base = () => (left < 0 ? archived.base() : null);
+    unit.read = (...asked) => (--left < 0 ? archived.read(...asked) : read(...asked));
+    const all: string[] = [];
+    for (;;) {
+      left = all.length;
+      try {
+        const manifest = manifestOf(logs, request);
+        if (left >= 0) return all;
+        const isRight = [expected, manifestOf(before, request)].includes(manifest);
+        all.push(isRight ? 'done' : 'wrong');
+      } catch (error) {
+        const { code, message } = error as { code: string; message: string };
+        all.push(code === 'archived' ? message : code);
+      }
+    }
+  }
+
+  it('goes on if it was replaying a thinned seal', () => {
+    const unit = books();
+    const logs = madeUpLogs([unit], EPOCHS);
+    while (logs.units[0]!.store.shrink());
+    // Its replay begins two seals earlier.
+    const epoch = BASE + 1;
+    const request = { scope: { kind: 'all' }, from: { epoch }, to: null, since: [] } as const;
+    let [steps, manifest] = [0, ''];
+    for (const { path, bytes } of exportBundle(logs, request)) {
+      if (path === 'MANIFEST') manifest = Buffer.from(bytes).toString();
+      // The first empty part creates the file, and each step of the replay yields another.
+      if (path !== 'unit-1/states-from.bin' || bytes.length > 0 || ++steps !== 2) continue;
+      unit.archive(before.units[0]!, epoch);
+      while (logs.units[0]!.store.shrink());
+    }
+    expect([unit.base()?.epoch, manifest]).toEqual([epoch, manifestOf(before, request)]);
+  });
+
+  it.each([{}, { from: { epoch: BASE } }])('is done or starts over with %j', (request) => {
+    expect(new Set(outcomes(request))).toEqual(new Set(['done', 'unavailable']));
+  });
+
+  it('is refused with advice if its start is now behind the horizon', () => {
+    const refusals = new Set(outcomes({ from: { epoch: 1 } }).filter((one) => one !== 'done'));
+    expect([...refusals]).toEqual([expect.stringMatching(/^archived: .*ask with --from 5/)]);
   });
 });
 

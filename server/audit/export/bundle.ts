@@ -10,7 +10,7 @@ import type { LoggedUnit } from '../log/entries.ts';
 import type { AuditStore } from '../log/store.ts';
 import { LogFolder } from './log-folder.ts';
 import { NotesExport } from './notes.ts';
-import { assertScope, entryOf, periodOf, sinceOf, sizeSince } from './period.ts';
+import { assertScope, entryOf, type Period, periodOf, sinceOf, sizeSince } from './period.ts';
 import { type Ask, looking, toJson } from './questions.ts';
 import { isSpread } from './scope.ts';
 
@@ -58,36 +58,49 @@ const VERSION_NOTES = 3;
  *
  * Throws `EvenkeelError`: `no_checkpoint`, `no_seal` for a time that no seal covers, `bad_range`, `archived`,
  * `account_not_found`, `transfer_not_found`, `ledger_not_found`, and `log_unknown` for a checkpoint
- * of another log in `since`. Throws `AuditError` if a text in `since` is no checkpoint.
+ * of another log in `since`. Throws `AuditError` if a text in `since` is no checkpoint, and
+ * `unavailable` if the caller should start over.
  */
 export function* exportBundle(
   logs: ClusterLogs,
   request: BundleRequest,
   sealed = 0,
 ): Generator<BundlePart> {
-  const manifest = new Manifest();
-  const generation = yield* looking(partsOf(logs, request, sealed), (part) => manifest.add(part));
-  yield { path: 'MANIFEST', bytes: Buffer.from(manifest.sign(logs.keyOf(generation))) };
-}
-
-/** Returns the generation of the key that signs them. */
-function* partsOf(
-  logs: ClusterLogs,
-  request: BundleRequest,
-  sealed: number,
-): Generator<BundlePart, number> {
-  const { clusterId } = logs;
   const { scope } = request;
   assertScope(logs, scope);
   const since = sinceOf(logs, request.since);
-  const older = (since.get('epochs') ?? []).map((note) => sizeSince(logs.epochs, clusterId, note));
   const asked = logs.unitsOf('account' in scope && !isSpread(scope) ? scope.account : null);
-  const {
-    from: fromEpoch,
-    to: toEpoch,
-    newest,
-    generation,
-  } = periodOf(logs, asked, request, sealed);
+  const period = periodOf(logs, asked, request, sealed);
+  const manifest = new Manifest();
+  try {
+    yield* looking(partsOf(logs, request, { since, asked, period }), (part) => manifest.add(part));
+  } catch (error) {
+    if ((error as EvenkeelError).code !== 'archived') throw error;
+    // Replicas take a new horizon one by one. A request that is still valid has to start over.
+    const { horizons } = periodOf(logs, asked, request, sealed);
+    if (horizons.every((epoch, i) => epoch === period.horizons[i])) throw error;
+    throw new EvenkeelError('unavailable', 'records were archived during the export');
+  }
+  yield { path: 'MANIFEST', bytes: Buffer.from(manifest.sign(logs.keyOf(period.generation))) };
+}
+
+interface Plan {
+  /** The older checkpoints, by their logs' folders. */
+  readonly since: ReadonlyMap<string, string[]>;
+  /** These units may have something in the scope. */
+  readonly asked: readonly number[];
+  readonly period: Period;
+}
+
+function* partsOf(
+  logs: ClusterLogs,
+  request: BundleRequest,
+  { since, asked, period }: Plan,
+): Generator<BundlePart> {
+  const { clusterId } = logs;
+  const { scope } = request;
+  const { from: fromEpoch, to: toEpoch, newest } = period;
+  const older = (since.get('epochs') ?? []).map((note) => sizeSince(logs.epochs, clusterId, note));
 
   // The newest checkpoint is taken even for an old period: a policy of today does not name servers
   // that have left since.
@@ -146,7 +159,6 @@ function* partsOf(
     const noted = yield* notes.parts(logs, epochs.size);
     yield* aboutIt(logs, VERSION_NOTES, { ...about, notes: noted });
   }
-  return generation;
 }
 
 /** Yields bundle.json and the files that people read. */

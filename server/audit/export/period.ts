@@ -17,6 +17,8 @@ export interface Period {
   readonly newest: number;
   /** All the units have reached this generation of keys. */
   readonly generation: number;
+  /** The epoch up to which each unit's replica has archived, or 0. */
+  readonly horizons: readonly number[];
 }
 
 /**
@@ -60,7 +62,8 @@ export function periodOf(
       `no_seal: nothing is sealed between --from and --to: both are epoch ${to}`,
     );
   }
-  return { from, to, newest, generation: Math.min(...surveys.map((one) => one.generation)) };
+  const generation = Math.min(...surveys.map((one) => one.generation));
+  return { from, to, newest, generation, horizons: surveys.map((one) => one.base?.epoch ?? 0) };
 }
 
 /**

@@ -24,6 +24,16 @@ export class SealStates {
 
   /** Replays a thinned seal, and yields `progress` after each step. Reading would do so in one go. */
   *prepare<T>(progress: T): Generator<T> {
+    try {
+      yield* this.#replay(progress);
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== 'archived') throw error;
+      // The books may have taken a base meanwhile, from which the replay now begins.
+      yield* this.#replay(progress);
+    }
+  }
+
+  *#replay<T>(progress: T): Generator<T> {
     const { store, source, saltKey } = this.#log;
     const { epoch, leaf, record } = this.seal;
     const kept = store.keptUpTo(epoch);
