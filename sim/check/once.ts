@@ -20,8 +20,8 @@ const TIMES_MAX = 1.2;
 /**
  * Servers do what they are asked about as often as they are asked. One that repeats what only waits
  * makes it wait longer, until nothing else is done any more. Only single transfers within a unit
- * are counted, since others take several steps. Where a unit has answered that one must wait for
- * undecided money, that try is not counted: the unit has asked for the next.
+ * are counted, since others take several steps. Where a unit has answered that one must wait, that
+ * try is not counted: the unit has asked for the next.
  */
 export const once: Checker<Pick<CheckedRun, 'isCalm' | 'load' | 'watch'>> = {
   name: 'work done once',
@@ -69,10 +69,16 @@ function countOf(
       (flags & SubBatchFlag.balances) === 0 ? RESULT_WORDS : RESULT_WITH_BALANCES_WORDS;
     for (let event = 0; event < count; event += 1, result += stride) {
       if (kind !== SubBatchKind.createTransfers) continue;
-      if (results[result + ResultWord.status] === InternalStatus.undecided) continue;
+      if (mustWait(results[result + ResultWord.status]!, flags)) continue;
       const row = wire.rowOf(words, bodyAt + event * RECORD_WORDS + TransferWord.id);
       if (row !== NONE && asked[row]! > 0) counted += 1;
     }
   }
   return counted;
+}
+
+/** A transfer waits for undecided money, and an import also for an earlier one of its request. */
+function mustWait(status: number, flags: number): boolean {
+  const isImport = (flags & SubBatchFlag.imported) !== 0;
+  return status === InternalStatus.undecided || (isImport && status === InternalStatus.in_flight);
 }
