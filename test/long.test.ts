@@ -51,8 +51,19 @@ test('a suite that has failed gets its seed again, and the failure stays in the 
 test('a pass with another seed does not clear a failure', () => {
   const { resume } = checkout();
   resume(1, 'false');
-  expect(resume(2, 'true', []).stdout).toContain('not recorded: seed 1 must pass first');
+  expect(resume(2, 'true', []).stdout).toMatch(/earlier: FAIL book .*=1\n/);
   expect(resume(3, 'false')).toMatchObject({ status: 1, ranWith: '1' });
+});
+
+test('every seed that has failed must pass', () => {
+  const { resume } = checkout();
+  resume(1, 'false');
+  resume(2, 'false', []);
+  expect(resume(3, 'eval test $EVENKEEL_SEED = 2')).toMatchObject({ status: 1, ranWith: '1' });
+  resume(4, 'false', []);
+  expect(resume(5, 'eval test $EVENKEEL_SEED = 1')).toMatchObject({ status: 1, ranWith: '1' });
+  expect(resume(6, 'true')).toMatchObject({ status: 0, ranWith: '4' });
+  expect(resume(7, 'false')).toMatchObject({ status: 0, ranWith: undefined });
 });
 
 test('a new regression leaves the checkout clean, and a deleted one does not', () => {
