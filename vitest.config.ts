@@ -13,7 +13,15 @@ process.env.SQLITE_USE_URI = '1';
 /** These tests start real servers, packages or containers, and have commands of their own. */
 const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'test/deploy/**'];
 
-/** `npm run slow` runs these, and `npm test` all others (docs/internals/hacking.md). */
+/** These take too long for `.ci/run`, so only `.ci/long` runs them. */
+const LONG = [
+  'server/api/metrics/rules.test.ts',
+  'server/books/{copy/crash,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
+  'sim/scenarios/{copy-loss,members,repair}.test.ts',
+  'test/{backup,bank-salvage,salvage}.test.ts',
+];
+
+/** Of the rest, `npm run slow` runs these, and `npm test` all others (docs/internals/hacking.md). */
 const SLOW = [
   // Real sockets, threads, files and processes.
   'server/{api,arbiter,audit,books,node,system}/**/*.test.ts',
@@ -22,7 +30,7 @@ const SLOW = [
   'scripts/*.test.ts',
   'tools/backup/store/s3-store.test.ts',
   'tools/doctor/*.test.ts',
-  'test/{backup,bank*,client-*,long,old-books,salvage,server-bundle}.test.ts',
+  'test/{bank*,client-*,long,old-books,server-bundle}.test.ts',
   'test/docs/client-page.test.ts',
   'test/mutants/*.test.ts',
   // Whole simulated clusters.
@@ -44,9 +52,14 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: 'quick', include: ['**/*.test.ts'], exclude: [...ELSEWHERE, ...SLOW] },
+        test: {
+          name: 'quick',
+          include: ['**/*.test.ts'],
+          exclude: [...ELSEWHERE, ...LONG, ...SLOW],
+        },
       },
-      { extends: true, test: { name: 'slow', include: SLOW } },
+      { extends: true, test: { name: 'slow', include: SLOW, exclude: [...ELSEWHERE, ...LONG] } },
+      { extends: true, test: { name: 'long', include: LONG } },
     ],
     // Processes, not threads: native addons and process-wide handlers stay apart.
     pool: 'forks',

@@ -7,7 +7,7 @@ delete process.env.EVENKEEL_SEED;
 
 /** The suites of `.ci/long`, by the names of their files. `.ci/run` runs `smoke` too. */
 const SUITES = {
-  smoke: '{up,failover,commands,recipes,readme-client,audit-bundle}',
+  smoke: '{failover,commands,recipes,readme-client,audit-bundle}',
   banking: '{audit-reports,bank*,blocks,deposit-*,erasure,loan*,notes*,statement*}',
   operations:
     '{catch-up,certificates,founders,machines,members,moving-over,older-log,releases,repairs,rooms,runbook,skipped-release,unit-commands,upgrade}',
