@@ -190,7 +190,7 @@ const lives = fc.record({
     }),
     { maxLength: 7, size: 'max' },
   ),
-  daysEarly: fc.array(fc.constantFrom(0, 0, 1, 4, 30), { minLength: 4, maxLength: 4 }),
+  daysEarly: fc.array(fc.constantFrom(0, 0, 1, 4, 30, 70), { minLength: 4, maxLength: 4 }),
 });
 type Life = typeof lives extends fc.Arbitrary<infer One> ? One : never;
 
@@ -340,6 +340,22 @@ it('costs no more if the rest of an instalment that is partly paid comes early t
     ...{ ...PLAIN, count: 3, firstDays: 1, principal: 400_00n, balloon: 400_00n },
     ...{ dayCount: 'ACT/360', rounding: 'carry', repayment: ['fees', 'principal', 'interest'] },
     ...{ events: [event(0, { rate: 67_499 }), event(5, {}), capitalised], daysEarly: [4, 0] },
+  });
+});
+
+it('nor if that rest comes before an earlier instalment has fallen due', () => {
+  live({
+    ...{ ...PLAIN, count: 3, isMonthly: false, firstDays: 9, balloon: 400_00n },
+    ...{ principal: 55_885_24n, rate: 183_621, dayCount: 'ACT/360', rounding: 'carry' },
+    ...{ events: [event(0, { kind: 'repay', share: 100n })], daysEarly: [1, 30, 0] },
+  });
+});
+
+it('nor if that earlier instalment is one of interest alone', () => {
+  live({
+    ...{ ...PLAIN, count: 5, interestOnly: 2, firstDays: 39, balloon: 400_00n },
+    ...{ principal: 29_884_65n, rate: 260_691, dayCount: 'ACT/360' },
+    ...{ events: [event(9, { kind: 'repay', share: 53n })], daysEarly: [0, 1, 70, 0, 0] },
   });
 });
 

@@ -584,7 +584,7 @@ export class Course {
     const most = this.#end - first;
     for (let i = 0, left = amount; i <= most && left > 0n; i += 1) {
       const index = isLast ? this.#end - i : first + i;
-      const interest = index === first && !this.#wouldWait(first, amount) ? this.running : 0n;
+      const interest = index === first && !this.#wouldWait(amount) ? this.running : 0n;
       const rest = this.owed.principal;
       const principal = i === most ? rest : min(rest, this.#roomIn(index, interest));
       if (interest + principal === 0n) continue;
@@ -598,17 +598,26 @@ export class Course {
   }
 
   /**
-   * True if the amount is part of what the running instalment lacks, and that will be principal because
-   * the period's interest does not fit. Paid as interest, it would cost more than on the due day.
+   * True if the amount is part of what the first open instalment lacks, and that will be principal
+   * because its interest does not fit. Paid as interest, it would cost more than on the due day.
    */
-  #wouldWait(index: number, amount: bigint): boolean {
-    const isOpen = index === this.#index && index < this.#end && this.#isLevel(index);
-    const applies = isOpen && this.#agreement.early === 'next' && this.#day >= this.#revisedOn;
-    if (!applies || !this.#rows[index]?.paid.principal) return false;
-    const coming = this.#costOf(this.#rate, this.#day, this.nextDue) * this.owed.principal;
-    const interest = this.#exact.round(this.#parts + coming) + this.#waiting - this.#ahead.interest;
-    const lack = this.#roomIn(index, 0n);
-    return amount <= lack && interest > lack;
+  #wouldWait(amount: bigint): boolean {
+    if (this.#agreement.early !== 'next' || this.#day < this.#revisedOn) return false;
+    let lack = -this.#ahead.principal - this.#ahead.interest;
+    let waiting = this.#waiting - this.#ahead.interest;
+    let [from, parts, moved] = [this.#day, this.#parts, this.#moved];
+    // What was paid ahead covers the instalments in order, and their interest waits.
+    for (let i = this.#index; i < this.#end && lack < 0n; i += 1) {
+      const due = this.#dueOf(i);
+      parts += this.#costOf(this.#rate, from, due) * this.owed.principal;
+      const interest = this.#exact.round(parts);
+      waiting += interest;
+      lack += this.#sizeOf(i) + (this.#isLevel(i) ? 0n : max(0n, interest + moved));
+      const hasPrincipal = this.#isLevel(i) && Boolean(this.#rows[i]?.paid.principal);
+      if (hasPrincipal && amount <= lack) return waiting > lack && amount <= this.owed.principal;
+      [from, parts, moved] = [due, this.#exact.carried(parts), 0n];
+    }
+    return false;
   }
 
   /** An instalment that is not due can take this much more principal beside that interest. */

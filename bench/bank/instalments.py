@@ -281,14 +281,23 @@ class Course:
         size = self.sizes[k] + (c.balloon if k == c.count - 1 else 0)
         return max(0, size - paid["principal"] - (paid["interest"] if c.is_annuity else 0))
 
-    def lacks_only_principal(self, k: int) -> bool:
-        """Tells whether the running period's interest will not fit into its instalment."""
+    def lacks_only_principal(self, amount: int) -> bool:
+        """Tells whether a partly paid instalment will lack this much, and all of it as principal."""
         c = self.c
-        if c.early != "next" or k != self.k or k == c.count - 1 or not self.rows[k].paid["principal"]:
+        if c.early != "next" or not c.is_annuity or not amount or not self.paid_ahead()["principal"]:
             return False
-        days = (self.day + i * DAY for i in range((c.due(k) - self.day).days))
-        exact = self.accrued + self.principal * self.rate * sum(map(c.share, days))
-        return self.running() - c.rounded(self.accrued) + c.rounded(exact) > self.room(k)
+        later = copy(self)
+        later.rows = deepcopy(self.rows)
+        for k in range(self.k, c.count - 1):
+            days = (later.day + i * DAY for i in range((c.due(k) - later.day).days))
+            later.accrued += self.principal * self.rate * sum(map(c.share, days))
+            later.day = c.due(k)
+            later.fall_due()
+            row = later.rows[k]
+            if row.owes != row.paid:
+                waits = k >= c.interest_only and later.running() > 0 and not row.lacks("interest")
+                return waits and amount <= row.lacks("principal")
+        return False
 
     def open_ones(self) -> list[int]:
         c = self.c
@@ -479,12 +488,10 @@ class Course:
         for row in self.rows[: self.k]:
             fill(row, {debt: row.lacks(debt) for debt in row.owes}, False)
         take("fees", self.fees)
-        ahead = self.open_ones()
+        ahead, waits = self.open_ones(), self.lacks_only_principal(money - sum(split.values()))
         for k in ahead if c.early == "next" else reversed(ahead):
-            interest, room = self.running() if k == ahead[0] else 0, self.room(k)
+            interest, room = self.running() if k == ahead[0] and not waits else 0, self.room(k)
             if c.is_annuity and k >= c.interest_only:
-                if money - sum(split.values()) <= room and self.lacks_only_principal(k):
-                    interest = 0
                 room = max(0, room - interest)
             fill(self.rows[k], {"interest": interest, "principal": min(room, self.principal)}, True)
         rest = {"interest": self.running(), "principal": self.principal}
