@@ -359,6 +359,20 @@ it('nor if that earlier instalment is one of interest alone', () => {
   });
 });
 
+it('leaves no cent overdue if new terms meet interest that waits and interest that was paid ahead', () => {
+  const events = [
+    event(5, { rate: 770, count: 4, arrears: 'capitalise' }),
+    event(7, { kind: 'repay', share: 71n }),
+    event(11, { kind: 'repay', share: 65n }),
+    event(9, { move: { nextDue: 17 } }),
+  ];
+  live({
+    ...{ ...PLAIN, firstDays: 1, method: 'equal-principal', principal: 980_58n, rate: 119_501 },
+    ...{ dayCount: 'ACT/360', rounding: 'carry', repayment: ['fees', 'principal', 'interest'] },
+    ...{ events, daysEarly: [4, 0, 0] },
+  });
+});
+
 it('ends at 0 without arrears if the printed schedule is paid on time or early, and has earned what was paid', () => {
   fc.assert(fc.property(lives, live), { numRuns: process.env.EVENKEEL_EXHAUSTIVE ? 10_000 : 60 });
 }, 1_800_000);

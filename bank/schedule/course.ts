@@ -116,7 +116,7 @@ export class Course {
   #carried: bigint;
   /** Ended periods have left this interest to a later instalment. It is below 0 if more was settled. */
   #waiting = 0n;
-  /** New terms and waivers have added this much of it since the last due day. */
+  /** By new terms and waivers, the running instalment takes this much of it unless it is level. */
   #moved = 0n;
   /** Instalments that are not due have this much principal left to share, with what is paid on them. */
   #notDue: bigint;
@@ -253,6 +253,7 @@ export class Course {
     if (change.withoutInterest) this.#pauses.push([this.nextDue, next.firstDue!]);
     if (change.arrears !== undefined) this.#deferArrears(change.arrears === 'capitalise');
     this.#settleAhead();
+    this.#moved = this.#waiting;
     const { start, every, step } = next;
     const timing =
       change.nextDue === undefined ? next : { start, every, step, firstDue: change.nextDue };
@@ -290,7 +291,9 @@ export class Course {
       row.interest -= part;
       left -= part;
     }
-    this.#wait(due - waived);
+    this.#waiting -= waived - due;
+    // The rest of the waiver is of interest that waits for a later instalment.
+    this.#moved = max(this.#moved - (waived - due), -this.#exact.round(this.#parts));
     this.#payDue(0n);
     this.#limitSuspended();
   }
@@ -396,11 +399,6 @@ export class Course {
     );
   }
 
-  #wait(interest: bigint): void {
-    this.#waiting += interest;
-    this.#moved += interest;
-  }
-
   /** The overdue instalments keep only what was paid on them. Today's stays due. */
   #deferArrears(capitalises: boolean): void {
     for (const row of this.#rows.slice(this.#oldest, this.#index) as Row[]) {
@@ -411,7 +409,7 @@ export class Course {
       this.owed.principal += added;
       this.capitalised.interest += added;
       this.#notDue += row.principal - row.paid.principal + added;
-      this.#wait(interest - added);
+      this.#waiting += interest - added;
       Object.assign(row, row.paid);
     }
     this.#payDue(0n);
@@ -427,7 +425,7 @@ export class Course {
     this.#rows.push({ due: this.#day, hasLateFee: false, ...paid, paid });
     this.#index += 1;
     this.#notDue -= principal;
-    this.#wait(-interest);
+    this.#waiting -= interest;
     Object.assign(this.#ahead, { principal: 0n, interest: 0n });
     this.#payDue(0n);
   }
@@ -508,8 +506,7 @@ export class Course {
     const movesMoney = this.#agreement.early === 'next' && this.#day > this.#revisedOn;
     // With its interest the instalment is one amount, whichever debts an early payment has paid.
     const hasInterest = isLevel || movesMoney;
-    const size =
-      this.#sizeOf(index) + (movesMoney && !isLevel ? max(0n, interest + this.#moved) : 0n);
+    const size = this.#sizeOf(index) + (movesMoney && !isLevel ? interest + this.#moved : 0n);
     if (movesMoney && index < this.#end) this.#fill(index, size);
     this.#ahead.interest -= paid.interest;
     this.#ahead.principal -= paid.principal;
@@ -612,7 +609,7 @@ export class Course {
       parts += this.#costOf(this.#rate, from, due) * this.owed.principal;
       const interest = this.#exact.round(parts);
       waiting += interest;
-      lack += this.#sizeOf(i) + (this.#isLevel(i) ? 0n : max(0n, interest + moved));
+      lack += this.#sizeOf(i) + (this.#isLevel(i) ? 0n : interest + moved);
       const hasPrincipal = this.#isLevel(i) && Boolean(this.#rows[i]?.paid.principal);
       if (hasPrincipal && amount <= lack) return waiting > lack && amount <= this.owed.principal;
       [from, parts, moved] = [due, this.#exact.carried(parts), 0n];

@@ -448,7 +448,7 @@ class Course:
             waived = min(amount, row.lacks("interest"))
             row.owes["interest"] -= waived
             amount -= waived
-        self.deferred -= amount
+        self.deferred = max(self.deferred - amount, -self.c.rounded(self.accrued))
 
     def apply(self, step: Step) -> None:
         self.advance_to(step.day)
