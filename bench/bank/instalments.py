@@ -174,7 +174,7 @@ class Contract:
         return sum(self.after(debt, factors[-1], 0)[:2]) - self.balloon - size
 
     def equal_size(self, debt: Debt, factors: list[Fraction]) -> int:
-        nearest = round if self.rounding == "even" else lambda x: floor(x + Fraction(1, 2))
+        nearest = round if self.rounding != "nearest" else lambda x: floor(x + Fraction(1, 2))
         growth, annuity = 1, 0
         for factor in factors:
             growth, annuity = growth * (1 + factor), annuity * (1 + factor) + 1
@@ -449,6 +449,7 @@ class Course:
             row.owes["interest"] -= waived
             amount -= waived
         self.deferred = max(self.deferred - amount, -self.c.rounded(self.accrued))
+        self.basis = self.basis[0], self.basis[1] - amount, self.basis[2]
 
     def apply(self, step: Step) -> None:
         self.advance_to(step.day)
