@@ -323,3 +323,28 @@ it('sizes the instalment for a new rate as if nothing had been paid ahead', () =
   };
   expect(sizeAfter(300_00n)).toBe(sizeAfter(0n));
 });
+
+it('splits an early payment on the day of the revision as the former rules have booked it', () => {
+  const start = day('2023-12-25');
+  const agreement: Agreement = {
+    ...{ start, count: 7, every: 3, step: 'months', method: 'equal-instalments' },
+    ...{ interestOnly: 0, balloon: 0n, sizedOver: 0, dayCount: 'ACT/360', rounding: 'carry' },
+    ...{ repayment: ['principal', 'fees', 'interest'], early: 'next' },
+  };
+  const interestPaid = (revisedOn: number) => {
+    const course = new Course(agreement, [{ from: 0, rate: 85_100 }], start, 1560_74n, {
+      revisedOn,
+    });
+    course.pay(259_62n);
+    course.advanceTo(start + 29);
+    course.pay(8_74n);
+    course.advanceTo(start + 80);
+    course.pay(164_98n);
+    return course.pay(27_45n).interest;
+  };
+  expect([Number.POSITIVE_INFINITY, start + 80, start + 79].map(interestPaid)).toEqual([
+    1n,
+    1n,
+    0n,
+  ]);
+});

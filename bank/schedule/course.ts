@@ -599,7 +599,8 @@ export class Course {
    * because its interest does not fit. Paid as interest, it would cost more than on the due day.
    */
   #wouldWait(amount: bigint): boolean {
-    if (this.#agreement.early !== 'next' || this.#day < this.#revisedOn) return false;
+    // A payment on the day of the revision may have been booked before it.
+    if (this.#agreement.early !== 'next' || this.#day <= this.#revisedOn) return false;
     let lack = -this.#ahead.principal - this.#ahead.interest;
     let waiting = this.#waiting - this.#ahead.interest;
     let [from, parts, moved] = [this.#day, this.#parts, this.#moved];
