@@ -200,7 +200,8 @@ class Contract:
         size = self.equal_size(debt if self.is_replanned else (debt[0], 0, 0), factors)
         gap = self.gap(debt, own, size)
         if gap >= 0 if self.sized_over else abs(gap) * 20 <= size:
-            return dict.fromkeys(periods, size)
+            last = size if self.is_annuity else size + gap
+            return dict.fromkeys(periods, size) | {periods[-1]: last}
         sizes = {}
         for i, k in enumerate(periods):
             while self.gap(debt, factors[i:], size) < 0 < size:
