@@ -1,5 +1,6 @@
 import { unwatchFile, watchFile } from 'node:fs';
 import type { AuditCalls } from '../../server/audit/calls.ts';
+import type { LogLine } from '../../server/core/log-line.ts';
 import { writePolicy } from './policy-file.ts';
 import { sealEverywhere } from './seal-everywhere.ts';
 
@@ -19,6 +20,7 @@ export class ClusterAudit {
   readonly #calls: AuditCalls;
   readonly #policyFile: string;
   readonly #secretFile: string;
+  readonly #log: LogLine;
   /** Gives the addresses of the servers that answer now. */
   readonly #addresses: () => string[];
   #isStopping = false;
@@ -27,11 +29,13 @@ export class ClusterAudit {
     calls: AuditCalls,
     policyFile: string,
     secretFile: string,
+    log: LogLine,
     addresses: () => string[],
   ) {
     this.#calls = calls;
     this.#policyFile = policyFile;
     this.#secretFile = secretFile;
+    this.#log = log;
     this.#addresses = addresses;
   }
 
@@ -50,10 +54,14 @@ export class ClusterAudit {
    * Adds the keys of these servers to the policy, and keeps those of servers that do not answer.
    */
   async writePolicy(addresses: readonly string[]): Promise<void> {
-    const asked = addresses.map((address) => this.#calls.keys(address, KEYS_MS_MAX));
-    const answers = (await Promise.allSettled(asked)).flatMap((answer) =>
-      answer.status === 'fulfilled' ? answer.value : [],
+    const asked = addresses.map((address) =>
+      this.#calls.keys(address, KEYS_MS_MAX).catch((error: unknown) => {
+        const text = `${this.#policyFile} may lack the keys of ${address}: use 'evenkeel audit policy'`;
+        if (!this.#isStopping) this.#log('warn', text, { error: String(error) });
+        return [];
+      }),
     );
+    const answers = (await Promise.all(asked)).flat();
     if (answers.length > 0) writePolicy(this.#policyFile, answers);
   }
 

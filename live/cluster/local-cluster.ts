@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { join } from 'node:path';
 import { EvenkeelClient, type NewZone } from '../../client/index.ts';
+import { Access } from '../../proto/evenkeel/v1/access_pb.ts';
 import { AuditCalls } from '../../server/audit/calls.ts';
 import { PACED_MS_MAX } from '../../server/audit/log/seal-pace.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
@@ -54,6 +55,8 @@ interface LocalClusterEvents extends Pick<LocalServerEvents, 'exit' | 'restarted
 }
 
 const TELL_MS = 1_000;
+/** A server gets this long to learn of the supervisor's role. */
+const GRANT_MS_MAX = 30_000;
 /**
  * SIGKILL follows SIGTERM after this time: a server gives its books 3 s, and closes a file for each
  * unit.
@@ -129,7 +132,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     const policyFile = join(options.dataDir, 'policy.txt');
     const tls = options.tls === false ? undefined : tlsFilesIn(this.#certs, SUPERVISOR);
     const calls = new AuditCalls(new UserCalls({ tls }));
-    return new ClusterAudit(calls, policyFile, secretFile, () =>
+    return new ClusterAudit(calls, policyFile, secretFile, this.#log, () =>
       this.#answering.map(({ address }) => address),
     );
   }
@@ -209,12 +212,25 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   async #becomeAuditor(administrator: string): Promise<void> {
     const tls = tlsFilesIn(this.#certs, administrator);
     const client = new EvenkeelClient({ addresses: this.addresses, tls });
-    this.once('stopping', () => client.close());
+    const calls = new UserCalls({ tls });
+    const close = (): void => {
+      client.close();
+      calls.close();
+    };
+    this.once('stopping', close);
     const name = `cert:${SUPERVISOR}`;
-    await client.grant({ name, role: 'auditor' }).catch((error: unknown) => {
+    try {
+      await client.grant({ name, role: 'auditor' });
+      // A server that lags would refuse to tell its key. It catches up before it lists the grants.
+      await Promise.allSettled(
+        this.#answering.map(({ address }) =>
+          calls.call(address, Access.method.listGrants, {}, GRANT_MS_MAX),
+        ),
+      );
+    } catch (error) {
       this.#log('warn', `${name} could not be made an auditor`, { error: String(error) });
-    });
-    client.close();
+    }
+    close();
   }
 
   /** Waits for all servers that can start. Throws as soon as too few are left for a majority. */

@@ -170,3 +170,10 @@ test(
   },
   BUDGET_MS,
 );
+
+test('the policy of a cluster with rights names a server that learns of grants late', async () => {
+  const folder = tempFolder(onTestFinished);
+  const links = [{ from: '*', to: 3, delayMs: 300 }];
+  await startCluster(onTestFinished, folder, { links }, { administrators: ['ann'] });
+  expect(parsePolicy(readFileSync(join(folder, 'policy.txt'))).witnesses.size).toBe(3);
+});
