@@ -5,7 +5,6 @@ import { ledWorld } from '../testing/led-world.ts';
 import type { Host } from '../world/host.ts';
 
 const UNITS = 4;
-const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
 /** The reserve is 8 MiB in the simulator, see world.ts. */
 const LOW_BYTES = 7 << 20;
 const SPENT_BYTES = 3 << 20;
@@ -54,27 +53,23 @@ describe('a server whose disk is full', () => {
     expect(load.wrong).toEqual([]);
   });
 
-  // Half a minute of a simulated cluster runs with EVENKEEL_EXHAUSTIVE set, as in .ci/long.
-  it.runIf(EXHAUSTIVE)(
-    'takes no entries with less than half of the reserve, so that it never runs out',
-    () => {
-      const run = ledWorld(2, UNITS);
-      const { world, load, leads, until, runMs } = run;
-      leave(world.host(3), SPENT_BYTES);
-      runMs(1_000);
-      const freeBytes = world.host(3).disk.freeBytes();
-      load.start(400);
-      runMs(5_000);
-      expect(world.host(3).server).not.toBeNull();
-      expect(freeBytes - world.host(3).disk.freeBytes()).toBeLessThan(SPENT_BYTES / 2);
-      expect(leads(1) + leads(2)).toBe(UNITS);
-      load.stop();
-      world.host(3).disk.capacityBytes = Number.POSITIVE_INFINITY;
-      until('all answered', () => load.isIdle);
-      until('all books equal', () => settled(world));
-      expect(load.wrong).toEqual([]);
-    },
-  );
+  it('takes no entries with less than half of the reserve, so that it never runs out', () => {
+    const run = ledWorld(2, UNITS);
+    const { world, load, leads, until, runMs } = run;
+    leave(world.host(3), SPENT_BYTES);
+    runMs(1_000);
+    const freeBytes = world.host(3).disk.freeBytes();
+    load.start(400);
+    runMs(5_000);
+    expect(world.host(3).server).not.toBeNull();
+    expect(freeBytes - world.host(3).disk.freeBytes()).toBeLessThan(SPENT_BYTES / 2);
+    expect(leads(1) + leads(2)).toBe(UNITS);
+    load.stop();
+    world.host(3).disk.capacityBytes = Number.POSITIVE_INFINITY;
+    until('all answered', () => load.isIdle);
+    until('all books equal', () => settled(world));
+    expect(load.wrong).toEqual([]);
+  });
 });
 
 describe('servers whose disks are all full', () => {

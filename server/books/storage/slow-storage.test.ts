@@ -25,12 +25,6 @@ import { verifyBooks } from '../verify/verify.ts';
 import { StorageThread } from './storage-thread.ts';
 import { makeThrottle, setSlowness } from './throttle.ts';
 
-/**
- * The test writes 32 MiB of rows through one thread, twice, so it runs only with
- * EVENKEEL_EXHAUSTIVE, as in .ci/long. sim/scenarios/slow-books.test.ts does the same with simulated
- * books.
- */
-const testIfExhaustive = test.runIf(process.env.EVENKEEL_EXHAUSTIVE !== undefined);
 const SLOWNESS = 100;
 const BATCH = EVENTS_PER_REQUEST_MAX;
 const LEDGER = 978;
@@ -176,33 +170,31 @@ function send(clients: number, answered: (failed: number) => void): void {
   for (let client = 0; client < clients; client += 1) next();
 }
 
-testIfExhaustive(
-  'a storage thread a hundred times as slow slows the writes down, keeps memory under its limit, and loses nothing',
-  async () => {
-    const { machine, books } = server.units[0]!;
-    await createAccounts();
-    let answered = 0;
-    let failed = 0;
-    let unfoldedMax = 0;
-    const watch = setInterval(() => {
-      unfoldedMax = Math.max(unfoldedMax, machine.unfoldedBytes);
-    }, 1);
-    send(8, (count) => {
-      answered += 1;
-      failed += count;
-      unfoldedMax = Math.max(unfoldedMax, machine.unfoldedBytes);
-    });
-    await until(() => machine.unfoldedBytes >= UNFOLDED_BYTES_SLOW);
-    expect(answered).toBeLessThan(BATCHES);
-    setSlowness(throttle, 1);
-    await until(() => answered === BATCHES);
-    await until(() => books.index() === machine.index);
-    clearInterval(watch);
-    expect(failed).toBe(0);
-    expect(unfoldedMax).toBeLessThan(UNFOLDED_BYTES_SLOW + IN_FLIGHT_BYTES);
-    expect(books.load().transferCount).toBe(BATCHES * BATCH);
-    expect(books).toHaveProperty('transferCount', BATCHES * BATCH);
-    const verified = verifyBooks(join(folder, 'unit-1.sqlite'), () => {});
-    expect(verified).toMatchObject({ rows: BATCHES * BATCH, difference: null });
-  },
-);
+// sim/scenarios/slow-books.test.ts does the same with simulated books.
+test('a storage thread a hundred times as slow slows the writes down, keeps memory under its limit, and loses nothing', async () => {
+  const { machine, books } = server.units[0]!;
+  await createAccounts();
+  let answered = 0;
+  let failed = 0;
+  let unfoldedMax = 0;
+  const watch = setInterval(() => {
+    unfoldedMax = Math.max(unfoldedMax, machine.unfoldedBytes);
+  }, 1);
+  send(8, (count) => {
+    answered += 1;
+    failed += count;
+    unfoldedMax = Math.max(unfoldedMax, machine.unfoldedBytes);
+  });
+  await until(() => machine.unfoldedBytes >= UNFOLDED_BYTES_SLOW);
+  expect(answered).toBeLessThan(BATCHES);
+  setSlowness(throttle, 1);
+  await until(() => answered === BATCHES);
+  await until(() => books.index() === machine.index);
+  clearInterval(watch);
+  expect(failed).toBe(0);
+  expect(unfoldedMax).toBeLessThan(UNFOLDED_BYTES_SLOW + IN_FLIGHT_BYTES);
+  expect(books.load().transferCount).toBe(BATCHES * BATCH);
+  expect(books).toHaveProperty('transferCount', BATCHES * BATCH);
+  const verified = verifyBooks(join(folder, 'unit-1.sqlite'), () => {});
+  expect(verified).toMatchObject({ rows: BATCHES * BATCH, difference: null });
+});
