@@ -121,7 +121,7 @@ export class LoanImport {
         const { history, today } = reading;
         const { course } = replay(
           history,
-          { ...present, revisedOn: 0 },
+          present,
           stepsAfter(reading, step),
           Math.min(today, asked.nextDue - 1),
         );

@@ -348,3 +348,20 @@ it('splits an early payment on the day of the revision as the former rules have 
     0n,
   ]);
 });
+
+it('follows the revised rules from the start if it is imported on the day of the revision', () => {
+  const start = day('2023-12-25');
+  const agreement: Agreement = {
+    ...{ start, count: 12, every: 1, step: 'months', method: 'equal-instalments' },
+    ...{ interestOnly: 0, balloon: 0n, sizedOver: 0, dayCount: 'ACT/360', rounding: 'carry' },
+    ...{ repayment: ['principal', 'fees', 'interest'], early: 'next' },
+  };
+  const today = start + 20;
+  const course = new Course(agreement, [{ from: 0, rate: 120_000 }], start, 10_000_00n, {
+    revisedOn: today,
+    takenOver: { day: today, arrears: [], fees: 0n, size: 0n },
+  });
+  course.advanceTo(today);
+  course.pay(800_00n);
+  expect(course.pay(80_00n)).toEqual({ fees: 0n, interest: 0n, principal: 80_00n });
+});

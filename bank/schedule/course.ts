@@ -130,7 +130,8 @@ export class Course {
     principal: bigint,
     { checkpoint, revisedOn = 0, coming = [], takenOver }: Beginning = {},
   ) {
-    this.#revisedOn = revisedOn;
+    // The former rules have never charged an imported loan.
+    this.#revisedOn = takenOver === undefined ? revisedOn : 0;
     this.#agreement = agreement;
     this.#timing = agreement;
     this.#exact = new ExactInterest(agreement);
