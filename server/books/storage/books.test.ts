@@ -11,12 +11,6 @@ import { AuditReader } from '../read/audit-reader.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 import { StorageThread } from './storage-thread.ts';
 
-/**
- * Each copy starts two threads, so a few copies are made here unless EVENKEEL_EXHAUSTIVE is set.
- * Simulated books go through all of them.
- */
-const EXHAUSTIVE = process.env.EVENKEEL_EXHAUSTIVE !== undefined;
-
 const threads: StorageThread[] = [];
 
 /**
@@ -27,7 +21,7 @@ const free: StorageThread[] = [];
 afterAll(() => Promise.all(threads.map((thread) => thread.close())));
 
 describeBooks('SQLite books', booksOnDisk);
-describeCopies('SQLite books', booksOnDisk, EXHAUSTIVE);
+describeCopies('SQLite books', booksOnDisk);
 describeNotes('SQLite books', booksOnDisk);
 describeAudit('SQLite books', booksOnDisk);
 

@@ -25,12 +25,8 @@ const NEVER_CHANGING: readonly number[] = [
   CopyTable.events,
 ];
 
-/**
- * The contract of copies from the books of one server to those of another. If `all` is false, only
- * the tests that show the most are run.
- */
-export function describeCopies(name: string, make: () => BooksUnderTest, all = true): void {
-  const testIfAll = test.runIf(all);
+/** The contract of copies from the books of one server to those of another. */
+export function describeCopies(name: string, make: () => BooksUnderTest): void {
   describe(`${name} are copied to another server`, () => {
     let hosts: [BooksUnderTest, BooksUnderTest];
     let source: Books;
@@ -72,12 +68,12 @@ export function describeCopies(name: string, make: () => BooksUnderTest, all = t
       await expectEqual();
     });
 
-    testIfAll('while they are empty', async () => {
+    test('while they are empty', async () => {
       expect(await copy('own')).toEqual([]);
       await expectEqual();
     });
 
-    testIfAll('in what is missing alone, of rows that never change', async () => {
+    test('in what is missing alone, of rows that never change', async () => {
       const folds = someFolds(new FoldMaker(UNIT, { seed: 4 }));
       await fold(source, folds);
       await fold(target, folds.slice(0, 2));
@@ -182,7 +178,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest, all = t
       await expectEmpty(target);
     });
 
-    testIfAll('not over own rows that are others, but then from nothing', async () => {
+    test('not over own rows that are others, but then from nothing', async () => {
       const folds = someFolds(new FoldMaker(UNIT, { seed: 8 }));
       await fold(source, folds);
       const other = structuredClone(folds[0]!);
@@ -276,7 +272,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest, all = t
       await expectEqual();
     });
 
-    testIfAll('twice, the second time over what came first', async () => {
+    test('twice, the second time over what came first', async () => {
       const folds = someFolds(new FoldMaker(UNIT, { seed: 10 }));
       await fold(source, folds.slice(0, 2));
       await copy('own');
@@ -288,7 +284,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest, all = t
       await expectEqual();
     });
 
-    testIfAll('whatever they hold and wherever the other stands', async () => {
+    test('whatever they hold and wherever the other stands', async () => {
       const world = fc.record({
         seed: fc.nat(),
         randomIds: fc.boolean(),
