@@ -1,7 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { join } from 'node:path';
 import { EvenkeelClient, type NewZone } from '../../client/index.ts';
-import { Access } from '../../proto/evenkeel/v1/access_pb.ts';
 import { AuditCalls } from '../../server/audit/calls.ts';
 import { PACED_MS_MAX } from '../../server/audit/log/seal-pace.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
@@ -212,21 +211,19 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   async #becomeAuditor(administrator: string): Promise<void> {
     const tls = tlsFilesIn(this.#certs, administrator);
     const client = new EvenkeelClient({ addresses: this.addresses, tls });
-    const calls = new UserCalls({ tls });
+    const ofServers = this.#answering.map(
+      ({ address }) =>
+        new EvenkeelClient({ addresses: [address], tls, retryWindowMs: GRANT_MS_MAX }),
+    );
     const close = (): void => {
-      client.close();
-      calls.close();
+      for (const one of [client, ...ofServers]) one.close();
     };
     this.once('stopping', close);
     const name = `cert:${SUPERVISOR}`;
     try {
       await client.grant({ name, role: 'auditor' });
       // A server that lags would refuse to tell its key. It catches up before it lists the grants.
-      await Promise.allSettled(
-        this.#answering.map(({ address }) =>
-          calls.call(address, Access.method.listGrants, {}, GRANT_MS_MAX),
-        ),
-      );
+      await Promise.allSettled(ofServers.map((one) => one.grants()));
     } catch (error) {
       this.#log('warn', `${name} could not be made an auditor`, { error: String(error) });
     }
