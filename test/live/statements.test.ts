@@ -167,7 +167,7 @@ it("shows an overdraft limit beside the balance, and not as the customer's money
   await spend(50_00n);
   const amounts = async (flags: string) =>
     (await ok(`statement ${formatId(current.account)} ${flags}`))
-      .match(/(limit )?-?\d+\.00/g)!
+      .match(/(limit )?-?\d+\.00\b/g)!
       .join(' ');
   expect(await amounts('--all')).toBe('0.00 -150.00 -150.00 -50.00 -200.00 -200.00 limit 500.00');
   expect(await amounts('--limit 1')).toBe('-150.00 -50.00 -200.00 -200.00 limit 500.00');
