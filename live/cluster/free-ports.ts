@@ -1,33 +1,65 @@
+import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
+import { EvenkeelError } from '../../server/core/error.ts';
 
 const HOST = '127.0.0.1';
 
 /**
- * Finds different ports that nobody listens on now. Nothing keeps them free, so use them at once.
+ * The ports end below 32768. From there on, the kernel gives them to outgoing connections and to
+ * listeners on port 0, and could do so while the server that they are meant for is not running.
+ */
+const FIRST_PORT = 11_000;
+const BLOCKS = 140;
+const BLOCK_PORTS = 64;
+
+/** The ports of this process's blocks that have not been returned yet. */
+const unused: number[] = [];
+
+/**
+ * Finds ports that nobody listens on. While this process lives, no other call returns them, here
+ * or in another process. Throws `port_in_use` if none is left.
  */
 export async function freePorts(count: number): Promise<number[]> {
-  const servers = await Promise.all(Array.from({ length: count }, () => listen(0)));
-  const ports = servers.map((server) => (server.address() as { port: number }).port);
-  await Promise.all(servers.map(close));
+  const ports: number[] = [];
+  while (ports.length < count) {
+    const port = unused.shift();
+    if (port === undefined) await reserveBlock();
+    else if (await isFree(port)) ports.push(port);
+  }
   return ports;
 }
 
-export async function isFree(port: number): Promise<boolean> {
-  try {
-    await close(await listen(port));
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
-    throw error;
+/** A block belongs to the process that listens on its first port. */
+async function reserveBlock(): Promise<void> {
+  const start = randomInt(BLOCKS);
+  for (let i = 0; i < BLOCKS; i++) {
+    const first = FIRST_PORT + ((start + i) % BLOCKS) * BLOCK_PORTS;
+    const lock = await listen(first);
+    if (lock === null) continue;
+    lock.unref();
+    for (let port = first + 1; port < first + BLOCK_PORTS; port++) unused.push(port);
+    return;
   }
+  const range = `${FIRST_PORT} to ${FIRST_PORT + BLOCKS * BLOCK_PORTS - 1}`;
+  const message = `port_in_use: the ports from ${range} are taken. Stop other local clusters.`;
+  throw new EvenkeelError('port_in_use', message);
+}
+
+export async function isFree(port: number): Promise<boolean> {
+  const server = await listen(port);
+  if (server !== null) await close(server);
+  return server !== null;
 }
 
 type Server = ReturnType<typeof createServer>;
 
-function listen(port: number): Promise<Server> {
+/** Returns null if the port is in use. */
+function listen(port: number): Promise<Server | null> {
   return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
+    const server = createServer((socket) => socket.destroy());
+    server.once('error', (error: NodeJS.ErrnoException) =>
+      error.code === 'EADDRINUSE' ? resolve(null) : reject(error),
+    );
     server.listen(port, HOST, () => resolve(server));
   });
 }
