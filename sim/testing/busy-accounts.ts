@@ -70,6 +70,7 @@ export class BusyAccounts {
   readonly #pendings: TransferFields[] = [];
   #nextId = 1_000n;
   #isStopped = false;
+  #unanswered = 0;
 
   constructor(units: ThreeUnits, writers: number, servers: readonly number[]) {
     this.#units = units;
@@ -79,8 +80,10 @@ export class BusyAccounts {
     for (let i = 0; i < writers; i += 1) this.#write(servers[i % servers.length]!);
   }
 
+  /** Returns when every write has been answered. */
   stop(): void {
     this.#isStopped = true;
+    this.#units.until(() => this.#unanswered === 0);
   }
 
   #write(server: number): void {
@@ -89,7 +92,9 @@ export class BusyAccounts {
     const events = Array.from({ length }, (_, i) => this.#draw(length, i));
     this.sent.push(events.map(({ id }) => id));
     const gateway = this.#units.gateway(server);
+    this.#unanswered += 1;
     gateway.createTransfers(packTransfers(events), length, false, (error, results) => {
+      this.#unanswered -= 1;
       if (error === null && statusesOf(results)[0] === TransferStatus.created) {
         this.acknowledged.push(...events.map(({ id }) => id));
         this.#pendings.push(
