@@ -1,4 +1,6 @@
 import { randomInt } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { EvenkeelError } from '../../server/core/error.ts';
 
@@ -29,15 +31,13 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** A block belongs to the process that listens on its first port. */
+/** A block belongs to the process that has locked its first port. */
 async function reserveBlock(): Promise<void> {
   const start = randomInt(BLOCKS);
   for (let i = 0; i < BLOCKS; i++) {
     const first = FIRST_PORT + ((start + i) % BLOCKS) * BLOCK_PORTS;
-    const lock = await listen(first);
-    if (lock === null) continue;
-    lock.unref();
-    for (let port = first + 1; port < first + BLOCK_PORTS; port++) unused.push(port);
+    if (!(await lock(first))) continue;
+    for (let port = first; port < first + BLOCK_PORTS; port++) unused.push(port);
     return;
   }
   const range = `${FIRST_PORT} to ${FIRST_PORT + BLOCKS * BLOCK_PORTS - 1}`;
@@ -45,21 +45,37 @@ async function reserveBlock(): Promise<void> {
   throw new EvenkeelError('port_in_use', message);
 }
 
+/** Binds a UDP port until the process exits, which leaves the TCP port free. False if it is taken. */
+async function lock(port: number): Promise<boolean> {
+  const socket = createSocket('udp4').unref();
+  try {
+    const bound = once(socket, 'listening');
+    socket.bind(port, HOST);
+    await bound;
+    return true;
+  } catch (error) {
+    socket.close();
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
+    throw error;
+  }
+}
+
 export async function isFree(port: number): Promise<boolean> {
-  const server = await listen(port);
-  if (server !== null) await close(server);
-  return server !== null;
+  try {
+    await close(await listen(port));
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
+    throw error;
+  }
 }
 
 type Server = ReturnType<typeof createServer>;
 
-/** Returns null if the port is in use. */
-function listen(port: number): Promise<Server | null> {
+function listen(port: number): Promise<Server> {
   return new Promise((resolve, reject) => {
-    const server = createServer((socket) => socket.destroy());
-    server.once('error', (error: NodeJS.ErrnoException) =>
-      error.code === 'EADDRINUSE' ? resolve(null) : reject(error),
-    );
+    const server = createServer();
+    server.once('error', reject);
     server.listen(port, HOST, () => resolve(server));
   });
 }
