@@ -16,7 +16,7 @@ import {
   writeCluster,
   writeConfig,
 } from './cluster-folder.ts';
-import { freePorts, isFree } from './free-ports.ts';
+import { excludePorts, freePorts, isFree } from './free-ports.ts';
 
 /**
  * The first server listens this far above the first port, and each next one a port higher. HTTP takes
@@ -86,8 +86,8 @@ export interface ServerPlan {
 
 /**
  * Plans the servers of a cluster on this machine and writes their configurations. Throws
- * `bad_config`, `data_folder_foreign` if the folder was made for another cluster, `folder_promoted`, and with fixed
- * ports `port_in_use` or `data_folder_locked`; nothing was changed then.
+ * `bad_config`, `data_folder_foreign` if the folder was made for another cluster, `folder_promoted`,
+ * `port_in_use`, and with fixed ports `data_folder_locked`; nothing was changed then.
  */
 export async function planCluster(options: LocalClusterPlanOptions): Promise<ServerPlan[]> {
   const { units, firstPort, drill = false, tls = true, administrators = [] } = options;
@@ -216,11 +216,11 @@ async function portsFor(
   firstPort: number | undefined,
   drill: boolean,
 ): Promise<Ports> {
+  const from = (offset: number) => Array.from({ length: count }, (_, i) => firstPort! + offset + i);
+  if (firstPort !== undefined) excludePorts(Object.values(PORT_OFFSETS).flatMap(from));
   const free = await freePorts(6 * count);
   const group = (i: number) => free.slice(i * count, (i + 1) * count);
   if (firstPort !== undefined) {
-    const from = (offset: number) =>
-      Array.from({ length: count }, (_, i) => firstPort + offset + i);
     const { client, peer, control, metrics } = PORT_OFFSETS;
     return {
       client: from(client),

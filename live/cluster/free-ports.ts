@@ -16,6 +16,12 @@ const BLOCK_PORTS = 64;
 
 /** The ports of this process's blocks that have not been returned yet. */
 const unused: number[] = [];
+const excluded = new Set<number>();
+
+/** Keeps `freePorts` from returning ports that a user has chosen, even while nobody listens on them. */
+export function excludePorts(ports: readonly number[]): void {
+  for (const port of ports) excluded.add(port);
+}
 
 /**
  * Finds ports that nobody listens on. While this process lives, no other call returns them, here
@@ -26,7 +32,7 @@ export async function freePorts(count: number): Promise<number[]> {
   while (ports.length < count) {
     const port = unused.shift();
     if (port === undefined) await reserveBlock();
-    else if (await isFree(port)) ports.push(port);
+    else if (!excluded.has(port) && (await isFree(port))) ports.push(port);
   }
   return ports;
 }

@@ -90,7 +90,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
 
   /**
    * Prepares folders and configurations, and starts nothing. Throws `bad_config`,
-   * `data_folder_foreign`, `folder_in_use` or, if its ports are fixed, `port_in_use`, and has changed
+   * `data_folder_foreign`, `folder_in_use` or `port_in_use`, and has changed
    * nothing then.
    */
   static async create(options: LocalClusterOptions): Promise<LocalCluster> {
