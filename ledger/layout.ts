@@ -157,8 +157,10 @@ export const RuleVersion = {
   overdrawing: 25,
   /** Leaders that were upgraded to these rules send each far unit a Decide without crossings. */
   reminders: 25,
+  /** Servers ask each other for their replicas' digests. No rule of the ledger changes. */
+  comparedReplicas: 26,
   /** This release can apply no newer rules. */
-  last: 25,
+  last: 26,
 } as const;
 
 /**
@@ -270,8 +272,8 @@ export const SubBatchFlag = {
    */
   memoryFull: 1 << 8,
   /**
-   * A transfer of a `createTransfers` has a flag of RuleVersion.overdrawing. Its gateway has found
-   * that all servers support that version, so the unit's leader adopts it first.
+   * A transfer of a `createTransfers` has a flag of RuleVersion.overdrawing. A leader of release 0.4.0
+   * whose unit has an older version adopts that one first.
    */
   overdrawing: 1 << 9,
 } as const;

@@ -49,11 +49,6 @@ export interface Layout {
   readonly survives: Survives;
   /** These servers, at most two, hold every unit, where need be without a vote. */
   readonly keepers: readonly ServerId[];
-  /**
-   * Tells servers of release 0.3.0 that every server keeps the log of epochs. Without it they leave
-   * that log to two keepers, as 0.2.0 did. This release always keeps it.
-   */
-  readonly sharesEpochs?: true;
   /** A unit without a placement is on all servers. */
   readonly placements: readonly Placement[];
   /** `survives` is `city` while it is set. */

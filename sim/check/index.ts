@@ -14,6 +14,7 @@ import { notesKept } from './notes.ts';
 import { once } from './once.ts';
 import { nowhereElse } from './places.ts';
 import { reads } from './reads.ts';
+import { nothingRefused } from './releases.ts';
 import { sweepsEnd } from './sweeps.ts';
 import { trialBalances } from './trial-balances.ts';
 import {
@@ -73,6 +74,7 @@ export const CHECKERS: readonly Checker[] = [
   archivedEverywhere,
   onlyBehind,
   nothingLost,
+  nothingRefused,
 ];
 
 /** These checks need no more than the books of every copy. */

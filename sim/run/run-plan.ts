@@ -12,7 +12,6 @@ import {
   settle,
   Watch,
 } from '../check/index.ts';
-import { refusedByOlder } from '../check/releases.ts';
 import { loseIdleLeader } from '../check/settle.ts';
 import { endedOverUnits } from '../load/ended-over-units.ts';
 import { type RunningLoad, startLoad } from '../load/load.ts';
@@ -194,8 +193,7 @@ class Run {
 
   *check(): Generator<RunProgress, void> {
     const run = this.#checked;
-    const ofPlan = [refusedByOlder(this.#plan), ...(this.#cities?.checkers ?? [])];
-    for (const checker of [...CHECKERS, ...ofPlan]) {
+    for (const checker of [...CHECKERS, ...(this.#cities?.checkers ?? [])]) {
       if (checker.appliesTo?.(run) === false) continue;
       yield this.progress('checking');
       const { findings, made, acknowledged } = withoutEntropy(() => checker.check(run));

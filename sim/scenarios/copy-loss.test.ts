@@ -12,13 +12,10 @@ import { CopyKind, type CopyMessage } from '../../server/core/peers/messages.ts'
 import { CopyPair, someFolds } from '../testing/copy-pair.ts';
 import { Random } from '../world/random.ts';
 
-/** The previous release neither reads nor writes these fields, and sends whatever state it has. */
-function asPreviousRelease(message: CopyMessage): CopyMessage[] {
-  const sent = message.kind <= CopyKind.opened ? decodeState(message.body) : null;
-  if (sent === null) return [message];
-  const index = message.kind === CopyKind.open ? 0 : sent.state.index;
-  const state = { ...sent.state, index, lacksRuns: undefined };
-  return [{ ...message, body: encodeState({ state, parts: sent.parts }) }];
+/** Has the source send whole rows, and no sorted runs. */
+function withoutRuns(message: CopyMessage): CopyMessage[] {
+  const sent = message.kind === CopyKind.open ? decodeState(message.body) : null;
+  return [sent === null ? message : { ...message, body: encodeState({ ...sent, form: 'rows' }) }];
 }
 
 describe('a copy of books', () => {
@@ -61,17 +58,17 @@ describe('a copy of books', () => {
     pair.expectSame();
   });
 
-  test('comes in whole rows from the previous release, and anew if it had begun without indexes', () => {
-    let isOlder = false;
+  test('is made anew if it has begun without indexes, and the next source sends none', () => {
+    let hasChanged = false;
     const pair = new CopyPair({
       seed: 3,
       partRows: 2_000,
-      disturb: (message) => (isOlder ? asPreviousRelease(message) : [message]),
+      disturb: (message) => (hasChanged ? withoutRuns(message) : [message]),
     });
     pair.book(...someFolds(3));
     pair.run(60, () => {
-      if (isOlder || !pair.lines.some((line) => line.includes('a part of the snapshot'))) return;
-      isOlder = true;
+      if (hasChanged || !pair.lines.some((line) => line.includes('a part of the snapshot'))) return;
+      hasChanged = true;
       pair.changeLeader();
     });
     pair.expectSame();
@@ -186,9 +183,9 @@ const BREAKS: readonly [what: string, happen: (pair: CopyPair) => void][] = [
 ];
 
 describe('a copy that takes longer than a quarter of an hour', () => {
-  // Whole rows take the longest.
   const begun = (seed: number) => {
-    const pair = new CopyPair({ seed, ...SLOW, disturb: asPreviousRelease });
+    // A part without indexes has four times the rows that are configured.
+    const pair = new CopyPair({ seed, ...SLOW, partRows: SLOW.partRows / 4 });
     const maker = new FoldMaker(1, { seed });
     pair.book(maker.next({ accounts: 50, transfers: SLOW.transfers }));
     return { pair, maker };

@@ -1,12 +1,11 @@
 import { createHash } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isMember } from '../../consensus/membership.ts';
-import { REMOTE_NOTES } from '../../ledger/horizon.ts';
+import { EntryBuilder } from '../../ledger/entry-builder.ts';
 import { RuleVersion } from '../../ledger/layout.ts';
 import { unlimitedGrant } from '../../server/core/access/grant.ts';
 import type { AccessChange } from '../../server/core/registry/access-change.ts';
 import { encodeRegistryEntry } from '../../server/core/registry/entry.ts';
-import { horizonAt } from '../../server/core/registry/testing/horizon.ts';
 import { RELEASE } from '../../server/core/release.ts';
 import { settled } from '../check/settle.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
@@ -25,14 +24,18 @@ class Cluster {
   readonly lines: string[] = [];
 
   /** Starts servers 1 to 3, of which those in `older` are of the older release. */
-  constructor(older: readonly number[], options: Partial<WorldOptions> = {}) {
+  constructor(
+    older: readonly number[],
+    options: Partial<WorldOptions> = {},
+    olderRelease = OLDER_RELEASE,
+  ) {
     this.world = new World({
       seed,
       units: 2,
       log: (_us, server, _level, text) => this.lines.push(`${server} ${text}`),
       ...options,
     });
-    for (const id of older) this.world.host(id).release = OLDER_RELEASE;
+    for (const id of older) this.world.host(id).release = olderRelease;
     this.world.start();
     this.load = new ScenarioLoad(this.world, seed, 20);
     this.until('accounts', () => this.load.isReady);
@@ -77,7 +80,15 @@ const refused = expect.objectContaining({ code: 'release_too_old' });
 it.each([false, true])(
   'an upgrade has units forget decisions, among which a restore has left gaps (leader killed: %s)',
   (kills) => {
-    const cluster = new Cluster([1, 2, 3]);
+    // The data is that of release 0.3.0, whose servers are all stopped for the upgrade.
+    const ruleVersion = RuleVersion.reminders - 1;
+    const finish = Reflect.get(EntryBuilder.prototype, 'finish');
+    const oldEntries = vi.spyOn(EntryBuilder.prototype, 'finish');
+    oldEntries.mockImplementation(function (this: EntryBuilder, timestamp) {
+      return finish.call(this, timestamp, ruleVersion);
+    });
+    onTestFinished(() => oldEntries.mockRestore());
+    const cluster = new Cluster([1, 2, 3], {}, { ...RELEASE, ruleVersion });
     cluster.runFor(1);
     cluster.end();
     const unforgotten = () =>
@@ -89,10 +100,9 @@ it.each([false, true])(
         ];
       });
     expect(unforgotten()).not.toContain(0);
-    for (const id of [1, 2, 3]) {
-      cluster.runFor(3);
-      cluster.restartAs(id, RELEASE);
-    }
+    for (const id of [1, 2, 3]) cluster.world.kill(id);
+    oldEntries.mockRestore();
+    for (const id of [1, 2, 3]) cluster.restartAs(id, RELEASE);
     const leadsAtLast = () =>
       [1, 2, 3].find((id) =>
         cluster.world
@@ -199,13 +209,12 @@ describe('units go over to newer rules', () => {
   });
 });
 
-it('a horizon that keeps remote notes waits for the last server, and then for none', () => {
+it('a new feature waits for the last server, and then for none', () => {
   const cluster = new Cluster([3]);
-  const horizon = { ...horizonAt(1, 1_000), rules: [{ ...REMOTE_NOTES, since: '0' }] };
   const refusalAfter = (change: () => void) => {
     change();
     cluster.runFor(3);
-    return cluster.world.host(1).server!.registry.horizonRefusalOf(horizon)?.code;
+    return cluster.world.host(1).server!.version.refusal(last, 'a feature')?.code;
   };
   expect(refusalAfter(() => {})).toBe('release_too_old');
   expect(refusalAfter(() => cluster.world.kill(3))).toBe('server_silent');

@@ -181,7 +181,7 @@ it('names one keeper at the first placement, though a server is silent just then
   // The server still counts as heard, but its release is no longer known.
   rooms.pause(0.5);
   expect(rooms.change({ change: 'balance' })).toBe('done');
-  expect(rooms.topology.layout).toMatchObject({ keepers: [3], sharesEpochs: true });
+  expect(rooms.topology.layout).toMatchObject({ keepers: [3] });
 });
 
 it('keeps the two keepers that release 0.2.0 has named, until an operator names fewer', () => {
@@ -190,7 +190,7 @@ it('keeps the two keepers that release 0.2.0 has named, until an operator names 
   leader.server!.registry.revise({ keepers: [1, 3] });
   rooms.pause(3);
   const none = { change: 'setKeepers', keepers: [] } as const;
-  expect(rooms.topology.layout).toMatchObject({ keepers: [1, 3], sharesEpochs: true });
+  expect(rooms.topology.layout).toMatchObject({ keepers: [1, 3] });
   expect(rooms.change(none)).toBe('done');
   rooms.settle();
   expect(rooms.topology.layout!.keepers).toEqual([]);

@@ -209,7 +209,6 @@ export class CopyPair {
       ...this.#common(LATE),
       random: () => this.random.next(),
       isDiskFull: () => this.isDiskFull,
-      sendsSeveral: () => true,
       spareBytes: () => Infinity,
       isNear: (server) => this.near.includes(server),
       isInTouch: (server) =>

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { stored } from '../../server/books/testing/old-books.ts';
+import { CLUSTER_VERSION_MIN } from '../../server/core/release.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { VERSION } from '../../server/node/process/version.ts';
 import type { Visit } from '../../server/node/process/visit.ts';
@@ -198,7 +199,7 @@ it('compares a configuration with a server that runs', async () => {
 
 function answerOf(
   serverId: number,
-  { aheadMs = 0, clockErrorMs = 0n, version = VERSION, ruleVersion = 24 },
+  { aheadMs = 0, clockErrorMs = 0n, version = VERSION, ruleVersion = CLUSTER_VERSION_MIN },
 ): Visit {
   const topology = {
     clusterId: CLUSTER,

@@ -2440,7 +2440,7 @@ export type SnapshotProgress = Message<"evenkeel.v1.SnapshotProgress"> & {
   bytesPerSecond: bigint;
 
   /**
-   * An estimate. 0 = there is none, as at first, and while the sender runs release 0.3.0.
+   * An estimate. 0 = there is none, as at first.
    *
    * @generated from field: uint64 seconds_left = 3;
    */

@@ -63,8 +63,8 @@ export interface Answers {
     to: number | null;
     base: Reach | null;
   };
-  /** `time` is that of the seal, and `row` that of the last row before it. Release 0.3.0 gives neither. */
-  head: { size: number; root: string; time?: string; row?: string };
+  /** `time` is that of the seal, and `row` that of the last row before it. */
+  head: { size: number; root: string; time: string; row: string };
   /**
    * A unit that has nothing in the scope gives null, and no file. `transfer` is its entry. A unit
    * that may have archived the transfer gives its base, for another one may still have it.

@@ -44,7 +44,7 @@ export interface BooksState extends RowSums {
 
 /**
  * What a receiver takes:
- * - rows: whole rows only, as release 0.3.0 does and as a base has them.
+ * - rows: whole rows only, as a base has them.
  * - blocks: transfers in the blocks in which they are stored. It makes its own indexes of them.
  * - runs: if it has no transfers yet, the source's sorted runs too, in a part after all large ones.
  */

@@ -20,8 +20,6 @@ export interface ReceiverOptions extends IncomingOptions {
   readonly isDiskFull: () => boolean;
   /** So much of the disk is free beyond its reserve. */
   spareBytes(): number;
-  /** Release 0.3.0 sends one copy at a time, and ends it when the same receiver asks for another. */
-  readonly sendsSeveral: (server: ServerId) => boolean;
   /** All copies together take no more than this. */
   readonly bytesPerSecond: number;
 }
@@ -139,9 +137,6 @@ export class CopyReceiver {
     const dueMs =
       offer === null ? receiving.repairDueMs : (receiving.refusedUntilMs.get(offer.from) ?? 0);
     if (nowMs() < dueMs || !this.#fits(unit, offer)) return;
-    const leader = offer?.from ?? unit.others.leader;
-    const isAsked = [...copies.values()].some((copy) => copy.leader === leader);
-    if (isAsked && leader !== 0 && !this.#options.sendsSeveral(leader)) return;
     receiving.interrupted = null;
     const plan = {
       unit,

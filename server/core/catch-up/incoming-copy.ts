@@ -142,11 +142,11 @@ export class IncomingCopy {
   }
 
   offered(offer: Snapshot): void {
-    const former = this.leader;
+    const former = this.#leader;
     if (this.#offer === null) this.unit.pauseApplying(false);
     if (offer.term > (this.#offer?.term ?? 0)) this.#offer = offer;
     if (this.#phase === 'ready') this.#install();
-    else if (this.#isAsking && this.#from === former && this.leader !== former) {
+    else if (this.#isAsking && this.#from === former && this.#leader !== former) {
       // A former leader can finish a part.
       if (this.#part.opened?.parts === true && this.#options.isInTouch(former)) return;
       this.end('interrupted', `server ${offer.from} leads now`);
@@ -172,7 +172,7 @@ export class IncomingCopy {
     if (this.#offer !== null && opened !== null && this.unit.commit >= opened.state.index)
       this.end('given up', 'the replica has caught up from the log meanwhile');
     else if (this.#phase === 'yielding') {
-      if (this.leader !== 0) this.#ask();
+      if (this.#leader !== 0) this.#ask();
       else if (isSilent) this.end('interrupted', 'no other server leads the unit');
     } else if (isSilent && this.#isWaiting) {
       this.#plan.sources.failed(this.#from);
@@ -199,7 +199,7 @@ export class IncomingCopy {
     this.#build.pause();
   }
 
-  get leader(): ServerId {
+  get #leader(): ServerId {
     return this.#offer?.from ?? this.unit.others.leader;
   }
 
@@ -225,7 +225,7 @@ export class IncomingCopy {
    * a deposed leader has never seen, and that leader would then count on entries that it lacks.
    */
   #ask(): void {
-    const [offer, leader] = [this.#offer, this.leader];
+    const [offer, leader] = [this.#offer, this.#leader];
     const voters = offer === null ? this.unit.others.voters : votersOf(offer.membership);
     const hasParts = !this.#takesAll && this.#lacking > 0;
     const followers = hasParts ? voters.filter((server) => !this.#passed.has(server)) : [];
@@ -254,7 +254,7 @@ export class IncomingCopy {
   }
 
   #askAnother(how: 'refused' | 'interrupted', reason: string): void {
-    if (this.#from === this.leader) this.end(how, reason);
+    if (this.#from === this.#leader) this.end(how, reason);
     else {
       this.#send(CopyKind.close, 0);
       this.#passed.add(this.#from);
@@ -291,11 +291,11 @@ export class IncomingCopy {
   }
 
   /** Indexing a row takes several times as long as copying it with its index. */
-  #isBetterAnew({ state, parts, bytes }: SentState): boolean {
+  #isBetterAnew({ state, parts }: SentState): boolean {
     const { transferCount, lacksRuns } = this.#has!;
     const isOwn = this.#plan.from === 'own' && this.#start === null && lacksRuns !== true;
     const isFew = transferCount > 0 && 2 * transferCount < state.transferCount;
-    return isOwn && isFew && parts && bytes !== undefined;
+    return isOwn && isFew && parts;
   }
 
   #chunk(message: CopyMessage): void {

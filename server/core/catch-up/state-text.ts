@@ -24,9 +24,9 @@ export interface SentState {
   readonly state: BooksState;
   /** In a question this says that the receiver takes rows in parts; in an answer, that this is one. */
   readonly parts: boolean;
-  /** A question says what the receiver takes. Release 0.3.0 does not, and takes rows. */
+  /** A question says what the receiver takes. */
   readonly form?: CopyForm | undefined;
-  /** An answer gives the size of the source's books, unless it is of release 0.3.0. */
+  /** An answer gives the size of the source's books. */
   readonly bytes?: number | undefined;
 }
 

@@ -85,13 +85,11 @@ function newCluster(seed: number) {
     )[1][0]!;
     return isArchived(note) ? 'archived' : isErased(note, 0) ? 'erased' : 'text';
   };
-  /** Gives the status, or the code of the error. Server 3 is of an older release if `older` says so. */
-  const erase = (id: bigint, { isAllowed = true, isDryRun = false, older = false } = {}) => {
-    const tooOld = { code: 'release_too_old', message: 'server 3 is older' } as const;
-    const version = { refusal: () => (older ? tooOld : null) };
+  /** Gives the status, or the code of the error. */
+  const erase = (id: bigint, { isAllowed = true, isDryRun = false } = {}) => {
     const request = { ids: idWords(id), isAllowed: () => isAllowed, isDryRun };
     const [error, results] = wait<Parameters<ErasureDone>>(
-      (done) => new NoteErasure(cluster.context, version, request, done),
+      (done) => new NoteErasure(cluster.context, request, done),
     );
     return error?.code ?? results[0]!.status;
   };
@@ -140,7 +138,6 @@ it('says that the note of a hold is archived once it is posted, and still erases
   send(postOf(2n, 1n));
   expect([repeat(), noteOf(2n)]).toEqual([S.exists_archived, 'archived']);
   const { archived, erased, alreadyErased } = ErasureStatus;
-  expect(erase(1n, { older: true })).toBe('release_too_old');
   expect([erase(1n, { isAllowed: false }), erase(1n, { isDryRun: true })]).toEqual([
     archived,
     erased,

@@ -55,7 +55,6 @@ function setUp() {
     router,
     ledgers: new RegistryLedgers(router, open, () => {}),
     open,
-    version: { refusal: () => null },
     nowMs: () => clock.nowMs,
     random: () => 0,
     randomWords: (count) => new Uint32Array(count),

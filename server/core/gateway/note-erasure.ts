@@ -1,5 +1,5 @@
 import { eraseNotesSubBatch } from '../../../ledger/entry-builder.ts';
-import { RuleVersion, TransferWord } from '../../../ledger/layout.ts';
+import { TransferWord } from '../../../ledger/layout.ts';
 import { hasOwnId } from '../../../ledger/leg.ts';
 import {
   ERASURE_REASON_WORD,
@@ -15,7 +15,6 @@ import { EvenkeelError } from '../error.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { isArchived } from '../reads/notes.ts';
 import { rowTimestampOf } from '../reads/row.ts';
-import { type ClusterVersion, tooOldError } from '../registry/cluster-version.ts';
 import { concat, u64At } from '../words.ts';
 import {
   type ErasureDone,
@@ -56,20 +55,13 @@ interface Subject {
  */
 export class NoteErasure implements RequestHandle {
   readonly #context: GatewayContext;
-  readonly #version: Pick<ClusterVersion, 'refusal'>;
   readonly #request: ErasureRequest;
   readonly #done: ErasureDone;
   readonly #sent: RequestHandle[] = [];
 
-  constructor(
-    context: GatewayContext,
-    version: Pick<ClusterVersion, 'refusal'>,
-    request: ErasureRequest,
-    done: ErasureDone,
-  ) {
+  constructor(context: GatewayContext, request: ErasureRequest, done: ErasureDone) {
     const { ids, isAllowed } = request;
     this.#context = context;
-    this.#version = version;
     this.#request = request;
     this.#done = done;
     const waiting = new WaitingRead(
@@ -121,9 +113,8 @@ export class NoteErasure implements RequestHandle {
       horizon,
       ...rows.map((row) => u64At(row, TransferWord.timestamp)),
     ]);
-    const fail = (error: EvenkeelError) => this.#done(error, []);
     const found = (error: EvenkeelError | null, heads: readonly StoredNote[]) => {
-      if (error !== null) return fail(error);
+      if (error !== null) return this.#done(error, []);
       const all = heads.map((head) => ({ ...head, ledger: head.note[NoteWord.ledger]! }));
       for (const one of old) {
         const own = all.filter(
@@ -135,12 +126,6 @@ export class NoteErasure implements RequestHandle {
       }
       then();
     };
-    const what = 'ids: erasing an archived note';
-    const tooOld = tooOldError(this.#version.refusal(RuleVersion.keptNotes, what));
-    if (tooOld !== null) {
-      fail(tooOld);
-      return;
-    }
     const ids = concat(old.map(({ id }) => id));
     this.#sent.push(findOldNotes(this.#context, ids, latest(times), found));
   }

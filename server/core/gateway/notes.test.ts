@@ -101,7 +101,7 @@ function erase(cluster: BareCluster, ids: readonly bigint[], how = {}): number[]
   const request = { ids: concat(ids.map(idWords)), isAllowed: () => true, isDryRun: false, ...how };
   const [results] = awaited<[readonly ErasureResult[]]>(
     cluster,
-    (done) => new NoteErasure(cluster.context, { refusal: () => null }, request, done),
+    (done) => new NoteErasure(cluster.context, request, done),
   );
   return results.map(({ status }) => status);
 }

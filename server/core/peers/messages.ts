@@ -99,7 +99,7 @@ export const RequestKind = {
   notes: 23,
   /** Asks which rules the unit follows. There is no body; the answer is one word. */
   rules: 24,
-  /** The body is a query of reads/old-notes.ts. Servers before RuleVersion.keptNotes would never answer. */
+  /** The body is a query of reads/old-notes.ts. */
   oldNotes: 25,
   /**
    * Asks the registry to add a ledger. The body is the ledger; the answer is a LedgerOutcome and

@@ -36,7 +36,7 @@ describe('nine servers', () => {
 
   it('in two cities do so but for the far one that can be promoted, until that is given up', () => {
     const topology = changed(topologyOf(TWO_CITIES, 16), BALANCE);
-    expect(topology.layout).toMatchObject({ keepers: [3], sharesEpochs: true });
+    expect(topology.layout).toMatchObject({ keepers: [3] });
     expect(sharesOf(topology).filter((share) => share > 0.4)).toEqual([1]);
     expect(Math.max(...sharesOf(changed(topology, keepers(), BALANCE)))).toBeLessThanOrEqual(0.4);
   });
@@ -46,8 +46,7 @@ describe('keepers', () => {
   it('stay as they are until an operator names others', () => {
     // Release 0.2.0 gave every placed cluster two keepers.
     const placed = balanced(topologyOf(thrice('hz1', 'sh1', 'bj1')));
-    const { sharesEpochs: _, ...layout } = placed.layout!;
-    const old = { ...placed, layout: { ...layout, keepers: [1, 2] } };
+    const old = { ...placed, layout: { ...placed.layout!, keepers: [1, 2] } };
     expect(changed(old, BALANCE).layout!.keepers).toEqual([1, 2]);
     expect(changed(old, keepers(2), BALANCE).layout!.keepers).toEqual([2]);
     expect(changed(old, keepers(), keepers(4, 5)).layout!.keepers).toEqual([4, 5]);

@@ -15,7 +15,6 @@ export interface Revision {
   /** Null drops the arbiter. */
   readonly arbiter?: ArbiterSetting | null;
   readonly keepers?: readonly ServerId[];
-  readonly sharesEpochs?: true;
   /** Each of these replaces the placement of its unit. */
   readonly placements?: readonly Placement[];
 }
@@ -29,7 +28,6 @@ export function revised(topology: Topology, revision: Revision): Topology {
     survives = before.survives,
     keepers = before.keepers,
     arbiter = before.arbiter,
-    sharesEpochs = before.sharesEpochs,
   } = revision;
   const others = before.placements.filter(({ unit }) => changed.every((one) => one.unit !== unit));
   const placements = [...others, ...changed].sort((a, b) => a.unit - b.unit);
@@ -42,7 +40,6 @@ export function revised(topology: Topology, revision: Revision): Topology {
       keepers,
       placements,
       ...(arbiter && { arbiter }),
-      ...(sharesEpochs && { sharesEpochs }),
     },
   };
 }

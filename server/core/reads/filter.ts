@@ -74,9 +74,8 @@ export const FilterBit = {
   oneUnit: 1 << 11,
   /** This only ends a page sooner, so no token depends on it. */
   brief: 1 << 12,
-  /** Releases before RuleVersion.keptNotes overlook this bit, and answer `archived`. */
   pastHorizon: 1 << 13,
-  /** An account's transfers must have an amount in the range. This needs RuleVersion.overdrawing. */
+  /** An account's transfers must have an amount in the range. */
   amounts: 1 << 14,
   blocks: 1 << 16,
   reference: 1 << 20,

@@ -13,13 +13,11 @@ export const SEAL_HEAD_WORDS = 4;
 export const SealHeadWord = {
   /** The epoch of the unit's newest seal. */
   epoch: 0,
-  /** Gateways of release 0.3.0 refuse a trial balance if this is below 15. */
-  ruleVersion: 1,
   /** The length of the whole seal in words; 0 if it is not kept any more, or not made yet. */
   length: 2,
 } as const;
 
-export type SealReads = Pick<Machine, 'epoch' | 'ruleVersion' | 'sealOf'>;
+export type SealReads = Pick<Machine, 'epoch' | 'sealOf'>;
 
 export function readSealPart(machine: SealReads, query: Uint32Array): Uint32Array {
   const epoch = query[SealQueryWord.epoch]!;
@@ -29,7 +27,6 @@ export function readSealPart(machine: SealReads, query: Uint32Array): Uint32Arra
   const part = seal.subarray(from, from + SEAL_ANSWER_WORDS_MAX);
   const words = new Uint32Array(SEAL_HEAD_WORDS + part.length);
   words[SealHeadWord.epoch] = machine.epoch;
-  words[SealHeadWord.ruleVersion] = machine.ruleVersion;
   words[SealHeadWord.length] = seal.length;
   words.set(part, SEAL_HEAD_WORDS);
   return words;

@@ -16,7 +16,7 @@ import {
   unknownServer,
 } from './handshake.ts';
 import type { Caller, IncomingCall } from './incoming-call.ts';
-import { EARLY_BYTES_MAX, LANE_CALLS_MAX, REFUSALS_LOGGED_MAX } from './limits.ts';
+import { LANE_CALLS_MAX, REFUSALS_LOGGED_MAX } from './limits.ts';
 import type { PeerVersions } from './peer-versions.ts';
 
 export interface IncomingLanesOptions extends HelloRules {
@@ -37,9 +37,6 @@ export interface IncomingLanesOptions extends HelloRules {
 interface Greeted {
   readonly call: IncomingCall;
   readonly hello: Hello;
-  /** These wait until the version of the peer's process is known. */
-  readonly early: PeerMessage[];
-  earlyBytes: number;
 }
 
 /**
@@ -89,17 +86,18 @@ export class IncomingLanes {
       return;
     }
     const { versions } = this.#options;
-    if (hello.ruleVersion !== undefined) versions.note(hello, hello.ruleVersion);
+    versions.note(hello, hello.ruleVersion ?? 0);
     const tooOld = versions.refusalOf(hello);
     if (tooOld !== null) {
       this.#refuse(call, hello, { text: tooOld });
+      this.#options.onTooOld(hello.serverId);
       return;
     }
     const key = `${hello.serverId}/${hello.lane}`;
     const before = (this.#calls.get(key) ?? []).filter((one) => !one.call.isOver);
     const kept = before.filter((one) => one.hello.epoch === hello.epoch).slice(1 - LANE_CALLS_MAX);
     replace(before.filter((one) => !kept.includes(one)));
-    const greeted: Greeted = { call, hello, early: [], earlyBytes: 0 };
+    const greeted: Greeted = { call, hello };
     this.#calls.set(key, [...kept, greeted]);
     const decoder = new FrameDecoder(hello.serverId, self);
     call.onMessage = (frame) => {
@@ -147,13 +145,8 @@ export class IncomingLanes {
       call.end({ code: status.INVALID_ARGUMENT, details: String(error) });
       return;
     }
-    if (this.#options.versions.has(hello)) this.#receive(hello, messages);
-    else this.#hold(greeted, messages, frame.length);
-  }
-
-  #receive({ serverId }: Hello, messages: readonly PeerMessage[]): void {
     for (const message of messages) {
-      if (!this.#isFromRefused(message)) this.#options.receive(serverId, message);
+      if (!this.#isFromRefused(message)) this.#options.receive(hello.serverId, message);
     }
   }
 
@@ -162,32 +155,6 @@ export class IncomingLanes {
     if (relay.type !== 'relay' || relay.message.type !== 'request') return false;
     const origin = { serverId: relay.from, epoch: relay.message.epoch };
     return this.#options.versions.refusalOf(origin) !== null;
-  }
-
-  /** Keeps the messages of a process until an envelope tells its version (peer-versions.ts). */
-  #hold(greeted: Greeted, messages: readonly PeerMessage[], bytes: number): void {
-    const { call, hello, early } = greeted;
-    for (const message of messages) early.push(message);
-    greeted.earlyBytes += bytes;
-    const envelope = messages.find((message) => message.type === 'envelope');
-    if (envelope !== undefined) this.#learn(hello, envelope.ruleVersion);
-    else if (greeted.earlyBytes > EARLY_BYTES_MAX) {
-      early.length = 0;
-      call.end({ code: status.UNAVAILABLE, details: 'no envelope has told the cluster version' });
-    }
-  }
-
-  #learn(peer: Hello, version: number): void {
-    const { versions } = this.#options;
-    versions.note(peer, version);
-    const tooOld = versions.refusalOf(peer);
-    for (const { call, hello, early } of [...this.#calls.values()].flat()) {
-      if (hello.serverId !== peer.serverId || hello.epoch !== peer.epoch) continue;
-      const held = early.splice(0);
-      if (tooOld === null) this.#receive(hello, held);
-      else this.#refuse(call, hello, { text: tooOld });
-    }
-    if (tooOld !== null) this.#options.onTooOld(peer.serverId);
   }
 }
 

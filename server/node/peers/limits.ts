@@ -14,12 +14,6 @@ export const GRPC_MESSAGE_BYTES_MAX = FRAME_BYTES_MAX + (64 << 10);
 /** A caller that has not been welcomed may send a message of this size. */
 export const HELLO_BYTES_MAX = 16 << 10;
 
-/**
- * A stream's messages are held up to this size while its sender's cluster version is unknown, which
- * lasts a heartbeat. More ends the stream.
- */
-export const EARLY_BYTES_MAX = 16 << 20;
-
 /** The peers' port keeps this many connections that carry no lane, each for this long. */
 export const STRANGERS_MAX = 256;
 export const STRANGER_MS_MAX = 5_000;

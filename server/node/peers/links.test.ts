@@ -32,7 +32,7 @@ import {
   type Hello,
   otherDisk,
 } from './handshake.ts';
-import { BACKOFF_MS_MAX, EARLY_BYTES_MAX, HELD_UNCONNECTED_MS, STRANGERS_MAX } from './limits.ts';
+import { BACKOFF_MS_MAX, HELD_UNCONNECTED_MS, STRANGERS_MAX } from './limits.ts';
 import { PeerLinks, type PeerLinksOptions } from './links.ts';
 import { LANE_METHOD } from './testing/lane-method.ts';
 
@@ -244,39 +244,14 @@ describe('messages', () => {
 });
 
 describe('a peer whose hello tells no cluster version', () => {
-  const envelope = (ruleVersion: number): PeerMessage => ({
-    ...{ type: 'envelope', epoch: 1_001, sentUs: 1, echoUs: 0, wallMs: 1, logEnd: 0 },
-    ...{ isSick: false, stoodMs: 0, ruleVersion, beats: [], acks: [] },
-  });
-
-  /** Server 1 is that peer. It has sent a message on each lane, and no envelope yet. */
-  async function withUntoldPeer(): Promise<[Node, Node, number[]]> {
+  test('is refused both ways, until it comes back as a newer one', async () => {
     const ports = await freePorts(2);
     const one = await startNode(1, ports, { ruleVersion: undefined as never });
     const two = await startNode(2, ports);
-    await until(() => isConnected(one) && isConnected(two));
     one.links.send(2, request(1));
     one.links.send(2, read(5));
     one.links.flush();
-    await sleep(50);
-    expect(two.received).toEqual([]);
-    return [one, two, ports];
-  }
-
-  test('is heard, with all that it has sent, once an envelope tells the previous release', async () => {
-    const [one, two] = await withUntoldPeer();
-    one.links.send(2, envelope(CLUSTER_VERSION_MIN));
-    one.links.send(2, request(2));
-    one.links.flush();
-    await until(() => two.received.length === 4);
-    expect(refsOf(two).filter((ref) => ref > 0)).toEqual([1, 2]);
-  });
-
-  test('is refused both ways if it is older, until it comes back as a newer one', async () => {
-    const [one, two, ports] = await withUntoldPeer();
-    one.links.send(2, envelope(CLUSTER_VERSION_MIN - 1));
-    one.links.flush();
-    const why = `release too old: server 1 supports cluster version ${CLUSTER_VERSION_MIN - 1},`;
+    const why = `release too old: server 1 does not support cluster version ${CLUSTER_VERSION_MIN},`;
     await until(() => [one, two].every(({ links }) => links.stats()[0]!.refusal.startsWith(why)));
     await sleep(2 * BACKOFF_MS_MAX);
     two.links.send(1, request(9));
@@ -289,9 +264,9 @@ describe('a peer whose hello tells no cluster version', () => {
     expect(two.links.stats()[0]!.refusal).toBe('');
   });
 
-  test('is not heard through a third server either, if it is older', async () => {
+  test('is not heard through a third server either', async () => {
     const ports = await freePorts(3);
-    await startNode(1, ports, { ruleVersion: CLUSTER_VERSION_MIN - 1 });
+    await startNode(1, ports, { ruleVersion: undefined as never });
     const [two, three] = [await startNode(2, ports), await startNode(3, ports)];
     await until(() => two.links.stats()[0]!.refusal.startsWith('release too old'));
     const relayed = (epoch: number) =>
@@ -301,14 +276,6 @@ describe('a peer whose hello tells no cluster version', () => {
     three.links.flush();
     await until(() => two.received.length > 0);
     expect(two.received.map(({ message }) => message)).toMatchObject([{ message: { epoch: 7 } }]);
-  });
-
-  test('loses its stream if it sends too much before an envelope', async () => {
-    const [one, two] = await withUntoldPeer();
-    for (let i = 0; i < EARLY_BYTES_MAX >> 20; i += 1) one.links.send(2, request(2, 1 << 20));
-    one.links.flush();
-    await until(() => one.logs.some((line) => line.includes('no envelope has told')), 10_000);
-    expect(two.received).toEqual([]);
   });
 });
 

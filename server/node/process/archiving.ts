@@ -116,10 +116,6 @@ async function assertSealed(audit: Audit, { epoch, time, units }: ClusterHorizon
     throw differs(`the base is of epoch ${epoch}, which this cluster has not sealed`);
   let lastMs = 0n;
   for (const [i, head] of (await audit.exports.heads(epoch)).entries()) {
-    if (head.time === undefined) {
-      const text = `a server with unit ${i + 1} is too old to check a horizon; upgrade all servers first`;
-      throw refused('release_too_old', text);
-    }
     const { root, row } = units[i]!;
     if (Buffer.from(head.root, 'base64').toString('hex') !== root || head.row !== `${BigInt(row)}`)
       throw differs(
