@@ -9,7 +9,7 @@ import { wakeOn } from './clock.ts';
 import { type Acknowledged, LEDGER, PAYERS } from './customers.ts';
 import type { Life } from './life.ts';
 import { STORE } from './office.ts';
-import { BUCKET, isUpgraded } from './servers.ts';
+import { BUCKET } from './servers.ts';
 
 export const DAYS_MAX = 100;
 /** A horizon must be this far back. */
@@ -47,7 +47,7 @@ export async function block(life: Life): Promise<string> {
     customers.blocked.delete(party);
     return `lifted for customer ${party}`;
   }
-  const added = { id: id(), frozen: isUpgraded(life) && random.chance(0.5) ? FROZEN : 0n };
+  const added = { id: id(), frozen: random.chance(0.5) ? FROZEN : 0n };
   const kind = added.frozen > 0n ? `--amount ${added.frozen / 100n}` : '--debits';
   blocks.set(party, added);
   model.credit(party, 0n, added.frozen);

@@ -68,7 +68,6 @@ export class Customers {
   readonly blocked = new Set<bigint>();
   /** While days are open that have ended, nothing is booked that bears interest. */
   paysOnly = false;
-  hasNewRelease = false;
   client!: EvenkeelClient;
   institution!: Institution;
   readonly #office: Office;
@@ -179,8 +178,8 @@ export class Customers {
     const save = () => this.#save();
     const payments = [pay, pay, () => this.#hold(), () => this.#endHold()];
     const credit = [() => this.#borrow(), () => this.#repay(), () => this.#takeLoan()];
-    const newer = this.hasNewRelease ? [save, save, () => this.#payFee()] : [];
-    const kinds = this.paysOnly ? payments : [...payments, ...credit, ...newer];
+    const others = [save, save, () => this.#payFee()];
+    const kinds = this.paysOnly ? payments : [...payments, ...credit, ...others];
     return this.#random.pick(kinds)() ?? pay();
   }
 

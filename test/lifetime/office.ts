@@ -13,10 +13,10 @@ import type { Machine } from './machine.ts';
 export const ROLES = {
   ann: ['operator', 'compliance'],
   bob: [],
-  core: ['reader', 'writer'],
+  core: ['reader', 'writer', 'overdrawer'],
   backup: ['auditor'],
   reports: ['reader'],
-  rescue: ['reader', 'writer', 'operator', 'compliance'],
+  rescue: ['reader', 'writer', 'operator', 'compliance', 'overdrawer'],
 } as const;
 export type Name = keyof typeof ROLES;
 

@@ -47,12 +47,6 @@ export async function grantRoles(life: Life): Promise<void> {
   for (const name of NAMES)
     for (const role of ROLES[name])
       await life.office.type(`access grant cert:${name} ${role}`, { as: 'ann' });
-  if (isUpgraded(life)) await grantOverdrawing(life);
-}
-
-async function grantOverdrawing({ office }: Life): Promise<void> {
-  for (const name of ['core', 'rescue'])
-    await office.type(`access grant cert:${name} overdrawer`, { as: 'ann' });
 }
 
 export function buy(life: Life, zone: string): Machine {
@@ -106,9 +100,9 @@ export async function upgrade(life: Life): Promise<string> {
   return `machine ${machine.options.number}`;
 }
 
-/** Once all servers have the new release, the commands get it too, and the bank offers savings. */
+/** Once all servers have the new release, the commands get it too. */
 export async function followServers(life: Life): Promise<void> {
-  const { office, customers, setting } = life;
+  const { office, customers } = life;
   if (isUpgraded(life) || office.machines.some(({ options }) => options.program !== EVENKEEL))
     return;
   office.program = EVENKEEL;
@@ -117,9 +111,6 @@ export async function followServers(life: Life): Promise<void> {
     const { units, ruleVersion } = await customers.client.topology();
     return units.every((unit) => !unit.hasCopy || unit.ruleVersion === ruleVersion);
   });
-  if (setting.rights !== 'off') await grantOverdrawing(life);
-  await openBank(life);
-  customers.hasNewRelease = true;
 }
 
 async function openBank(life: Life): Promise<void> {
@@ -130,12 +121,12 @@ async function openBank(life: Life): Promise<void> {
     dayCount: 'ACT/360',
   };
   const savings = {
-    ...{ ...terms, product: SAVINGS, from: formatDay(today()), kind: 'deposit' },
+    ...{ ...terms, product: SAVINGS, kind: 'deposit' },
     ...{ post: 'monthly', payOut: true, codes: { deposit: 2020, accrued: 2030, expense: 5010 } },
   };
   const file = {
     ...{ name: 'minibank', ledger: LEDGER, scale: 2, timeZone: 'UTC', firstDay: terms.from },
-    terms: isUpgraded(life) ? [terms, savings] : [terms],
+    terms: [terms, savings],
   };
   writeFileSync(life.office.path('bank.json'), JSON.stringify(file));
   await life.office.type('bank open bank.json', { as: 'rescue' });

@@ -44,10 +44,7 @@ function rare(name: string, take: Step['take'], seconds: number): Step {
 
 function losing(name: string, salvages: boolean): Step {
   const step = rare(name, (life) => loseCity(life, salvages), 40);
-  // A cluster that 0.3.0 has restored can be promoted only after the upgrade.
-  const weight: Step['weight'] = (life, taken) =>
-    taken.includes('restore') && !isUpgraded(life) ? 0 : step.weight(life, taken) / 2;
-  return { ...step, weight };
+  return { ...step, weight: (life, taken) => step.weight(life, taken) / 2 };
 }
 
 const STEPS: readonly Step[] = [
@@ -63,7 +60,7 @@ const STEPS: readonly Step[] = [
   { name: 'back up', take: backUp, seconds: 4, weight: ({ cuts }) => (cuts.length === 0 ? 5 : 1) },
   {
     ...{ name: 'archive', take: archive, seconds: 15 },
-    weight: (life) => (isUpgraded(life) && nextHorizon(life) !== undefined ? 6 : 0),
+    weight: (life) => (nextHorizon(life) !== undefined ? 6 : 0),
   },
   rare('replace a disk', replaceDisk, 10),
   rare('move a unit', moveUnit, 15),

@@ -6,7 +6,6 @@ import { closeArchivedDays } from '../../bank/days/restored.ts';
 import { timeZoneEntries } from '../../bank/diary/entries.ts';
 import { closeEndedDays, formatDay } from '../../bank/index.ts';
 import { EvenkeelClient, id, TransferFlag } from '../../client/index.ts';
-import { REMOTE_NOTES } from '../../ledger/horizon.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
 import { areLevel } from '../../live/checks/views.ts';
 import { certsFolderOf } from '../../live/cluster/certificates.ts';
@@ -296,7 +295,7 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
     /Ledger 7003 can then close.*--confirm/s,
   );
   await ann.call(Access.method.enableRights, { keepLocal: true, fourEyes: true });
-  // A server of release 0.3.0 does not look at the days.
+  // A request that release 0.3.0 has stored was not checked against the days.
   vi.spyOn(Archiving.prototype, 'check').mockResolvedValueOnce(true);
   await expect(archive()).rejects.toThrow('approval_needed');
   const approve = (number: number) => bob.call(Access.method.approve, { number });
@@ -347,7 +346,7 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
   expect(await forgotten.wrong()).toEqual([]);
 }, 240_000);
 
-test('nothing is archived beside an older server, or without an audit log', async ({ skip }) => {
+test('nothing is archived by a server of 0.3.0, or without an audit log', async ({ skip }) => {
   const lack = lackOfRelease(RELEASE_0_3);
   skip(lack !== null, lack!);
   const root = tempFolder(onTestFinished);
@@ -357,20 +356,17 @@ test('nothing is archived beside an older server, or without an audit log', asyn
   const archive = `archive --before 2020-01-01 --backup ${root} --servers`;
   expect(await evenkeel(`${archive} ${old}`, 1)).toContain('release_too_old');
 
-  cluster.kill(1, 'SIGKILL', { hold: true });
-  await until('server 1 to end', WAIT_MS, () => !cluster.server(1).pid);
-  const config = configFileOf(cluster.server(1).folder);
-  const server = await serve(config);
-  const client = connect(onTestFinished, [upgraded]);
-  const keepsNotes = { ...horizonAt(1, 1_000), rules: [{ ...REMOTE_NOTES, since: '0' }] };
-  await expect(client.archive(keepsNotes)).rejects.toThrow(/release_too_old.*server [23]/);
-  await client.reportFeed('lake', 1n);
   await evenkeel(`feed ${join(root, 'lake')} --until now --servers ${old}`);
   await evenkeel(`status --servers ${old}`);
 
-  server.signal('SIGKILL');
-  await server.ended;
-  await serve(config, { EVENKEEL_AUDIT_ENABLED: 'false' });
+  for (const { id } of cluster.servers) cluster.kill(id, 'SIGKILL', { hold: true });
+  await until('all servers to end', WAIT_MS, () => cluster.servers.every(({ pid }) => !pid));
+  await Promise.all(
+    cluster.servers.map(({ folder }) =>
+      serve(configFileOf(folder), { EVENKEEL_AUDIT_ENABLED: 'false' }),
+    ),
+  );
+  const client = connect(onTestFinished, [upgraded]);
   expect(await evenkeel(`${archive} ${upgraded}`, 1)).toContain('audit_off');
   await expect(client.archive(horizonAt(1, 1_000))).rejects.toThrow('audit_off');
 }, 120_000);

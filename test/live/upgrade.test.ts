@@ -31,10 +31,11 @@ import {
   RELEASE_0_1,
   RELEASE_0_2,
   RELEASE_0_3,
+  RELEASE_0_4,
 } from './support/releases.ts';
 
 const WAIT_MS = 60_000;
-const RELEASES = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3];
+const RELEASES = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4];
 
 async function evenkeel(...args: string[]): Promise<string> {
   const end = await run(onTestFinished, args);
@@ -42,7 +43,7 @@ async function evenkeel(...args: string[]): Promise<string> {
   return end.stdout;
 }
 
-test('servers of 0.3.0 are upgraded one by one while crossings of every kind are open', async ({
+test('servers of 0.4.0 are upgraded one by one while crossings of every kind are open', async ({
   skip,
 }) => {
   const lack = RELEASES.map(lackOfRelease).find(Boolean) ?? null;
@@ -79,11 +80,10 @@ test('servers of 0.3.0 are upgraded one by one while crossings of every kind are
     return [...new Set(units.map(({ ruleVersion }) => ruleVersion))].join();
   };
   await customers.bookDuring(clients, async () => {
-    // Server 2 goes back once, which it may until the last one is upgraded.
-    for (const [server, commit] of [[1], [2], [2, PREVIOUS_RELEASE], [2], [3]] as const) {
+    installation.install();
+    for (const server of [1, 2, 3]) {
       await customers.untilBusy(client);
       expect(await versions()).toBe(`${CLUSTER_VERSION_MIN}`);
-      installation.install(commit);
       await cluster.restart(server);
     }
     await until(
