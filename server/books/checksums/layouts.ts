@@ -1,0 +1,55 @@
+import { PendingState } from '../../../ledger/layout.ts';
+import { IS_ASKED_ERASURE } from '../file/note-tables.ts';
+
+/** A row is read and written as the columns of its key, followed by those of its values. */
+export interface Layout {
+  /** Each column takes so many words in a tree: two for an integer, and more for a blob. */
+  readonly key: Readonly<Record<string, number>>;
+  readonly values?: string;
+  /** An index has those rows of this table that meet the condition. */
+  readonly of?: string;
+  readonly where?: string;
+}
+
+export const INTEGER = 2;
+const PENDING = { key: { timestamp: INTEGER }, values: 'state, deadline, resolved, crc' };
+const EVENT = { key: { sequence: INTEGER }, values: 'row' };
+
+/**
+ * Each table and index has a tree. Their order is part of the format, so add new ones at the end.
+ * The columns account_row.id and note_row.timestamp only repeat a part of the row for an index.
+ */
+export const LAYOUTS = {
+  // The CRC-32 covers all other columns.
+  meta: { key: { id: INTEGER }, values: 'crc' },
+  account_row: { key: { rowid: INTEGER }, values: 'row' },
+  account_block: { key: { place: INTEGER }, values: 'block' },
+  account_span: { key: { rowid: INTEGER }, values: 'first, next' },
+  transfer_row: { key: { timestamp: INTEGER }, values: 'row' },
+  transfer_id: { key: { id: 4 }, values: 'timestamp, burnt' },
+  pending_row: PENDING,
+  pending_unresolved: { ...PENDING, of: 'pending_row', where: `state = ${PendingState.pending}` },
+  requested_row: { key: { timestamp: INTEGER }, values: 'amount' },
+  blocking_row: { key: { timestamp: INTEGER } },
+  opened: { key: { far_unit: INTEGER, sequence: INTEGER }, values: 'row' },
+  decision: { key: { home_unit: INTEGER, sequence: INTEGER }, values: 'row' },
+  channel: { key: { other_unit: INTEGER }, values: 'row' },
+  seal: { key: { epoch: INTEGER, part: INTEGER }, values: 'row' },
+  event: EVENT,
+  event_erasure: { ...EVENT, of: 'event', where: IS_ASKED_ERASURE },
+  run_list: { key: { rowid: INTEGER }, values: 'transfer_count, list, crc' },
+  run_segment: { key: { run: INTEGER, last_key: 6 }, values: 'fences' },
+  run_block: { key: { place: INTEGER }, values: 'entries' },
+  note_row: { key: { sequence: INTEGER }, values: 'row' },
+  note_time: { key: { timestamp: INTEGER, sequence: INTEGER }, of: 'note_row' },
+  note_part: { key: { number: INTEGER }, values: 'first_timestamp, last_timestamp, fences' },
+  note_reference: { key: { place: INTEGER }, values: 'entries' },
+  note_erasure: { key: { id: INTEGER }, values: 'log_index' },
+  archive: { key: { rowid: INTEGER }, values: 'horizon, base, pruned' },
+  base_part: { key: { epoch: INTEGER, kind: INTEGER, number: INTEGER }, values: 'frame, crc' },
+  kept_row: { key: { account: 4, timestamp: INTEGER } },
+} as const satisfies Record<string, Layout>;
+
+export type TableName = keyof typeof LAYOUTS;
+
+export const TABLE_NAMES = Object.keys(LAYOUTS) as TableName[];

@@ -1,0 +1,323 @@
+import type { Database, Statement } from 'better-sqlite3';
+import { BooksDamage } from '../file/checked-file.ts';
+import { wordsOf } from '../file/with-crc.ts';
+import { compare } from '../runs/entries.ts';
+import { halvesOf, hashValues, hashWords, type Value } from './hash.ts';
+import { INTEGER, LAYOUTS, type Layout, TABLE_NAMES, type TableName } from './layouts.ts';
+import type { Nodes } from './nodes.ts';
+import { Tree, type Visit } from './tree.ts';
+
+/** A row stands for its key too. */
+export type Key = readonly Value[];
+
+/** Rows come from `start` on, or from the one behind `after`, through `end`. */
+export interface Range {
+  readonly start?: Key | undefined;
+  readonly after?: Key | undefined;
+  readonly end?: Key | undefined;
+  readonly limit?: number;
+  /** The keys descend, so `start` is the greatest. */
+  readonly reversed?: boolean | undefined;
+}
+
+export function between(least: Key, greatest: Key, reversed: boolean): Range {
+  return reversed ? { start: greatest, end: least, reversed } : { start: least, end: greatest };
+}
+
+interface Connection {
+  readonly database: Database;
+  readonly nodes: Nodes;
+  get(name: TableName): Table;
+  atomically<T>(work: () => T): T;
+}
+
+const PAGE_ROWS_MAX = 512;
+const SIGN_BIT = 0x8000_0000;
+
+/** One table or index together with its tree. Reads throw `BooksDamage` unless the two agree. */
+export class Table {
+  readonly #connection: Connection;
+  readonly #name: TableName;
+  readonly #layout: Layout;
+  readonly #tree: Tree;
+  /** The columns of the key take so many words each, and so many together. */
+  readonly #widths: readonly number[];
+  readonly #keyWords: number;
+  /** These are the names of the key's columns, and of all columns, for SQL. */
+  readonly #key: string;
+  readonly #columns: string;
+  /** These indexes have some of the rows under the same keys. */
+  readonly #partial: readonly TableName[];
+  readonly #entry: Uint32Array;
+  readonly #statements: Record<string, Statement> = {};
+
+  constructor(connection: Connection, name: TableName) {
+    const layout: Layout = LAYOUTS[name];
+    this.#connection = connection;
+    this.#name = name;
+    this.#layout = layout;
+    this.#widths = Object.values(layout.key);
+    this.#keyWords = this.#widths.reduce((sum, width) => sum + width);
+    this.#key = Object.keys(layout.key).join();
+    this.#columns = layout.values ? `${this.#key}, ${layout.values}` : this.#key;
+    this.#partial = TABLE_NAMES.filter((other) => {
+      const { of, where }: Layout = LAYOUTS[other];
+      return of === name && where !== undefined;
+    });
+    this.#tree = new Tree(connection.nodes, TABLE_NAMES.indexOf(name), this.#keyWords);
+    this.#entry = new Uint32Array(this.#keyWords + 1);
+  }
+
+  /** This changes when any row does. */
+  get checksum(): number {
+    return this.#connection.atomically(() => this.#tree.checksum);
+  }
+
+  get count(): number {
+    return this.#connection.atomically(() => this.#walk({}, () => true));
+  }
+
+  get<Row extends Value[]>(...key: Value[]): Row | undefined {
+    return this.rows<Row>({ start: key, end: key, limit: 1 })[0];
+  }
+
+  /** Gives the row of a table that always has one. */
+  only<Row extends Value[]>(): Row {
+    const rows = this.rows<Row>();
+    if (rows.length !== 1) throw this.#damage(`it has ${rows.length} rows instead of one`);
+    return rows[0]!;
+  }
+
+  last<Row extends Value[]>(): Row | undefined {
+    return this.rows<Row>({ reversed: true, limit: 1 })[0];
+  }
+
+  rows<Row extends Value[]>(range: Range = {}): Row[] {
+    return this.#connection.atomically(() => {
+      const count = this.#walk(range, () => true);
+      // At the end of the table, one more row is asked for to see that there is none.
+      const asked = range.end === undefined && count !== range.limit ? count + 1 : count;
+      if (asked === 0) return [];
+      const rows = this.#select(range, asked, 'rows') as Row[];
+      let i = 0;
+      this.#walk(range, (words, at) => {
+        const row = rows[i++];
+        if (row && this.#isRow(row, words, at)) return true;
+        throw this.#wrongRow(words, at);
+      });
+      if (rows.length > count) throw this.#damage('it has a row that was deleted or never written');
+      return rows;
+    });
+  }
+
+  /** Yields rows in growing pages, so that a caller who stops early has read few in vain. */
+  *pages<Row extends Value[]>(range: Omit<Range, 'limit'> = {}): Generator<Row[]> {
+    for (let limit = 2, { after } = range; ; limit = Math.min(2 * limit, PAGE_ROWS_MAX)) {
+      const rows = this.rows<Row>({ ...range, after, limit });
+      yield rows;
+      if (rows.length < limit) return;
+      after = rows.at(-1);
+    }
+  }
+
+  *each<Row extends Value[]>(range: Omit<Range, 'limit'> = {}): Generator<Row> {
+    for (const rows of this.pages<Row>(range)) yield* rows;
+  }
+
+  /**
+   * Reads a table whose value is one blob of words, and joins these, which takes a quarter of the time
+   * of `rows`. `wordsAt` gives the length of the value at a place.
+   */
+  joined(range: Range, wordsAt: (values: Uint32Array, at: number) => number): Uint32Array {
+    return this.#connection.atomically(() => {
+      const count = this.#walk(range, () => true);
+      const blob = count === 0 ? null : this.#select(range, count, 'joined')[0]![0];
+      const values = blob instanceof Uint8Array ? wordsOf(blob) : new Uint32Array(0);
+      let end = 0;
+      this.#walk(range, (words, at) => {
+        const length = wordsAt(values, end);
+        end += length;
+        const checksum = end <= values.length ? hashWords(values, end - length, length) : -1;
+        if (checksum === words[at + this.#keyWords]) return true;
+        throw this.#wrongRow(words, at);
+      });
+      return values.subarray(0, end);
+    });
+  }
+
+  insert(...row: Value[]): void {
+    this.#statements.insert ??= this.#prepare(
+      `INSERT OR FAIL INTO ${this.#name} (${this.#columns}) VALUES (${marks(this.#columns)})`,
+    );
+    this.#statements.insert.run(row);
+    this.list(...row);
+  }
+
+  /** Overwrites the row in its place, or inserts it if there is none with its key. */
+  put(...row: Value[]): void {
+    const columns = this.#layout.values ?? this.#key;
+    const key = row.slice(0, this.#widths.length);
+    this.#statements.put ??= this.#prepare(
+      `UPDATE ${this.#name} SET (${columns}) = (${marks(columns)}) WHERE ${this.#keyIs('=')}`,
+    );
+    const values = row.length > key.length ? row.slice(key.length) : key;
+    if (this.#statements.put.run(values, key).changes === 0) this.insert(...row);
+    else this.list(...row);
+  }
+
+  /** Deletes the rows from `start` through `end`, and gives their number. */
+  delete(start: Key, end: Key = start): number {
+    const { length } = this.#widths;
+    const count = this.unlist({ start, end });
+    if (count === 0) return 0;
+    this.#statements.delete ??= this.#prepare(
+      `DELETE FROM ${this.#name} WHERE ${this.#keyIs('>=')} AND ${this.#keyIs('<=')}`,
+    );
+    const { changes } = this.#statements.delete.run(start.slice(0, length), end.slice(0, length));
+    if (changes !== count) throw this.#damage(`${changes} rows were deleted instead of ${count}`);
+    return count;
+  }
+
+  clear(): void {
+    this.unlist({});
+    this.#connection.database.exec(`DELETE FROM ${this.#name}`);
+  }
+
+  /** Tells the tree of a row that the caller has written by its own SQL. */
+  list(...row: Value[]): void {
+    this.#list(row, hashValues(row, this.#widths.length));
+  }
+
+  /** Does `list` for a row whose value is the `count` words from `at`. */
+  listWords(key: number | bigint, words: Uint32Array, at: number, count: number): void {
+    this.#list([key], hashWords(words, at, count));
+  }
+
+  /** Lists all rows that SQLite gives, unchecked, and yields after each page. */
+  *listAll(): Generator<void> {
+    for (let after: Key | undefined; ; yield) {
+      const rows = this.#select({ after }, PAGE_ROWS_MAX, 'rows');
+      if (rows.length === 0) return;
+      if (
+        after &&
+        compare(this.#keyOf(after), 0, this.#keyOf(rows.at(-1)!), 0, this.#keyWords) >= 0
+      )
+        throw this.#damage('its rows are out of order');
+      this.#connection.atomically(() => {
+        for (const row of rows) this.list(...row);
+      });
+      after = rows.at(-1);
+    }
+  }
+
+  /** Tells the tree that these rows are gone, and gives their number. */
+  unlist({ start, end }: Range): number {
+    return this.#connection.atomically(() => {
+      for (const index of this.#partial) this.#connection.get(index).unlist({ start, end });
+      for (let count = 0; ; ) {
+        const keys: Uint32Array[] = [];
+        const take: Visit = (words, at) => keys.push(words.slice(at, at + this.#keyWords)) > 0;
+        count += this.#walk({ start, end, limit: PAGE_ROWS_MAX }, take);
+        for (const key of keys) this.#tree.remove(key);
+        if (keys.length < PAGE_ROWS_MAX) return count;
+      }
+    });
+  }
+
+  #list(key: Key, checksum: number): void {
+    this.#connection.atomically(() => {
+      this.#keyOf(key, this.#entry)[this.#keyWords] = checksum;
+      this.#tree.put(this.#entry);
+    });
+  }
+
+  /** Visits the tree's entries in the range, and counts them. */
+  #walk({ start, after, end, limit = Infinity, reversed = false }: Range, visit: Visit): number {
+    if (limit <= 0) return 0;
+    const keyWords = this.#keyWords;
+    const from = after ?? start;
+    const first = from ? this.#keyOf(from) : new Uint32Array(keyWords).fill(reversed ? -1 : 0);
+    const last = end === from ? end && first : end && this.#keyOf(end);
+    let count = 0;
+    this.#tree.walk(first, reversed, (words, at) => {
+      if (after && count === 0 && compare(words, at, first, 0, keyWords) === 0) return true;
+      if (last && compare(words, at, last, 0, keyWords) * (reversed ? -1 : 1) > 0) return false;
+      return visit(words, at) && ++count < limit;
+    });
+    return count;
+  }
+
+  /** Asks SQLite for so many rows from the beginning of the range. */
+  #select({ start, after, reversed }: Range, count: number, form: 'rows' | 'joined'): Value[][] {
+    const from = after ?? start;
+    const relation = from ? (reversed ? '<' : '>') + (after ? '' : '=') : '';
+    const order = reversed ? 'DESC' : 'ASC';
+    const name = form + relation + order;
+    if (this.#statements[name] === undefined) {
+      const { of, where = 'TRUE', values } = this.#layout;
+      // With a bare variable as its limit, SQLite would compile the statement anew for each call.
+      const rows = `SELECT ${this.#columns} FROM ${of ? `${of} INDEXED BY ` : ''}${this.#name}
+        WHERE ${where} AND ${from ? this.#keyIs(relation) : 'TRUE'}
+        ORDER BY ${this.#key.replace(/\w+/g, `$& ${order}`)} LIMIT +?`;
+      const joined = `SELECT CAST(group_concat(${values}, '') AS BLOB) FROM (${rows})`;
+      this.#statements[name] = this.#prepare(form === 'rows' ? rows : joined)
+        .raw()
+        .safeIntegers();
+    }
+    return this.#statements[name].all(
+      from?.slice(0, this.#widths.length) ?? [],
+      count,
+    ) as Value[][];
+  }
+
+  /** Tells whether SQLite has given the row of the entry at `at`. No table has a float. */
+  #isRow(row: Key, words: Uint32Array, at: number): boolean {
+    return (
+      !row.some((value) => typeof value === 'number') &&
+      compare(this.#keyOf(row, this.#entry), 0, words, at, this.#keyWords) === 0 &&
+      hashValues(row, this.#widths.length) === words[at + this.#keyWords]
+    );
+  }
+
+  /** Gives words that sort as the key does in SQLite. A short blob is filled with zeros. */
+  #keyOf(key: Key, words: Uint32Array = new Uint32Array(this.#keyWords)): Uint32Array {
+    for (let column = 0, at = 0; at < this.#keyWords; at += this.#widths[column++]!) {
+      const value = key[column];
+      const width = this.#widths[column]!;
+      if (width === INTEGER && (typeof value === 'bigint' || typeof value === 'number')) {
+        const halves = halvesOf(value);
+        words[at] = halves[1]! ^ SIGN_BIT;
+        words[at + 1] = halves[0]!;
+      } else if (width > INTEGER && value instanceof Buffer && value.length % 4 === 0) {
+        for (let i = 0; i < width; i++)
+          words[at + i] = 4 * i < value.length ? value.readUInt32BE(4 * i) : 0;
+      } else throw this.#damage('a key has the wrong type');
+    }
+    return words;
+  }
+
+  #keyIs(relation: string): string {
+    return `(${this.#key}) ${relation} (${marks(this.#key)})`;
+  }
+
+  #prepare(sql: string): Statement {
+    return this.#connection.database.prepare(sql);
+  }
+
+  #wrongRow(words: Uint32Array, at: number): BooksDamage {
+    const key = this.#widths.map((width) => {
+      let value = 0n;
+      for (const end = at + width; at < end; at++) value = (value << 32n) | BigInt(words[at]!);
+      return width === INTEGER ? value - 2n ** 63n : value;
+    });
+    return this.#damage(`row ${key.join('/')} is missing, or fails its checksum`);
+  }
+
+  #damage(text: string): BooksDamage {
+    return new BooksDamage(this.#connection.database.name, this.#name, text);
+  }
+}
+
+function marks(columns: string): string {
+  return columns.replace(/\w+/g, '?');
+}

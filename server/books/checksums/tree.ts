@@ -1,0 +1,173 @@
+import { compare } from '../runs/entries.ts';
+import {
+  entryAt,
+  LINK_WORDS,
+  linkAt,
+  NODE_WORDS,
+  type Nodes,
+  NodeWord,
+  RootWord,
+} from './nodes.ts';
+
+/** Gets the words that have an entry, and its place. The walk goes on while the result is true. */
+export type Visit = (words: Uint32Array, at: number) => boolean;
+
+/**
+ * A B-tree whose leaves have an entry for each row of one table: the words of its key, and its
+ * checksum. No key below an entry of an inner node is less than that entry's.
+ */
+export class Tree {
+  readonly #nodes: Nodes;
+  /** The link to the top node has this place in the root. */
+  readonly #top: number;
+  readonly #keyWords: number;
+
+  constructor(nodes: Nodes, number: number, keyWords: number) {
+    this.#nodes = nodes;
+    this.#top = RootWord.trees + number * LINK_WORDS;
+    this.#keyWords = keyWords;
+  }
+
+  /** This covers all entries that are saved. */
+  get checksum(): number {
+    return this.#nodes.root[this.#top + 1]!;
+  }
+
+  /** Visits the entries from the key `start` on, or down from it. */
+  walk(start: Uint32Array, reversed: boolean, visit: Visit): void {
+    const { root } = this.#nodes;
+    if (root[this.#top] !== 0)
+      this.#walk(this.#nodes.read(root, this.#top), start, reversed, visit);
+  }
+
+  /** Adds the entry, or replaces the one with its key. */
+  put(entry: Uint32Array): void {
+    const nodes = this.#nodes;
+    const { root } = nodes;
+    if (root[this.#top] === 0) nodes.create(root, this.#top, false, entry.length);
+    const top = nodes.change(root, this.#top);
+    const second = this.#put(top, entry, true);
+    if (second === null) return;
+    const first = new Uint32Array(second.length);
+    first[this.#keyWords] = root[this.#top]!;
+    const above = nodes.create(root, this.#top, true, second.length);
+    insert(above, 0, first);
+    insert(above, 1, second);
+  }
+
+  /** The tree must have the key. */
+  remove(key: Uint32Array): void {
+    const nodes = this.#nodes;
+    const top = nodes.change(nodes.root, this.#top);
+    this.#remove(top, key);
+    if (!top[NodeWord.isInner] || top[NodeWord.count]! > 1) return;
+    nodes.free(nodes.root[this.#top]!);
+    // An inner node without entries has zeros there, which leaves an empty tree.
+    nodes.root.set(top.subarray(linkAt(top, 0), entryAt(top, 1)), this.#top);
+  }
+
+  #walk(node: Uint32Array, start: Uint32Array, reversed: boolean, visit: Visit): boolean {
+    const isInner = node[NodeWord.isInner] === 1;
+    let i = this.#lastUpTo(node, start);
+    if (!reversed && (i < 0 || (!isInner && !this.#has(node, i, start)))) i += 1;
+    for (; i >= 0 && i < node[NodeWord.count]!; i += reversed ? -1 : 1) {
+      const goesOn = isInner
+        ? this.#walk(this.#nodes.read(node, linkAt(node, i)), start, reversed, visit)
+        : visit(node, entryAt(node, i));
+      if (!goesOn) return false;
+    }
+    return true;
+  }
+
+  /** If the node is split, this gives the entry that leads to its second half. */
+  #put(node: Uint32Array, entry: Uint32Array, isLast: boolean): Uint32Array | null {
+    let i = this.#lastUpTo(node, entry);
+    const isAtEnd = isLast && i === node[NodeWord.count]! - 1;
+    if (node[NodeWord.isInner]) {
+      if (i < 0) node.set(entry.subarray(0, this.#keyWords), entryAt(node, ++i));
+      const second = this.#put(this.#nodes.change(node, linkAt(node, i)), entry, isAtEnd);
+      return second && this.#insert(node, i + 1, second, isAtEnd);
+    }
+    if (i < 0 || !this.#has(node, i, entry)) return this.#insert(node, i + 1, entry, isAtEnd);
+    node.set(entry, entryAt(node, i));
+    return null;
+  }
+
+  /** Most keys ascend, so a node at the end of the tree stays full when it is split. */
+  #insert(node: Uint32Array, i: number, entry: Uint32Array, isAtEnd: boolean): Uint32Array | null {
+    const count = node[NodeWord.count]!;
+    if (entryAt(node, count + 1) <= NODE_WORDS) {
+      insert(node, i, entry);
+      return null;
+    }
+    const keyWords = this.#keyWords;
+    const toSecond = new Uint32Array(keyWords + LINK_WORDS);
+    const second = this.#nodes.create(
+      toSecond,
+      keyWords,
+      node[NodeWord.isInner] === 1,
+      entry.length,
+    );
+    const kept = isAtEnd ? count : count >>> 1;
+    move(node, kept, second);
+    if (i < kept) insert(node, i, entry);
+    else insert(second, i - kept, entry);
+    toSecond.set(second.subarray(NodeWord.entries, NodeWord.entries + keyWords));
+    return toSecond;
+  }
+
+  /** Archiving deletes in ascending order, so what stays of a node joins the one before it. */
+  #remove(node: Uint32Array, key: Uint32Array): void {
+    const nodes = this.#nodes;
+    const i = this.#lastUpTo(node, key);
+    if (node[NodeWord.isInner]) {
+      const child = nodes.change(node, linkAt(node, i));
+      this.#remove(child, key);
+      const count = child[NodeWord.count]!;
+      if (count > 0) {
+        if (i === 0) return;
+        const before = nodes.read(node, linkAt(node, i - 1));
+        if (entryAt(before, before[NodeWord.count]! + count) > NODE_WORDS) return;
+        move(child, 0, nodes.change(node, linkAt(node, i - 1)));
+      }
+      nodes.free(node[linkAt(node, i)]!);
+    }
+    node.copyWithin(entryAt(node, i), entryAt(node, i + 1));
+    node.fill(0, entryAt(node, --node[NodeWord.count]!));
+  }
+
+  /** Gives the last entry whose key is not greater than this one, or -1. */
+  #lastUpTo(node: Uint32Array, key: Uint32Array): number {
+    let from = 0;
+    let end = node[NodeWord.count]!;
+    // The last entry is tried first, because most keys ascend.
+    for (let i = end - 1; from < end; i = (from + end) >>> 1) {
+      if (compare(node, entryAt(node, i), key, 0, this.#keyWords) <= 0) from = i + 1;
+      else end = i;
+    }
+    return from - 1;
+  }
+
+  #has(node: Uint32Array, i: number, key: Uint32Array): boolean {
+    return compare(node, entryAt(node, i), key, 0, this.#keyWords) === 0;
+  }
+}
+
+function insert(node: Uint32Array, i: number, entry: Uint32Array): void {
+  const at = entryAt(node, i);
+  const end = entryAt(node, node[NodeWord.count]!++);
+  if (at < end) node.copyWithin(at + entry.length, at, end);
+  for (let word = 0; word < entry.length; word++) node[at + word] = entry[word]!;
+}
+
+/** Moves the entries from `first` on to the end of another node. */
+function move(from: Uint32Array, first: number, to: Uint32Array): void {
+  const count = from[NodeWord.count]!;
+  to.set(
+    from.subarray(entryAt(from, first), entryAt(from, count)),
+    entryAt(to, to[NodeWord.count]!),
+  );
+  to[NodeWord.count]! += count - first;
+  from.fill(0, entryAt(from, first));
+  from[NodeWord.count] = first;
+}
