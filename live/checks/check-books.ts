@@ -76,11 +76,11 @@ function readCopy(files: readonly string[]): CopyOfBooks {
   let ownDebits = 0n;
   for (const file of files) {
     // The readers hide where a replica has begun a block.
-    const opened = new CheckedFile(file, { numbers: false, open: converting(openToRead) });
+    const opened = new CheckedFile(file, { open: converting(openToRead) });
     const books = opened.database;
     for (const row of accountsOf(opened)) digest.update(row);
-    digest.update(readSmallTable(opened, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS));
-    digest.update(readSmallTable(opened, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS));
+    digest.update(readSmallTable(opened, 'opened', OPEN_ROW_WORDS));
+    digest.update(readSmallTable(opened, 'decision', DECISION_ROW_WORDS));
     for (const sql of TABLES) {
       for (const row of books.prepare(sql).raw().safeIntegers().iterate() as Iterable<unknown[]>) {
         for (const value of row)

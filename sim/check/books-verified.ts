@@ -1,3 +1,4 @@
+import { tablesOf } from '../../server/books/checksums/tables.ts';
 import { BooksDamage, CheckedFile } from '../../server/books/file/checked-file.ts';
 import { readMeta } from '../../server/books/file/schema.ts';
 import { DifferenceError } from '../../server/books/verify/difference.ts';
@@ -24,9 +25,10 @@ export const booksVerified: Checker<Pick<CheckedRun, 'world'>> = {
 };
 
 export function problemOf({ file, database }: BooksTables): string | null {
-  const opened = new CheckedFile(file, { numbers: false, open: () => database });
+  const opened = new CheckedFile(file, { open: () => database });
   try {
-    checkContents(opened, readMeta(database), () => {});
+    const tables = tablesOf(database);
+    tables.atomically(() => [...checkContents(opened, readMeta(database)), ...tables.check()]);
     return null;
   } catch (error) {
     if (error instanceof BooksDamage) return `${error.table}: ${error.text}`;

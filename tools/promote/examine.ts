@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { BooksDamage } from '../../server/books/file/checked-file.ts';
+import { isCorruption } from '../../server/books/file/corruption.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { findCut } from '../../server/core/promotion/cut.ts';
 import { loadSurvivor, type Survivor } from '../../server/core/promotion/survivor.ts';
@@ -94,8 +95,7 @@ export async function examine(
 /** A server that can't start is told to fetch its data from its peers, but these are gone. */
 export function asRefusal(error: unknown): unknown {
   const { code, message } = error as { code?: unknown; message: string };
-  const isOfBooks =
-    error instanceof BooksDamage || /^(books_rotten|SQLITE_(CORRUPT|NOTADB))/.test(String(code));
+  const isOfBooks = error instanceof BooksDamage || isCorruption(error as Error);
   if (!isOfBooks && !OF_LOG.includes(String(code))) return error;
   const refusal = isOfBooks ? 'books_rotten' : 'log_damaged';
   const why = message.replace(`${String(code)}: `, '').split('; ')[0];

@@ -63,7 +63,8 @@ export class StoppedFolder {
     const books = new SqliteBooks(
       unit,
       clusterId,
-      new BooksReader(file, converting(openUntouched)),
+      file,
+      () => new BooksReader(file, converting(openUntouched)),
       {
         roomForRows: (words) => new Uint32Array(words),
         commit: refuseWrite,
@@ -72,7 +73,8 @@ export class StoppedFolder {
         scrub: refuseWrite,
         archive: refuseWrite,
         holdRuns: refuseWrite,
-        log: () => {},
+        noteCheck: (corruption) => ({ endedMs: 0, corruption }),
+        foundCorrupt: () => {},
         isLocked: () => false,
         close: () => {},
         closed: Promise.resolve(),

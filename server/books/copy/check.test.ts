@@ -1,13 +1,15 @@
 import Sqlite from 'better-sqlite3';
 import { expect, test } from 'vitest';
 import { BooksDamage } from '../file/checked-file.ts';
+import { isCorruption } from '../file/corruption.ts';
 import { packBlock } from '../runs/block.ts';
 import { IDS } from '../runs/entries.ts';
 import { readList, spansOf } from '../runs/list.ts';
 import { RunStore } from '../runs/store.ts';
+import { bless } from '../testing/bless.ts';
 import { MadeBooks } from '../testing/made-books.ts';
 import { verifyBooks } from '../verify/verify.ts';
-import { checkBooks, isCorruption } from './check.ts';
+import { checkBooks } from './check.ts';
 
 function madeBooks() {
   const books = new MadeBooks(40, 'all');
@@ -51,7 +53,9 @@ test.for([
   const first = `rowid = (SELECT rowid FROM ${table} ORDER BY 1 LIMIT 1)`;
   const changed = `unhex('a5' || substr(hex(${column}), 3))`;
   for (const sql of [`UPDATE ${table} SET ${column} = ${changed}`, `DELETE FROM ${table}`]) {
-    expect(corruptionOf(books.damagedBy(`${sql} WHERE ${first}`)), sql).not.toBe(null);
+    const file = books.damagedBy('');
+    new Sqlite(file).exec(`${sql} WHERE ${first}`).close();
+    expect(corruptionOf(file), sql).not.toBe(null);
   }
 });
 
@@ -67,7 +71,7 @@ test('an index that fits its checksums but not the rows is found, and verify-boo
   database
     .prepare('UPDATE run_block SET entries = ? WHERE place = ?')
     .run(packBlock(IDS, entries, place), place);
-  database.close();
+  bless(database).close();
   expect(corruptionOf(file)).toMatch(/table transfer_id: its entries are not those of the rows/);
   expect(verifyBooks(file, () => {}).difference).toMatchObject({
     table: 'transfer_id',

@@ -2,10 +2,11 @@ import { CopyTable } from '../../core/books/copy.ts';
 import { CopyTotals } from '../../core/books/copy-totals.ts';
 import { NO_ROW_SUMS } from '../../core/books/sum.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { oldestFirst, readSpan } from '../file/account-blocks.ts';
+import { tablesOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
-import { BooksDamage, CheckedFile } from '../file/checked-file.ts';
-import { readEntries } from '../notes/references.ts';
+import { CheckedFile } from '../file/checked-file.ts';
+import { wordsOf } from '../file/with-crc.ts';
+import { probeAccount } from '../read/image-reader.ts';
 import { compare, INDEXES, keyAfter } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';
 import { EntrySums } from '../runs/sums.ts';
@@ -21,34 +22,45 @@ const NO_ROWS = {
 };
 
 /**
- * Reads the books as a snapshot does, and checks them as its receiver would, but keeps nothing. It
- * then compares the indexes with the rows. Unlike `verify-books` it holds no state of the file for
+ * Compares all tables and indexes with their checksum trees. It then reads the books as a snapshot
+ * does, checks them as its receiver would, and compares the sorted runs with the rows.
+ * Unlike `verify-books` it holds no state of the file for
  * long, so it may take days while the books are written. Each step yields whether a pause may follow.
  */
 export function* checkBooks(path: string, partRows: number): Generator<boolean> {
   const file = new CheckedFile(path);
-  const archive = new BaseReader(file.database);
-  const after = archive.row;
-  const epoch = archive.base?.horizon.epoch;
   try {
-    const sums = new EntrySums();
-    const upTo = yield* checkRows(path, partRows, sums);
-    checkBalanceBlocks(file);
-    yield* checkIndexes(file, sums, after, upTo);
-  } catch (error) {
-    if (archive.base?.horizon.epoch === epoch) throw error;
-    throw new EvenkeelError('copy_failed', 'more rows were archived meanwhile');
+    for (const _ of tablesOf(file.database).check()) yield true;
+    yield* checkAccountIds(file);
+    yield* checkSums(file, partRows);
   } finally {
     file.database.close();
   }
 }
 
-/** False if an error of reading the books says nothing about them, as a lock or a lack of memory. */
-export function isCorruption(error: Error): boolean {
-  if (error instanceof BooksDamage)
-    return error.cause === undefined || isCorruption(error.cause as Error);
-  const { code = '' } = error as { code?: string };
-  return /^(books_rotten|copy_differs|SQLITE_(CORRUPT|NOTADB|IOERR_(SHORT_)?READ))/.test(code);
+/** The index of the accounts' ids is checked against the tree of their rows. */
+function* checkAccountIds(file: CheckedFile): Generator<boolean> {
+  const tables = tablesOf(file.database);
+  for (const rows of tables.get('account_row').pages<[bigint, Buffer]>()) {
+    const areFound = () => rows.every(([, row]) => probeAccount(file, wordsOf(row)) !== null);
+    if (!tables.atomically(areFound))
+      throw file.damage('account_row', 'its index lacks an account');
+    yield true;
+  }
+}
+
+function* checkSums(file: CheckedFile, partRows: number): Generator<boolean> {
+  const archive = new BaseReader(file.database);
+  const after = archive.row;
+  const epoch = archive.base?.horizon.epoch;
+  try {
+    const sums = new EntrySums();
+    const upTo = yield* checkRows(file.file, partRows, sums);
+    yield* checkIndexes(file, sums, after, upTo);
+  } catch (error) {
+    if (archive.base?.horizon.epoch === epoch) throw error;
+    throw new EvenkeelError('copy_failed', 'more rows were archived meanwhile');
+  }
 }
 
 /** Gives the timestamp of the last row. */
@@ -73,15 +85,6 @@ function* checkRows(path: string, partRows: number, sums: EntrySums): Generator<
   }
 }
 
-/** A snapshot reads only the newest balances of each account. */
-function checkBalanceBlocks(file: CheckedFile): void {
-  const { database } = file;
-  const read = database.transaction(() => {
-    for (const _ of oldestFirst(database, readSpan(database)));
-  });
-  file.reading('account_block', read);
-}
-
 function* checkIndexes(
   file: CheckedFile,
   sums: EntrySums,
@@ -103,10 +106,5 @@ function* checkIndexes(
       start = keyAfter(entries.subarray(-index.entryWords).subarray(0, index.keyWords));
     }
     if (!sums.agrees(index)) throw file.damage(index.name, 'its entries are not those of the rows');
-  }
-  const parts = () => database.prepare('SELECT number FROM note_part').pluck().all() as number[];
-  for (const part of file.reading('note_part', parts)) {
-    file.reading('note_reference', () => readEntries(database, part));
-    yield true;
   }
 }

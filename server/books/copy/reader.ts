@@ -8,6 +8,7 @@ import {
   OPEN_ROW_WORDS,
 } from '../../../ledger/layout.ts';
 import { joinRows } from '../../../ledger/state/seals.ts';
+import { writeU64 } from '../../../ledger/words.ts';
 import { type BooksBase, encodeBase } from '../../core/books/base.ts';
 import {
   type BooksChunk,
@@ -22,11 +23,12 @@ import {
 } from '../../core/books/copy.ts';
 import { partChunks } from '../../core/books/new-base.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
-import { idWords, u64Of } from '../file/columns.ts';
+import { idWords } from '../file/columns.ts';
 import { readMeta } from '../file/schema.ts';
-import { burntCrc } from '../file/with-crc.ts';
+import { type BurntColumns, burntCrc } from '../file/with-crc.ts';
 import {
   readAccounts,
   readLastRowTimestamp,
@@ -39,14 +41,10 @@ import { type RunList, readList } from '../runs/list.ts';
 import { CopyRows } from './rows.ts';
 import { runChunks } from './runs.ts';
 
-const BURNT = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id ORDER BY id`;
-
 const LAST = 2n ** 63n - 1n;
 
 /** Rows that are not indexed take a fraction of the time, so a part has this many times more. */
 const UNINDEXED_PART_TIMES = 4;
-
-type BurntColumns = [Uint8Array, number, number, number];
 
 /**
  * Reads a unit's file for a copy while its writer continues: either a part of the rows that never
@@ -75,25 +73,30 @@ export class CopyReader {
     const file = new CheckedFile(path);
     this.#file = file;
     this.#archive = new BaseReader(file.database);
-    file.database.exec('BEGIN');
-    const state = readState(file);
-    this.#base = this.#archive.base;
-    this.#isBaseNew = (state.baseEpoch ?? 0) > (have?.baseEpoch ?? 0);
-    const [row, baseRow] = [have?.lastRowTimestamp ?? 0n, this.#archive.row];
-    this.#after = row > baseRow ? row : baseRow;
-    this.#afterEvent = Math.max(have?.eventCount ?? 0, this.#base?.eventCount ?? 0);
-    this.#form = form;
-    const withRuns = takesRuns(have, form) && state.transferCount > 0;
-    const rowsMax = partRows && partRows * (withRuns ? UNINDEXED_PART_TIMES : 1);
-    const isLarge = isPartNext(have, state, rowsMax);
-    this.#partRows = isLarge ? rowsMax! : Number.POSITIVE_INFINITY;
-    this.offer = { state, isPart: isLarge || withRuns };
-    if (withRuns && isLarge) this.#runs = 'later';
-    else if (withRuns) {
-      this.#runs = file.reading('run_list', () => readList(file.database));
-      this.offer = { ...this.offer, runsBelow: this.#runs.nextNumber };
+    try {
+      file.database.exec('BEGIN');
+      const state = readState(file);
+      this.#base = this.#archive.base;
+      this.#isBaseNew = (state.baseEpoch ?? 0) > (have?.baseEpoch ?? 0);
+      const [row, baseRow] = [have?.lastRowTimestamp ?? 0n, this.#archive.row];
+      this.#after = row > baseRow ? row : baseRow;
+      this.#afterEvent = Math.max(have?.eventCount ?? 0, this.#base?.eventCount ?? 0);
+      this.#form = form;
+      const withRuns = takesRuns(have, form) && state.transferCount > 0;
+      const rowsMax = partRows && partRows * (withRuns ? UNINDEXED_PART_TIMES : 1);
+      const isLarge = isPartNext(have, state, rowsMax);
+      this.#partRows = isLarge ? rowsMax! : Number.POSITIVE_INFINITY;
+      this.offer = { state, isPart: isLarge || withRuns };
+      if (withRuns && isLarge) this.#runs = 'later';
+      else if (withRuns) {
+        this.#runs = file.reading('run_list', () => readList(file.database));
+        this.offer = { ...this.offer, runsBelow: this.#runs.nextNumber };
+      }
+      if (this.offer.isPart) file.database.exec('COMMIT');
+    } catch (error) {
+      this.close();
+      throw error;
     }
-    if (this.offer.isPart) file.database.exec('COMMIT');
   }
 
   *chunks(): Generator<BooksChunk> {
@@ -166,12 +169,12 @@ export class CopyReader {
     yield* rows.history(after, LAST);
     yield* this.#burnt();
     const small = [
-      [CopyTable.opened, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS],
-      [CopyTable.decisions, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS],
-      [CopyTable.channels, 'channel', 'other_unit', CHANNEL_ROW_WORDS],
+      [CopyTable.opened, 'opened', OPEN_ROW_WORDS],
+      [CopyTable.decisions, 'decision', DECISION_ROW_WORDS],
+      [CopyTable.channels, 'channel', CHANNEL_ROW_WORDS],
     ] as const;
-    for (const [table, name, key, words] of small) {
-      yield* chunksOf(table, readSmallTable(file, name, key, words));
+    for (const [table, name, words] of small) {
+      yield* chunksOf(table, readSmallTable(file, name, words));
     }
     yield* chunksOf(CopyTable.seals, readSeals(file));
     yield* rows.events(BigInt(this.#afterEvent), LAST);
@@ -181,8 +184,7 @@ export class CopyReader {
     const table = CopyTable.burnt;
     const max = copyRowsMax(table);
     let rows: Uint32Array[] = [];
-    const found = this.#file.database.prepare(BURNT).raw().iterate();
-    for (const columns of found as IterableIterator<BurntColumns>) {
+    for (const columns of tableOf(this.#file.database, 'transfer_id').each<BurntColumns>()) {
       if (rows.push(this.#burntRow(columns)) < max) continue;
       yield { table, rows: joinRows(rows) };
       rows = [];
@@ -190,12 +192,12 @@ export class CopyReader {
     if (rows.length > 0) yield { table, rows: joinRows(rows) };
   }
 
-  #burntRow([id, burnt, lo, hi]: BurntColumns): Uint32Array {
+  #burntRow([id, timestamp, burnt]: BurntColumns): Uint32Array {
     const row = new Uint32Array(BURNT_ROW_WORDS);
     row.set(idWords(id), BurntRowWord.id);
-    row.set([lo, hi], BurntRowWord.timestamp);
-    if (burntCrc(row, 0) === burnt) return row;
-    throw this.#file.damage('transfer_id', `the burnt id of ${u64Of(lo, hi)} fails its CRC-32`);
+    writeU64(row, BurntRowWord.timestamp, timestamp);
+    if (burntCrc(row, 0) === Number(burnt)) return row;
+    throw this.#file.damage('transfer_id', `the burnt id of ${timestamp} fails its CRC-32`);
   }
 }
 

@@ -9,6 +9,7 @@ import {
 import { joinRows } from '../../../ledger/state/seals.ts';
 import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../core/books/copy.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { requestedBetween } from '../file/requested-rows.ts';
 import { WHOLE_ROW_BYTES } from '../file/stored-row.ts';
@@ -18,9 +19,6 @@ import { StoredRows } from '../read/stored-rows.ts';
 import { HISTORY, historyRows, keyAfter, timestampOf } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';
 import { firstValues, packValues } from './stored-values.ts';
-
-const EVENTS = `SELECT sequence, row FROM event
-  WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ${copyRowsMax(CopyTable.events)}`;
 
 /**
  * The other end waits while searches find nothing, so after this many it gets an empty piece as a
@@ -62,7 +60,10 @@ export class CopyRows {
     const stored = new StoredRows(this.#file);
     let last = after;
     for (let count = 0; count < rowsMax && last < upTo; ) {
-      const read = this.#file.reading('transfer_row', () => firstValues(stored.valuesAfter(last)));
+      const first = () => firstValues(stored.valuesAfter(last));
+      const read = this.#file.reading('transfer_row', () =>
+        tablesOf(this.#file.database).atomically(first),
+      );
       const fits = read.map(
         ([key, { length }, block]) =>
           length > WHOLE_ROW_BYTES && block.timestampOf(0) > last && key <= upTo,
@@ -92,9 +93,10 @@ export class CopyRows {
   /** Each chunk of events is followed by its notes, as they are by then. */
   *events(after: bigint, upTo: bigint): Generator<BooksChunk> {
     const notes = new NoteReader(this.#file);
-    const next = this.#file.database.prepare(EVENTS).raw();
+    const table = tableOf(this.#file.database, 'event');
+    const range = { end: [upTo], limit: copyRowsMax(CopyTable.events) };
     for (let last = after; ; ) {
-      const rows = this.#read('event', eventRow, () => next.all(last, upTo));
+      const rows = this.#read('event', eventRow, () => table.rows({ ...range, after: [last] }));
       if (rows.length === 0) return;
       const before = Number(last);
       last = u64At(rows, rows.length - EVENT_ROW_WORDS + EventRowWord.sequence);

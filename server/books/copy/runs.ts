@@ -3,13 +3,15 @@
  * merging. Runs differ between replicas, so they must all come from one source, in one part. The
  * source leaves them unmerged meanwhile (`Books.holdRuns`), and needs no open transaction.
  */
+
 import type { Database } from 'better-sqlite3';
 import { type BooksChunk, CopyTable } from '../../core/books/copy.ts';
 import { differs } from '../../core/books/copy-totals.ts';
 import { pick } from '../../core/books/row.ts';
 import { addSums, historySum } from '../../core/books/sum.ts';
+import type { Key } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
-import { prepared } from '../file/prepared.ts';
 import { wordsOf } from '../file/with-crc.ts';
 import { fitsCrc } from '../runs/block.ts';
 import { HISTORY, historyRows, INDEXES, type Index, timestampOf } from '../runs/entries.ts';
@@ -18,28 +20,25 @@ import { Segment } from '../runs/segment.ts';
 import { keyBytes, RunStore } from '../runs/store.ts';
 import { firstValues, packValues, type StoredValue, valuesIn } from './stored-values.ts';
 
-const BLOCKS = 'SELECT place, entries FROM run_block WHERE place > ? AND place < ? ORDER BY place';
-const SEGMENTS = `SELECT run, fences, last_key FROM run_segment
-  WHERE (run, last_key) > (?, ?) AND run < ? ORDER BY run, last_key`;
-
 /** Yields the list, and then the segments and blocks that the books had with it. */
 export function* runChunks(file: CheckedFile, list: RunList): Generator<BooksChunk> {
   const text = Buffer.from(JSON.stringify(list));
   yield { table: CopyTable.runList, rows: packValues([[0n, text]]) };
   const tables = [
-    [CopyTable.runSegments, 'run_segment', SEGMENTS, [0n, Buffer.alloc(0)]],
-    [CopyTable.runBlocks, 'run_block', BLOCKS, [0n]],
+    [CopyTable.runSegments, 'run_segment', [list.nextNumber, keyBytes([0])]],
+    [CopyTable.runBlocks, 'run_block', [list.nextNumber - 1]],
   ] as const;
-  for (const [table, name, sql, start] of tables) {
-    const next = file.database.prepare(sql).raw().safeIntegers();
-    for (let last: readonly unknown[] = start; ; ) {
-      const read = () => next.iterate(...last, list.nextNumber) as Iterable<StoredValue>;
-      const values = file.reading(name, () => firstValues(read()));
+  for (const [table, name, end] of tables) {
+    for (let after: Key | undefined; ; ) {
+      const all = tableOf(file.database, name)
+        .each({ after, end })
+        .map((row): [...StoredValue, Key] => [row[0] as bigint, row.at(-1) as Buffer, row]);
+      const values = file.reading(name, () => firstValues(all));
       if (values.length === 0) break;
       for (const [key, bytes] of values) {
         if (!fitsCrc(bytes, Number(key))) throw file.damage(name, `row ${key} fails its CRC-32`);
       }
-      last = values.at(-1)!.toSpliced(1, 1);
+      after = values.at(-1)![2];
       yield { table, rows: packValues(values) };
     }
   }
@@ -63,21 +62,21 @@ export class CopiedRuns {
   }
 
   addSegments(chunk: Uint32Array): void {
-    const insert = prepared(this.#database, 'INSERT INTO run_segment VALUES (?, ?, ?)');
+    const table = tableOf(this.#database, 'run_segment');
     for (const [run, bytes] of valuesIn(chunk)) {
       const index = this.#indexOfRun.get(Number(run));
       if (index === undefined || !fitsCrc(bytes, Number(run)))
         throw differs(`a segment of run ${run} is corrupt`);
-      insert.run(run, keyBytes(new Segment(index, wordsOf(bytes)).last), bytes);
+      table.insert(run, keyBytes(new Segment(index, wordsOf(bytes)).last), bytes);
       this.#unused.segments += 1;
     }
   }
 
   addBlocks(chunk: Uint32Array): void {
-    const insert = prepared(this.#database, 'INSERT INTO run_block VALUES (?, ?)');
+    const table = tableOf(this.#database, 'run_block');
     for (const [place, bytes] of valuesIn(chunk)) {
       if (!fitsCrc(bytes, Number(place))) throw differs(`block ${place} of a run is corrupt`);
-      insert.run(place, bytes);
+      table.insert(place, bytes);
       this.#countBlock(Number(place), 1);
     }
   }

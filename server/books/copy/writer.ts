@@ -15,7 +15,16 @@ import { CopyTotals, differs } from '../../core/books/copy-totals.ts';
 import { erasuresIn, hasAskedErasure } from '../../core/books/notes.ts';
 import { concat, u64At } from '../../core/words.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
-import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
+import { readSpan } from '../file/account-blocks.ts';
+import {
+  BaseReader,
+  indexKeptRows,
+  putBase,
+  putHorizon,
+  putParts,
+  putPruned,
+} from '../file/base.ts';
 import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, openToBuild } from '../file/connection.ts';
@@ -31,7 +40,7 @@ import {
 import { unpackStored } from '../file/stored-row.ts';
 import { appendCrc } from '../file/with-crc.ts';
 import { putErasedIndex, putNotes } from '../notes/writer.ts';
-import { readLastRowTimestamp } from '../read/image-reader.ts';
+import { countAccounts, readLastRowTimestamp } from '../read/image-reader.ts';
 import { WRITE_SIZES, type WriteSizes } from '../runs/sizes.ts';
 import { BulkTables } from '../write/bulk.ts';
 import { BulkCrossings } from '../write/bulk-crossings.ts';
@@ -47,16 +56,10 @@ import { valuesIn } from './stored-values.ts';
 const BACKUP_PAGES = 8_192;
 
 /** Rows of these tables change, so a part of a copy has none of them. */
-const CHANGING = ['pending_row', 'opened', 'decision', 'channel', 'seal', 'transfer_id'];
-
-/** The source may have deleted the state of a lifted block whose row this replica still has. */
-const DROP_LIFTED_BLOCKS = `DELETE FROM blocking_row
-  WHERE timestamp <= ? AND timestamp NOT IN (SELECT timestamp FROM pending_row)`;
+const CHANGING = ['pending_row', 'opened', 'decision', 'channel', 'seal', 'transfer_id'] as const;
 
 /** No reader takes a list with this count, so books that lack their runs can't be used by mistake. */
 const LACKS_RUNS = -1;
-
-const ACCOUNTS_ARE_DENSE = 'SELECT count(*) = coalesce(max(rowid), 0) FROM account_row';
 
 /**
  * Writes a new generation of a unit's books with a rollback journal. If the copy breaks off, the
@@ -119,7 +122,7 @@ export class CopyWriter {
     this.#rows = new BulkTransfers(database);
     this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
-    const listed = database.prepare('SELECT transfer_count FROM run_list').pluck().get();
+    const listed = Number(tableOf(database, 'run_list').only()[1]);
     this.#indexes = listed === LACKS_RUNS ? null : new BulkIndexes(database, sizes);
     database.exec('BEGIN');
     this.#dropChanging();
@@ -155,6 +158,10 @@ export class CopyWriter {
   }
 
   add(chunk: BooksChunk): void {
+    tablesOf(this.#database).atomically(() => this.#add(chunk));
+  }
+
+  #add(chunk: BooksChunk): void {
     this.#totals.add(chunk);
     const { table, rows } = chunk;
     if (table === CopyTable.withoutRuns) this.#beginWithoutRuns();
@@ -282,14 +289,20 @@ export class CopyWriter {
     this.#insertTransfers();
     this.#totals.finish(state);
     this.#writeMeta(state);
-    const isDense = this.#database.prepare(ACCOUNTS_ARE_DENSE).pluck().get() === 1;
+    const isDense = tableOf(this.#database, 'account_row').count === countAccounts(this.#database);
     invariant(isDense, 'a copy lacks accounts between others');
-    const { row } = new BaseReader(this.#database);
-    if (row > 0n) this.#database.prepare(DROP_LIFTED_BLOCKS).run(row);
+    this.#dropLiftedBlocks();
     this.#database.exec('COMMIT');
     this.#database.pragma('journal_mode = WAL');
     this.#database.close();
     syncPath(this.#file);
+  }
+
+  /** The source may have deleted the state of a lifted block whose row this replica still has. */
+  #dropLiftedBlocks(): void {
+    const blocking = tableOf(this.#database, 'blocking_row');
+    for (const key of blocking.rows({ end: [new BaseReader(this.#database).row] }))
+      if (!tableOf(this.#database, 'pending_row').get(...key)) blocking.delete(key);
   }
 
   /** SQLite rolls back what has come since the last `keep`. */
@@ -304,20 +317,20 @@ export class CopyWriter {
       reading: (_, read) => read(),
     });
     invariant(written === lastRowTimestamp, 'rows of a copy were counted and not written');
-    const epoch = this.#database.prepare('SELECT coalesce(max(epoch), 0) FROM seal').pluck();
-    if (lacksRuns) this.#database.exec(`UPDATE run_list SET transfer_count = ${LACKS_RUNS}`);
+    const list = tableOf(this.#database, 'run_list');
+    if (lacksRuns) list.put(...list.only().with(1, LACKS_RUNS));
     else this.#indexes!.save(state.transferCount);
     if (horizon !== undefined) {
       putHorizon(this.#database, horizon);
       // The source may not have deleted as much as this replica.
-      this.#database.exec('UPDATE archive SET pruned = 0');
+      putPruned(this.#database, 0);
     }
     if (this.#hasErased) putErasedIndex(this.#database, state.index);
     writeMeta(this.#database, {
       ...meta,
       clusterId: this.#clusterId,
       formatVersion: FORMAT_VERSION,
-      epoch: epoch.get() as number,
+      epoch: Number(tableOf(this.#database, 'seal').last()?.[0] ?? 0),
       slots: slots && new Uint8Array(slots.buffer, slots.byteOffset, slots.byteLength),
     });
   }
@@ -327,8 +340,10 @@ export class CopyWriter {
    * each row is overwritten, and an entry of a block would hide it.
    */
   #dropChanging(): void {
-    for (const table of CHANGING) this.#database.exec(`DELETE FROM ${table}`);
-    this.#database.exec('DELETE FROM account_block; UPDATE account_span SET first = next');
+    const database = this.#database;
+    const { next } = readSpan(database);
+    for (const table of [...CHANGING, 'account_block'] as const) tableOf(database, table).clear();
+    tableOf(database, 'account_span').put(1, next, next);
   }
 
   #insertTransfers(): void {
@@ -336,25 +351,28 @@ export class CopyWriter {
     const rows = concat(this.#transfers);
     this.#transfers = [];
     this.#transferRows = 0;
-    this.#rows.insert(rows);
-    if (this.#indexes === null) indexBlockingRows(this.#database, rows);
-    else this.#indexes.insertTransfers(rows);
+    tablesOf(this.#database).atomically(() => {
+      this.#rows.insert(rows);
+      if (this.#indexes === null) indexBlockingRows(this.#database, rows);
+      else this.#indexes.insertTransfers(rows);
+    });
   }
 
   /** Inserts rows of a table whose key is one or two words of the row. */
   #insertWithCrc(
-    table: string,
+    table: 'channel' | 'seal',
     rows: Uint32Array,
     rowWords: number,
     unitWord: number,
     sequenceWord: number | null,
   ): void {
-    const marks = sequenceWord === null ? '?, ?' : '?, ?, ?';
-    const insert = this.#database.prepare(`INSERT INTO ${table} VALUES (${marks})`);
     for (let at = 0; at < rows.length; at += rowWords) {
       const key: (number | bigint)[] = [rows[at + unitWord]!];
       if (sequenceWord !== null) key.push(u64At(rows, at + sequenceWord));
-      insert.run(...key, appendCrc(rows.subarray(at, at + rowWords), rowWords));
+      tableOf(this.#database, table).insert(
+        ...key,
+        appendCrc(rows.subarray(at, at + rowWords), rowWords),
+      );
     }
   }
 }

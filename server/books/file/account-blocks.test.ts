@@ -171,7 +171,7 @@ describe('damage is named, and the books are not loaded', () => {
     ['a cut block', `UPDATE account_block SET block = substr(block, 25)`, 'CRC'],
     ['an empty block', `UPDATE account_block SET block = x'' WHERE place = ${LAST}`, 'CRC'],
     ['a block beyond the span', `UPDATE account_span SET next = ${LAST}`, 'not in account_span'],
-    ['a lost span', 'DELETE FROM account_span', 'exactly one row'],
+    ['a lost span', 'DELETE FROM account_span', '0 rows instead of one'],
   ])('%s', (_, sql, text) => {
     const books = new MadeBooks(300);
     for (let i = 0; i < 2; i += 1) books.book(200);

@@ -1,4 +1,6 @@
 import type { Database } from 'better-sqlite3';
+import type { Range } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { type AccountBlock, checkBlock } from './account-block.ts';
 import { BooksDamage } from './checked-file.ts';
 
@@ -18,20 +20,14 @@ export interface Span {
 }
 
 export function readSpan(database: Database): Span {
-  const [span, other] = database.prepare(`SELECT first, next FROM ${SPAN_TABLE}`).all() as Span[];
-  if (span === undefined || other !== undefined) {
-    throw new BooksDamage(database.name, SPAN_TABLE, 'it does not have exactly one row');
-  }
-  return span;
+  const [, first, next] = tableOf(database, SPAN_TABLE).only();
+  return { first: Number(first), next: Number(next) };
 }
 
-/**
- * Yields the blocks from the place `first` to the end of the table, which must be at `next`. The
- * connection can do nothing else until the caller has left the loop.
- */
+/** Yields the blocks from the place `first` to the end of the table, which must be at `next`. */
 export function* oldestFirst(database: Database, { first, next }: Span): Generator<AccountBlock> {
   let end = first;
-  for (const block of blocksOf(database, `WHERE place >= ${first} ORDER BY place`)) {
+  for (const block of blocksOf(database, { start: [first] })) {
     if (block.place !== end) throw gap(database, end, block.place);
     end += block.count;
     yield block;
@@ -44,9 +40,8 @@ export function* newestFirst(database: Database, { first, next }: Span): Generat
   let begin = next;
   for (let end = next, isLast = false; !isLast; end -= STRETCH_ENTRIES) {
     isLast = end - STRETCH_ENTRIES <= first;
-    const from = isLast ? 'TRUE' : `place >= ${end - STRETCH_ENTRIES}`;
-    const to = end === next ? 'TRUE' : `place < ${end}`;
-    const stretch = [...blocksOf(database, `WHERE ${from} AND ${to} ORDER BY place`)];
+    const start = isLast ? undefined : [end - STRETCH_ENTRIES];
+    const stretch = [...blocksOf(database, { start, end: end === next ? undefined : [end - 1] })];
     if (stretch.length === 0) break;
     for (const block of stretch.reverse()) {
       if (block.place + block.count !== begin)
@@ -60,16 +55,15 @@ export function* newestFirst(database: Database, { first, next }: Span): Generat
 
 /** Gives the block that ends at `next`, or null if the table is empty. */
 export function newestBlock(database: Database, { first, next }: Span): AccountBlock | null {
-  const [block] = blocksOf(database, 'ORDER BY place DESC LIMIT 1');
+  const [block] = blocksOf(database, { reversed: true });
   const end = block === undefined ? first : block.place + block.count;
   if (end !== next) throw gap(database, end, next);
   return block ?? null;
 }
 
-function* blocksOf(database: Database, clauses: string): Generator<AccountBlock> {
-  const select = database.prepare(`SELECT place, block FROM ${BLOCKS_TABLE} ${clauses}`).raw();
-  for (const [place, stored] of select.iterate() as Iterable<[number, unknown]>) {
-    const block = checkBlock(place, stored);
+function* blocksOf(database: Database, range: Range): Generator<AccountBlock> {
+  for (const [place, stored] of tableOf(database, BLOCKS_TABLE).each<[bigint, Buffer]>(range)) {
+    const block = checkBlock(Number(place), stored);
     if (block === null) {
       throw new BooksDamage(database.name, BLOCKS_TABLE, `block ${place} fails its CRC-32`);
     }

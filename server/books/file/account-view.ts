@@ -6,13 +6,6 @@ import { numbersBelow, ONCE } from './whole-rows.ts';
 // These queries give the view `account` each account's newest row. Like the views, the text must
 // never change. Beside max(), SQLite takes other columns from the row that has the maximum.
 
-/** account_change is empty (unused-tables.ts), but the text of the view is part of the format. */
-const WITH_CHANGES = `(
-      SELECT account_row.rowid AS rowid, coalesce(newest.row, account_row.row) AS row
-      FROM account_row LEFT JOIN
-        (SELECT account, row, max(place) FROM account_change GROUP BY account) AS newest
-        ON newest.account = account_row.rowid)`;
-
 const FIXED_BYTES = FIXED_WORDS * WORD_BYTES;
 const BALANCE_BYTES = 4 * WORD_BYTES;
 const FLAGS_BYTE = AccountWord.codeAndFlags * WORD_BYTES + 2;
@@ -60,5 +53,5 @@ export const WITH_BLOCKS = `(
         || substr(row, ${AFTER_BALANCES + 1}, ${FLAGS_BYTE - AFTER_BALANCES})
         || ${FLAGS} || substr(row, ${FLAGS_BYTE + 2}) AS BLOB) END AS row
     FROM (${NEWEST_ENTRIES}) AS entries
-    CROSS JOIN ${WITH_CHANGES} AS older ON older.rowid = entries.account
+    CROSS JOIN account_row AS older ON older.rowid = entries.account
     CROSS JOIN bytes ${ONCE})`;

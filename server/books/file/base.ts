@@ -7,13 +7,14 @@ import { TRANSFER_ROW_WORDS, TransferRowWord, TransferWord } from '../../../ledg
 import { clearsCredit, clearsDebit } from '../../../ledger/leg.ts';
 import { type BooksBase, decodeBase, encodeBase } from '../../core/books/base.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from './checked-file.ts';
-import { idColumn } from './columns.ts';
-import { prepared } from './prepared.ts';
+import { keyOf } from './columns.ts';
 import { appendCrc, stripCrc, wordsOf } from './with-crc.ts';
 
-const PART = 'SELECT frame, crc FROM base_part WHERE epoch = ? AND kind = ? AND number = ?';
 const FRAME_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+
+type ArchiveRow = [rowid: bigint, horizon: Buffer, base: Buffer, pruned: bigint];
 
 /** Reads the horizon and the base as the file has them now. */
 export class BaseReader {
@@ -25,8 +26,7 @@ export class BaseReader {
   }
 
   get base(): BooksBase | null {
-    const blob = this.#column('base') as Buffer | null;
-    if (blob === null) return null;
+    const blob = this.#row[2];
     if (!this.#last?.blob.equals(blob)) {
       const words = this.#stripCrc(blob);
       this.#last = { blob, base: words === undefined ? null : decodeBase(words) };
@@ -40,32 +40,29 @@ export class BaseReader {
   }
 
   get horizon(): Uint32Array | undefined {
-    const blob = this.#column('horizon') as Buffer | null;
-    return blob === null ? undefined : this.#stripCrc(blob)?.slice();
+    return this.#stripCrc(this.#row[1])?.slice();
   }
 
   /** False while rows behind the base wait to be deleted. */
   get isPruned(): boolean {
-    return (this.#column('pruned') ?? 0) === (this.base?.horizon.epoch ?? 0);
+    return Number(this.#row[3]) === (this.base?.horizon.epoch ?? 0);
   }
 
   /** Parts of this base are deleted some time after another one has replaced it. */
   stored({ horizon, sealEpoch }: BooksBase): StoredBase {
     const read = (kind: number, epoch: number, number: number): Uint32Array | null => {
-      const found = prepared(this.#database, PART).raw().get(epoch, kind, number);
+      const found = tableOf(this.#database, 'base_part').get(epoch, kind, number);
       if (found === undefined) return null;
-      const [frame, crc] = found as [Buffer, number];
-      if (partCrc({ kind, epoch, number }, frame) === crc)
+      const [frame, crc] = found.slice(3) as [Buffer, bigint];
+      if (partCrc({ kind, epoch, number }, frame) === Number(crc))
         return wordsOf(zstdDecompressSync(frame));
       throw this.#damage('base_part', `part ${kind}/${epoch}/${number} fails its CRC-32`);
     };
     return { epoch: horizon.epoch, sealEpoch, read };
   }
 
-  #column(name: string): unknown {
-    const all = prepared(this.#database, `SELECT ${name} FROM archive`).pluck().all();
-    if (all.length === 1) return all[0];
-    throw this.#damage('archive', `it has ${all.length} rows instead of one`);
+  get #row(): ArchiveRow {
+    return tableOf(this.#database, 'archive').only();
   }
 
   #stripCrc(blob: Buffer): Uint32Array | undefined {
@@ -80,41 +77,51 @@ export class BaseReader {
 }
 
 export function putHorizon(database: Database, words: Uint32Array): void {
-  prepared(database, 'UPDATE archive SET horizon = ?').run(appendCrc(words, words.length));
+  putColumn(database, 1, appendCrc(words, words.length));
 }
 
 /** Puts the base in force. Its parts and its entries of kept_row must be there. */
 export function putBase(database: Database, base: BooksBase): void {
   const words = encodeBase(base);
-  prepared(database, 'UPDATE archive SET base = ?').run(appendCrc(words, words.length));
+  putColumn(database, 2, appendCrc(words, words.length));
+}
+
+/** Notes that all behind the base with this epoch is deleted. */
+export function putPruned(database: Database, epoch: number): void {
+  putColumn(database, 3, epoch);
+}
+
+function putColumn(database: Database, column: 1 | 2 | 3, value: Uint32Array | number): void {
+  const archive = tableOf(database, 'archive');
+  archive.put(...archive.only().with(column, value));
 }
 
 export function putParts(database: Database, parts: Iterable<BasePart>): void {
-  const put = prepared(database, 'INSERT OR REPLACE INTO base_part VALUES (?, ?, ?, ?, ?)');
   for (const part of parts) {
     const frame = zstdCompressSync(bytesOf(part.words), FRAME_OPTIONS);
-    put.run(part.epoch, part.kind, part.number, frame, partCrc(part, frame));
+    tableOf(database, 'base_part').put(
+      part.epoch,
+      part.kind,
+      part.number,
+      frame,
+      partCrc(part, frame),
+    );
   }
 }
 
 /** Gives the entries of kept_row for these TRANSFER rows. */
-export function* keptEntries(
-  rows: Uint32Array,
-  horizon: Horizon,
-): Generator<[Uint32Array, bigint]> {
+export function* keptEntries(rows: Uint32Array, horizon: Horizon): Generator<[Buffer, bigint]> {
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
     for (const side of [TransferWord.debitAccountId, TransferWord.creditAccountId]) {
       const isAway = (side === TransferWord.debitAccountId ? clearsDebit : clearsCredit)(rows, at);
       if (isAway || !horizon.keepsFor(rows, at, side)) continue;
-      const account = idColumn(rows.subarray(at + side, at + side + 4), 4);
-      yield [account, u64At(rows, at + TransferRowWord.rowTimestamp)];
+      yield [keyOf(rows, at + side), u64At(rows, at + TransferRowWord.rowTimestamp)];
     }
   }
 }
 
 export function indexKeptRows(database: Database, rows: Uint32Array, horizon: Horizon): void {
-  const put = prepared(database, 'INSERT OR IGNORE INTO kept_row VALUES (?, ?)');
-  for (const entry of keptEntries(rows, horizon)) put.run(...entry);
+  for (const entry of keptEntries(rows, horizon)) tableOf(database, 'kept_row').put(...entry);
 }
 
 function partCrc({ kind, epoch, number }: Omit<BasePart, 'words'>, frame: Uint8Array): number {

@@ -1,9 +1,9 @@
 import type { Database } from 'better-sqlite3';
 import { isBlocking } from '../../../ledger/block.ts';
-import { PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
+import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { isPendingTransfer } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
-import { prepared } from './prepared.ts';
+import { tableOf } from '../checksums/tables.ts';
 
 /**
  * This index has the row timestamp of every transfer that has blocked an account, so that a machine
@@ -26,17 +26,12 @@ export function blockingRowsOf(rows: Uint32Array): bigint[] {
 }
 
 export function indexBlockingRows(database: Database, rows: Uint32Array): void {
-  const timestamps = blockingRowsOf(rows);
-  if (timestamps.length === 0) return;
-  const insert = prepared(database, 'INSERT INTO blocking_row VALUES (?)');
-  for (const timestamp of timestamps) insert.run(timestamp);
+  for (const timestamp of blockingRowsOf(rows)) tableOf(database, 'blocking_row').insert(timestamp);
 }
 
 /** Gives the whole index, or the blocks that stand, ascending. */
 export function readBlockingRows(database: Database, which: 'all' | 'standing'): bigint[] {
-  // An entry that has no state is damage, which shows when its row is read.
-  const standing = `LEFT JOIN pending_row USING (timestamp)
-    WHERE state IS NULL OR state = ${PendingState.pending}`;
-  const sql = `SELECT timestamp FROM blocking_row ${which === 'all' ? '' : standing} ORDER BY 1`;
-  return database.prepare(sql).pluck().safeIntegers().all() as bigint[];
+  const all = tableOf(database, 'blocking_row').rows<[bigint]>().flat();
+  const unresolved = tableOf(database, 'pending_unresolved');
+  return which === 'all' ? all : all.filter((timestamp) => unresolved.get(timestamp));
 }

@@ -1,16 +1,14 @@
 import type { Database } from 'better-sqlite3';
-import { addNumbers, openToRead } from './connection.ts';
+import { openToRead } from './connection.ts';
 
 /** An open file of a unit's books whose errors name the file and the table. */
 export class CheckedFile {
   readonly file: string;
   readonly database: Database;
 
-  /** `numbers` adds the table that statements over many rows need. */
-  constructor(file: string, { numbers = true, open = openToRead } = {}) {
+  constructor(file: string, { open = openToRead } = {}) {
     this.file = file;
     this.database = open(file);
-    if (numbers) addNumbers(this.database);
   }
 
   /** Adds the names of the file and the table to errors of SQLite. */

@@ -1,10 +1,10 @@
-import { mkdirSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
+import { isCorruption } from './corruption.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
-import { hasUnusedRows } from './unused-tables.ts';
 
 /** File systems and disks write a page of this size whole, and one random id dirties one page. */
 export const PAGE_BYTES = 8_192;
@@ -34,24 +34,29 @@ export function prepareFile(file: string, unit: number, clusterId: string): void
   try {
     if (!hasSchema(database)) createSchema(database, unit, clusterId);
     assertIdentity(readMeta(database), file, unit, clusterId);
-    if (hasUnusedRows(database)) {
-      const text = `${file} has yet to be converted; start the server again`;
-      throw new EvenkeelError('books_foreign', text);
-    }
   } finally {
     database.close();
   }
   syncPath(dirname(file));
 }
 
+/** SQLite opens a file read-only if it lacks the right to write, and that would pass for damage. */
+export function assertWritable(file: string): void {
+  for (const end of existsSync(file) ? ['', '-wal', '-shm'] : []) {
+    const path = realpathSync(file) + end;
+    if (existsSync(path)) accessSync(path, constants.R_OK | constants.W_OK);
+  }
+}
+
 /** Gives an error of SQLite or of the system a code, and the name of the file. */
 export function openingError(file: string, error: unknown): unknown {
-  const { code, message } = error as { code?: unknown; message: string };
+  const { message } = error as Error;
   if (message.startsWith(file)) return error;
-  const isRot = code === 'SQLITE_NOTADB' || String(code).startsWith('SQLITE_CORRUPT');
   // SQLite may quote a whole damaged statement in its message.
   const text = `${file} can't be opened: ${message.slice(0, REASON_CHARS_MAX)}`;
-  return new EvenkeelError(isRot ? 'books_rotten' : 'disk_failed', text, { cause: error });
+  return new EvenkeelError(isCorruption(error as Error) ? 'books_rotten' : 'disk_failed', text, {
+    cause: error,
+  });
 }
 
 /**
@@ -61,19 +66,19 @@ export function openingError(file: string, error: unknown): unknown {
  * instead of an exception that names the file.
  */
 export function openToWrite(file: string): Database {
-  const database = open(file, false);
-  database.pragma(`page_size = ${PAGE_BYTES}`);
-  const journal = database.pragma('journal_mode = WAL', { simple: true });
-  if (journal !== 'wal')
-    throw new Error(`${file}: no WAL on this file system, got ${String(journal)}`);
-  database.pragma('synchronous = NORMAL');
-  // On macOS a plain fsync leaves the data in the drive's cache. Elsewhere this has no effect.
-  database.pragma('fullfsync = ON');
-  database.pragma('checkpoint_fullfsync = ON');
-  database.pragma('wal_autocheckpoint = 0');
-  database.pragma(`journal_size_limit = ${WAL_BYTES_KEPT}`);
-  database.pragma(`cache_size = -${WRITER_CACHE_KIB}`);
-  return database;
+  return open(file, false, (database) => {
+    database.pragma(`page_size = ${PAGE_BYTES}`);
+    const journal = database.pragma('journal_mode = WAL', { simple: true });
+    if (journal !== 'wal')
+      throw new Error(`${file}: no WAL on this file system, got ${String(journal)}`);
+    database.pragma('synchronous = NORMAL');
+    // On macOS a plain fsync leaves the data in the drive's cache. Elsewhere this has no effect.
+    database.pragma('fullfsync = ON');
+    database.pragma('checkpoint_fullfsync = ON');
+    database.pragma('wal_autocheckpoint = 0');
+    database.pragma(`journal_size_limit = ${WAL_BYTES_KEPT}`);
+    database.pragma(`cache_size = -${WRITER_CACHE_KIB}`);
+  });
 }
 
 /** Divides the memory for caches between this many open writers. */
@@ -87,26 +92,31 @@ export function limitWriterCache(database: Database, writers: number): void {
  * new rows change few of them; a WAL would write every page twice.
  */
 export function openToBuild(file: string): Database {
-  const database = open(file, false);
-  database.pragma('locking_mode = EXCLUSIVE');
-  database.pragma(`page_size = ${PAGE_BYTES}`);
-  database.pragma('journal_mode = DELETE');
-  database.pragma('synchronous = FULL');
-  database.pragma('fullfsync = ON');
-  database.pragma(`cache_size = -${WRITER_CACHE_KIB}`);
-  return database;
+  return open(file, false, (database) => {
+    database.pragma('locking_mode = EXCLUSIVE');
+    database.pragma(`page_size = ${PAGE_BYTES}`);
+    database.pragma('journal_mode = DELETE');
+    database.pragma('synchronous = FULL');
+    database.pragma('fullfsync = ON');
+    database.pragma(`cache_size = -${WRITER_CACHE_KIB}`);
+  });
 }
 
 export function openToRead(file: string): Database {
-  const database = open(file, true);
-  database.pragma(`cache_size = -${READER_CACHE_KIB}`);
-  return database;
+  return open(file, true, (database) => database.pragma(`cache_size = -${READER_CACHE_KIB}`));
 }
 
-function open(file: string, readonly: boolean): Database {
+/** A server outlives a corrupt file, so no connection to it may be left open. */
+function open(file: string, readonly: boolean, setUp: (database: Database) => unknown): Database {
   const database = new Sqlite(file, { readonly });
-  database.pragma('temp_store = MEMORY');
-  return database;
+  try {
+    database.pragma('temp_store = MEMORY');
+    setUp(database);
+    return database;
+  } catch (error) {
+    database.close();
+    throw error;
+  }
 }
 
 /**

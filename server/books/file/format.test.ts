@@ -2,9 +2,7 @@ import Sqlite from 'better-sqlite3';
 import { expect, onTestFinished, test } from 'vitest';
 import { AgingUnit } from '../testing/aging-unit.ts';
 import { MadeBooks, rowsIn } from '../testing/made-books.ts';
-import { insertSingleRow, oldBooks } from '../testing/old-books.ts';
-import { modelObjects, objectsOf } from './schema-objects.ts';
-import { hasUnusedRows } from './unused-tables.ts';
+import { insertSingleRow } from '../testing/old-books.ts';
 
 function open(file: string): Sqlite.Database {
   const database = new Sqlite(file);
@@ -12,17 +10,12 @@ function open(file: string): Sqlite.Database {
   return database;
 }
 
-test('new books have the very tables and views that the release before this one expects', () => {
-  expect(modelObjects()).toEqual(objectsOf(open(oldBooks('16'))));
-});
-
 test.each([null, 100])(
   'a replica made by snapshot has blocks and runs (parts of %s)',
   async (rows) => {
     const unit = new AgingUnit(1, []);
     unit.book(400);
     const { file } = await unit.whole.copy(null, rows);
-    expect(hasUnusedRows(open(file))).toBe(false);
     expect(rowsIn(file, 'SELECT DISTINCT length(row) > 152 FROM transfer_row')).toEqual([[1n]]);
   },
 );

@@ -21,7 +21,9 @@ export function readLastCheck(file: string): LastCheck | null {
 /** Notes a check that has ended now. If the note is lost, the books are only checked again. */
 export function noteCheck(file: string, corruption: string | null): LastCheck {
   try {
-    writeFileSync(realpathSync(file) + CHECKED_ENDING, corruption ?? '');
+    writeFileSync(realpathSync(file) + CHECKED_ENDING, corruption ?? '', {
+      flush: corruption !== null,
+    });
   } catch {
     // The disk may be full.
   }

@@ -17,6 +17,14 @@ const eventByteIs = (word: number, value: number): string =>
 export const IS_ASKED_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.erasure)}
     AND ${eventByteIs(EventRowWord.body + ERASURE_REASON_WORD, ErasureReason.asked)}`;
 
+/** Tells whether the EVENT row at `at` meets that condition. */
+export function isAskedErasure(events: Uint32Array, at: number): boolean {
+  return (
+    (events[at + EventRowWord.kind]! & 0xff) === RECORD_KIND.erasure &&
+    (events[at + EventRowWord.body + ERASURE_REASON_WORD]! & 0xff) === ErasureReason.asked
+  );
+}
+
 /**
  * - note_row.row: the packed note and its CRC-32. An erased one has zeros for nonce and content.
  * - note_part and note_reference: the index of references (notes/references.ts).

@@ -1,20 +1,24 @@
+import { statSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
 import { EMPTY_DIGEST } from '../../../ledger/fold.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
+import { corruptBooks } from '../../core/books/corruption.ts';
 import { NO_ROW_SUMS, type RowSums } from '../../core/books/sum.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { NODE_TABLE } from '../checksums/nodes.ts';
+import { tablesOf } from '../checksums/tables.ts';
 import { BASE_TABLES } from './base-tables.ts';
 import { BLOCKING_ROWS } from './blocking-rows.ts';
 import { NOTE_TABLES } from './note-tables.ts';
 import { noteView } from './note-view.ts';
+import { pagesOf } from './pages.ts';
 import { prepared } from './prepared.ts';
 import { RUN_TABLES } from './run-tables.ts';
-import { UNUSED_TABLES } from './unused-tables.ts';
 import { views } from './views.ts';
 
 /** Older books are converted before they are opened (upgrade/convert.ts). */
-export const FORMAT_VERSION = 16;
+export const FORMAT_VERSION = 17;
 
 /**
  * Ids are stored big-endian, so that the order of blobs is the order of numbers. Rows have the
@@ -137,10 +141,7 @@ export interface Meta extends RowSums {
   digest: string;
   ruleVersion: number;
   transferCount: number;
-  /**
-   * Nothing else in the books refers to rows of these tables, so only this count shows that one is
-   * lost.
-   */
+  /** These counts show a row that a snapshot has lost. */
   requestedCount: number;
   burntCount: number;
   decisionCount: number;
@@ -157,7 +158,7 @@ export interface Meta extends RowSums {
 export function createSchema(database: Database, unit: number, clusterId: string): void {
   const create = database.transaction(() => {
     database.exec(TABLES);
-    writeMeta(database, {
+    putMetaRow(database, {
       unit,
       clusterId,
       formatVersion: FORMAT_VERSION,
@@ -178,7 +179,8 @@ export function createSchema(database: Database, unit: number, clusterId: string
       slots: null,
     });
     database.exec(ACCOUNT_BLOCKS + RUN_TABLES + NOTE_TABLES + BLOCKING_ROWS + BASE_TABLES);
-    database.exec(UNUSED_TABLES);
+    database.exec(NODE_TABLE);
+    for (const _ of tablesOf(database).build(['account_span', 'run_list', 'archive']));
     for (const view of [...views(), noteView()]) database.exec(view);
   });
   create.immediate();
@@ -196,9 +198,14 @@ export function assertIdentity(meta: Meta, file: string, unit: number, clusterId
 
 export function hasSchema(database: Database): boolean {
   const tables = database.prepare('SELECT name FROM sqlite_schema').pluck().all();
-  if (tables.length === 0) return false;
   if (tables.includes('meta')) return true;
-  if (tables.includes('transfer_row')) throw rotten(`${database.name}: table meta is missing`);
+  const { usedBytes, freeBytes } = pagesOf(database);
+  const { size } = statSync(database.name);
+  if (tables.length === 0 && size <= Number(database.pragma('page_size', { simple: true })))
+    return false;
+  // A first page that is not the file's own gives another size.
+  if (tables.length === 0 || tables.includes('transfer_row') || size > usedBytes + freeBytes)
+    throw corruptBooks(`${database.name}: table meta is missing`);
   throw foreign(`${database.name} is a database, but not the books of a unit`);
 }
 
@@ -209,21 +216,23 @@ const META_COLUMNS = `unit, cluster_id AS clusterId, format_version AS formatVer
 
 /** Throws `books_foreign` unless the books have one of `formats`. */
 export function readMeta(database: Database, formats: readonly number[] = [FORMAT_VERSION]): Meta {
+  const meta = readUnlisted(database, formats);
+  if (meta.formatVersion !== FORMAT_VERSION) return meta;
+  return tablesOf(database).atomically(() => readUnlisted(database, formats));
+}
+
+/** Checks the row by itself, as books without checksum trees need it. */
+function readUnlisted(database: Database, formats: readonly number[]): Meta {
   const row = readMetaRow(database, formats);
-  if (row === undefined) throw rotten(`${database.name}: table meta is empty`);
-  if (!hasItsTypes(row)) throw rotten(`${database.name}: table meta has a value of a wrong type`);
+  if (row === undefined) throw corruptBooks(`${database.name}: table meta is empty`);
+  if (!hasItsTypes(row))
+    throw corruptBooks(`${database.name}: table meta has a value of a wrong type`);
   const meta = metaOf(row);
-  // Another format may have its checksum over other fields, so the format is checked first.
-  if (!formats.includes(meta.formatVersion)) {
-    // A damaged format number shows when the checksum fits the row with the right number.
-    if (formats.some((formatVersion) => Number(row.crc) === metaCrc({ ...meta, formatVersion }))) {
-      throw rotten(`${database.name}: the format in table meta fails its CRC-32`);
-    }
-    throw otherFormat(database, meta.formatVersion);
-  }
+  // A format that has these columns must have this checksum too, or it would pass for damage.
   if (Number(row.crc) !== metaCrc(meta)) {
-    throw rotten(`${database.name}: the row of table meta fails its CRC-32`);
+    throw corruptBooks(`${database.name}: the row of table meta fails its CRC-32`);
   }
+  if (!formats.includes(meta.formatVersion)) throw otherFormat(database, meta.formatVersion);
   return meta;
 }
 
@@ -237,7 +246,7 @@ function readMetaRow(database: Database, formats: readonly number[]): MetaRow | 
     if ((error as { code?: unknown }).code !== 'SQLITE_ERROR') throw error;
     // Another format may have other columns, but every format has this one.
     const format = database.prepare('SELECT format_version FROM meta').pluck().get();
-    if (format === undefined || formats.includes(format as number)) throw error;
+    if (typeof format !== 'number' || formats.includes(format as number)) throw error;
     throw otherFormat(database, format as number);
   }
 }
@@ -290,16 +299,20 @@ function otherFormat({ name }: Database, format: number): EvenkeelError {
   );
 }
 
-function rotten(message: string): EvenkeelError {
-  return new EvenkeelError('books_rotten', message);
+export function writeMeta(database: Database, meta: Meta): void {
+  const tables = tablesOf(database);
+  tables.atomically(() => tables.get('meta').list(1, putMetaRow(database, meta)));
 }
 
-export function writeMeta(database: Database, meta: Meta): void {
+/** Gives the row's CRC-32. */
+function putMetaRow(database: Database, meta: Meta): number {
+  const crc = metaCrc(meta);
   const sql = `INSERT OR REPLACE INTO meta VALUES (1, :unit, :clusterId, :formatVersion, :index,
     :term, :lastTimestamp, :digest, :ruleVersion, :transferCount, :requestedCount, :burntCount, :decisionCount,
     :eventCount, :keyGeneration, :epoch,
     :rowSum, :burntSum, :membership, :slots, :crc)`;
-  prepared(database, sql).run({ ...meta, crc: metaCrc(meta) });
+  prepared(database, sql).run({ ...meta, crc });
+  return crc;
 }
 
 function metaCrc(meta: Meta): number {

@@ -31,6 +31,8 @@ export function burntCrc(rows: Uint32Array, at: number): number {
   return 2 ** 32 + crc32OfWords(rows, at, BURNT_CRC_WORDS);
 }
 
+export type BurntColumns = [id: Buffer, timestamp: bigint, burnt: bigint];
+
 /** Gives the words of a blob. The blob is copied only if it doesn't start on a word. */
 export function wordsOf(blob: Uint8Array): Uint32Array {
   const aligned = blob.byteOffset % WORD_BYTES === 0 ? blob : new Uint8Array(blob);

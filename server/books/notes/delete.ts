@@ -1,8 +1,11 @@
 import type { Database } from 'better-sqlite3';
-import { noteEnd } from '../../../ledger/note.ts';
+import { NoteWord, noteEnd } from '../../../ledger/note.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
-import { prepared } from '../file/prepared.ts';
+import { u64At } from '../../core/words.ts';
+import type { Table } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { PART_PIECES, PART_SEQUENCES, partOf, removeEntries } from './references.ts';
+import { readNotes } from './rows.ts';
 import { lastSequence } from './writer.ts';
 
 /** SQLite moves rows between three pages, which hold fewer rows than this. */
@@ -16,23 +19,24 @@ export function deleteNotes(
 ): void {
   const gone: number[] = [];
   for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
-    if (!stays(notes, at)) gone.push(sequenceOfNote(notes, at));
+    if (stays(notes, at)) continue;
+    const entry = [u64At(notes, at + NoteWord.timestamp), sequenceOfNote(notes, at)] as const;
+    tableOf(database, 'note_time').unlist({ start: entry, end: entry });
+    gone.push(entry[1]);
   }
-  deleteWithoutTrace(database, 'note_row', 'sequence', 'row', gone);
+  deleteWithoutTrace(tableOf(database, 'note_row'), gone);
   const newest = partOf(lastSequence(database));
-  const has = (table: string, where: string, ...values: number[]): boolean =>
-    prepared(database, `SELECT 1 FROM ${table} WHERE ${where}`).get(...values) !== undefined;
   const parts = Map.groupBy(gone, partOf);
   // The newest part has no index, and it may be an older one now.
   for (const number of new Set([...parts.keys(), newest])) {
-    if (!has('note_part', 'number = ?', number)) continue;
+    if (!tableOf(database, 'note_part').get(number)) continue;
     const first = number * PART_SEQUENCES;
-    const hasNotes = has('note_row', 'sequence BETWEEN ? AND ?', first, first + PART_SEQUENCES - 1);
+    const hasNotes = readNotes(database, first - 1, first + PART_SEQUENCES - 1, 1).length > 0;
     if (hasNotes && number < newest) removeEntries(database, number, parts.get(number)!);
     else {
       const places = Array.from({ length: PART_PIECES }, (_, i) => number * PART_PIECES + i);
-      deleteWithoutTrace(database, 'note_reference', 'place', 'entries', places);
-      deleteWithoutTrace(database, 'note_part', 'number', 'fences', [number]);
+      deleteWithoutTrace(tableOf(database, 'note_reference'), places);
+      deleteWithoutTrace(tableOf(database, 'note_part'), [number]);
     }
   }
 }
@@ -41,26 +45,16 @@ export function deleteNotes(
  * Deleting moves the rows nearby, and SQLite may leave copies of them that no later erasure would
  * reach (file/note-tables.ts). So they are overwritten in place while they move.
  */
-function deleteWithoutTrace(
-  database: Database,
-  table: string,
-  key: string,
-  column: string,
-  gone: readonly number[],
-): void {
+function deleteWithoutTrace(table: Table, gone: readonly number[]): void {
   if (gone.length === 0) return;
-  const read = (where: string, ...values: number[]) =>
-    prepared(database, `SELECT ${key}, ${column} FROM ${table} WHERE ${key} ${where}`)
-      .raw()
-      .all(...values) as [number, Buffer][];
-  const [first, last] = [gone[0]!, gone.at(-1)!];
+  const [start, end] = [gone.slice(0, 1), gone.slice(-1)];
   const rows = [
-    ...read(`< ? ORDER BY 1 DESC LIMIT ${NEIGHBOURS}`, first),
-    ...read('BETWEEN ? AND ?', first, last),
-    ...read(`> ? ORDER BY 1 LIMIT ${NEIGHBOURS}`, last),
+    ...table.rows({ after: start, reversed: true, limit: NEIGHBOURS }),
+    ...table.rows({ start, end }),
+    ...table.rows({ after: end, limit: NEIGHBOURS }),
   ];
-  const put = prepared(database, `UPDATE ${table} SET ${column} = ? WHERE ${key} = ?`);
-  for (const [at, value] of rows) put.run(Buffer.alloc(value.length), at);
-  for (const at of gone) prepared(database, `DELETE FROM ${table} WHERE ${key} = ?`).run(at);
-  for (const [at, value] of rows) put.run(value, at);
+  for (const row of rows) table.put(...row.with(-1, Buffer.alloc((row.at(-1) as Buffer).length)));
+  for (const key of gone) table.delete([key]);
+  const deleted = new Set(gone);
+  for (const row of rows) if (!deleted.has(Number(row[0]))) table.put(...row);
 }

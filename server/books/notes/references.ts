@@ -7,15 +7,16 @@
  * page. A note that is erased or has no reference has NO_ENTRY, which sorts last. So an index is a
  * function of the notes as they are now, and neither an entry nor a gap tells of an erased one.
  */
+
 import type { Database } from 'better-sqlite3';
 import { WORD_BYTES } from '../../../ledger/layout.ts';
 import { NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { concat } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from '../file/checked-file.ts';
 import { u64Of } from '../file/columns.ts';
 import { crc32OfBytes } from '../file/crc32.ts';
-import { prepared } from '../file/prepared.ts';
 import { appendCrc, stripCrc } from '../file/with-crc.ts';
 import { readNotes } from './rows.ts';
 
@@ -24,8 +25,6 @@ const PLACE_BITS = PART_SEQUENCES - 1;
 const PIECE_ENTRIES = 1_000;
 export const PART_PIECES = Math.ceil(PART_SEQUENCES / PIECE_ENTRIES);
 export const NO_ENTRY = 0xffff_ffff;
-
-const PIECES = 'SELECT entries FROM note_reference WHERE place BETWEEN ? AND ? ORDER BY place';
 
 export interface Part {
   readonly firstTimestamp: bigint;
@@ -61,9 +60,8 @@ export function computePart(database: Database, number: number): Part {
 /** Appends the index of a part that gets no more notes. */
 export function addPart(database: Database, number: number): void {
   const { firstTimestamp, lastTimestamp, entries } = computePart(database, number);
-  const part = prepared(database, 'INSERT INTO note_part VALUES (?, ?, ?, ?)');
-  part.run(number, firstTimestamp, lastTimestamp, fencesOf(entries));
-  putPieces(database, number, entries, 'INSERT INTO note_reference (entries, place) VALUES (?, ?)');
+  tableOf(database, 'note_part').insert(number, firstTimestamp, lastTimestamp, fencesOf(entries));
+  putPieces(database, number, entries);
 }
 
 /** Takes the notes with these sequences out of the index of their part, which must have one. */
@@ -72,9 +70,9 @@ export function removeEntries(database: Database, number: number, sequences: num
   const before = readEntries(database, number);
   const entries = new Uint32Array(before.length).fill(NO_ENTRY);
   entries.set(before.filter((entry) => !places.has(entry & PLACE_BITS)));
-  const part = prepared(database, 'UPDATE note_part SET fences = ? WHERE number = ?');
-  part.run(fencesOf(entries), number);
-  putPieces(database, number, entries, 'UPDATE note_reference SET entries = ? WHERE place = ?');
+  const parts = tableOf(database, 'note_part');
+  parts.put(...parts.get(number)!.with(-1, fencesOf(entries)));
+  putPieces(database, number, entries);
 }
 
 /** Gives the sequences of a part's notes that may have the reference. */
@@ -106,13 +104,12 @@ export function readEntries(
   to: number | null = null,
 ): Uint32Array {
   const first = number * PART_PIECES;
-  const pieces = prepared(database, PIECES)
-    .pluck()
-    .all(first + from, first + (to ?? PART_PIECES - 1)) as Uint8Array[];
+  const range = { start: [first + from], end: [first + (to ?? PART_PIECES - 1)] };
+  const pieces = tableOf(database, 'note_reference').rows<[bigint, Buffer]>(range);
   if (to !== null && pieces.length !== to - from + 1) {
     throw new BooksDamage(database.name, 'note_reference', `a piece of part ${number} is lost`);
   }
-  return concat(pieces.map((piece) => checkedWords(database, 'note_reference', piece)));
+  return concat(pieces.map(([, piece]) => checkedWords(database, 'note_reference', piece)));
 }
 
 /** Gives the value of note_part.fences: the first entry of each piece, and their CRC-32. */
@@ -122,10 +119,13 @@ export function fencesOf(entries: Uint32Array): Uint32Array {
   return appendCrc(fences, length);
 }
 
-function putPieces(database: Database, number: number, entries: Uint32Array, sql: string): void {
+function putPieces(database: Database, number: number, entries: Uint32Array): void {
   for (let piece = 0; piece * PIECE_ENTRIES < entries.length; piece += 1) {
     const words = entries.subarray(piece * PIECE_ENTRIES, (piece + 1) * PIECE_ENTRIES);
-    prepared(database, sql).run(appendCrc(words, words.length), number * PART_PIECES + piece);
+    tableOf(database, 'note_reference').put(
+      number * PART_PIECES + piece,
+      appendCrc(words, words.length),
+    );
   }
 }
 

@@ -1,19 +1,11 @@
 import type { Database } from 'better-sqlite3';
-import { WORD_BYTES } from '../../../ledger/layout.ts';
 import { noteEnd } from '../../../ledger/note.ts';
+import { concat } from '../../core/words.ts';
+import type { Range } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { storedWords } from '../file/note-tables.ts';
-import { prepared } from '../file/prepared.ts';
-import { wordsOf } from '../file/with-crc.ts';
-
-/** SQL joins many rows to one value, which takes a quarter of the time of a value a row. */
-const joined = (rows: string): string =>
-  `SELECT CAST(group_concat(row, '') AS BLOB) FROM (${rows})`;
-
-const BETWEEN = joined(`SELECT row FROM note_row WHERE sequence > ? AND sequence <= ?
-  ORDER BY sequence LIMIT ? + 0`);
-const AT_TIME = joined('SELECT row FROM note_row WHERE timestamp = ? ORDER BY sequence');
 
 /** Gives packed notes as `Books.notesBetween` does. */
 export function readNotes(
@@ -22,21 +14,31 @@ export function readNotes(
   through: number,
   limit: number,
 ): Uint32Array {
-  return unseal(database, prepared(database, BETWEEN).pluck().get(after, through, limit));
+  return unseal(database, storedNotes(database, { after: [after], end: [through], limit }));
+}
+
+/** Gives joined rows of note_row, each of which takes `rowWords`. */
+export function storedNotes(database: Database, range: Range): Uint32Array {
+  return tableOf(database, 'note_row').joined(range, rowWords);
+}
+
+export function rowWords(rows: Uint32Array, at: number): number {
+  return storedWords(rows, at) + 1;
 }
 
 /** Gives the packed notes of all transfers with this timestamp, ascending by sequence. */
 export function readNotesAt(database: Database, timestamp: bigint): Uint32Array {
   if (timestamp >= 2n ** 63n) return new Uint32Array(0);
-  return unseal(database, prepared(database, AT_TIME).pluck().get(timestamp));
+  const range = { start: [timestamp, 0], end: [timestamp, Number.MAX_SAFE_INTEGER] };
+  const sequences = tableOf(database, 'note_time')
+    .rows(range)
+    .map((row) => Number(row[1]));
+  return concat(sequences.map((sequence) => readNotes(database, sequence - 1, sequence, 1)));
 }
 
 /** Packs joined rows in their own memory, and throws if one is damaged. */
-function unseal(database: Database, blob: unknown): Uint32Array {
-  if (blob === null) return new Uint32Array(0);
+function unseal(database: Database, words: Uint32Array): Uint32Array {
   const damage = () => new BooksDamage(database.name, 'note_row', 'a row fails its CRC-32');
-  if ((blob as Uint8Array).byteLength % WORD_BYTES !== 0) throw damage();
-  const words = wordsOf(blob as Uint8Array);
   let end = 0;
   for (let at = 0; at < words.length; ) {
     const count = storedWords(words, at);

@@ -5,6 +5,7 @@ import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { sameId } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { NUMBER_BYTES, numberAt, putNumber } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
@@ -50,12 +51,11 @@ export function putNotes(database: Database, notes: Uint32Array): void {
 
 /** The result is 0 if there is no note. */
 export function lastSequence(database: Database): number {
-  const sql = 'SELECT coalesce(max(sequence), 0) FROM note_row';
-  return prepared(database, sql).pluck().get() as number;
+  return Number(tableOf(database, 'note_row').last()?.[0] ?? 0);
 }
 
 export function putErasedIndex(database: Database, index: number): void {
-  prepared(database, 'INSERT OR REPLACE INTO note_erasure VALUES (1, ?)').run(index);
+  tableOf(database, 'note_erasure').put(1, index);
 }
 
 function insert(database: Database, notes: Uint32Array, places: readonly number[]): void {
@@ -63,6 +63,7 @@ function insert(database: Database, notes: Uint32Array, places: readonly number[
   const column = () => new Uint32Array(count * (NUMBER_BYTES / WORD_BYTES));
   const [sequences, timestamps, starts, lengths] = [column(), column(), column(), column()];
   const rows = new Uint32Array(places.reduce((sum, at) => sum + storedWords(notes, at) + 1, 0));
+  const [table, byTime] = [tableOf(database, 'note_row'), tableOf(database, 'note_time')];
   for (let row = 0, to = 0; row < count; row += 1) {
     const at = places[row]!;
     const words = storedWords(notes, at);
@@ -72,6 +73,8 @@ function insert(database: Database, notes: Uint32Array, places: readonly number[
     putNumber(timestamps, row, rows[to + NoteWord.timestamp]!, rows[to + NoteWord.timestamp + 1]!);
     putNumber(starts, row, to * WORD_BYTES + 1, 0);
     putNumber(lengths, row, (words + 1) * WORD_BYTES, 0);
+    table.listWords(sequenceOfNote(rows, to), rows, to, words + 1);
+    byTime.list(u64At(rows, to + NoteWord.timestamp), sequenceOfNote(rows, to));
     to += words + 1;
   }
   prepared(database, INSERT).run({ sequences, timestamps, starts, lengths, rows, count });
@@ -90,7 +93,7 @@ function erase(database: Database, erasures: Uint32Array, erasure: number): numb
     copyWords(notes, at, row, 0, NOTE_HEAD_WORDS);
     row[NoteWord.form] = NoteForm.erased;
     row[words] = crc32OfWords(row, 0, words);
-    prepared(database, 'UPDATE note_row SET row = ? WHERE sequence = ?').run(row, sequence);
+    tableOf(database, 'note_row').put(sequence, row);
     hit.push(sequence);
   }
   return hit;

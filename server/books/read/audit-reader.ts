@@ -1,5 +1,4 @@
 import { realpathSync } from 'node:fs';
-import type { Statement } from 'better-sqlite3';
 import type { StoredBase } from '../../../ledger/audit/base.ts';
 import { mergeRecords } from '../../../ledger/audit/merge.ts';
 import type { AuditBatch, AuditCursor, AuditSource } from '../../../ledger/audit/source.ts';
@@ -14,22 +13,17 @@ import {
 import { joinRows } from '../../../ledger/state/seals.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { idWords } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { requestedBetween } from '../file/requested-rows.ts';
 import { readMeta } from '../file/schema.ts';
-import { wordsOf } from '../file/with-crc.ts';
+import { findHandle } from './image-reader.ts';
 import { NoteReader } from './note-reader.ts';
 import { StoredRows, TIMESTAMP_MAX } from './stored-rows.ts';
-
-/** With a bare parameter as its limit SQLite compiles a statement anew for each run. */
-const LIMIT = 'LIMIT ? + 0';
-
-/** SQL joins many rows to one value, which takes a quarter of the time of a value a row. */
-const EVENTS = `SELECT CAST(group_concat(row, '') AS BLOB)
-  FROM (SELECT row FROM event WHERE sequence > ? ORDER BY sequence ${LIMIT})`;
 
 /** The audit log reads each row once and in order, so a larger cache would not help. */
 const CACHE_KIB = 512;
@@ -86,9 +80,7 @@ export class AuditReader implements AuditSource {
   /** Gives the handle of an account, or null if the books lack it. */
   handleOf(account: bigint): number | null {
     const id = Buffer.from(account.toString(16).padStart(32, '0'), 'hex');
-    const { database } = this.#inForce().file;
-    const handle = database.prepare('SELECT rowid - 1 FROM account_row WHERE id = ?').pluck();
-    return (handle.get(id) as number | undefined) ?? null;
+    return findHandle(this.#inForce().file, idWords(id));
   }
 
   /** The result reads the generation that is in force now, so don't keep it. */
@@ -118,32 +110,29 @@ class OpenFile {
   readonly rows: StoredRows;
   readonly notes: NoteReader;
   readonly archive: BaseReader;
-  readonly #events: Statement;
-  readonly #count: Statement;
-  readonly #inOneState: (after: AuditCursor, limit: number) => AuditBatch;
 
   constructor(path: string, open: typeof openToRead) {
     this.path = path;
-    this.file = new CheckedFile(path, { numbers: false, open });
+    this.file = new CheckedFile(path, { open });
     const { database } = this.file;
     database.pragma(`cache_size = -${CACHE_KIB}`);
-    readMeta(database);
+    try {
+      readMeta(database);
+    } catch (error) {
+      database.close();
+      throw error;
+    }
     this.rows = new StoredRows(this.file);
     this.notes = new NoteReader(this.file);
     this.archive = new BaseReader(database);
-    this.#events = database.prepare(EVENTS).pluck();
-    this.#count = database.prepare('SELECT transfer_count FROM meta').pluck();
-    this.#inOneState = database.transaction((after: AuditCursor, limit: number) =>
-      this.#read(after, limit),
-    );
   }
 
   read(after: AuditCursor, limit: number): AuditBatch {
-    return this.#inOneState(after, limit);
+    return tablesOf(this.file.database).atomically(() => this.#read(after, limit));
   }
 
   transfers(): number {
-    return this.#count.get() as number;
+    return readMeta(this.file.database).transferCount;
   }
 
   #read(after: AuditCursor, limit: number): AuditBatch {
@@ -170,15 +159,15 @@ class OpenFile {
       }
       if (!isAll && !whole.isSealed && rowCount + whole.count < limit) continue;
       const rows = pieces.length === 1 ? pieces[0]! : joinRows(pieces);
-      const requested = rowCount === 0 ? rows : requestedBetween(this.file, after.row, last, -1);
+      const requested = rowCount === 0 ? rows : requestedBetween(this.file, after.row, last);
       return mergeRecords(after, { rows, requested, events: whole.rows }, limit);
     }
   }
 
   #readEventRows(after: number, count: number): Uint32Array {
-    const blob = this.file.reading('event', () => this.#events.get(after, count));
-    if (blob === null) return new Uint32Array(0);
-    const withCrc = wordsOf(blob as Uint8Array);
+    const table = tableOf(this.file.database, 'event');
+    const read = () => table.joined({ after: [after], limit: count }, () => STORED_EVENT_WORDS);
+    const withCrc = this.file.reading('event', read);
     const rows = new Uint32Array((withCrc.length / STORED_EVENT_WORDS) * EVENT_ROW_WORDS);
     for (let at = 0, from = 0; at < rows.length; at += EVENT_ROW_WORDS) {
       const crc = crc32OfWords(withCrc, from, EVENT_ROW_WORDS);

@@ -17,10 +17,13 @@ import { booksFile, openToWrite, prepareFile } from '../file/connection.ts';
 import { IDS } from '../runs/entries.ts';
 import { keyOf } from '../runs/reader.ts';
 import { RunWriter } from '../runs/writer.ts';
+import { bless } from '../testing/bless.ts';
 import { insertSingleRow } from '../testing/old-books.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { BooksReader } from './reader.ts';
 import { walkTransfers } from './walk.ts';
+
+// Rows have checks of their own, for damage that is older than the checksum trees.
 
 const UNIT = 2;
 let folder: string;
@@ -61,6 +64,7 @@ function rot(sql: string, byte: number): void {
     content[at + byte]! ^= 1;
   }
   writeFileSync(file, content);
+  bless(new Sqlite(file)).close();
 }
 
 function reading<T>(read: (reader: BooksReader) => T): T {
@@ -143,7 +147,7 @@ describe('damage that SQL could do is found too', () => {
       'row 3 fails its CRC-32',
     ],
     ['UPDATE meta SET applied_index = 2', 'meta fails its CRC-32'],
-    ['DELETE FROM meta', 'meta is empty'],
+    ['DELETE FROM meta', 'node 0 is missing'],
     ['DELETE FROM seal', 'table seal: the newest is of epoch 0, not 1'],
   ])('%s', (sql, message) => {
     change(sql);
@@ -192,6 +196,7 @@ describe('damage that SQL could do is found too', () => {
   function change(sql: string): void {
     const database = openToWrite(file);
     database.exec(sql);
+    if (!sql.endsWith('FROM meta')) bless(database);
     database.close();
   }
 });

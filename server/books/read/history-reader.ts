@@ -1,28 +1,19 @@
-import type { Statement } from 'better-sqlite3';
-import { AccountFlag, AccountWord, HISTORY_EVERY, WORD_BYTES } from '../../../ledger/layout.ts';
+import { AccountFlag, AccountWord, HISTORY_EVERY } from '../../../ledger/layout.ts';
 import type { HistoryBalances } from '../../core/books/books.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { putId } from '../file/columns.ts';
 import { HISTORY, timestampOf } from '../runs/entries.ts';
 import { keyOf, type RunReader } from '../runs/reader.ts';
+import { probeAccount } from './image-reader.ts';
 import { TIMESTAMP_MAX } from './stored-rows.ts';
-
-/** The lower byte of an account's flags lies here in its row. */
-const FLAGS_AT = AccountWord.codeAndFlags * WORD_BYTES + 2;
 
 /** Reads the balances that accounts had, of which only some are stored. */
 export class HistoryReader {
   readonly #file: CheckedFile;
   readonly #runs: RunReader;
-  readonly #account: Statement;
 
   constructor(file: CheckedFile, runs: RunReader) {
     this.#runs = runs;
     this.#file = file;
-    const { database } = file;
-    this.#account = database
-      .prepare(`SELECT rowid, substr(row, ${FLAGS_AT} + 1, 1) FROM account_row WHERE id = ?`)
-      .raw();
   }
 
   /**
@@ -31,14 +22,12 @@ export class HistoryReader {
    */
   timestampFrom(accountId: Uint32Array, from: bigint, rows: number): bigint | null {
     if (from > TIMESTAMP_MAX) return null;
-    const id = new Uint32Array(4);
-    putId(id, 0, accountId, 0);
     return this.#reading(() => {
-      const account = this.#account.get(id) as [rowid: number, flags: Uint8Array] | undefined;
-      if (account === undefined) return null;
-      const [rowid, flags] = account;
-      const everyRow = (flags[0]! & AccountFlag.history) !== 0;
-      const handle = rowid - 1;
+      // Without an entry a walk begins at the newest row, and gives the same result.
+      const account = probeAccount(this.#file, accountId);
+      if (account === null) return null;
+      const { handle, row } = account;
+      const everyRow = ((row[AccountWord.codeAndFlags]! >>> 16) & AccountFlag.history) !== 0;
       const skip = everyRow ? rows : Math.ceil(rows / HISTORY_EVERY);
       const entry = this.#find(handle, from, TIMESTAMP_MAX, skip, false);
       return entry && timestampOf(HISTORY, entry, 0);

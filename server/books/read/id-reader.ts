@@ -1,36 +1,33 @@
-import type { Statement } from 'better-sqlite3';
 import { copy, greater } from '../../../ledger/u128.ts';
+import type { Table } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { idColumn, idWords, keyOf } from '../file/columns.ts';
-import { wordsOf } from '../file/with-crc.ts';
+import { type BurntColumns, wordsOf } from '../file/with-crc.ts';
 import { IDS, keyAfter, swapOrder } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';
 
-/** With a bare variable as its limit, SQLite would compile the statement anew for each call. */
-const AFTER = `SELECT CAST(group_concat(id, '') AS BLOB) FROM
-  (SELECT id FROM transfer_id WHERE id > ? AND id <= ? ORDER BY id LIMIT +?)`;
-const GREATEST = 'SELECT max(id) FROM transfer_id';
 const ENTRIES_AT_ONCE = 4_096;
 const ID_WORDS = 4;
-const LAST_KEY = new Uint8Array(16).fill(0xff);
+const LAST_KEY = Buffer.alloc(16, 0xff);
 
 /** Reads the ids that are taken, by transfers or burnt, in their order. */
 export class IdReader {
   readonly #file: CheckedFile;
   readonly #runs: RunReader;
-  readonly #after: Statement;
+  readonly #burnt: Table;
 
   constructor(file: CheckedFile, runs: RunReader = new RunReader(file.database)) {
     this.#file = file;
     this.#runs = runs;
-    this.#after = file.database.prepare(AFTER).pluck();
+    this.#burnt = tableOf(file.database, 'transfer_id');
   }
 
   /** Gives 0 if no id is taken. */
   greatest(): Uint32Array {
     const file = this.#file;
-    const stored = file.reading('transfer_id', () => file.database.prepare(GREATEST).pluck().get());
-    const burnt = stored === null ? new Uint32Array(ID_WORDS) : idWords(stored as Uint8Array);
+    const stored = file.reading('transfer_id', () => this.#burnt.last<BurntColumns>());
+    const burnt = stored === undefined ? new Uint32Array(ID_WORDS) : idWords(stored[0]);
     const spans = file.reading('run_list', () => this.#runs.reading(() => this.#runs.spans(IDS)));
     const lasts = spans.map(({ last }) => last.slice(0, ID_WORDS).reverse());
     return lasts.reduce((max, id) => (greater(id, 0, max, 0) ? id : max), burnt);
@@ -81,10 +78,10 @@ export class IdReader {
   }
 
   #burntAfter(id: Uint32Array | null, last: Uint8Array, limit: number): Uint32Array {
-    const bound = id === null ? new Uint8Array(0) : keyOf(id, 0);
-    const blob = this.#file.reading('transfer_id', () => this.#after.get(bound, last, limit));
+    const after = id === null ? undefined : [keyOf(id, 0)];
+    const rows = this.#burnt.rows<BurntColumns>({ after, end: [last], limit });
     // Turning all bytes of an id round is its own inverse.
-    return idColumn(wordsOf((blob ?? new Uint8Array(0)) as Uint8Array), ID_WORDS);
+    return idColumn(wordsOf(Buffer.concat(rows.map(([key]) => key))), ID_WORDS);
   }
 }
 

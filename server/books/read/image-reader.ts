@@ -1,3 +1,4 @@
+import type { Database } from 'better-sqlite3';
 import { isBlocking } from '../../../ledger/block.ts';
 import type { BooksImage } from '../../../ledger/fold.ts';
 import {
@@ -10,30 +11,30 @@ import {
   SEAL_ROW_WORDS,
   SealRowWord,
   TransferRowWord,
-  WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { joinRows } from '../../../ledger/state/seals.ts';
+import { sameId } from '../../core/books/row.ts';
+import type { TableName } from '../checksums/layouts.ts';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import { readBlockingRows } from '../file/blocking-rows.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
+import { keyOf } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
+import { prepared } from '../file/prepared.ts';
 import { readMeta } from '../file/schema.ts';
 import { wordsOf } from '../file/with-crc.ts';
 import { IdReader } from './id-reader.ts';
 import { NewestBalances, PIECE_ROWS } from './newest-balances.ts';
 import type { RowReader } from './row-reader.ts';
 
-/** CAST and group_concat join blobs without looking at them, so a whole piece is one value. */
-const ACCOUNT_PIECE = `SELECT CAST(group_concat(row, '') AS BLOB) FROM
-  (SELECT row FROM account_row WHERE rowid > ? AND rowid <= ? ORDER BY rowid)`;
-
 /**
  * Reads everything that a machine starts from. `indexNow` tells whether a commit has come in
  * between.
  */
 export function readImage(file: CheckedFile, rows: RowReader, indexNow: () => number): BooksImage {
-  const read = file.database.transaction(() => {
+  const read = (): BooksImage => {
     const meta = readMeta(file.database);
     const { unit, index, term, lastTimestamp, digest, ruleVersion } = meta;
     const { transferCount, eventCount, keyGeneration, membership, slots } = meta;
@@ -55,19 +56,19 @@ export function readImage(file: CheckedFile, rows: RowReader, indexNow: () => nu
       horizon: rows.archive.horizon,
       membership: membership && new Uint8Array(membership),
       slots: slots ? new Uint16Array(new Uint8Array(slots).buffer) : null,
-      opened: readSmallTable(file, 'opened', 'far_unit, sequence', OPEN_ROW_WORDS),
-      decisions: readSmallTable(file, 'decision', 'home_unit, sequence', DECISION_ROW_WORDS),
-      channels: readSmallTable(file, 'channel', 'other_unit', CHANNEL_ROW_WORDS),
+      opened: readSmallTable(file, 'opened', OPEN_ROW_WORDS),
+      decisions: readSmallTable(file, 'decision', DECISION_ROW_WORDS),
+      channels: readSmallTable(file, 'channel', CHANNEL_ROW_WORDS),
       seals: readSeals(file),
       maxTransferId: new IdReader(file).greatest(),
       lastRowTimestamp: readLastRowTimestamp(file),
-      accountCount: countAccounts(file),
+      accountCount: countAccounts(file.database),
       accounts: readAccounts(file, () => assertIndex('accounts')),
       timeouts: rows.pendings.timeouts(() => assertIndex('timeouts')),
       blocks: readStandingBlocks(file, rows),
     };
-  });
-  return file.reading('meta', read);
+  };
+  return file.reading('meta', () => tablesOf(file.database).atomically(read));
 }
 
 function readStandingBlocks(file: CheckedFile, rows: RowReader): Uint32Array[] {
@@ -81,26 +82,56 @@ function readStandingBlocks(file: CheckedFile, rows: RowReader): Uint32Array[] {
   });
 }
 
-function countAccounts(file: CheckedFile): number {
-  const count = file.database.prepare('SELECT coalesce(max(rowid), 0) FROM account_row').pluck();
-  return file.reading('account_row', () => count.get() as number);
+export function countAccounts(database: Database): number {
+  return Number(tableOf(database, 'account_row').last()?.[0] ?? 0);
+}
+
+/**
+ * Finds an account's stored row by SQLite's index of ids. The row is checked, but the index has no
+ * tree, which would slow down every new account. So null does not prove that the account is absent.
+ */
+export function probeAccount(
+  file: CheckedFile,
+  id: Uint32Array,
+): { readonly handle: number; readonly row: Uint32Array } | null {
+  const find = prepared(file.database, 'SELECT rowid FROM account_row WHERE id = ?').pluck();
+  const rowid = find.get(keyOf(id, 0)) as number | undefined;
+  if (rowid === undefined) return null;
+  const stored = tableOf(file.database, 'account_row').get<[bigint, Buffer]>(rowid);
+  const row = stored && wordsOf(stored[1]);
+  if (row && sameId(row, 0, id, 0)) return { handle: rowid - 1, row };
+  throw file.damage('account_row', 'its index leads to another account');
+}
+
+/** Gives null if the books lack the account. To be sure of that, it reads all accounts. */
+export function findHandle(file: CheckedFile, id: Uint32Array): number | null {
+  return tablesOf(file.database).atomically(() => {
+    const found = probeAccount(file, id);
+    if (found !== null) return found.handle;
+    for (const rows of readAccounts(file, () => {})) {
+      for (let at = 0; at < rows.length; at += ACCOUNT_ROW_WORDS)
+        if (sameId(rows, at, id, 0)) throw file.damage('account_row', 'its index lacks an account');
+    }
+    return null;
+  });
 }
 
 export function* readAccounts(file: CheckedFile, assertIndex: () => void): Generator<Uint32Array> {
-  const piece = file.database.prepare(ACCOUNT_PIECE).pluck();
+  const table = tableOf(file.database, 'account_row');
   const begin = file.database.transaction(() => {
-    const total = countAccounts(file);
+    const total = countAccounts(file.database);
     return { total, balances: new NewestBalances(file, total) };
   });
   const { total, balances } = file.reading('account_row', begin);
   for (let from = 0; from < total; from += PIECE_ROWS) {
     const to = Math.min(total, from + PIECE_ROWS);
-    const blob = file.reading('account_row', () => piece.get(from, to) as Uint8Array | null);
+    const read = () => table.joined({ after: [from], end: [to] }, () => ACCOUNT_ROW_WORDS);
+    const stored = file.reading('account_row', read);
     assertIndex();
-    if (blob?.byteLength !== (to - from) * ACCOUNT_ROW_WORDS * WORD_BYTES) {
+    if (stored.length !== (to - from) * ACCOUNT_ROW_WORDS) {
       throw file.damage('account_row', `rows are missing between ${from + 1} and ${to}`);
     }
-    const rows = checkAccounts(file, wordsOf(blob), from);
+    const rows = checkAccounts(file, stored, from);
     balances.applyTo(rows);
     assertIndex();
     yield rows;
@@ -122,16 +153,10 @@ function checkAccounts(file: CheckedFile, rows: Uint32Array, firstHandle: number
 }
 
 /** Gives all rows of a small table in the order of its key. */
-export function readSmallTable(
-  file: CheckedFile,
-  table: string,
-  key: string,
-  rowWords: number,
-): Uint32Array {
-  const sql = `SELECT row FROM ${table} ORDER BY ${key}`;
-  const blobs = file.reading(table, () => file.database.prepare(sql).pluck().all());
-  const blocks = blobs.map((blob, position) => {
-    const rows = unpackDeltas(blob as Uint8Array, rowWords);
+export function readSmallTable(file: CheckedFile, table: TableName, rowWords: number): Uint32Array {
+  const stored = file.reading(table, () => tableOf(file.database, table).rows());
+  const blocks = stored.map((columns, position) => {
+    const rows = unpackDeltas(columns.at(-1) as Uint8Array, rowWords);
     if (rows === null) throw file.damage(table, `row ${position + 1} by key fails its CRC-32`);
     return rows;
   });
@@ -143,7 +168,7 @@ export function readSmallTable(
  * of seals.
  */
 export function readSeals(file: CheckedFile): Uint32Array {
-  const rows = readSmallTable(file, 'seal', 'epoch, part', SEAL_ROW_WORDS);
+  const rows = readSmallTable(file, 'seal', SEAL_ROW_WORDS);
   const newest = rows.at(SealRowWord.epoch - SEAL_ROW_WORDS) ?? 0;
   const { epoch } = readMeta(file.database);
   if (newest === epoch) return rows;
@@ -151,8 +176,9 @@ export function readSeals(file: CheckedFile): Uint32Array {
 }
 
 export function readLastRowTimestamp(file: Pick<CheckedFile, 'database' | 'reading'>): bigint {
-  const last = file.database.prepare('SELECT max(timestamp) FROM transfer_row').pluck();
-  const timestamp = file.reading('transfer_row', () => last.safeIntegers().get());
-  const [stored, base] = [(timestamp as bigint | null) ?? 0n, new BaseReader(file.database).row];
+  const last = file.reading('transfer_row', () =>
+    tableOf(file.database, 'transfer_row').last<[bigint]>(),
+  );
+  const [stored, base] = [last?.[0] ?? 0n, new BaseReader(file.database).row];
   return stored > base ? stored : base;
 }

@@ -8,39 +8,27 @@ import {
 } from '../../core/books/notes.ts';
 import { sameId } from '../../core/books/row.ts';
 import { concat, u64At } from '../../core/words.ts';
+import type { Range } from '../checksums/table.ts';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
-import { CONTENT_BYTE, IS_ASKED_ERASURE } from '../file/note-tables.ts';
-import { prepared } from '../file/prepared.ts';
-import { stripCrc, wordsOf } from '../file/with-crc.ts';
+import { stripCrc } from '../file/with-crc.ts';
 import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
-import { readNotes, readNotesAt } from '../notes/rows.ts';
+import { readNotes, readNotesAt, rowWords, storedNotes } from '../notes/rows.ts';
 import { lastSequence } from '../notes/writer.ts';
 import { TIMESTAMP_MAX } from './stored-rows.ts';
 
 /** A search ends after this many parts of the index, which takes some milliseconds. */
 const SEARCHED_PARTS_MAX = 512;
 
-/** The plus keeps SQLite from using the index of timestamps, whose range may be all notes. */
-const keysWhere = (sequences: string): string => `SELECT
-    CAST(group_concat(substr(row, 1, ${NOTE_KEY_WORDS * WORD_BYTES}), '') AS BLOB)
-  FROM note_row WHERE ${sequences} AND substr(row, ${CONTENT_BYTE}, length(:field)) = :field
-    AND +timestamp BETWEEN :from AND :to`;
-const NEWEST_KEYS = keysWhere('sequence >= :sequences');
-const CANDIDATE_KEYS = keysWhere('sequence IN (SELECT value FROM json_each(:sequences))');
-
-const partsBy = (edge: string, order: string): string => `SELECT number, ${edge}, fences
-  FROM note_part WHERE last_timestamp >= :from AND first_timestamp <= :to ORDER BY 2 ${order}`;
-const OLDEST_PARTS = partsBy('first_timestamp', 'ASC');
-const NEWEST_PARTS = partsBy('last_timestamp', 'DESC');
-
-const ERASURES = `SELECT row FROM event INDEXED BY event_erasure
-  WHERE sequence > ? AND ${IS_ASKED_ERASURE} ORDER BY sequence LIMIT ? + 0`;
+type PartRow = [number: bigint, first: bigint, last: bigint, fences: Buffer];
 
 const NONE = new Uint32Array(0);
 
 /** Reads notes as `Books` describes it. */
 export class NoteReader {
   readonly #file: CheckedFile;
+  /** Each search needs all parts, and they seldom change. */
+  #parts: { readonly checksum: number; readonly rows: readonly PartRow[] } | null = null;
 
   constructor(file: CheckedFile) {
     this.#file = file;
@@ -61,25 +49,28 @@ export class NoteReader {
   }
 
   erasuresAfter(sequence: number, limit: number): Uint32Array[] {
-    const checked = (blob: unknown): Uint32Array => {
+    const checked = ([, blob]: unknown[]): Uint32Array => {
       const row = stripCrc(blob as Uint8Array, EVENT_ROW_WORDS);
       if (row === null)
         throw new BooksDamage(this.#file.database.name, 'event', 'a row fails its CRC-32');
       return row;
     };
     const read = () =>
-      prepared(this.#file.database, ERASURES).pluck().all(sequence, limit).map(checked);
+      tableOf(this.#file.database, 'event_erasure')
+        .rows({ after: [sequence], limit })
+        .map(checked);
     return this.#reading(read);
   }
 
   erasedIndex(): number {
-    const read = () => prepared(this.#file.database, 'SELECT log_index FROM note_erasure');
-    return (this.#reading(() => read().pluck().get()) as number | null | undefined) ?? 0;
+    return Number(
+      this.#reading(() => tableOf(this.#file.database, 'note_erasure').get(1))?.[1] ?? 0,
+    );
   }
 
   /** All statements of `read` see one state. */
   #reading<T>(read: () => T): T {
-    return this.#file.reading('note_row', this.#file.database.transaction(read));
+    return this.#file.reading('note_row', () => tablesOf(this.#file.database).atomically(read));
   }
 
   #newest(keys: Uint32Array, key: number): Uint32Array | null {
@@ -100,18 +91,14 @@ export class NoteReader {
     const { reference, fromTimestamp: from, reversed, limit } = query;
     const to = query.toTimestamp < TIMESTAMP_MAX ? query.toTimestamp : TIMESTAMP_MAX;
     if (from > to) return { keys: NONE, next: null };
-    const field = fieldOf(reference);
-    const keysOf = (sql: string, sequences: number | string): Uint32Array => {
-      const blob = prepared(database, sql).pluck().get({ sequences, field, from, to });
-      return blob === null ? NONE : wordsOf(blob as Uint8Array);
-    };
-    const found = [keysOf(NEWEST_KEYS, partOf(lastSequence(database)) * PART_SEQUENCES)];
-    const parts = prepared(database, reversed ? NEWEST_PARTS : OLDEST_PARTS)
-      .raw()
-      .safeIntegers();
+    const keysOf = (range: Range) => keysWithReference(storedNotes(database, range), query);
+    const found = [keysOf({ start: [partOf(lastSequence(database)) * PART_SEQUENCES] })];
+    const parts = this.#allParts()
+      .filter(([, first, last]) => last >= from && first <= to)
+      .sort((a, b) => Number(reversed ? b[2] - a[2] : a[1] - b[1]));
     let [searched, count] = [0, 0];
-    for (const part of parts.iterate({ from, to })) {
-      const [number, edge, fences] = part as [bigint, bigint, Uint8Array];
+    for (const [number, first, last, fences] of parts) {
+      const edge = reversed ? last : first;
       const isEnough = count >= limit || searched >= SEARCHED_PARTS_MAX;
       if (isEnough && (reversed ? edge < to : edge > from)) {
         return pageOfKeys(concat(found), query, edge);
@@ -119,11 +106,35 @@ export class NoteReader {
       searched += 1;
       const candidates = candidatesIn(database, Number(number), fences, reference);
       if (candidates.length === 0) continue;
-      found.push(keysOf(CANDIDATE_KEYS, JSON.stringify(candidates)));
+      found.push(
+        concat(candidates.map((sequence) => keysOf({ start: [sequence], end: [sequence] }))),
+      );
       count += found.at(-1)!.length / NOTE_KEY_WORDS;
     }
     return pageOfKeys(concat(found), query, null);
   }
+
+  #allParts(): readonly PartRow[] {
+    const table = tableOf(this.#file.database, 'note_part');
+    const { checksum } = table;
+    if (this.#parts?.checksum !== checksum) this.#parts = { checksum, rows: table.rows() };
+    return this.#parts.rows;
+  }
+}
+
+/** Gives the keys of those stored notes that the query asks for. */
+function keysWithReference(rows: Uint32Array, query: ReferenceQuery): Uint32Array {
+  const field = fieldOf(query.reference);
+  const bytes = new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength);
+  const keys: Uint32Array[] = [];
+  for (let at = 0; at < rows.length; at += rowWords(rows, at)) {
+    const content = (at + NoteWord.content) * WORD_BYTES;
+    if (!field.every((byte, i) => byte === bytes[content + i])) continue;
+    const timestamp = u64At(rows, at + NoteWord.timestamp);
+    if (timestamp >= query.fromTimestamp && timestamp <= query.toTimestamp)
+      keys.push(rows.subarray(at, at + NOTE_KEY_WORDS));
+  }
+  return concat(keys);
 }
 
 /** The content of a note with this reference begins with these bytes. */

@@ -1,4 +1,3 @@
-import type { Statement } from 'better-sqlite3';
 import { PART_STATES, PartKind } from '../../../ledger/audit/base.ts';
 import { STATE_WORDS, StateWord } from '../../../ledger/audit-layout.ts';
 import type { BooksImage } from '../../../ledger/fold.ts';
@@ -9,12 +8,14 @@ import type {
   LookUp,
   ScanQuery,
 } from '../../core/books/books.ts';
+import { between } from '../checksums/table.ts';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
 import type { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
-import { idColumn } from '../file/columns.ts';
+import { keyOf } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { type Pages, pagesOf } from '../file/pages.ts';
-import { prepared } from '../file/prepared.ts';
+import { readMeta } from '../file/schema.ts';
 import { HistoryReader } from './history-reader.ts';
 import { IdReader } from './id-reader.ts';
 import { readImage } from './image-reader.ts';
@@ -23,8 +24,6 @@ import { RowReader } from './row-reader.ts';
 import { ScanReader } from './scan-reader.ts';
 import { walkTransfers } from './walk.ts';
 
-const KEPT = 'SELECT timestamp FROM kept_row WHERE account = ? AND timestamp BETWEEN ? AND ?';
-
 /** Reads one unit's file over a connection of its own, and checks everything that it reads. */
 export class BooksReader {
   readonly notes: NoteReader;
@@ -32,7 +31,6 @@ export class BooksReader {
   readonly #rows: RowReader;
   readonly #scans: ScanReader;
   readonly #history: HistoryReader;
-  readonly #index: Statement;
   readonly #ids: IdReader;
 
   constructor(file: string, open = openToRead) {
@@ -41,8 +39,6 @@ export class BooksReader {
     this.#rows = new RowReader(this.#file);
     this.#scans = new ScanReader(this.#file, this.#rows);
     this.#history = new HistoryReader(this.#file, this.#rows.runs);
-    const { database } = this.#file;
-    this.#index = database.prepare('SELECT applied_index FROM meta').pluck();
     this.#ids = new IdReader(this.#file, this.#rows.runs);
   }
 
@@ -55,13 +51,16 @@ export class BooksReader {
   }
 
   index(): number {
-    return this.#file.reading('meta', () => this.#index.get() as number);
+    return this.#file.reading('meta', () => readMeta(this.#file.database).index);
   }
 
   transferCount(): number {
-    const count = () =>
-      this.#file.database.prepare('SELECT transfer_count FROM meta').pluck().get();
-    return this.#file.reading('meta', count) as number;
+    return this.#file.reading('meta', () => readMeta(this.#file.database).transferCount);
+  }
+
+  /** A commit up to this index is done, so any older state of the file is damage from now on. */
+  committed(index: number): void {
+    tablesOf(this.#file.database).indexMin = index;
   }
 
   pages(): Pages {
@@ -77,7 +76,7 @@ export class BooksReader {
   }
 
   rowsAt(timestamps: Uint32Array): (Uint32Array | null)[] {
-    return this.#rows.rowsAt(timestamps);
+    return tablesOf(this.#file.database).atomically(() => this.#rows.rowsAt(timestamps));
   }
 
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
@@ -89,17 +88,22 @@ export class BooksReader {
   }
 
   accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
+    return tablesOf(this.#file.database).atomically(() => this.#accountTransfers(query));
+  }
+
+  #accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
     const { accountId, fromTimestamp, toTimestamp, reversed, limit } = query;
     const base = this.archive.row;
     if (base === 0n || fromTimestamp > base) return walkTransfers(this, query);
     const linked = (limit: number): Uint32Array[] =>
       walkTransfers(this, { ...query, fromTimestamp: base + 1n, limit });
+    const account = keyOf(accountId, 0);
+    const last = toTimestamp < base ? toTimestamp : base;
+    const range = between([account, fromTimestamp], [account, last], reversed);
     const kept = (limit: number): Uint32Array[] =>
-      prepared(this.#file.database, `${KEPT} ORDER BY 1 ${reversed ? 'DESC' : 'ASC'} LIMIT +?`)
-        .pluck()
-        .safeIntegers()
-        .all(idColumn(accountId, 4), fromTimestamp, toTimestamp < base ? toTimestamp : base, limit)
-        .map((timestamp) => this.transferAt(timestamp as bigint));
+      tableOf(this.#file.database, 'kept_row')
+        .rows<[Buffer, bigint]>({ ...range, limit })
+        .map(([, timestamp]) => this.transferAt(timestamp));
     const first = (reversed ? linked : kept)(limit);
     return first.concat((reversed ? kept : linked)(limit - first.length));
   }

@@ -1,7 +1,4 @@
-import type { Statement } from 'better-sqlite3';
 import {
-  BURNT_ROW_WORDS,
-  BurntRowWord,
   PendingRowWord,
   PendingState,
   RequestedRowWord,
@@ -11,25 +8,15 @@ import {
 import type { LookUp } from '../../core/books/books.ts';
 import { hasOwnId, isPendingTransfer, sameId } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { chunks, idAt, putId, slice, u64Of } from '../file/columns.ts';
-import { NUMBERS } from '../file/connection.ts';
+import { putId, slice } from '../file/columns.ts';
 import { requestedAt } from '../file/requested-rows.ts';
-import { burntCrc } from '../file/with-crc.ts';
 import { IDS, timestampOf } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';
 import { PendingReader } from './pending-reader.ts';
 import { type RowSpan, StoredRows } from './stored-rows.ts';
-
-/**
- * The statement gives a row for each id that is burnt. A number of JavaScript has 53 bits, so
- * timestamps come in halves.
- */
-const LOOK_UP = `SELECT i, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM temp.numbers
-  CROSS JOIN transfer_id ON id = ${idAt('ids')} WHERE i < :count`;
-
-type Found = [i: number, burnt: number, lo: number, hi: number];
 
 /** Finds transfer rows by id or by row timestamp, and adds the pending state to each. */
 export class RowReader {
@@ -37,7 +24,6 @@ export class RowReader {
   readonly runs: RunReader;
   readonly archive: BaseReader;
   readonly #file: CheckedFile;
-  readonly #lookUp: Statement;
   readonly #stored: StoredRows;
 
   constructor(file: CheckedFile) {
@@ -45,8 +31,6 @@ export class RowReader {
     this.runs = new RunReader(file.database);
     this.archive = new BaseReader(file.database);
     this.#file = file;
-    const { database } = file;
-    this.#lookUp = database.prepare(LOOK_UP).raw();
     this.#stored = new StoredRows(file);
   }
 
@@ -74,13 +58,12 @@ export class RowReader {
   }
 
   #lookUpBurnt(ids: Uint32Array, results: LookUp[]): void {
-    for (const [from, count] of chunks(results.length, NUMBERS)) {
-      const column = new Uint32Array(count * 4);
-      for (let i = 0; i < count; i++) putId(column, i, ids, (from + i) * 4);
-      const all = this.#file.reading('transfer_id', () => this.#lookUp.all({ ids: column, count }));
-      for (const found of all as Found[]) {
-        results[from + found[0]] = this.#burnt(found, ids, (from + found[0]) * 4);
-      }
+    const burnt = tableOf(this.#file.database, 'transfer_id');
+    const key = new Uint32Array(4);
+    const bytes = Buffer.from(key.buffer);
+    for (let i = 0; i < results.length; i++) {
+      putId(key, 0, ids, 4 * i);
+      if (burnt.get(bytes) !== undefined) results[i] = 'burnt';
     }
   }
 
@@ -132,14 +115,6 @@ export class RowReader {
     const horizon = this.archive.base?.horizon;
     if (horizon?.archives(row, 0, PendingState.expired)) return PendingState.expired;
     throw this.#file.damage('pending_row', `row ${timestamp} is missing`);
-  }
-
-  #burnt([, burnt, lo, hi]: Found, ids: Uint32Array, at: number): LookUp {
-    const withCrc = new Uint32Array(BURNT_ROW_WORDS);
-    withCrc.set(ids.subarray(at, at + 4), BurntRowWord.id);
-    withCrc.set([lo, hi], BurntRowWord.timestamp);
-    if (burntCrc(withCrc, 0) === burnt) return 'burnt';
-    throw this.#file.damage('transfer_id', `burnt id of ${u64Of(lo, hi)} fails its CRC-32`);
   }
 
   /** The index has led from the id to this row. */

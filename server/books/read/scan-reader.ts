@@ -1,9 +1,10 @@
-import { PendingState, TransferRowWord } from '../../../ledger/layout.ts';
+import { TransferRowWord } from '../../../ledger/layout.ts';
 import type { ScanQuery } from '../../core/books/books.ts';
 import { assertScan, isInScan } from '../../core/books/scan.ts';
 import { u64At } from '../../core/words.ts';
+import { between } from '../checksums/table.ts';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { prepared } from '../file/prepared.ts';
 import { timestampOf, USER_DATA } from '../runs/entries.ts';
 import { keyOf } from '../runs/reader.ts';
 import type { RowReader } from './row-reader.ts';
@@ -13,7 +14,6 @@ type Source = Exclude<ScanQuery['source'], { kind: 'all' }>;
 type Indexed = Source['kind'];
 type Range = Required<RowSpan>;
 
-const PENDING = `pending_row INDEXED BY pending_unresolved WHERE state = ${PendingState.pending}`;
 const TABLES: Record<Indexed, string> = { userData: 'user_data', pending: 'pending_row' };
 
 /** Reads runs of a unit's rows, whichever accounts they belong to. */
@@ -31,7 +31,8 @@ export class ScanReader {
     const { source, fromTimestamp, toTimestamp, reversed, limit } = query;
     if (fromTimestamp > TIMESTAMP_MAX || limit <= 0) return [];
     if (source.kind === 'all') {
-      return this.#rows.rowsWithin({ from: fromTimestamp, to: toTimestamp, limit, reversed });
+      const span = { from: fromTimestamp, to: toTimestamp, limit, reversed };
+      return tablesOf(this.#file.database).atomically(() => this.#rows.rowsWithin(span));
     }
     const to = toTimestamp < TIMESTAMP_MAX ? toTimestamp : TIMESTAMP_MAX;
     const range = { from: fromTimestamp, to, limit, reversed };
@@ -65,12 +66,9 @@ export class ScanReader {
   }
 
   #pending({ from, to, limit, reversed }: Range): bigint[] {
-    const sql = `SELECT timestamp FROM ${PENDING} AND timestamp BETWEEN ? AND ?
-      ORDER BY timestamp ${reversed ? 'DESC' : 'ASC'} LIMIT +?`;
-    return prepared(this.#file.database, sql)
-      .pluck()
-      .safeIntegers()
-      .all(from, to, limit) as bigint[];
+    return tableOf(this.#file.database, 'pending_unresolved')
+      .rows<[bigint]>({ ...between([from], [to], reversed), limit })
+      .map(([timestamp]) => timestamp);
   }
 
   #rowsAt(source: Source, timestamps: readonly bigint[]): Uint32Array[] {

@@ -7,6 +7,7 @@ import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { joinRows } from '../../../ledger/state/seals.ts';
 import { addSums, transfersSum } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, openToWrite, prepareFile } from '../file/connection.ts';
 import { insertSingleRow } from '../testing/old-books.ts';
@@ -41,7 +42,7 @@ const commit = fc.record({
 type Commit = typeof commit extends fc.Arbitrary<infer T> ? T : never;
 
 function book(commits: readonly Commit[]): Uint32Array[] {
-  database.exec('DELETE FROM transfer_row');
+  tableOf(database, 'transfer_row').clear();
   let timestamp = FIRST;
   return commits.flatMap(({ form, count, step, words, from }) => {
     const rows = Array.from({ length: count }, (_, i) => {

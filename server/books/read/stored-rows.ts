@@ -1,5 +1,6 @@
-import type { Statement } from 'better-sqlite3';
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
+import type { Table } from '../checksums/table.ts';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import type { RowBlock } from '../file/row-block.ts';
 import { ROW_COUNT, unpackStored, WHOLE_ROW_BYTES } from '../file/stored-row.ts';
@@ -7,14 +8,9 @@ import { ROW_COUNT, unpackStored, WHOLE_ROW_BYTES } from '../file/stored-row.ts'
 export const TIMESTAMP_MAX = 2n ** 63n - 1n;
 
 const TABLE = 'transfer_row';
-const FROM = `SELECT timestamp, row FROM ${TABLE} WHERE timestamp >= ? ORDER BY timestamp`;
-/** The block that reaches past `:to` may have rows before it too. */
-const BACK = `SELECT timestamp, row FROM ${TABLE} WHERE timestamp BETWEEN :from
-    AND coalesce((SELECT min(timestamp) FROM ${TABLE} WHERE timestamp >= :to), :to)
-  ORDER BY timestamp DESC`;
 const COUNT_AFTER = `SELECT coalesce(sum(${ROW_COUNT}), 0) FROM ${TABLE} WHERE timestamp > ?`;
 
-type Stored = [key: bigint, value: Uint8Array];
+type Stored = [key: bigint, value: Buffer];
 
 /** A span has the rows from `from` to `to`, both included, up to `limit` of them. */
 export interface RowSpan {
@@ -37,14 +33,13 @@ interface Part {
  */
 export class StoredRows {
   readonly #file: CheckedFile;
-  readonly #from: Statement;
+  readonly #table: Table;
   /** Rows that are asked for together mostly lie together, and no row ever changes. */
   #last: { readonly from: bigint; readonly key: bigint; readonly block: RowBlock } | null = null;
-  #back: Statement | null = null;
 
   constructor(file: CheckedFile) {
     this.#file = file;
-    this.#from = file.database.prepare(FROM).raw().safeIntegers();
+    this.#table = tableOf(file.database, TABLE);
   }
 
   /** Gives null if no row was booked at this time. */
@@ -61,7 +56,9 @@ export class StoredRows {
 
   /** Gives the rows one after the other, in the order of the span. */
   within(span: RowSpan): Uint32Array {
-    const parts = this.#file.reading(TABLE, () => this.#partsOf(span));
+    const parts = this.#file.reading(TABLE, () =>
+      tablesOf(this.#file.database).atomically(() => this.#partsOf(span)),
+    );
     const count = parts.reduce((sum, { begin, end }) => sum + end - begin, 0);
     const rows = new Uint32Array(Math.min(count, span.limit) * TRANSFER_ROW_WORDS);
     let at = 0;
@@ -79,12 +76,12 @@ export class StoredRows {
 
   /** Yields the values from the one that has a row after this time, each as it is stored and read. */
   *valuesAfter(timestamp: bigint): Generator<[key: bigint, value: Buffer, block: RowBlock]> {
-    for (const stored of this.#from.iterate(timestamp + 1n) as Iterable<[bigint, Buffer]>) {
+    for (const stored of this.#table.each<Stored>({ after: [timestamp] })) {
       yield [...stored, this.#unpack(stored)];
     }
   }
 
-  /** Counting looks at each block after the time. */
+  /** Counting looks at each block after the time. The result is unchecked, and only tells of progress. */
   countAfter(timestamp: bigint): number {
     const count = () => this.#file.database.prepare(COUNT_AFTER).pluck().get(timestamp) as number;
     const earlier = this.#reaching(timestamp + 1n)?.countBefore(timestamp + 1n) ?? 0;
@@ -96,7 +93,7 @@ export class StoredRows {
     const last = this.#last;
     if (last !== null && timestamp >= last.from && timestamp <= last.key) return last.block;
     if (timestamp > TIMESTAMP_MAX) return null;
-    const stored = this.#file.reading(TABLE, () => this.#from.get(timestamp) as Stored | undefined);
+    const stored = this.#file.reading(TABLE, () => this.#firstFrom(timestamp));
     if (stored === undefined) return null;
     const block = this.#unpack(stored);
     const first = block.timestampOf(0);
@@ -122,10 +119,14 @@ export class StoredRows {
   }
 
   #values({ from, to, reversed }: RowSpan): Iterable<Stored> {
-    if (!reversed) return this.#from.iterate(from) as Iterable<Stored>;
-    this.#back ??= this.#file.database.prepare(BACK).raw().safeIntegers();
-    const bounds = { from, to: to < TIMESTAMP_MAX ? to : TIMESTAMP_MAX };
-    return this.#back.iterate(bounds) as Iterable<Stored>;
+    if (!reversed) return this.#table.each({ start: [from] });
+    // The block that reaches past `to` may have rows before it too.
+    const start = to < TIMESTAMP_MAX ? this.#firstFrom(to) : undefined;
+    return this.#table.each({ start, end: [from], reversed });
+  }
+
+  #firstFrom(timestamp: bigint): Stored | undefined {
+    return this.#table.rows<Stored>({ start: [timestamp], limit: 1 })[0];
   }
 
   #unpack([key, value]: Stored): RowBlock {

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
+import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from '../file/checked-file.ts';
 import { prepared } from '../file/prepared.ts';
 import { type Key, keyAfter } from './entries.ts';
@@ -38,23 +39,22 @@ export interface Span {
   readonly last: Uint32Array;
 }
 
-const READ = 'SELECT list, crc, transfer_count = (SELECT transfer_count FROM meta) FROM run_list';
+const COUNT = 'SELECT transfer_count FROM meta';
 
 export function readList(database: Database): RunList {
-  const rows = prepared(database, READ).raw().all() as [unknown, number, number][];
-  const [list, crc, isCurrent] = rows[0] ?? [];
+  const [, transferCount, list, crc] = tableOf(database, 'run_list').only();
   const damage = (text: string) => new BooksDamage(database.name, 'run_list', text);
-  if (rows.length !== 1) throw damage(`it has ${rows.length} rows instead of one`);
-  if (typeof list !== 'string' || crc32(list) !== crc) throw damage('its row fails its CRC-32');
-  if (isCurrent !== 1) throw damage('its row is of another commit than that of table meta');
+  if (typeof list !== 'string' || crc32(list) !== Number(crc))
+    throw damage('its row fails its CRC-32');
+  if (Number(transferCount) !== prepared(database, COUNT).pluck().get())
+    throw damage('its row is of another commit than that of table meta');
   return JSON.parse(list) as RunList;
 }
 
 /** SQLite writes no page if the row stays as it is. */
 export function writeList(database: Database, list: RunList, transferCount: number): void {
   const text = JSON.stringify(list);
-  const sql = 'UPDATE run_list SET transfer_count = ?, list = ?, crc = ?';
-  prepared(database, sql).run(transferCount, text, crc32(text));
+  tableOf(database, 'run_list').put(1, transferCount, text, crc32(text));
 }
 
 /** Gives the spans that have all entries of these runs. For each value they are in time order. */

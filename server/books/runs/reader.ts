@@ -1,4 +1,5 @@
-import type { Database, Statement } from 'better-sqlite3';
+import type { Database } from 'better-sqlite3';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { BLOCK_ENTRIES, type Block } from './block.ts';
 import { compare, INDEXES, type Index, type Key, keyAfter, timestampOf } from './entries.ts';
 import { readList, type Span, spansOf } from './list.ts';
@@ -37,14 +38,8 @@ export function keyOf(value: Key, timestamp: bigint): Uint32Array {
  */
 export class RunReader {
   readonly #database: Database;
-  readonly #begin: Statement;
-  readonly #end: Statement;
-  readonly #appliedIndex: Statement;
-  /** Pruning changes the runs between two commits of the unit. */
-  readonly #dataVersion: Statement;
-  #seenVersion: unknown = null;
-  /** The spans are those of this commit. */
-  #seenIndex: unknown = null;
+  /** The spans are those of the list with this checksum. */
+  #listChecksum: number | null = null;
   #spans = new Map<Index, Span[]>();
   /** The search under way has yet to pass over so many entries. */
   #skip = 0;
@@ -57,26 +52,16 @@ export class RunReader {
     this.#database = database;
     this.#store = new RunStore(database);
     this.#cache = new SegmentCache(this.#store, SEGMENT_CACHE_BYTES);
-    this.#begin = database.prepare('BEGIN');
-    this.#end = database.prepare('COMMIT');
-    this.#appliedIndex = database.prepare('SELECT applied_index FROM meta').pluck();
-    this.#dataVersion = database.prepare('PRAGMA data_version').pluck();
   }
 
   /** Runs `read` on one state of the file. */
   reading<T>(read: () => T): T {
-    const isOwn = !this.#database.inTransaction;
-    if (isOwn) this.#begin.run();
-    try {
-      const index = this.#appliedIndex.get();
-      const version = this.#dataVersion.get();
-      if (index !== this.#seenIndex || version !== this.#seenVersion) this.#load();
-      this.#seenVersion = version;
-      this.#seenIndex = index;
+    return tablesOf(this.#database).atomically(() => {
+      const { checksum } = tableOf(this.#database, 'run_list');
+      if (checksum !== this.#listChecksum) this.#load();
+      this.#listChecksum = checksum;
       return read();
-    } finally {
-      if (isOwn && this.#database.inTransaction) this.#end.run();
-    }
+    });
   }
 
   spans(index: Index): readonly Span[] {

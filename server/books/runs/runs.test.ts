@@ -2,6 +2,7 @@ import Sqlite from 'better-sqlite3';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createSchema, readMeta, writeMeta } from '../file/schema.ts';
+import { bless } from '../testing/bless.ts';
 import { BLOCK_ENTRIES } from './block.ts';
 import { compare, IDS, type Index, keyAfter, USER_DATA } from './entries.ts';
 import { type Run, readList } from './list.ts';
@@ -207,7 +208,7 @@ test.each([
   const { database, reader, all, add } = indexOf(IDS, (n) => [scatter(n), 0, 0, n]);
   add(6_000);
   add(10);
-  database.exec(damage);
+  bless(database.exec(damage));
   const errors = new Set<string>();
   for (const entry of all.filter((_, n) => n % 23 === 0)) {
     const [low, high] = [keyOf(entry.slice(0, 4), 0n), keyOf(entry.slice(0, 4), LAST)];

@@ -1,15 +1,13 @@
-import type { Database, Statement } from 'better-sqlite3';
+import type { Database } from 'better-sqlite3';
+import type { Table } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from '../file/checked-file.ts';
-import { prepared } from '../file/prepared.ts';
 import { wordsOf } from '../file/with-crc.ts';
 import { Block, fitsCrc } from './block.ts';
 import { compare, type Index, type Key, keyAfter } from './entries.ts';
 import type { Run, Span } from './list.ts';
 import { type Fence, Segment } from './segment.ts';
 import { sortEntries } from './sort.ts';
-
-const SEGMENT = `SELECT fences FROM run_segment WHERE run = ? AND last_key >= ?
-  ORDER BY last_key LIMIT 1`;
 
 /** A slice has the blocks of several spans with keys from some start through `last`. */
 export interface Slice {
@@ -37,18 +35,19 @@ export type NextKey = (key: Uint32Array) => Uint32Array;
  */
 export class RunStore {
   readonly #file: string;
-  readonly #segment: Statement;
-  readonly #block: Statement;
+  readonly #segments: Table;
+  readonly #blocks: Table;
 
   constructor(database: Database) {
     this.#file = database.name;
-    this.#segment = prepared(database, SEGMENT).pluck();
-    this.#block = prepared(database, 'SELECT entries FROM run_block WHERE place = ?').pluck();
+    this.#segments = tableOf(database, 'run_segment');
+    this.#blocks = tableOf(database, 'run_block');
   }
 
   /** The key must not be beyond the run's last one. */
   segment(index: Index, { number }: Run, key: Key): Segment {
-    const bytes = this.#segment.get(number, keyBytes(key));
+    const [row] = this.#segments.rows({ start: [number, keyBytes(key)], limit: 1 });
+    const bytes = Number(row?.[0]) === number ? row![2] : undefined;
     const isSound = bytes instanceof Buffer && fitsCrc(bytes, number);
     const segment = isSound ? new Segment(index, wordsOf(bytes)) : null;
     if (segment?.answersFor(key)) return segment;
@@ -58,7 +57,7 @@ export class RunStore {
   }
 
   block(index: Index, { place, count }: Fence): Block {
-    const bytes = this.#block.get(place);
+    const bytes = this.#blocks.get(place)?.[1];
     if (bytes instanceof Buffer && fitsCrc(bytes, place)) return new Block(index, bytes, count);
     const fault = bytes === undefined ? 'is missing' : 'fails its CRC-32';
     throw new BooksDamage(this.#file, 'run_block', `block ${place} of ${index.name} ${fault}`);

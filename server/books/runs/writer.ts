@@ -1,9 +1,10 @@
-import type { Database, Statement } from 'better-sqlite3';
+import type { Database } from 'better-sqlite3';
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import { pick } from '../../core/books/row.ts';
+import type { Table } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { chunks, slice } from '../file/columns.ts';
-import { prepared } from '../file/prepared.ts';
 import { BLOCK_ENTRIES, type Block, packBlock } from './block.ts';
 import { compare, HISTORY, IDS, type Index } from './entries.ts';
 import { inputSpans, type Run, type RunList, readList, spansOf, writeList } from './list.ts';
@@ -27,10 +28,8 @@ export class RunWriter {
   readonly #heldBelow: number;
   readonly #list: RunList;
   readonly #store: RunStore;
-  readonly #putBlock: Statement;
-  readonly #putSegment: Statement;
-  readonly #dropBlock: Statement;
-  readonly #dropSegments: Statement;
+  readonly #blocks: Table;
+  readonly #segments: Table;
 
   /** Runs with a number below `heldBelow` are not merged. */
   constructor(database: Database, sizes: WriteSizes = WRITE_SIZES, heldBelow = 0) {
@@ -39,13 +38,8 @@ export class RunWriter {
     this.#database = database;
     this.#list = readList(database);
     this.#store = new RunStore(database);
-    this.#putBlock = prepared(database, 'INSERT INTO run_block VALUES (?, ?)');
-    this.#putSegment = prepared(database, 'INSERT INTO run_segment VALUES (?, ?, ?)');
-    this.#dropBlock = prepared(database, 'DELETE FROM run_block WHERE place = ?');
-    this.#dropSegments = prepared(
-      database,
-      'DELETE FROM run_segment WHERE run = ? AND last_key <= ?',
-    );
+    this.#blocks = tableOf(database, 'run_block');
+    this.#segments = tableOf(database, 'run_segment');
   }
 
   /** The entries must be newer than all with the same value in the index. They are used up. */
@@ -118,7 +112,7 @@ export class RunWriter {
       for (const { place } of fences) this.#drop(place);
       fences = this.#writeBlocks(index, entries);
     }
-    this.#dropSegments.run(run.inputs[0]!.number, keyBytes(last));
+    this.#dropSegments(run.inputs[0]!, last);
     if (fences.length > 0) this.#extend(index, run, fences);
     invariant(run.count <= run.inputs[0]!.count, 'pruning has added entries');
     run.through = isLast ? undefined : [...last];
@@ -195,7 +189,7 @@ export class RunWriter {
     const keeps = new Set(kept);
     const places = next.ending.filter((part) => !keeps.has(part)).map(({ fence }) => fence.place);
     for (const place of places.sort((a, b) => a - b)) this.#drop(place);
-    for (const { number } of run.inputs) this.#dropSegments.run(number, keyBytes(next.last));
+    for (const input of run.inputs) this.#dropSegments(input, next.last);
     const fences: Fence[] = [];
     let from = 0;
     for (const { fence } of kept) {
@@ -210,8 +204,12 @@ export class RunWriter {
     if (next.isLast) run.inputs = [];
   }
 
+  #dropSegments({ number }: Run, last: Uint32Array): void {
+    this.#segments.delete([number, keyBytes([0])], [number, keyBytes(last)]);
+  }
+
   #drop(place: number): void {
-    invariant(this.#dropBlock.run(place).changes === 1, 'a block of a run is dropped twice');
+    invariant(this.#blocks.delete([place]) === 1, 'a block of a run is dropped twice');
   }
 
   /**
@@ -257,7 +255,7 @@ export class RunWriter {
     return Array.from(blocks, ([from, count]) => {
       const some = slice(entries, entryWords, from, count);
       const place = this.#list.nextNumber++;
-      this.#putBlock.run(place, packBlock(index, some, place));
+      this.#blocks.insert(place, packBlock(index, some, place));
       return fenceOf(index, some, place);
     });
   }
@@ -276,7 +274,7 @@ export class RunWriter {
         last = fence.last;
         run.count += fence.count;
       }
-      this.#putSegment.run(run.number, keyBytes(last), segment);
+      this.#segments.insert(run.number, keyBytes(last), segment);
     }
     if (run.first.length === 0) run.first = [...fences[0]!.first];
     run.last = [...last];

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { LogLine } from '../../core/log-line.ts';
-import { SqliteReading } from '../copy/thread.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 
 const LOOK_MS = 250;
@@ -47,6 +46,7 @@ export class Archiver {
   async #look(): Promise<void> {
     const isDue = (books: SqliteBooks): boolean =>
       books.isArchiving &&
+      books.corruption === null &&
       performance.now() - (this.#failures.get(books)?.ms ?? -RETRY_MS) >= RETRY_MS;
     const books = this.#options.books().find(isDue);
     if (books === undefined) return;
@@ -71,7 +71,7 @@ export class Archiver {
 export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<void> {
   const { generation } = books;
   if (books.lacksBase) {
-    const reading = new SqliteReading({ kind: 'base', file: books.file, saltKey });
+    const reading = books.read({ kind: 'base', file: books.file, saltKey });
     const next = promisify(reading.next.bind(reading));
     try {
       await promisify(reading.open.bind(reading))();

@@ -90,7 +90,7 @@ export class Checker {
           step.table === MAY_PAUSE ? (performance.now() - startMs) * (1 / share - 1) : 0;
         await sleep(Math.min(pauseMs, PAUSE_MS_MAX), undefined, { signal: this.#closing.signal });
       }
-      if (books.generation === generation) books.checked(null);
+      if (books.generation === generation) books.notePassed();
     } finally {
       check.close();
       await check.closed;

@@ -37,10 +37,16 @@ export type ToStorage =
  * - `postponed`: a reader has kept a `scrub` from being done, or there is more to prune. If pruning
  *   has failed, this has the error, and commits go on.
  * - `failed`: the unit's file can't be opened, written or synced, and its commits fail from now on.
+ * - `corrupt`: the thread has met damage. The answer to what it was doing follows.
  * - `locked`: another program has locked the unit's file, and its commits wait until `unlocked`.
  */
 export type FromStorage =
-  | { readonly kind: 'done'; readonly id: number; readonly error: string | null }
+  | {
+      readonly kind: 'done';
+      readonly id: number;
+      readonly error: string | null;
+      readonly isCorrupt?: boolean;
+    }
   | { readonly kind: 'postponed'; readonly id: number; readonly error?: string }
-  | { readonly kind: 'failed'; readonly unit: number; readonly error: string }
+  | { readonly kind: 'failed' | 'corrupt'; readonly unit: number; readonly error: string }
   | { readonly kind: 'locked' | 'unlocked' | 'closed'; readonly unit: number };

@@ -1,15 +1,9 @@
-import { existsSync } from 'node:fs';
-import type { BooksImage, Fold } from '../../../ledger/fold.ts';
+import { existsSync, statSync } from 'node:fs';
+import type { Fold } from '../../../ledger/fold.ts';
 import { Horizon } from '../../../ledger/horizon.ts';
 import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { sealIndexOf } from '../../core/books/base.ts';
-import type {
-  AccountTransfersQuery,
-  Books,
-  HistoryBalances,
-  LookUp,
-  ScanQuery,
-} from '../../core/books/books.ts';
+import type { Books } from '../../core/books/books.ts';
 import type {
   BooksBuild,
   BooksChunk,
@@ -17,17 +11,14 @@ import type {
   BooksState,
   CopyForm,
 } from '../../core/books/copy.ts';
-import {
-  hasAskedErasure,
-  type ReferencePage,
-  type ReferenceQuery,
-} from '../../core/books/notes.ts';
-import type { LogLine } from '../../core/log-line.ts';
+import { corruptBooks, DIFFERS } from '../../core/books/corruption.ts';
+import { hasAskedErasure } from '../../core/books/notes.ts';
 import { SqliteBuild } from '../copy/build.ts';
 import { type ReadTask, SqliteReading } from '../copy/thread.ts';
 import { dropOtherGenerations, nextGeneration } from '../file/generation.ts';
-import { type LastCheck, noteCheck, readLastCheck } from '../file/last-check.ts';
+import { type LastCheck, readLastCheck } from '../file/last-check.ts';
 import type { Pages } from '../file/pages.ts';
+import { BooksReads } from '../read/books-reads.ts';
 import { BooksReader } from '../read/reader.ts';
 
 /** What the storage thread does for one unit. */
@@ -42,7 +33,9 @@ export interface UnitStorage {
   archive(chunk: BooksChunk | null): Promise<boolean>;
   /** Puts another generation of the file in force. No commit may be under way. */
   install(generation: string, done: (error: Error | null) => void): void;
-  readonly log: LogLine;
+  noteCheck(corruption: string | null): LastCheck;
+  /** This is called once for each generation that is corrupt. */
+  foundCorrupt(corruption: string): void;
   isLocked(): boolean;
   close(): void;
   /** Resolves when the storage thread has closed the file. */
@@ -53,40 +46,71 @@ export interface UnitStorage {
  * Books in SQLite: the storage thread writes them, and this thread reads them over a read-only
  * connection.
  */
-export class SqliteBooks implements Books {
+export class SqliteBooks extends BooksReads implements Books {
   readonly unit: number;
+  readonly file: string;
   /** This changes when the books are replaced or closed. */
   generation = 0;
   /** True while rows behind the horizon wait to be deleted. */
-  isArchiving: boolean;
+  isArchiving = false;
   /** The epoch of the horizon that the file has, or 0. */
   horizonEpoch = 0;
   archivedIndex = 0;
   /** Nothing is pruned while this is true. */
   holdsRuns = false;
   readonly #clusterId: string;
-  #reader: BooksReader;
+  /** This is null while the file is too corrupt to be opened. */
+  #reader: BooksReader | null = null;
   readonly #storage: UnitStorage;
   /** The snapshot being read. `close` closes it too. */
   #reading: SqliteReading | null = null;
   #build: SqliteBuild | null = null;
   /** The index is kept in memory, because servers ask hundreds of units for it at once. */
-  #index: number;
-  #transferCount: number;
-  #erasedIndex: number;
+  #index = 0;
+  #transferCount = 0;
+  #erasedIndex = 0;
   #lastCheck: LastCheck | null;
   #state: 'idle' | 'committing' | 'installing' | 'closed' = 'idle';
 
-  constructor(unit: number, clusterId: string, reader: BooksReader, storage: UnitStorage) {
+  /** `open` may find the file too corrupt to be opened. */
+  constructor(
+    unit: number,
+    clusterId: string,
+    file: string,
+    open: () => BooksReader,
+    storage: UnitStorage,
+  ) {
+    super();
     this.unit = unit;
+    this.file = file;
     this.#clusterId = clusterId;
-    this.#reader = reader;
     this.#storage = storage;
-    this.#index = reader.index();
-    this.#transferCount = reader.transferCount();
-    this.#erasedIndex = reader.notes.erasedIndex();
-    this.isArchiving = this.#hasArchived();
-    this.#lastCheck = readLastCheck(this.file);
+    this.#lastCheck = readLastCheck(file);
+    if (this.corruption !== null) storage.foundCorrupt(this.corruption);
+    this.#open(open);
+  }
+
+  #open(open: () => BooksReader): void {
+    const isOpen = this.unlessCorrupt(() => {
+      this.#reader = open();
+      this.#index = this.#reader.index();
+      this.#reader.committed(this.#index);
+      this.#transferCount = this.#reader.transferCount();
+      this.#erasedIndex = this.#reader.notes.erasedIndex();
+      this.isArchiving = this.#hasArchived();
+      return true;
+    });
+    if (!isOpen) this.#closeReader();
+  }
+
+  #closeReader(): void {
+    this.#reader?.close();
+    this.#reader = null;
+  }
+
+  protected get reader(): BooksReader {
+    if (this.#reader === null) throw corruptBooks(this.corruption!);
+    return this.#reader;
   }
 
   /** The file holds this many rows of transfers. */
@@ -95,24 +119,21 @@ export class SqliteBooks implements Books {
   }
 
   get pages(): Pages {
-    return this.#reader.pages();
+    return (
+      this.unlessCorrupt(() => this.reader.pages()) ?? {
+        usedBytes: statSync(this.file).size,
+        freeBytes: 0,
+      }
+    );
   }
 
   get bytes(): number {
     return this.pages.usedBytes;
   }
 
-  get file(): string {
-    return this.#reader.file;
-  }
-
   /** Resolves after `close`, when the file can be opened again or replaced. */
   get closed(): Promise<void> {
     return this.#storage.closed.then(() => this.#build?.closed).then(() => this.#reading?.closed);
-  }
-
-  load(): BooksImage {
-    return this.#reader.image();
   }
 
   roomForRows(words: number): Uint32Array {
@@ -130,6 +151,7 @@ export class SqliteBooks implements Books {
       if (this.#state === 'committing') this.#state = 'idle';
       if (error === null) {
         this.#index = throughIndex;
+        this.#reader?.committed(throughIndex);
         this.#transferCount = transferCount;
         this.isArchiving ||= horizon !== undefined && this.#state === 'idle';
         if (horizon !== undefined) this.horizonEpoch = new Horizon(horizon).epoch;
@@ -154,8 +176,10 @@ export class SqliteBooks implements Books {
 
   /** True if the horizon is newer than the base. */
   get lacksBase(): boolean {
-    const { horizon, base } = this.#reader.archive;
-    return horizon !== undefined && new Horizon(horizon).epoch > (base?.horizon.epoch ?? 0);
+    return this.reading(() => {
+      const { horizon, base } = this.reader.archive;
+      return horizon !== undefined && new Horizon(horizon).epoch > (base?.horizon.epoch ?? 0);
+    });
   }
 
   /** Takes a chunk of `newBase`. Throws if the books are no longer of that generation. */
@@ -172,7 +196,7 @@ export class SqliteBooks implements Books {
     this.#assertGeneration(generation);
     const isDone = await this.#storage.archive(null);
     this.#assertGeneration(generation);
-    if (isDone) this.isArchiving = this.#hasArchived();
+    if (isDone) this.isArchiving = this.reading(() => this.#hasArchived());
     return isDone;
   }
 
@@ -181,7 +205,7 @@ export class SqliteBooks implements Books {
   }
 
   #hasArchived(): boolean {
-    const { archive } = this.#reader;
+    const { archive } = this.reader;
     const { horizon, base, isPruned } = archive;
     this.horizonEpoch = horizon === undefined ? 0 : new Horizon(horizon).epoch;
     if (base !== null && isPruned) this.archivedIndex = sealIndexOf(archive.stored(base));
@@ -192,53 +216,9 @@ export class SqliteBooks implements Books {
     return this.#index;
   }
 
-  lookUp(ids: Uint32Array): LookUp[] {
-    return this.#reader.lookUp(ids);
-  }
-
-  rowsAt(timestamps: Uint32Array): (Uint32Array | null)[] {
-    return this.#reader.rowsAt(timestamps);
-  }
-
-  accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
-    return this.#reader.accountTransfers(query);
-  }
-
-  scan(query: ScanQuery): Uint32Array[] {
-    return this.#reader.scan(query);
-  }
-
-  balancesAt(handle: number, timestamp: bigint): HistoryBalances | null {
-    return this.#reader.balancesAt(handle, timestamp);
-  }
-
-  requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
-    return this.#reader.requestedAt(timestamps);
-  }
-
-  notesAt(keys: Uint32Array): (Uint32Array | null)[] {
-    return this.#reader.notes.at(keys);
-  }
-
-  notesWithReference(query: ReferenceQuery): ReferencePage {
-    return this.#reader.notes.withReference(query);
-  }
-
-  erasuresAfter(sequence: number, limit: number): Uint32Array[] {
-    return this.#reader.notes.erasuresAfter(sequence, limit);
-  }
-
-  notesBetween(after: number, through: number, limit: number): Uint32Array {
-    return this.#reader.notes.between(after, through, limit);
-  }
-
-  idsAfter(id: Uint32Array | null, limit: number): Uint32Array {
-    return this.#reader.idsAfter(id, limit);
-  }
-
   copy(have: BooksState | null, partRows: number | null, form: CopyForm = 'rows'): BooksReading {
     this.#reading?.close();
-    this.#reading = this.#read({ kind: 'read', file: this.file, have, partRows, form });
+    this.#reading = this.read({ kind: 'read', file: this.file, have, partRows, form });
     return this.#reading;
   }
 
@@ -249,7 +229,7 @@ export class SqliteBooks implements Books {
 
   /** Each `next` does some steps of `checkBooks`. The caller must close the reading. */
   check(): SqliteReading {
-    return this.#read({ kind: 'check', file: this.file });
+    return this.read({ kind: 'check', file: this.file });
   }
 
   /** The books in force were last read to their end at this time of the wall clock, or 0. */
@@ -261,19 +241,23 @@ export class SqliteBooks implements Books {
     return this.#lastCheck?.corruption ?? null;
   }
 
-  checked(corruption: string | null): void {
-    const { unit } = this;
-    if (this.corruption !== null) return;
-    this.#lastCheck = noteCheck(this.file, corruption);
-    if (corruption === null) return;
-    const text = `unit ${unit}: the books are corrupt, and are fetched again from another replica: ${corruption}`;
-    this.#storage.log('error', text, { unit });
+  notePassed(): void {
+    if (this.corruption === null) this.#lastCheck = this.#storage.noteCheck(null);
   }
 
-  #read(task: ReadTask): SqliteReading {
+  noteCorruption(corruption: string): void {
+    // The note would land beside the next generation, or beside no file at all.
+    if (this.#state === 'installing' || this.#state === 'closed') return;
+    if (this.corruption === null) this.#storage.foundCorrupt(corruption);
+    else if (!corruption.startsWith(DIFFERS)) return;
+    this.#lastCheck = this.#storage.noteCheck(corruption);
+  }
+
+  /** Reads in a thread of its own. The caller must close the reading. */
+  read(task: ReadTask): SqliteReading {
     const { generation } = this;
     return new SqliteReading(task, (corruption) => {
-      if (generation === this.generation) this.checked(corruption);
+      if (generation === this.generation) this.noteCorruption(corruption);
     });
   }
 
@@ -309,18 +293,13 @@ export class SqliteBooks implements Books {
       this.#state = 'idle';
       try {
         if (error !== null) throw error;
-        const { file } = this.#reader;
-        this.#reader.close();
-        this.#reader = new BooksReader(file);
-        this.#index = this.#reader.index();
-        this.#transferCount = this.#reader.transferCount();
-        this.#erasedIndex = this.#reader.notes.erasedIndex();
-        this.isArchiving = this.#hasArchived();
+        this.#closeReader();
         this.#build = null;
         this.#lastCheck = null;
+        this.#open(() => new BooksReader(this.file));
         // A check may have begun on the former file meanwhile.
         this.generation += 1;
-        dropOtherGenerations(file);
+        dropOtherGenerations(this.file);
       } catch (cause) {
         done(cause as Error);
         return;
@@ -350,7 +329,7 @@ export class SqliteBooks implements Books {
     this.#build?.pause();
     // The reader must be closed before the writer: whoever closes a file last takes its WAL in, and
     // a reader can't.
-    this.#reader.close();
+    this.#reader?.close();
     this.#storage.close();
   }
 }

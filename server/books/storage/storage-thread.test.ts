@@ -75,13 +75,20 @@ describe('open', () => {
     expect(() => verifyBooks(file(), () => {})).toThrow(message);
   });
 
-  test('refuses a database of others, and what is no database', () => {
+  test('refuses a database of others, and takes what is no database for corrupt', async () => {
     const database = new Sqlite(file());
     database.exec('CREATE TABLE meta_data (x)');
     database.close();
     expect(() => thread.open(2, folder, 'c')).toThrow(`${file()} is a database, but not the books`);
     writeFileSync(file(), 'no database at all, and long enough to be one'.repeat(20));
-    expect(() => thread.open(2, folder, 'c')).toThrow(`${file()} can't be opened: `);
+    const books = thread.open(2, folder, 'c');
+    expect(() => books.load()).toThrow(`${file()} can't be opened: `);
+    expect([books.corruption, thread.corruptions]).toEqual([
+      expect.stringContaining('not a database'),
+      1,
+    ]);
+    books.close();
+    await books.closed;
     rmSync(`${file()}.lock`);
     mkdirSync(`${file()}.lock`);
     expect(() => thread.open(2, folder, 'c')).toThrow(`${file()} can't be opened: `);

@@ -3,10 +3,19 @@ import type { Database } from 'better-sqlite3';
 import type { Fold } from '../../../ledger/fold.ts';
 import { STORAGE_WORKER } from '../../../package/files.ts';
 import type { BooksChunk } from '../../core/books/copy.ts';
+import { corruptBooks } from '../../core/books/corruption.ts';
 import { foldBytes } from '../../core/books/fold.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { booksFile, lockToWrite, openingError, prepareFile } from '../file/connection.ts';
+import {
+  assertWritable,
+  booksFile,
+  lockToWrite,
+  openingError,
+  prepareFile,
+} from '../file/connection.ts';
+import { isCorruption } from '../file/corruption.ts';
 import { dropOtherGenerations, removeAllGenerations } from '../file/generation.ts';
+import { noteCheck } from '../file/last-check.ts';
 import { takeInWal } from '../file/leftover-wal.ts';
 import { BooksReader } from '../read/reader.ts';
 import type { FeedEnd } from './commit-feed.ts';
@@ -42,6 +51,8 @@ export interface StorageThreadOptions {
    * which doesn't matter then.
    */
   readonly takenIn?: ReadonlySet<string>;
+  /** These books of an earlier release are corrupt, as `convertAtStart` has found. */
+  readonly unconverted?: ReadonlyMap<string, string>;
   /** Committed rows are handed on to the audit thread here. */
   readonly feed?: FeedEnd | null;
   /** Tests give a worker here that dies. */
@@ -58,6 +69,8 @@ const LOCK_MS = 1_000;
 
 /** One thread writes the books of all units of a server. */
 export class StorageThread {
+  /** So often were books found corrupt since the start. */
+  corruptions = 0;
   readonly #worker: Worker;
   readonly #outstanding = new Map<number, Outstanding>();
   readonly #units = new Map<number, OpenUnit>();
@@ -72,16 +85,19 @@ export class StorageThread {
   readonly #log: LogLine;
   /** A file is among these only until it is opened or deleted. */
   readonly #takenIn: Set<string>;
+  readonly #unconverted: Map<string, string>;
 
   constructor({
     log = () => {},
     takenIn = new Set(),
+    unconverted = new Map(),
     feed = null,
     script = STORAGE_WORKER,
     throttle = null,
   }: StorageThreadOptions = {}) {
     this.#log = log;
     this.#takenIn = new Set(takenIn);
+    this.#unconverted = new Map(unconverted);
     this.#worker = new Worker(script, {
       name: 'books',
       workerData: { throttle, feed } satisfies StorageTask,
@@ -129,15 +145,19 @@ export class StorageThread {
     try {
       const held = lockToWrite(file);
       lock = held;
-      if (!this.#takenIn.delete(file)) takeInWal(file);
-      prepareFile(file, unit, clusterId);
+      const damage = this.#prepare(file, unit, clusterId);
+      const open = (): BooksReader => {
+        if (damage !== null) throw corruptBooks(damage);
+        return new BooksReader(file);
+      };
       const closed = Promise.withResolvers<void>();
       const release = (): void => {
         held.close();
         closed.resolve();
       };
       dropOtherGenerations(file);
-      const books = new SqliteBooks(unit, clusterId, new BooksReader(file), {
+      const books = new SqliteBooks(unit, clusterId, file, open, {
+        noteCheck: (corruption) => noteCheck(file, corruption),
         roomForRows: (words) => this.#rows.take(words),
         commit: (fold, done) => this.#commit(unit, fold, done),
         sync: (done) => this.#sync(unit, file, done),
@@ -145,15 +165,15 @@ export class StorageThread {
         holdRuns: (below, done) => this.#holdRuns(unit, below, done),
         archive: (chunk) => this.#archive(unit, chunk),
         install: (generation, done) => this.#install(unit, file, generation, done),
-        log: this.#log,
+        foundCorrupt: (corruption) => this.#foundCorrupt(unit, corruption),
         isLocked: () => this.#units.get(unit)?.lock?.isTold === true,
         close: () => this.#post({ kind: 'close', unit }),
         closed: closed.promise,
       });
       // There is nothing to check in new books.
-      if (books.index() === 0) books.checked(null);
+      if (books.index() === 0) books.notePassed();
       this.#units.set(unit, { books, release, failure: null, lock: null });
-      this.#post({ kind: 'open', unit, file });
+      if (damage === null) this.#post({ kind: 'open', unit, file });
       return books;
     } catch (error) {
       lock?.close();
@@ -161,10 +181,32 @@ export class StorageThread {
     }
   }
 
+  /** Gives what is corrupt if the file can't be opened for that reason, and null if it is ready. */
+  #prepare(file: string, unit: number, clusterId: string): string | null {
+    assertWritable(file);
+    const unconverted = this.#unconverted.get(file);
+    if (this.#unconverted.delete(file)) return unconverted!;
+    try {
+      if (!this.#takenIn.delete(file)) takeInWal(file);
+      prepareFile(file, unit, clusterId);
+      return null;
+    } catch (error) {
+      if (!isCorruption(error as Error)) throw error;
+      return (openingError(file, error) as Error).message;
+    }
+  }
+
+  #foundCorrupt(unit: number, corruption: string): void {
+    this.corruptions += 1;
+    const text = `unit ${unit}: the books are corrupt, and are fetched again from another replica: ${corruption}`;
+    this.#log('error', text, { unit });
+  }
+
   /** Deletes the files of the unit's books, which must have been closed if they were open. */
   async remove(unit: number, folder: string): Promise<void> {
     await this.#units.get(unit)?.books.closed;
     this.#takenIn.delete(booksFile(folder, unit));
+    this.#unconverted.delete(booksFile(folder, unit));
     await removeAllGenerations(booksFile(folder, unit));
   }
 
@@ -238,7 +280,7 @@ export class StorageThread {
   #receive(message: FromStorage): void {
     switch (message.kind) {
       case 'done':
-        this.#finish(message.id, message.error);
+        this.#finish(message);
         break;
       case 'postponed': {
         const { done } = this.#outstanding.get(message.id)!;
@@ -248,6 +290,9 @@ export class StorageThread {
       }
       case 'failed':
         this.#fail(message.unit, message.error);
+        break;
+      case 'corrupt':
+        this.#units.get(message.unit)?.books.noteCorruption(message.error);
         break;
       case 'locked':
         this.#locked(message.unit);
@@ -295,13 +340,13 @@ export class StorageThread {
     }
   }
 
-  #finish(id: number, error: string | null): void {
+  #finish({ id, error, isCorrupt }: FromStorage & { kind: 'done' }): void {
     const commit = this.#outstanding.get(id);
     if (commit === undefined) throw new Error(`the storage thread answered commit ${id} twice`);
     this.#outstanding.delete(id);
     this.#pendingBytes -= commit.bytes;
-    if (error === null) {
-      commit.done(null);
+    if (error === null || isCorrupt) {
+      commit.done(error === null ? null : corruptBooks(error));
       return;
     }
     this.#fail(commit.unit, error);

@@ -1,6 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Fold } from '../../../ledger/fold.ts';
 import { workInBackground } from '../../system/priority.ts';
+import { isCorruption } from '../file/corruption.ts';
 import { switchGeneration, syncWal } from '../file/generation.ts';
 import { BooksLocked, BooksWriter } from '../write/writer.ts';
 import { handOn } from './commit-feed.ts';
@@ -15,6 +16,8 @@ import { waitAsSlow } from './throttle.ts';
 const port = parentPort!;
 const { throttle, feed } = workerData as StorageTask;
 const writers = new Map<number, BooksWriter>();
+/** This is the last damage that was met in each unit's file. */
+const corruptions = new Map<number, Error>();
 /** A file that another program has locked is tried again after this time. */
 const LOCK_POLL_MS = 50;
 
@@ -91,6 +94,7 @@ function handle(message: ToStorage): void {
 }
 
 function open(unit: number, file: string): void {
+  corruptions.delete(unit);
   try {
     const writer = new BooksWriter(file, unit);
     writers.set(unit, writer);
@@ -102,20 +106,22 @@ function open(unit: number, file: string): void {
     }
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
-    post({ kind: 'failed', unit, error: describe(error) });
+    if (!tellIfCorrupt(unit, error)) post({ kind: 'failed', unit, error: describe(error) });
   }
 }
 
 function commit(unit: number, id: number, fold: Fold): void {
   const writer = writers.get(unit);
   try {
-    if (writer === undefined) throw new Error('its file is not open');
+    if (writer === undefined) throw corruptions.get(unit) ?? new Error('its file is not open');
     const startMs = performance.now();
     writer.commit(fold);
     if (throttle !== null) waitAsSlow(throttle, performance.now() - startMs);
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
-    post({ kind: 'done', id, error: describe(error) });
+    freeRows(fold.balances);
+    freeRows(fold.transfers);
+    post({ kind: 'done', id, error: describe(error), isCorrupt: tellIfCorrupt(unit, error) });
     return;
   }
   freeRows(fold.balances);
@@ -139,6 +145,7 @@ function archive({ id, unit, chunk }: ToStorage & { kind: 'archive' }): void {
     post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
+    tellIfCorrupt(unit, error);
     post({ kind: 'postponed', id, error: describe(error) });
     return;
   }
@@ -149,7 +156,8 @@ function keepUpWal(unit: number, writer: BooksWriter): void {
   try {
     writer.keepUpWal();
   } catch (error) {
-    post({ kind: 'failed', unit, error: `checkpoint: ${describe(error)}` });
+    if (!tellIfCorrupt(unit, error))
+      post({ kind: 'failed', unit, error: `checkpoint: ${describe(error)}` });
   }
 }
 
@@ -172,7 +180,8 @@ function scrub(unit: number, id: number): void {
     const isDone = writers.get(unit)?.emptyWal() === true;
     post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
   } catch (error) {
-    post({ kind: 'done', id, error: `checkpoint: ${describe(error)}` });
+    if (tellIfCorrupt(unit, error)) post({ kind: 'postponed', id });
+    else post({ kind: 'done', id, error: `checkpoint: ${describe(error)}` });
   }
 }
 
@@ -185,7 +194,7 @@ function install({ id, unit, file, generation }: ToStorage & { kind: 'install' }
     writers.get(unit)?.close();
     writers.delete(unit);
     switchGeneration(file, generation);
-    writers.set(unit, new BooksWriter(file, unit));
+    open(unit, file);
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
     post({ kind: 'done', id, error: describe(error) });
@@ -198,6 +207,13 @@ function close(unit: number): void {
   writers.get(unit)?.close();
   writers.delete(unit);
   post({ kind: 'closed', unit });
+}
+
+function tellIfCorrupt(unit: number, error: unknown): boolean {
+  if (!(error instanceof Error) || !isCorruption(error)) return false;
+  corruptions.set(unit, error);
+  post({ kind: 'corrupt', unit, error: describe(error) });
+  return true;
 }
 
 function post(message: FromStorage): void {

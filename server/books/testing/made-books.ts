@@ -12,6 +12,7 @@ import { prepareFile } from '../file/connection.ts';
 import { readAccounts } from '../read/image-reader.ts';
 import { verifyBooks } from '../verify/verify.ts';
 import { BooksWriter } from '../write/writer.ts';
+import { bless } from './bless.ts';
 
 export const UNIT = 2;
 
@@ -45,12 +46,12 @@ export class MadeBooks {
     this.writer = new BooksWriter(this.file, UNIT);
   }
 
-  /** Gives the path of a copy that this SQL has changed. */
+  /** Gives the path of a copy that this SQL has changed before its trees were made. */
   damagedBy(sql: string): string {
     this.writer.close();
     const damaged = newFile();
     copyFileSync(this.file, damaged);
-    new Sqlite(damaged).exec(sql).close();
+    bless(new Sqlite(damaged).exec(sql)).close();
     return damaged;
   }
 
@@ -72,7 +73,7 @@ export class MadeBooks {
 }
 
 function reading<T>(file: string, read: (opened: CheckedFile) => T): T {
-  const opened = new CheckedFile(file, { numbers: false });
+  const opened = new CheckedFile(file);
   try {
     return read(opened);
   } finally {

@@ -4,6 +4,7 @@ import { brotliDecompressSync } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
 import { TransferRowWord } from '../../../ledger/layout.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { booksFile } from '../file/connection.ts';
 import { appendCrc } from '../file/with-crc.ts';
 import { newFile } from './made-books.ts';
@@ -31,6 +32,8 @@ export function oldBooks(name: string): string {
 /** Stores a TRANSFER row by itself, as converted books may have it. */
 export function insertSingleRow(database: Database, row: Uint32Array): void {
   const { crc, rowTimestamp } = TransferRowWord;
-  const insert = database.prepare('INSERT INTO transfer_row VALUES (?, ?)');
-  insert.run(u64At(row, rowTimestamp), appendCrc(row.subarray(0, crc), crc));
+  tableOf(database, 'transfer_row').insert(
+    u64At(row, rowTimestamp),
+    appendCrc(row.subarray(0, crc), crc),
+  );
 }

@@ -14,7 +14,12 @@ async function start(file: string | string[], clusterId = 'c', onLine?: (text: s
     told.push(text);
     onLine?.(text);
   };
-  await convertAtStart(files, await waitForLocks(files, log), { clusterId, server: 7 }, log);
+  await convertAtStart(
+    files,
+    await waitForLocks(files, log),
+    { clusterId, server: 7, servers: [7] },
+    log,
+  );
   return told;
 }
 
@@ -57,6 +62,28 @@ test('damage stops the start, which names the way out', async () => {
     code: 'books_rotten',
     message: expect.stringMatching(/table history: .* CRC-32; .*'evenkeel member replace 7'/),
   });
+});
+
+test('a server with peers leaves corrupt books as they are, converts the others, and refuses an added view', async () => {
+  const files = [oldBooks('16'), oldBooks('16'), oldBooks('16')];
+  const convert = async (some: string[]) =>
+    convertAtStart(
+      some,
+      await waitForLocks(some, () => {}),
+      { clusterId: 'c', server: 7, servers: [6, 7] },
+      () => {},
+    );
+  new Sqlite(files[0])
+    .exec('DELETE FROM account_row WHERE rowid = (SELECT max(rowid) FROM account_row)')
+    .close();
+  const damaged = readFileSync(files[0]!);
+  writeFileSync(files[1]!, 'x'.repeat(9_000));
+  expect(new Set((await convert(files)).keys())).toEqual(new Set(files.slice(0, 2)));
+  expect(readFileSync(files[0]!).equals(damaged)).toBe(true);
+  prepareFile(files[2]!, 1, 'c');
+  const withView = oldBooks('16');
+  new Sqlite(withView).exec('CREATE VIEW mine AS SELECT 1').close();
+  await expect(convert([withView])).rejects.toThrow('drop it');
 });
 
 test.each([

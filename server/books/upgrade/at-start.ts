@@ -1,14 +1,17 @@
 import { existsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import Sqlite, { type Database } from 'better-sqlite3';
+import { isCorruptBooks } from '../../core/books/corruption.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { BooksDamage } from '../file/checked-file.ts';
 import { isLocked, openingError } from '../file/connection.ts';
+import { isCorruption } from '../file/corruption.ts';
 import { nextGeneration, removeGeneration } from '../file/generation.ts';
 import { assertIdentity } from '../file/schema.ts';
 import { lockedText, prepareToOpen } from '../file/wait-for-locks.ts';
 import { convertInPlace } from './in-place.ts';
+import { AddedObject } from './old-schema.ts';
 import { assertFreeSpace, planConversion } from './plan.ts';
 import type { Steps } from './steps.ts';
 
@@ -17,28 +20,44 @@ const PROGRESS_MS = 5_000;
 interface Owner {
   readonly clusterId: string;
   readonly server: number;
+  readonly servers: readonly unknown[];
 }
 
 /**
  * Converts a server's books before it opens them. `takenIn` is what `waitForLocks` gave for the files.
  * The former release can't open converted books, so all that is quick to check is checked before the
  * first file is changed: identities, schemas and free space.
+ *
+ * A corrupt file stays as it is. The result says what is wrong with each, so that the server fetches
+ * them from other replicas. A server without peers throws instead.
  */
 export async function convertAtStart(
   files: readonly string[],
   takenIn: ReadonlySet<string>,
-  { clusterId, server }: Owner,
+  { clusterId, server, servers }: Owner,
   log: LogLine,
-): Promise<void> {
-  const plan = planConversion([...takenIn], openPlain);
+): Promise<ReadonlyMap<string, string>> {
+  const corrupt = new Map<string, string>();
+  const onError = (file: string, error: unknown): void => {
+    const isRepairable =
+      servers.length > 1 && isCorruptBooks(error) && !(error.cause instanceof AddedObject);
+    if (!isRepairable) throw error;
+    corrupt.set(file, (error.cause instanceof BooksDamage ? error.cause : error).message);
+  };
+  const plan = planConversion([...takenIn], openPlain, onError);
   for (const { file, meta } of plan.books) {
     assertIdentity(meta, file, Number(/(\d+)\.sqlite$/.exec(file)![1]), clusterId);
   }
   assertFreeSpace(plan, `free some space, or ${replaceHint(server)}`);
-  const unreadable = files.find((file) => existsSync(file) && !takenIn.has(file));
-  if (plan.books.length > 0 && unreadable !== undefined) assertOpens(unreadable);
+  for (const file of plan.books.length > 0 ? files.filter(existsSync) : []) {
+    try {
+      if (!takenIn.has(file)) prepareToOpen(file);
+    } catch (error) {
+      onError(file, openingError(file, error));
+    }
+  }
   for (const file of takenIn) removeOldSnapshot(nextGeneration(file));
-  if (plan.books.length === 0) return;
+  if (plan.books.length === 0) return corrupt;
   const { books, seconds } = plan;
   log('info', 'converting the books of an earlier release', { units: books.length, seconds });
   const startMs = performance.now();
@@ -57,10 +76,11 @@ export async function convertAtStart(
         log('warn', text, { unit: meta.unit });
       }
     } catch (error) {
-      throw failure(file, server, error);
+      onError(file, failure(file, server, error));
     }
   }
   log('info', 'the books are converted', { ms: Math.round(performance.now() - startMs) });
+  return corrupt;
 }
 
 /** SQLite waits some seconds for a lock, so this neither spins nor floods the log. */
@@ -73,14 +93,6 @@ function* onceUnlocked(file: string, log: LogLine): Steps {
       log('warn', lockedText(file));
       yield { step: 'waiting for a lock', done: 0, total: 0 };
     }
-  }
-}
-
-function assertOpens(file: string): void {
-  try {
-    prepareToOpen(file);
-  } catch (error) {
-    throw openingError(file, error);
   }
 }
 
@@ -106,11 +118,10 @@ function removeOldSnapshot(generation: string): void {
 
 function failure(file: string, server: number, error: unknown): EvenkeelError {
   const { code, message } = error as { code?: unknown; message: string };
-  const isRot = error instanceof BooksDamage || /^SQLITE_(CORRUPT|NOTADB)/.test(String(code));
   const [own, remedy] =
     code === 'SQLITE_FULL'
       ? ['disk_full', 'free some space, or ']
-      : isRot
+      : isCorruption(error as Error)
         ? ['books_rotten', '']
         : ['disk_failed', 'check the disk and start again, or '];
   const text = `${own}: ${file} can't be converted: ${message.replace(`${file}: `, '')}; ${remedy}${replaceHint(server)}`;

@@ -1,40 +1,42 @@
 /**
- * This folder alone knows the books of earlier releases. They differ from today's in three ways:
- * they lack tables (old-schema.ts), changes of accounts may wait in a table (account-changes.ts),
- * and indexes are tables instead of sorted runs (old-indexes.ts). The last two also occur in format
- * 16, because release 0.3.0 raised the number without moving rows.
+ * This folder alone knows the books of earlier releases. They lack tables (old-schema.ts) and the
+ * checksum trees. Changes of accounts may wait in a table (account-changes.ts), and indexes may be
+ * tables instead of sorted runs (old-indexes.ts). The last two also occur in format 16, because
+ * release 0.3.0 raised the number without moving rows.
  *
- * Transfers, events and notes are not rewritten, and nothing is computed anew from them. What is
- * moved or replaced is checked first. So damage either stops the conversion, or is still there for
- * `verify-books` to find.
+ * Transfers, events and notes are not rewritten. What is moved or replaced is checked first, so
+ * damage either stops the conversion, or is still there for `verify-books` to find.
  *
  * A server converts its files at a start (in-place.ts). Tools that must not change a file convert
  * into temporary tables, which have no name on disk and no notes.
  */
+
 import type { Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
+import { TABLE_NAMES } from '../checksums/layouts.ts';
+import { tablesOf } from '../checksums/tables.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { FORMAT_VERSION, writeMeta } from '../file/schema.ts';
-import { hasUnusedRows, UNUSED_NAMES } from '../file/unused-tables.ts';
 import { applyAccountChanges } from './account-changes.ts';
 import { moveIndexes } from './old-indexes.ts';
 import { checkOldSchema, completeSchema, readAnyMeta } from './old-schema.ts';
+import { OLD_NAMES } from './old-tables.ts';
 import { countRows, type Progress, type Steps, type Target } from './steps.ts';
 
 export function needsConversion(database: Database): boolean {
-  return readAnyMeta(database).formatVersion < FORMAT_VERSION || hasUnusedRows(database);
+  return readAnyMeta(database).formatVersion < FORMAT_VERSION;
 }
 
 /** Gives the tables of the file whose rows are moved or overwritten. */
 export function oldTables(database: Database): string[] {
   const has = database.prepare('SELECT 1 FROM main.sqlite_schema WHERE name = ?');
-  const tables = ['transfer_id', ...UNUSED_NAMES].filter((table) => has.get(table));
+  const tables = ['transfer_id', ...OLD_NAMES].filter((table) => has.get(table));
   return countRows(database, 'account_change') > 0 ? [...tables, 'account_row'] : tables;
 }
 
 /** The caller must be in a transaction, and must roll back after an error. */
 export function* convert(database: Database, target: Target): Steps {
-  const file = new CheckedFile(database.name, { numbers: false, open: () => database });
+  const file = new CheckedFile(database.name, { open: () => database });
   const meta = readAnyMeta(database);
   checkOldSchema(database, file.file, meta.formatVersion);
   const tables = oldTables(database);
@@ -47,9 +49,13 @@ export function* convert(database: Database, target: Target): Steps {
   const accounts = tables.filter((table) => table === 'account_row');
   completeSchema(database, target, ['meta', 'run_list', 'run_segment', 'run_block', ...accounts]);
   yield* applyAccountChanges(file);
+  const checked = tablesOf(database);
+  for (const name of checked.build(TABLE_NAMES.filter((name) => name !== 'transfer_id')))
+    yield { step: `computing the checksums of ${name}`, done: 0, total: 0 };
   yield* moveIndexes(file, meta, target);
   yield { step: 'emptying the old tables', done: 0, total: 0 };
   emptyOldTables(database, target);
+  for (const _ of checked.get('transfer_id').listAll());
   writeMeta(database, { ...meta, formatVersion: FORMAT_VERSION });
 }
 
@@ -62,7 +68,8 @@ function emptyOldTables(database: Database, target: Target): void {
     return;
   }
   database.exec(`CREATE TABLE burnt_id AS ${burnt}`);
-  for (const table of ['transfer_id', ...UNUSED_NAMES]) database.exec(`DELETE FROM ${table}`);
+  for (const table of OLD_NAMES) database.exec(`DROP TABLE ${table}`);
+  database.exec('DELETE FROM transfer_id');
   database.exec('INSERT INTO transfer_id SELECT * FROM burnt_id; DROP TABLE burnt_id');
 }
 

@@ -1,4 +1,9 @@
-import { openToWrite } from '../file/connection.ts';
+import { CheckedFile } from '../file/checked-file.ts';
+import { assertWritable, openToWrite } from '../file/connection.ts';
+import { readMeta } from '../file/schema.ts';
+import { DifferenceError } from '../verify/difference.ts';
+import { checkStructure } from '../verify/structure.ts';
+import { checkContents } from '../verify/verify.ts';
 import { convert, needsConversion } from './convert.ts';
 import type { Steps } from './steps.ts';
 
@@ -7,17 +12,33 @@ import type { Steps } from './steps.ts';
  * the books either as they were, or converted.
  */
 export function* convertInPlace(file: string): Steps {
+  assertWritable(file);
   const database = openToWrite(file);
   try {
     if (!needsConversion(database)) return;
     database.pragma('synchronous = FULL');
     database.exec('BEGIN IMMEDIATE');
     yield* convert(database, 'main');
+    yield* verifyConverted(new CheckedFile(file, { open: () => database }));
     yield { step: 'committing', done: 0, total: 0 };
     database.exec('COMMIT');
     yield { step: 'emptying the WAL', done: 0, total: 0 };
     database.pragma('wal_checkpoint(TRUNCATE)');
   } finally {
     database.close();
+  }
+}
+
+/** The new checksums vouch for whatever the file had, so all that `verify-books` checks must hold. */
+function* verifyConverted(file: CheckedFile): Steps {
+  yield { step: 'checking the pages', done: 0, total: 0 };
+  try {
+    checkStructure(file);
+    for (const { done, total } of checkContents(file, readMeta(file.database)))
+      yield { step: 'verifying the books', done, total };
+  } catch (error) {
+    if (!(error instanceof DifferenceError)) throw error;
+    const { table, row, expected, found } = error.difference;
+    throw file.damage(table, `${row}: expected ${expected}, found ${found}`);
   }
 }

@@ -1,11 +1,12 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
 import { BooksDamage } from '../file/checked-file.ts';
-import { type Meta, readMeta } from '../file/schema.ts';
-import { modelObjects, objectsOf, withEmptyBooks } from '../file/schema-objects.ts';
+import { FORMAT_VERSION, type Meta, readMeta } from '../file/schema.ts';
+import { objectsOf, withEmptyBooks } from '../file/schema-objects.ts';
+import { OLD_TABLES } from './old-tables.ts';
 import type { Target } from './steps.ts';
 
-/** Has the CRC-32 of the `objectsOf` each format. Each has only added tables and changed views. */
+/** Has the CRC-32 of the `objectsOf` each earlier format. Each has only added tables and changed views. */
 const SCHEMA_CRCS: ReadonlyMap<number, number> = new Map([
   [10, 1_357_071_779],
   [11, 1_949_675_012],
@@ -18,18 +19,26 @@ const SCHEMA_CRCS: ReadonlyMap<number, number> = new Map([
 
 /** Does `readMeta` for books of any release so far. */
 export function readAnyMeta(database: Database): Meta {
-  return readMeta(database, [...SCHEMA_CRCS.keys()]);
+  return readMeta(database, [...SCHEMA_CRCS.keys(), FORMAT_VERSION]);
 }
+
+/** The books are sound, but for a table, index or view that somebody has added. */
+export class AddedObject extends BooksDamage {}
 
 /** Throws unless tables, indexes and views are exactly those of this format. */
 export function checkOldSchema(database: Database, file: string, format: number): void {
-  const found = objectsOf(database);
-  if (crc32([...found].join('\n')) === SCHEMA_CRCS.get(format)) return;
-  const other = [...found.keys()].find((name) => !modelObjects().has(name));
-  const text = other
-    ? `${other} is not part of the books; if somebody has added it, drop it`
-    : `it is not that of format ${format}`;
-  throw new BooksDamage(file, 'sqlite_schema', text);
+  const known = withOldTables(objectsOf);
+  const found = [...objectsOf(database)];
+  if (crc32(found.filter(([name]) => known.has(name)).join('\n')) !== SCHEMA_CRCS.get(format))
+    throw new BooksDamage(file, 'sqlite_schema', `it is not that of format ${format}`);
+  const [other] = found.find(([name]) => !known.has(name)) ?? [];
+  if (other === undefined) return;
+  const text = `${other} is not part of the books; if somebody has added it, drop it`;
+  throw new AddedObject(file, 'sqlite_schema', text);
+}
+
+function withOldTables<T>(use: (model: Database) => T): T {
+  return withEmptyBooks((model) => use(model.exec(OLD_TABLES)));
 }
 
 /**
@@ -42,7 +51,7 @@ export function completeSchema(
   changed: readonly string[],
 ): void {
   const names = new Set(database.prepare('SELECT name FROM main.sqlite_schema').pluck().all());
-  withEmptyBooks((model) => {
+  withOldTables((model) => {
     const sql = 'SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE sql NOT NULL';
     const objects = model.prepare(sql).raw().all() as [string, string, string, string][];
     // An index can't be temporary unless its table is.

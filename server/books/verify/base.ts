@@ -3,13 +3,19 @@ import { AuditError } from '../../../ledger/audit/error.ts';
 import { STATE_WORDS } from '../../../ledger/audit-layout.ts';
 import type { AccountHandle } from '../../../ledger/handle.ts';
 import { Horizon } from '../../../ledger/horizon.ts';
-import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
+import {
+  PendingState,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
 import { fitsHash, isErased, noteEnd } from '../../../ledger/note.ts';
 import { type BooksBase, KeptTotals } from '../../core/books/base.ts';
 import { COPY_ROW_WORDS, CopyTable } from '../../core/books/copy.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
-import { hasOwnId, isPendingTransfer } from '../../core/books/row.ts';
+import { hasOwnId, isExpiry, isPendingTransfer, resolvesPending } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { type BaseReader, keptEntries } from '../file/base.ts';
 import { blockingRowsOf } from '../file/blocking-rows.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -56,6 +62,10 @@ export function checkBase(
   }
   mustEqual('archive', 'number of kept rows, ids and notes', base.keptCount, totals.keptCount);
   mustEqual('archive', 'sum of kept rows, ids and notes', base.keptSum, totals.keptSum);
+  for (const [timestamp] of tableOf(file.database, 'pending_unresolved').each<[bigint]>({
+    end: [horizon.row],
+  }))
+    reading.transferAt(timestamp);
   const count = file.database.prepare('SELECT count(*) FROM kept_row WHERE timestamp <= ?');
   mustEqual('kept_row', 'number of rows', entries, count.pluck().get(horizon.row) as number);
 }
@@ -72,6 +82,7 @@ function checkRows(
     if (isPendingTransfer(rows, at) && reader.pendings.rowAt(timestamp) === null) {
       differ('pending_row', rowName(rows, at), 'the state of a pending transfer', 'no row');
     }
+    checkResolved(reader, rows, at);
     if (!hasOwnId(rows, at) || reader.lookUp(rows.subarray(at, at + 4))[0] instanceof Uint32Array)
       continue;
     differ('transfer_id', rowName(rows, at), 'an entry', 'none');
@@ -86,6 +97,15 @@ function checkRows(
     if (!find.get(...entry)) differ('kept_row', `row ${entry[1]}`, 'an entry', 'none');
   }
   return entries.length;
+}
+
+/** With a stale state, a hold that the row at `at` has ended could end again. */
+function checkResolved(reader: RowReader, rows: Uint32Array, at: number): void {
+  if (!isExpiry(rows, at) && !resolvesPending(rows, at)) return;
+  const id = at + (isExpiry(rows, at) ? TransferWord.id : TransferWord.pendingId);
+  const [hold] = reader.lookUp(rows.subarray(id, id + 4));
+  if (hold instanceof Uint32Array && hold[TransferRowWord.pendingState] === PendingState.pending)
+    differ('pending_row', `${rowName(hold, 0)} state`, 'resolved', 'pending');
 }
 
 function checkNotes(notes: Uint32Array): void {

@@ -9,6 +9,7 @@ import { CopyReader } from '../copy/reader.ts';
 import { CopyWriter } from '../copy/writer.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { BooksReader } from '../read/reader.ts';
+import { bless } from '../testing/bless.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyBooks } from './verify.ts';
 
@@ -43,7 +44,7 @@ test('books and their copy give the blocks that stand, and verify finds a wrong 
     }
   };
   const differsAfter = (sql: string) => {
-    new Sqlite(file).exec(sql).close();
+    bless(new Sqlite(file).exec(sql)).close();
     return verifyBooks(file, () => {}).difference?.table;
   };
   expect(standing()).toEqual([2]);

@@ -18,6 +18,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { FoldMaker, sealRows } from '../../core/books/books.fixture.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
+import { bless } from '../testing/bless.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyBooks } from './verify.ts';
 
@@ -210,14 +211,8 @@ describe('rows that are lost, or were never written', () => {
     ['an event', 'DELETE FROM event WHERE sequence = 5', 'event'],
     [
       'an id twice',
-      `INSERT INTO transfer_id SELECT x'00', timestamp, 0 FROM transfer_row LIMIT 1`,
+      `INSERT INTO transfer_id SELECT zeroblob(16), timestamp, 0 FROM transfer_row LIMIT 1`,
       'transfer_id',
-    ],
-    ['user data of none', `INSERT INTO user_data VALUES (32, x'00000009', 5)`, 'user_data'],
-    [
-      'user data of others',
-      `INSERT INTO user_data SELECT 64, x'00000000000000ff', min(timestamp) FROM transfer_row`,
-      'user_data',
     ],
     [
       'a state of none',
@@ -235,6 +230,8 @@ describe('rows that are lost, or were never written', () => {
   ])('%s are named', (_, sql, table) => {
     const database = new Sqlite(file);
     database.exec(sql);
+    expect(verify()).not.toBe(null);
+    if (!/FROM meta|DROP/.test(sql)) bless(database);
     database.close();
     expect(verify()).toMatchObject({ table });
   });

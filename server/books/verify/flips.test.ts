@@ -7,7 +7,6 @@ import { FoldMaker } from '../../core/books/books.fixture.ts';
 import { madeNote } from '../../core/books/notes.fixture.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
-import { UNUSED_NAMES } from '../file/unused-tables.ts';
 import { EXHAUSTIVE, flips, setValue, type Value } from '../testing/flips.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyFile } from './verify.ts';
@@ -75,13 +74,14 @@ const NOT_HERE = [
   'kept_row',
   'archive',
   'note_erasure',
+  'checksum_node',
 ];
 const ROWS_MAX = EXHAUSTIVE ? 5 : 2;
 
 test('all tables are tried', () => {
   const sql = `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%'`;
   const tables = database.prepare(sql).pluck().all() as string[];
-  expect(new Set(tables)).toEqual(new Set([...Object.keys(KEYS), ...NOT_HERE, ...UNUSED_NAMES]));
+  expect(new Set(tables)).toEqual(new Set([...Object.keys(KEYS), ...NOT_HERE]));
   for (const table of Object.keys(KEYS)) {
     expect(database.prepare(`SELECT count(*) FROM ${table}`).pluck().get()).toBeGreaterThan(0);
   }

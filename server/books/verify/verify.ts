@@ -4,6 +4,7 @@ import { SLOT_COUNT, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger
 import { addSums } from '../../core/books/sum.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
+import { tablesOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import { BooksDamage, CheckedFile } from '../file/checked-file.ts';
 import { isLocked, openToRead, PAGE_BYTES } from '../file/connection.ts';
@@ -107,16 +108,18 @@ function verify(
   if (needsConversion(file.database)) {
     convertTemporarily(file.database, ({ done, total }) => onProgress('conversion', done, total));
   } else checkSchema(file);
-  checkContents(file, meta, onProgress, seen);
+  for (const { done, total } of checkContents(file, meta, onProgress, seen))
+    onProgress('rows', done, total);
+  for (const _ of tablesOf(file.database).check());
 }
 
-/** Checks all but the file's structure and schema. Throws the first difference. */
-export function checkContents(
+/** Checks the rows against each other, and yields how many are done. Throws the first difference. */
+export function* checkContents(
   file: CheckedFile,
   meta: Meta,
-  onProgress: OnProgress,
+  onProgress: OnProgress = () => {},
   seen: { accounts: number; rows: number } = { ...NOTHING_SEEN },
-): void {
+): Generator<{ done: number; total: number }> {
   checkMeta(file, meta);
   const archive = new BaseReader(file.database);
   const { base, horizon: _ } = archive;
@@ -147,7 +150,7 @@ export function checkContents(
     rowSum = addSums(rowSum, chunk.sum);
     seen.rows += rows.length / TRANSFER_ROW_WORDS;
     lastTimestamp = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
-    onProgress('rows', seen.rows, transferCount);
+    yield { done: seen.rows, total: transferCount };
   }
   compareAccounts(file, accounts, (done) => onProgress('balances', done, accounts.count));
   mustEqual('meta', 'transfer_count', seen.rows, transferCount);

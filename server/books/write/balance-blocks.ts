@@ -1,7 +1,9 @@
-import type { Database, Statement } from 'better-sqlite3';
+import type { Database } from 'better-sqlite3';
 import { BALANCE_ROW_WORDS } from '../../../ledger/balance-row.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import { WordBuffer } from '../../../ledger/words.ts';
+import type { Table } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
 import {
   type AccountBlock,
   AccountPacker,
@@ -43,9 +45,7 @@ const kept = new WordBuffer();
  */
 export class BalanceBlocks {
   readonly #database: Database;
-  readonly #insert: Statement;
-  readonly #drop: Statement;
-  readonly #setSpan: Statement;
+  readonly #blocks: Table;
   /**
    * Tells for each handle how many entries it has before the place `#counted`. The oldest entry of
    * the table is outdated unless it is the only one of its account.
@@ -57,9 +57,7 @@ export class BalanceBlocks {
   constructor(database: Database, countedACommit: number = COUNTED_A_COMMIT) {
     this.#countedACommit = countedACommit;
     this.#database = database;
-    this.#insert = database.prepare(`INSERT OR FAIL INTO ${BLOCKS_TABLE} VALUES (?, ?)`);
-    this.#drop = database.prepare(`DELETE FROM ${BLOCKS_TABLE} WHERE place >= ? AND place < ?`);
-    this.#setSpan = database.prepare('UPDATE account_span SET first = ?, next = ?');
+    this.#blocks = tableOf(database, BLOCKS_TABLE);
     this.#counted = readSpan(database).first;
   }
 
@@ -80,7 +78,7 @@ export class BalanceBlocks {
     const next = this.#appendAll(this.#takeBackShort({ first, next: span.next }), balances);
     if (isCounted) this.#counted = next;
     invariant(next - first >= added, 'new balances are dropped at once');
-    this.#setSpan.run(first, next);
+    tableOf(this.#database, 'account_span').put(1, first, next);
   }
 
   /** Counts about `limit` more of the stored entries. Tells whether all are counted now. */
@@ -115,7 +113,7 @@ export class BalanceBlocks {
       const read = first - span.first;
       if (read - kept.length / BALANCE_ROW_WORDS >= surplus || read >= limit) break;
     }
-    this.#drop.run(span.first, first);
+    this.#blocks.delete([span.first], [first - 1]);
     return first;
   }
 
@@ -141,7 +139,7 @@ export class BalanceBlocks {
     const newest = newestBlock(this.#database, span);
     if (newest === null || newest.entries.length * 2 > BLOCK_WORDS_MAX) return span.next;
     for (let at = 0; at < newest.entries.length; at += newest.stride) this.#keep(newest, at);
-    this.#drop.run(newest.place, span.next);
+    this.#blocks.delete([newest.place]);
     return newest.place;
   }
 
@@ -159,7 +157,7 @@ export class BalanceBlocks {
   /** Appends blocks until the rows from word `at` up to `end` are in. Gives the next place. */
   #append(place: number, rows: Uint32Array, at: number, end: number): number {
     for (; at < end; at += packer.count * BALANCE_ROW_WORDS, place += packer.count) {
-      this.#insert.run(place, packer.pack(place, rows, at));
+      this.#blocks.insert(place, packer.pack(place, rows, at));
     }
     return place;
   }

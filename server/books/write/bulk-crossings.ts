@@ -1,4 +1,4 @@
-import type { Database, Statement } from 'better-sqlite3';
+import type { Database } from 'better-sqlite3';
 import { CLOSED_ROW_WORDS } from '../../../ledger/fold.ts';
 import {
   DECISION_ROW_WORDS,
@@ -8,6 +8,8 @@ import {
 } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
+import type { Table } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { packDeltas, unpackDeltas } from '../file/delta-block.ts';
 
 /** A block that loses only some of its rows is written anew, so blocks stay small. */
@@ -41,8 +43,8 @@ export class BulkCrossings {
   readonly #decisions: BlockTable;
 
   constructor(database: Database) {
-    this.#opened = new BlockTable(database, 'opened', 'far_unit', OPENED);
-    this.#decisions = new BlockTable(database, 'decision', 'home_unit', DECISIONS);
+    this.#opened = new BlockTable(database, 'opened', OPENED);
+    this.#decisions = new BlockTable(database, 'decision', DECISIONS);
   }
 
   insertOpened(rows: Uint32Array): void {
@@ -70,25 +72,17 @@ export class BulkCrossings {
 class BlockTable {
   readonly #name: string;
   readonly #layout: Layout;
-  readonly #insert: Statement;
-  readonly #select: Statement;
-  readonly #delete: Statement;
+  readonly #table: Table;
 
-  constructor(database: Database, table: string, unit: string, layout: Layout) {
+  constructor(database: Database, table: 'opened' | 'decision', layout: Layout) {
     this.#name = `${database.name}: table ${table}`;
     this.#layout = layout;
-    this.#insert = database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?)`);
-    const from = `FROM ${table} WHERE ${unit} = ? AND sequence`;
-    this.#select = database
-      .prepare(`SELECT sequence, row ${from} >= ? ORDER BY sequence`)
-      .raw()
-      .safeIntegers();
-    this.#delete = database.prepare(`DELETE ${from} BETWEEN ? AND ?`);
+    this.#table = tableOf(database, table);
   }
 
   insert(rows: Uint32Array, rowsMax: number): void {
     for (const run of runsOf(rows, this.#layout, rowsMax)) {
-      this.#insert.run(run.unit, run.last, packDeltas(run.rows, this.#layout.words));
+      this.#table.insert(run.unit, run.last, packDeltas(run.rows, this.#layout.words));
     }
   }
 
@@ -97,7 +91,8 @@ class BlockTable {
     const { words, sequence } = this.#layout;
     const kept: Uint32Array[] = [];
     let [count, through] = [0, 0n];
-    for (const [end, block] of this.#select.iterate(unit, first) as Iterable<[bigint, Buffer]>) {
+    const range = { start: [unit, first], end: [unit, Number.MAX_SAFE_INTEGER] };
+    for (const [, end, block] of this.#table.each<[bigint, bigint, Buffer]>(range)) {
       const begin = block.readBigUInt64LE(sequence * Uint32Array.BYTES_PER_ELEMENT);
       if (begin > last) break;
       through = end;
@@ -110,7 +105,7 @@ class BlockTable {
       }
       kept.push(rows.subarray(0, before * words), rows.subarray(rows.length - after * words));
     }
-    this.#delete.run(unit, first, through);
+    this.#table.delete([unit, first], [unit, through]);
     for (const rows of kept) this.insert(rows, BLOCK_ROWS_MAX);
     return count;
   }

@@ -4,9 +4,9 @@ import { BURNT_ROW_WORDS, BurntRowWord, TRANSFER_ROW_WORDS } from '../../../ledg
 import { KEPT_ID_WORDS } from '../../core/books/base.ts';
 import { hasOwnId, pick } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { keyOf } from '../file/columns.ts';
-import { prepared } from '../file/prepared.ts';
 import { burntCrc } from '../file/with-crc.ts';
 import { HISTORY, historyEntries, IDS, swapOrder, transferEntries } from '../runs/entries.ts';
 import type { WriteSizes } from '../runs/sizes.ts';
@@ -56,10 +56,10 @@ export class BulkIndexes {
 
   insertBurnt(rows: Uint32Array): void {
     if (rows.length === 0) return;
-    const insert = prepared(this.#database, 'INSERT INTO transfer_id VALUES (?, ?, ?)');
+    const burnt = tableOf(this.#database, 'transfer_id');
     const entries = new Uint32Array((rows.length / BURNT_ROW_WORDS) * IDS.entryWords);
     for (let at = 0, to = 0; at < rows.length; at += BURNT_ROW_WORDS, to += IDS.entryWords) {
-      insert.run(keyOf(rows, at), u64At(rows, at + BurntRowWord.timestamp), burntCrc(rows, at));
+      burnt.insert(keyOf(rows, at), u64At(rows, at + BurntRowWord.timestamp), burntCrc(rows, at));
       for (let word = 0; word < IDS.valueWords; word++) entries[to + word] = rows[at + 3 - word]!;
     }
     this.#runs.assertNew(IDS, entries);
@@ -71,11 +71,11 @@ export class BulkIndexes {
 
   /** The machine admits no id twice. Checking that for all would cost a read for each random id. */
   #assertNew(rows: Uint32Array): void {
-    const find = prepared(this.#database, 'SELECT 1 FROM transfer_id WHERE id = ?');
+    const burnt = tableOf(this.#database, 'transfer_id');
     const step = Math.ceil(rows.length / TRANSFER_ROW_WORDS / CHECKED_IDS) * TRANSFER_ROW_WORDS;
     for (let at = 0; at < rows.length; at += step) {
       if (!hasOwnId(rows, at)) continue;
-      if (find.get(keyOf(rows, at)) !== undefined) taken(IDS);
+      if (burnt.get(keyOf(rows, at)) !== undefined) taken(IDS);
     }
   }
 }

@@ -5,6 +5,9 @@ import {
   PendingState,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
+import { u64At } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
+import { BooksDamage } from '../file/checked-file.ts';
 import {
   chunks,
   NUMBER_BYTES,
@@ -83,18 +86,37 @@ function put(statement: Statement, all: Uint32Array): void {
       states: u32Column(rows, PENDING_ROW_WORDS, PendingRowWord.state),
       deadlines: u64Column(rows, PENDING_ROW_WORDS, PendingRowWord.deadline),
       resolved: u64Column(rows, PENDING_ROW_WORDS, PendingRowWord.resolved),
-      crcs: crcColumn(rows),
+      crcs: listRows(statement.database, rows),
       count,
     });
-    if (changes !== count) throw new Error('a pending transfer is unknown, or resolved twice');
+    if (changes !== count)
+      throw new BooksDamage(
+        statement.database.name,
+        'pending_row',
+        'a pending transfer is unknown, or resolved twice',
+      );
   }
 }
 
-function crcColumn(rows: Uint32Array): Uint32Array {
-  const count = rows.length / PENDING_ROW_WORDS;
-  const column = new Uint32Array(count * NUMBER_WORDS);
-  for (let row = 0; row < count; row++) {
-    putNumber(column, row, crc32OfWords(rows, row * PENDING_ROW_WORDS, PENDING_ROW_WORDS), 0);
+/** Tells the checksum trees of the rows, and gives the column of their CRC-32s. */
+function listRows(database: Database, rows: Uint32Array): Uint32Array {
+  const all = tableOf(database, 'pending_row');
+  const unresolved = tableOf(database, 'pending_unresolved');
+  const column = new Uint32Array((rows.length / PENDING_ROW_WORDS) * NUMBER_WORDS);
+  for (let at = 0; at < rows.length; at += PENDING_ROW_WORDS) {
+    const state = rows[at + PendingRowWord.state]!;
+    const crc = crc32OfWords(rows, at, PENDING_ROW_WORDS);
+    const row = [
+      u64At(rows, at + PendingRowWord.timestamp),
+      state,
+      u64At(rows, at + PendingRowWord.deadline),
+      u64At(rows, at + PendingRowWord.resolved),
+      crc,
+    ];
+    all.list(...row);
+    if (state === PendingState.pending) unresolved.list(...row);
+    else unresolved.unlist({ start: row, end: row });
+    putNumber(column, at / PENDING_ROW_WORDS, crc, 0);
   }
   return column;
 }

@@ -1,14 +1,11 @@
-import type { Database, Statement } from 'better-sqlite3';
+import type { Database } from 'better-sqlite3';
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { addSums } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
-import { prepared } from '../file/prepared.ts';
+import { tableOf } from '../checksums/tables.ts';
 import { BlockPacker } from './block-packer.ts';
 
 const { rowTimestamp } = TransferRowWord;
-
-const INSERT_BLOCK = 'INSERT OR FAIL INTO transfer_row (timestamp, row) VALUES (?, ?)';
-const ANY_FROM = 'SELECT 1 FROM transfer_row WHERE timestamp >= ? LIMIT 1';
 
 /** All books of a thread share the packer, for a commit is written without a pause. */
 const packer = new BlockPacker();
@@ -19,11 +16,9 @@ const packer = new BlockPacker();
  */
 export class BulkTransfers {
   readonly #database: Database;
-  readonly #anyFrom: Statement;
 
   constructor(database: Database) {
     this.#database = database;
-    this.#anyFrom = database.prepare(ANY_FROM);
   }
 
   /** The rows must ascend, and be newer than all in the books. Gives the sum of their CRC-32s. */
@@ -31,7 +26,7 @@ export class BulkTransfers {
     if (rows.length === 0) return 0;
     // Blocks that overlap would hide each other's rows, though their keys differ.
     const first = u64At(rows, rowTimestamp);
-    if (this.#anyFrom.get(first) !== undefined) {
+    if (tableOf(this.#database, 'transfer_row').rows({ start: [first], limit: 1 }).length > 0) {
       throw new Error(`row ${first} does not follow those in the books`);
     }
     return insertBlocks(this.#database, rows);
@@ -40,7 +35,7 @@ export class BulkTransfers {
 
 /** Takes a block as other books have stored it. No stored row may lie among its rows. */
 export function insertBlock(database: Database, key: bigint, block: Uint8Array): void {
-  prepared(database, INSERT_BLOCK).run(key, block);
+  tableOf(database, 'transfer_row').insert(key, block);
 }
 
 /** No stored row may lie among these. Gives the sum of their CRC-32s. */

@@ -7,7 +7,9 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { addSums } from '../../core/books/sum.ts';
-import { u64At } from '../../core/words.ts';
+import { safeIntegerAt, u64At } from '../../core/words.ts';
+import { tableOf } from '../checksums/tables.ts';
+import { BooksDamage } from '../file/checked-file.ts';
 import {
   chunks,
   ID_BYTES,
@@ -20,6 +22,7 @@ import {
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
+import { isAskedErasure } from '../file/note-tables.ts';
 import { appendCrc } from '../file/with-crc.ts';
 
 const ACCOUNT_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
@@ -46,10 +49,12 @@ const INSERT_EVENTS = `INSERT OR FAIL INTO event (sequence, row)
  * of rows. The caller must roll back after an error, for a statement may have been half done.
  */
 export class BulkTables {
+  readonly #database: Database;
   readonly #accounts: Statement;
   readonly #events: Statement;
 
   constructor(database: Database) {
+    this.#database = database;
     this.#accounts = database.prepare(PUT_ACCOUNTS);
     this.#events = database.prepare(INSERT_EVENTS);
   }
@@ -62,10 +67,13 @@ export class BulkTables {
     const total = rows.length / ACCOUNT_ROW_WORDS;
     const handles = u32Column(rows, ACCOUNT_ROW_WORDS, AccountRowWord.handle);
     const ids = new Uint32Array(total * ID_WORDS);
+    const table = tableOf(this.#database, 'account_row');
     for (let row = 0; row < total; row++) {
       const at = row * ACCOUNT_ROW_WORDS;
+      const rowid = rows[at + AccountRowWord.handle]! + 1;
       putId(ids, row, rows, at);
       rows[at + AccountRowWord.handle] = crc32OfWords(rows, at, ACCOUNT_ROW_WORDS);
+      table.listWords(rowid, rows, at, ACCOUNT_ROW_WORDS);
     }
     for (const [from, count] of chunks(total, NUMBERS)) {
       const { changes } = this.#accounts.run({
@@ -74,7 +82,8 @@ export class BulkTables {
         rows: slice(rows, ACCOUNT_ROW_WORDS, from, count),
         count,
       });
-      if (changes !== count) throw new Error('an account changed its id');
+      if (changes !== count)
+        throw new BooksDamage(this.#database.name, 'account_row', 'an account changed its id');
     }
   }
 
@@ -85,9 +94,15 @@ export class BulkTables {
       const first = u64At(rows, from * EVENT_ROW_WORDS + EventRowWord.sequence);
       this.#events.run({ first, rows: slice(withCrc, EVENT_ROW_WORDS + 1, from, count), count });
     }
+    const events = tableOf(this.#database, 'event');
+    const erasures = tableOf(this.#database, 'event_erasure');
     let sum = 0;
-    for (let at = EVENT_ROW_WORDS; at < withCrc.length; at += EVENT_ROW_WORDS + 1) {
-      sum = addSums(sum, withCrc[at]!);
+    for (let at = 0; at < withCrc.length; at += EVENT_ROW_WORDS + 1) {
+      const sequence = safeIntegerAt(withCrc, at + EventRowWord.sequence);
+      events.listWords(sequence, withCrc, at, EVENT_ROW_WORDS + 1);
+      if (isAskedErasure(withCrc, at))
+        erasures.listWords(sequence, withCrc, at, EVENT_ROW_WORDS + 1);
+      sum = addSums(sum, withCrc[at + EVENT_ROW_WORDS]!);
     }
     return sum;
   }

@@ -7,6 +7,7 @@
  * No progress is stored. After a crash the work begins again, and finds less to do. storage/archiver.ts
  * drives both for the units of a server.
  */
+
 import type { Database } from 'better-sqlite3';
 import { invariant } from '../../../ledger/invariant.ts';
 import {
@@ -20,10 +21,12 @@ import type { BooksBase } from '../../core/books/base.ts';
 import { pick } from '../../core/books/row.ts';
 import { burntSum, subtractSum } from '../../core/books/sum.ts';
 import { concat, u64At } from '../../core/words.ts';
-import { BaseReader } from '../file/base.ts';
+import type { TableName } from '../checksums/layouts.ts';
+import type { Key, Range } from '../checksums/table.ts';
+import { tableOf } from '../checksums/tables.ts';
+import { BaseReader, putPruned } from '../file/base.ts';
 import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
 import { idWords } from '../file/columns.ts';
-import { prepared } from '../file/prepared.ts';
 import { readMeta, writeMeta } from '../file/schema.ts';
 import { unpackStored } from '../file/stored-row.ts';
 import { deleteNotes } from '../notes/delete.ts';
@@ -56,14 +59,13 @@ export function* pruneSteps(
   // All that is left leads to rows, and goes if its row has gone.
   const stored = new StoredRows(file);
   const isGone = (timestamp: bigint): boolean => timestamp <= horizon.row && !stored.at(timestamp);
-  const behind = `timestamp <= ${horizon.row}`;
-  // A block without a state would count as damage when the books are loaded.
-  for (const table of ['blocking_row', 'pending_row', 'requested_row']) {
-    yield* pruneTable(walk, table, 'timestamp', behind, ([time]) => isGone(time as bigint));
+  const behind = { end: [horizon.row] };
+  for (const table of ['blocking_row', 'pending_row', 'requested_row'] as const) {
+    yield* pruneTable(walk, table, behind, ([time]) => isGone(time as bigint));
   }
-  yield* pruneTable(walk, 'event', 'sequence', `sequence <= ${base.eventCount}`, () => true);
-  const ofOthers = `epoch > 0 AND epoch < ${horizon.epoch}`;
-  yield* pruneTable(walk, 'base_part', 'epoch, kind, number', ofOthers, () => true);
+  yield* pruneTable(walk, 'event', { end: [base.eventCount] }, () => true);
+  const ofOthers = { start: [1, 0, 0], end: [horizon.epoch, -1, 0] };
+  yield* pruneTable(walk, 'base_part', ofOthers, () => true);
   const isIdGone = (id: Uint32Array, at: number, timestamp: bigint): boolean =>
     !kept.hasId(id, at) && isGone(timestamp);
   yield* pruneBurntIds(walk, isIdGone);
@@ -84,21 +86,19 @@ export function* pruneSteps(
   }
   const inForce = new BaseReader(database).base?.horizon.epoch;
   invariant(inForce === horizon.epoch, 'the base was replaced while it was pruned');
-  database.prepare('UPDATE archive SET pruned = ?').run(horizon.epoch);
+  putPruned(database, horizon.epoch);
 }
 
 function* pruneRows(database: Database, kept: Kept, last: bigint, stepBlocks: number): Steps {
-  const next = `SELECT timestamp, row FROM transfer_row WHERE timestamp > ?
-    ORDER BY timestamp LIMIT ${stepBlocks}`;
+  const table = tableOf(database, 'transfer_row');
   for (let after = 0n; after < last; yield) {
-    const values = prepared(database, next).raw().safeIntegers().all(after) as [bigint, Buffer][];
+    const values = table.rows<[bigint, Buffer]>({ after: [after], limit: stepBlocks });
     if (values.length === 0) return;
     const all = concat(values.map(([key, value]) => rowsOf(database, key, value)));
     const rows = pick(all, TRANSFER_ROW_WORDS, (at) => kept.hasRow(all, at));
     const through = u64At(all, all.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
     if (rows.length < all.length) {
-      const drop = 'DELETE FROM transfer_row WHERE timestamp > ? AND timestamp <= ?';
-      const { changes } = prepared(database, drop).run(after, through);
+      const changes = table.delete([after + 1n], [through]);
       invariant(changes === values.length, 'other blocks are deleted than were read');
       invariant(countAfter(rows, last) === countAfter(all, last), 'a row after the horizon goes');
       insertBlocks(database, rows);
@@ -122,23 +122,16 @@ function rowsOf(database: Database, key: bigint, value: Uint8Array): Uint32Array
 /** Goes through `range` of a table by its key, and deletes the rows for which `isGone` is true. */
 function* pruneTable(
   { database, stepRows }: TableWalk,
-  table: string,
-  key: string,
-  range: string,
+  name: TableName,
+  range: Range,
   isGone: (columns: unknown[]) => boolean,
-  more = '',
 ): Steps {
-  const marks = key.replace(/\w+/g, '?');
-  const next = `SELECT ${key}${more} FROM ${table} WHERE (${key}) > (${marks}) AND ${range}
-    ORDER BY ${key} LIMIT ${stepRows}`;
-  const drop = prepared(database, `DELETE FROM ${table} WHERE (${key}) = (${marks})`);
-  const read = database.prepare(next).raw().safeIntegers();
-  const width = key.split(',').length;
-  for (let last: unknown[] = new Array(width).fill(0); ; yield) {
-    const rows = read.all(...last) as unknown[][];
-    for (const row of rows) if (isGone(row)) drop.run(...row.slice(0, width));
+  const table = tableOf(database, name);
+  for (let after: Key | undefined; ; yield) {
+    const rows = table.rows({ ...range, after, limit: stepRows });
+    for (const row of rows) if (isGone(row)) table.delete(row);
     if (rows.length < stepRows) return yield;
-    last = rows.at(-1)!.slice(0, width);
+    after = rows.at(-1);
   }
 }
 
@@ -156,7 +149,7 @@ function* pruneBurntIds(walk: TableWalk, isIdGone: IsIdGone): Steps {
     burnt.push(row);
     return true;
   };
-  for (const _ of pruneTable(walk, 'transfer_id', 'id', 'true', isGone, ', timestamp')) {
+  for (const _ of pruneTable(walk, 'transfer_id', {}, isGone)) {
     const meta = readMeta(database);
     const burntCount = meta.burntCount - burnt.length;
     invariant(burntCount >= 0, 'more burnt ids are deleted than the books count');

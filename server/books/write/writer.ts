@@ -1,4 +1,4 @@
-import type { Database, Statement } from 'better-sqlite3';
+import type { Database } from 'better-sqlite3';
 import type { Fold } from '../../../ledger/fold.ts';
 import { Horizon } from '../../../ledger/horizon.ts';
 import {
@@ -24,6 +24,7 @@ import {
 import { hasAskedErasure } from '../../core/books/notes.ts';
 import { addSums, burntSum, historySum, requestedSum } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
+import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { addNumbers, isLocked, limitWriterCache, openToWrite } from '../file/connection.ts';
@@ -32,6 +33,7 @@ import { readMeta, writeMeta } from '../file/schema.ts';
 import { WalUpkeep } from '../file/wal-upkeep.ts';
 import { appendCrc } from '../file/with-crc.ts';
 import { putErasedIndex, putNotes } from '../notes/writer.ts';
+import { countAccounts } from '../read/image-reader.ts';
 import { WRITE_SIZES, type WriteSizes } from '../runs/sizes.ts';
 import { BalanceBlocks } from './balance-blocks.ts';
 import { BulkTables } from './bulk.ts';
@@ -61,10 +63,6 @@ export class BooksWriter {
   readonly #rows: BulkTransfers;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
-  readonly #accountCount: Statement;
-  readonly #putChannel: Statement;
-  readonly #putSeal: Statement;
-  readonly #dropSeals: Statement;
   #balances: BalanceBlocks | null = null;
   #pruning: { readonly file: CheckedFile; readonly steps: Generator<void> } | null = null;
 
@@ -75,20 +73,18 @@ export class BooksWriter {
     const database = unlessLocked(() => openToWrite(file));
     // Waiting for a lock here would hold up all other units.
     database.pragma('busy_timeout = 0');
-    addNumbers(database);
-    this.#database = database;
-    this.#wal = new WalUpkeep(database);
-    this.#bulk = new BulkTables(database);
-    this.#rows = new BulkTransfers(database);
-    this.#crossings = new BulkCrossings(database);
-    this.#pending = new BulkPending(database);
-    this.#accountCount = database
-      .prepare('SELECT coalesce(max(rowid), 0) FROM account_row')
-      .pluck();
-    this.#putChannel = database.prepare('INSERT OR REPLACE INTO channel VALUES (?, ?)');
-    this.#putSeal = database.prepare('INSERT INTO seal VALUES (?, ?, ?)');
-    this.#dropSeals = database.prepare(`DELETE FROM seal WHERE epoch <=
-      (SELECT DISTINCT epoch FROM seal ORDER BY epoch DESC LIMIT 1 OFFSET ${SEALS_KEPT})`);
+    try {
+      addNumbers(database);
+      this.#database = database;
+      this.#wal = new WalUpkeep(database);
+      this.#bulk = new BulkTables(database);
+      this.#rows = new BulkTransfers(database);
+      this.#crossings = new BulkCrossings(database);
+      this.#pending = new BulkPending(database);
+    } catch (error) {
+      database.close();
+      throw error;
+    }
   }
 
   /**
@@ -98,6 +94,7 @@ export class BooksWriter {
   commit(fold: Fold): void {
     assertFold(fold, this.#unit);
     this.#transaction(() => this.#write(fold));
+    tablesOf(this.#database).indexMin = fold.throughIndex;
   }
 
   /** Takes a chunk of `newBase`. */
@@ -153,7 +150,7 @@ export class BooksWriter {
   #transaction<T>(work: () => T): T {
     unlessLocked(() => this.#database.exec('BEGIN IMMEDIATE'));
     try {
-      const result = work();
+      const result = tablesOf(this.#database).atomically(work);
       this.#database.exec('COMMIT');
       return result;
     } catch (error) {
@@ -172,7 +169,7 @@ export class BooksWriter {
   #write(fold: Fold): void {
     const meta = readMeta(this.#database);
     if (meta.index !== fold.afterIndex) throw wrongIndex(fold, meta.index);
-    const known = this.#accountCount.get() as number;
+    const known = countAccounts(this.#database);
     assertDenseHandles(fold, known);
     this.#balances ??= new BalanceBlocks(this.#database);
     this.#balances.put(fold.balances, known);
@@ -224,11 +221,16 @@ export class BooksWriter {
   }
 
   #writeSeals(rows: Uint32Array): void {
+    const seals = tableOf(this.#database, 'seal');
     for (let at = 0; at < rows.length; at += SEAL_ROW_WORDS) {
       const row = appendCrc(rows.subarray(at, at + SEAL_ROW_WORDS), SEAL_ROW_WORDS);
-      this.#putSeal.run(rows[at + SealRowWord.epoch], rows[at + SealRowWord.part], row);
+      seals.insert(rows[at + SealRowWord.epoch]!, rows[at + SealRowWord.part]!, row);
     }
-    this.#dropSeals.run();
+    const firstKept = seals
+      .rows()
+      .filter(([, part]) => part === 0n)
+      .at(-SEALS_KEPT);
+    if (firstKept) seals.delete([0, 0], [firstKept[0]!, -1]);
   }
 
   /** Writes the rows of crossings, and gives by how much the number of decisions has changed. */
@@ -239,7 +241,7 @@ export class BooksWriter {
     this.#crossings.insertDecisions(decisions);
     for (let at = 0; at < channels.length; at += CHANNEL_ROW_WORDS) {
       const otherUnit = channels[at + ChannelRowWord.otherUnit]!;
-      this.#putChannel.run(
+      tableOf(this.#database, 'channel').put(
         otherUnit,
         appendCrc(channels.subarray(at, at + CHANNEL_ROW_WORDS), CHANNEL_ROW_WORDS),
       );

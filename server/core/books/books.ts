@@ -14,6 +14,7 @@
  *
  * Writes end in a callback, but reads answer at once, because apply needs its look-ups before it
  * can go on. A read that fails throws. If it looked like "not found", an id could be booked twice.
+ * A read or commit that meets damage sets `corruption`, and fails as corruption.ts says.
  *
  * Transfers, their history and events are only ever appended. A replica that copies another's books
  * (copy.ts) therefore needs only the newer ones of these rows, and the other tables whole. Counts
@@ -138,10 +139,12 @@ export interface Books {
   /** The books take about this much of the disk. */
   readonly bytes: number;
   /**
-   * Says what a copy or a check has found corrupt in the books in force, and is null otherwise. They
+   * Says what was found corrupt in the books in force, and is null otherwise. They
    * go on as long as nothing needs that place.
    */
   readonly corruption: string | null;
+  /** Sets `corruption` until the books are replaced, also across restarts. */
+  noteCorruption(corruption: string): void;
   /**
    * Begins a new generation of the books, or goes on with one that was kept in part. A new one
    * begins from the rows in force or from nothing. There is only one at a time.

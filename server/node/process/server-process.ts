@@ -27,15 +27,13 @@ import { Audit } from '../../audit/audit.ts';
 import { AuditCalls } from '../../audit/calls.ts';
 import { removeStoreInBackground, storeFile } from '../../audit/log/store.ts';
 import { AuditKeys, originOf } from '../../audit/signing/keys.ts';
-import { BooksDamage } from '../../books/file/checked-file.ts';
 import { booksFile } from '../../books/file/connection.ts';
 import { waitForLocks } from '../../books/file/wait-for-locks.ts';
 import { Archiver } from '../../books/storage/archiver.ts';
 import { Checker } from '../../books/storage/checker.ts';
 import { openFeed } from '../../books/storage/commit-feed.ts';
-import { StorageThread } from '../../books/storage/storage-thread.ts';
+import { StorageThread, type StorageThreadOptions } from '../../books/storage/storage-thread.ts';
 import { convertAtStart } from '../../books/upgrade/at-start.ts';
-import { EvenkeelError } from '../../core/error.ts';
 import { LOG_FORMAT_VERSION } from '../../core/log/log.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { RELEASE, type Release } from '../../core/release.ts';
@@ -165,12 +163,12 @@ export class ServerProcess {
     try {
       const files = booksFiles(folder.path, config.units);
       const takenIn = await waitForLocks(files, log);
-      await convertAtStart(files, takenIn, config, log);
+      const unconverted = await convertAtStart(files, takenIn, config, log);
       starting = new ServerProcess(
         config,
         { tls, issuers },
         folder,
-        takenIn,
+        { takenIn, unconverted },
         log,
         onFatal,
         release,
@@ -200,7 +198,7 @@ export class ServerProcess {
     config: ServerConfig,
     { tls, issuers }: Pick<AccessOptions, 'tls' | 'issuers'>,
     folder: DataFolder,
-    takenIn: ReadonlySet<string>,
+    books: Pick<StorageThreadOptions, 'takenIn' | 'unconverted'>,
     log: LogLine,
     onFatal: (error: Error) => void,
     release: Release,
@@ -237,7 +235,7 @@ export class ServerProcess {
     const audit = enabled && secretFile !== undefined ? { secretFile, ...openFeed() } : null;
     // A thread that nobody closes keeps the process alive, so it starts only after everything that
     // may throw.
-    this.#storage = new StorageThread({ log, takenIn, feed: audit?.sender ?? null });
+    this.#storage = new StorageThread({ log, ...books, feed: audit?.sender ?? null });
     // The core may ask for a turn while it opens, so the turns exist before it.
     this.#turns = new Turns({
       tickDueMs: () => this.#core.tickDueMs,
@@ -254,8 +252,7 @@ export class ServerProcess {
       this.#turns.stop();
       void this.#storage.close();
       void this.#flushThread.close();
-      if (!(error instanceof BooksDamage)) throw error;
-      throw new EvenkeelError('books_rotten', error.message, { cause: error });
+      throw error;
     }
     const channels = memberChannels(() => this.#peers.members, tls);
     this.#calls = new ServerCalls(channels);

@@ -1,10 +1,5 @@
-import type { Database } from 'better-sqlite3';
-
-/**
- * These tables are always empty. They are made so that the release before this one opens the books,
- * and only upgrade/ reads what it has left in them.
- */
-export const UNUSED_TABLES = `
+/** Earlier formats have some of these tables. A conversion moves their rows, and drops them. */
+export const OLD_TABLES = `
   CREATE TABLE user_data (
     bits INTEGER NOT NULL,
     value BLOB NOT NULL,
@@ -32,11 +27,4 @@ export const UNUSED_TABLES = `
   ) STRICT;
 `;
 
-export const UNUSED_NAMES: readonly string[] = UNUSED_TABLES.match(/(?<=CREATE TABLE )\w+/g)!;
-
-/** Such rows would be overlooked. So would an id in transfer_id that is not burnt. */
-export function hasUnusedRows(database: Database): boolean {
-  const sources = [...UNUSED_NAMES, 'transfer_id WHERE burnt = 0'];
-  const sql = sources.map((source) => `SELECT 1 FROM ${source}`).join(' UNION ALL ');
-  return database.prepare(sql).get() !== undefined;
-}
+export const OLD_NAMES: readonly string[] = OLD_TABLES.match(/(?<=CREATE TABLE )\w+/g)!;

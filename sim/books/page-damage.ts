@@ -12,6 +12,8 @@ export interface PageDamage {
   /** The page begins at this byte of the file. */
   readonly offset: number;
   readonly pageBytes: number;
+  /** Pages lie this far apart, if there is something between them. */
+  readonly stride?: number;
   /** Former contents of the file. A page that none of them has was zeros. */
   readonly older: readonly Buffer[];
   /** A misplaced page may also have been meant for one of these files. */
@@ -37,14 +39,14 @@ export function damagePage(file: string, damage: PageDamage): boolean {
 
 /** Gives undefined for a page of zeros. */
 function wrongPage(bytes: Buffer, page: Buffer, damage: PageDamage): Buffer | undefined {
-  const { kind, offset, pageBytes, older, others = [] } = damage;
+  const { kind, offset, stride = damage.pageBytes, older, others = [] } = damage;
   const pick = <T>(all: readonly T[]): T | undefined => all[damage.below(all.length || 1)];
   const pageOf = (from: Buffer, at = offset): Buffer => from.subarray(at, at + page.length);
   if (kind === 'stale')
     return pick(older.map((old) => pageOf(old)).filter((old) => !old.equals(page)));
   if (kind === 'misplaced') {
     // The same page of a similar file is the hardest to tell from the right one.
-    const anywhere = damage.below(Math.ceil(bytes.length / pageBytes)) * pageBytes;
+    const anywhere = (offset % stride) + damage.below(Math.ceil(bytes.length / stride)) * stride;
     return pick([pageOf(bytes, anywhere), ...others.map((other) => pageOf(other))]);
   }
   if (kind !== 'flipped') return undefined;

@@ -1,0 +1,103 @@
+import type { BooksImage } from '../../../ledger/fold.ts';
+import type {
+  AccountTransfersQuery,
+  HistoryBalances,
+  LookUp,
+  ScanQuery,
+} from '../../core/books/books.ts';
+import { corruptBooks, DIFFERS } from '../../core/books/corruption.ts';
+import type { ReferencePage, ReferenceQuery } from '../../core/books/notes.ts';
+import { isCorruption } from '../file/corruption.ts';
+import type { BooksReader } from './reader.ts';
+
+/** The reads of `Books`, for servers and for the simulator. Damage that one meets starts the repair. */
+export abstract class BooksReads {
+  abstract readonly corruption: string | null;
+
+  /** Throws if the file can't be opened. */
+  protected abstract get reader(): BooksReader;
+
+  abstract noteCorruption(corruption: string): void;
+
+  load(): BooksImage {
+    if (this.corruption?.startsWith(DIFFERS)) throw corruptBooks(this.corruption);
+    const image = this.reading(() => this.reader.image());
+    return {
+      ...image,
+      accounts: this.#pieces(image.accounts),
+      timeouts: this.#pieces(image.timeouts),
+    };
+  }
+
+  lookUp(ids: Uint32Array): LookUp[] {
+    return this.reading(() => this.reader.lookUp(ids));
+  }
+
+  rowsAt(timestamps: Uint32Array): (Uint32Array | null)[] {
+    return this.reading(() => this.reader.rowsAt(timestamps));
+  }
+
+  accountTransfers(query: AccountTransfersQuery): Uint32Array[] {
+    return this.reading(() => this.reader.accountTransfers(query));
+  }
+
+  scan(query: ScanQuery): Uint32Array[] {
+    return this.reading(() => this.reader.scan(query));
+  }
+
+  balancesAt(handle: number, timestamp: bigint): HistoryBalances | null {
+    return this.reading(() => this.reader.balancesAt(handle, timestamp));
+  }
+
+  requestedAt(timestamps: Uint32Array): (Uint32Array | null)[] {
+    return this.reading(() => this.reader.requestedAt(timestamps));
+  }
+
+  notesAt(keys: Uint32Array): (Uint32Array | null)[] {
+    return this.reading(() => this.reader.notes.at(keys));
+  }
+
+  notesWithReference(query: ReferenceQuery): ReferencePage {
+    return this.reading(() => this.reader.notes.withReference(query));
+  }
+
+  erasuresAfter(sequence: number, limit: number): Uint32Array[] {
+    return this.reading(() => this.reader.notes.erasuresAfter(sequence, limit));
+  }
+
+  notesBetween(after: number, through: number, limit: number): Uint32Array {
+    return this.reading(() => this.reader.notes.between(after, through, limit));
+  }
+
+  idsAfter(id: Uint32Array | null, limit: number): Uint32Array {
+    return this.reading(() => this.reader.idsAfter(id, limit));
+  }
+
+  protected reading<T>(read: () => T): T {
+    try {
+      return read();
+    } catch (error) {
+      if (!isCorruption(error as Error)) throw error;
+      this.noteCorruption((error as Error).message);
+      throw corruptBooks((error as Error).message, error);
+    }
+  }
+
+  /** Gives undefined if `read` meets damage. */
+  unlessCorrupt<T>(read: () => T): T | undefined {
+    try {
+      return this.reading(read);
+    } catch (error) {
+      if (!isCorruption(error as Error)) throw error;
+      return undefined;
+    }
+  }
+
+  *#pieces(pieces: Iterable<Uint32Array>): Generator<Uint32Array> {
+    for (const iterator = pieces[Symbol.iterator](); ; ) {
+      const next = this.reading(() => iterator.next());
+      if (next.done) return;
+      yield next.value;
+    }
+  }
+}
