@@ -21,6 +21,7 @@
  * (state/chain.ts). A chain over several units uses the same undo as a dry run: each unit but the
  * last tries its part, takes it back, earmarks the money and asks the next (chain-over-units.ts).
  */
+
 import { ChannelProgress } from '../books/channel-progress.ts';
 import { Folds } from '../books/folds.ts';
 import { loadState } from '../books/load.ts';
@@ -38,6 +39,7 @@ import {
   unfoldedRows,
 } from '../books/unfolded-rows.ts';
 import type { Mark } from '../comparison.ts';
+import { Digest } from '../digest.ts';
 import { type Entry, readEntry } from '../entry.ts';
 import type { BooksImage, Fold } from '../fold.ts';
 import type { AccountHandle, OpenPlace } from '../handle.ts';
@@ -141,6 +143,30 @@ export class Machine {
 
   get differsIndex(): number {
     return this.#state.comparison.differsIndex;
+  }
+
+  /** All voters have agreed after this entry, so a difference up to there is repaired. */
+  confirmed(index: number): void {
+    if (index >= this.differsIndex) this.#state.comparison.differsIndex = 0;
+  }
+
+  /**
+   * Sound replicas have the same fingerprint after the same entry. Beside the digest it covers counts
+   * of what a start loads, so that a lost account or crossing shows before a result needs it.
+   */
+  get fingerprint(): number {
+    const { digest, accounts, channels, events } = this.#state;
+    const all = new Digest();
+    [all.a, all.b] = [digest.a, digest.b];
+    all.mix(accounts.count);
+    all.mix(events.last);
+    all.mix(channels.pool.count);
+    for (const { lastSequence, forgottenThrough } of channels.all) {
+      // A channel that was never used need not be in the books.
+      if (lastSequence > 0) all.mix(lastSequence);
+      if (forgottenThrough > 0) all.mix(forgottenThrough);
+    }
+    return (all.a >>> 0) * 2 ** 20 + (all.b >>> 12);
   }
 
   /**

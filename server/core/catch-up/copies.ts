@@ -18,9 +18,9 @@
  * rename puts them in force, and the log begins anew behind them (replication/group.ts).
  *
  * That order lets a start judge what it finds (start-log.ts). Books may be ahead of their log only
- * if the log has announced them, or is known to have lost entries. Any other mismatch means that
- * files were put back from an older copy. The server may then have forgotten votes and
- * acknowledgements, so it refuses to start.
+ * if the log has announced them, or is known to have lost entries. Otherwise the log was put back
+ * from an older copy. The server may then have forgotten votes and acknowledgements, so it refuses
+ * to start. Books that end before the log begins count as corrupt.
  *
  * Books that are found corrupt are repaired by the same copy, while the replica goes on voting. Only
  * its machine pauses for the last cut, for which it gives the lead away. Its log has the entries up to that state, so consensus needs
@@ -29,7 +29,9 @@
  * The server passes offers and copy messages to `Copies`, ticks it, and tells it of each replica
  * that is opened or closed for good.
  */
+
 import type { ServerId, Snapshot } from '../../../consensus/types.ts';
+import { DIFFERS } from '../books/corruption.ts';
 import type { CopyMessage } from '../peers/messages.ts';
 import { CopyReceiver, type ReceiverOptions } from './copy-receiver.ts';
 import { CopySender, isForSender, type SenderOptions, type SendingUnit } from './copy-sender.ts';
@@ -52,7 +54,10 @@ export class Copies {
         const replica = options.unit(unit);
         const isSound = replica?.books.corruption === null && !this.#receiver.isCopying(unit);
         // The last cut can come from nobody but the leader, and may not meet what is corrupt there.
-        return (isSound || replica?.leads) && !replica.isInstalling ? replica : undefined;
+        return (isSound || (replica?.leads && !replica.books.corruption?.startsWith(DIFFERS))) &&
+          !replica.isInstalling
+          ? replica
+          : undefined;
       },
     });
   }

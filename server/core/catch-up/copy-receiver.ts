@@ -108,7 +108,8 @@ export class CopyReceiver {
       if (receiving.interrupted !== null && (isDiskFull || isUnneeded(unit, receiving)))
         this.#drop(unit, receiving);
       const needsRepair = unit.books.corruption !== null && !unit.isInstalling;
-      if (needsRepair && unit.others.voters.length > 1) this.#begin(unit, null);
+      if (needsRepair && (unit.others.voters.length > 1 || unit.others.leader !== 0))
+        this.#begin(unit, null);
     }
   }
 

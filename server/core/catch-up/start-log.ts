@@ -36,7 +36,7 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
     throw new EvenkeelError(
       'books_behind',
       `books_behind: the books of unit ${unit} end at entry ${index}, the log begins after ` +
-        `${stored.firstIndex() - 1}: one of the two was restored from an older backup; ${REPLACE}`,
+        `${stored.firstIndex() - 1}: the disk has lost commits, or the books were put back from an older copy`,
     );
   }
   if (index <= stored.lastIndex() && stored.term(index) === term) {
@@ -56,6 +56,16 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
   log.reset(unit, { index, term, membership: decodeMembership(membership) });
   const { held } = stored;
   if (held !== null && isUpToDate(term, index, held.term, held.index)) log.finishRecovery(unit);
+}
+
+export function isBooksBehind(error: unknown): error is EvenkeelError {
+  return error instanceof EvenkeelError && error.code === 'books_behind';
+}
+
+/** Does `startLog` for books that are of no use. The log has all that this server has promised. */
+export function startLogAlone(log: Log, unit: number, cause: Error): void {
+  if (log.wasEmpty) throw cause;
+  if (log.unit(unit).installing.index > 0) log.setInstalling(unit, { index: 0, term: 0 });
 }
 
 /**

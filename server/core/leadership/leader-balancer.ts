@@ -28,7 +28,8 @@ export interface LeaderBalancerOptions {
 
 /**
  * Moves the leadership of units from a healthy server to where it belongs, one unit at a time: to
- * the unit's preferred server, once that one has kept up for a while. Leadership leaves a drained
+ * the unit's preferred server, once that one has kept up for a while and its books agree.
+ * Leadership leaves a drained
  * zone at once, and goes to any server that keeps up if the preferred one doesn't. The same happens
  * before a server stops, and before it gives up its copy of a unit.
  */
@@ -100,7 +101,7 @@ export class LeaderBalancer {
     const silent = nowMs - (this.#keptUpMs[i] ?? 0) > LEADER_BALANCE_SILENCE_MS;
     if (!isAway || silent) this.#steadySinceMs[i] = nowMs;
     this.#steadySinceMs[i] ??= nowMs;
-    if (!keptUp) return;
+    if (!keptUp || unit.trusts?.(to) === false) return;
     const steadyMs = nowMs - this.#steadySinceMs[i];
     if (this.#mayBegin(nowMs) && steadyMs >= LEADER_BALANCE_STEADY_MS) this.#begin(unit, to, nowMs);
   }
@@ -111,7 +112,8 @@ export class LeaderBalancer {
     const next = nextLeaders(topology, unit.unit, self).filter((id) => mayLead(unit, id));
     // A sick server would not campaign, and the unit would book nothing until the transfer is given
     // up.
-    const able = next.find((id) => isFit(id) && keepsUp(unit, id));
+    const ready = next.filter((id) => isFit(id) && keepsUp(unit, id));
+    const able = ready.find((id) => unit.trusts?.(id) !== false) ?? ready[0];
     if (able === undefined) return;
     // Consensus checks at intervals which peers answer, so the best server may seem silent for a
     // moment. The second best leads only if the best stays silent.

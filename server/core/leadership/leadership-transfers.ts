@@ -10,6 +10,8 @@ export interface LedUnit {
   readonly quiet: boolean;
   /** A paused unit proposes nothing. Only LeadershipTransfers pauses units. */
   isPaused: boolean;
+  /** False until the peer's books are found to agree with these. The registry has no books. */
+  trusts?(peer: ServerId): boolean;
 }
 
 interface Transfer {

@@ -35,10 +35,12 @@ export class StepDown {
       const { raft } = unit.group;
       // A server without a vote in the unit can't take it over, however well it is.
       const next = better.filter((server) => votes(raft.membership, server));
-      if (raft.role === 'leader' && next.length > 0) this.#leave(unit, next, nowMs);
+      // Any server is better than one whose replica is halted.
+      const mustGo = next.length > 0 || unit.group.isHalted;
+      if (raft.role === 'leader' && mustGo) this.#leave(unit, next, nowMs);
       else this.#stay(unit);
       const leaderlessMs = this.#leaderlessMs(unit.group, nowMs);
-      raft.setEligible(next.length === 0 || leaderlessMs >= SICK_LEADERLESS_MS_MAX);
+      raft.setEligible(!mustGo || leaderlessMs >= SICK_LEADERLESS_MS_MAX);
     }
   }
 

@@ -16,7 +16,7 @@ export interface Symptoms {
   readonly isDiskFull: boolean;
   /** True while another program keeps the books from being written. */
   readonly areBooksLocked: boolean;
-  /** True while corrupt books are about to be replaced, which a leader's can't be. */
+  /** True while corrupt books fail to answer, or are about to be replaced, which a leader's can't be. */
   readonly areBooksCorrupt: boolean;
   /** True if this server doesn't know all that the registry says of its groups. */
   readonly isRegistryBehind: boolean;

@@ -206,6 +206,12 @@ export const CopyKind = {
   refused: 7,
   /** Tells the sender that the copy is complete or given up. */
   close: 8,
+  /**
+   * These two find out whether a copy is needed (unit/comparison.ts). The body has the index of an
+   * entry and the sender's fingerprint after it, as doubles.
+   */
+  compare: 9,
+  compared: 10,
 } as const;
 
 /** A step in copying a unit's books to a replica that lags too far for the log (catch-up/). */

@@ -98,7 +98,8 @@ export class FoldHold implements FoldGate {
     if (!this.#ownPlace.isFar) return { state: 'near' };
     if (!this.#isHolding) return { state: 'not_all_units' };
     if (groups.some(({ raft }) => raft.recovering)) return { state: 'log_damaged' };
-    if (this.#neededRound > 0) return { state: 'catching_up' };
+    const isRepairing = this.#options.units.some(({ books }) => books.corruption !== null);
+    if (this.#neededRound > 0 || isRepairing) return { state: 'catching_up' };
     const memberships = groups.flatMap((group) => [group.membership, group.raft.membership]);
     const { newest, problem } = this.#options.arbiter() ?? {};
     const isVouchedFor = problem === null && newest?.says === 'both' && newest.far === self;

@@ -41,6 +41,8 @@ export interface StateMachine {
   readonly membership: Membership | null;
   /** False while the machine must not take more entries, because its books lag too far. */
   readonly ready: boolean;
+  /** True while the machine waits for sound books. An entry that halts it is not applied. */
+  readonly isHalted?: boolean;
   apply(entry: Entry): void;
   /**
    * Replaces the state by the one at `mark`, which was prepared before the snapshot was stepped.
@@ -183,6 +185,11 @@ export class Group {
    */
   get serving(): boolean {
     return this.#serving;
+  }
+
+  /** A halted replica keeps its log and votes, but applies and answers nothing. */
+  get isHalted(): boolean {
+    return this.#machine.isHalted === true;
   }
 
   /** The membership at the index that the machine has applied. */
@@ -365,6 +372,7 @@ export class Group {
         );
       }
       this.#machine.apply(entry);
+      if (this.isHalted) break;
       if (entry.kind === EntryKind.membership) this.#membership = decodeMembership(entry.payload);
       applied += 1;
     }
@@ -416,11 +424,11 @@ export class Group {
 
   #roleChange(): void {
     const { raft } = this;
-    const leading = raft.ownTermCommitted && this.#machine.index >= raft.commit;
+    const leading = raft.ownTermCommitted && this.#machine.index >= raft.commit && !this.isHalted;
     if (leading && !this.#serving) {
       this.#serving = true;
       this.#events.onLeading();
-    } else if (this.#serving && raft.role !== 'leader') {
+    } else if (this.#serving && (raft.role !== 'leader' || this.isHalted)) {
       this.#serving = false;
       this.#events.onDeposed();
     }
@@ -429,7 +437,8 @@ export class Group {
   #serveReads(): void {
     const waiting: { context: number; index: number }[] = [];
     for (const read of this.#reads) {
-      if (read.index <= this.#machine.index) this.#events.onRead(read.context);
+      if (this.isHalted) this.#events.onReadDropped(read.context);
+      else if (read.index <= this.#machine.index) this.#events.onRead(read.context);
       else waiting.push(read);
     }
     this.#reads = waiting;

@@ -5,18 +5,20 @@ import {
   type Membership,
   type SnapshotMark,
 } from '../../../consensus/types.ts';
-import type { BooksImage, Fold } from '../../../ledger/fold.ts';
+import { type BooksImage, emptyImage, type Fold } from '../../../ledger/fold.ts';
 import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
 import { Machine, type MachineOptions, type Results } from '../../../ledger/machine/machine.ts';
 import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import type { Books } from '../books/books.ts';
 import type { BooksBuild } from '../books/copy.ts';
-import { startLog } from '../catch-up/start-log.ts';
+import { corruptBooks, isCorruptBooks } from '../books/corruption.ts';
+import { isBooksBehind, startLog, startLogAlone } from '../catch-up/start-log.ts';
 import { EvenkeelError } from '../error.ts';
 import { ID_FILTER_SLICE_IDS, ID_FILTER_SLICE_MS, UNFOLDED_BYTES_MAX } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { CrossingJournal } from '../reads/crossing-journal.ts';
 import type { StateMachine } from '../replication/group.ts';
+import type { ReplicaComparison } from './comparison.ts';
 import type { UnitEnvironment } from './environment.ts';
 import { FoldTimer } from './fold-timer.ts';
 import { assertKnownRules } from './known-rules.ts';
@@ -44,6 +46,9 @@ export interface AppliedStateOptions {
   applied(entry: Entry, results: Results): void;
   /** The books have caught up with a part of what is applied, so the machine may take more. */
   folded(): void;
+  readonly comparison: Pick<ReplicaComparison, 'loaded' | 'applied'>;
+  /** The running machine has halted. */
+  halted(cause: EvenkeelError): void;
 }
 
 const NONE_FOUND: readonly LookUpResult[] = [];
@@ -76,6 +81,8 @@ export class AppliedState implements StateMachine {
   readonly #env: UnitEnvironment;
   readonly #log: Log;
   #machine: Machine;
+  /** The machine can't go on after this index until its books are replaced. */
+  #halt: { readonly index: number; readonly cause: EvenkeelError } | null = null;
   #isFolding = false;
   #idsDueMs = 0;
   readonly #foldTimer: FoldTimer;
@@ -87,8 +94,8 @@ export class AppliedState implements StateMachine {
   #afterFold: (() => void) | null = null;
 
   /**
-   * Throws EvenkeelError, before anything is written, if books and log can't be trusted or need a
-   * newer release.
+   * Throws EvenkeelError, before anything is written, if the log can't be trusted or a newer release
+   * is needed. With corrupt books the machine is empty, and halted at the start of the log.
    */
   constructor(options: AppliedStateOptions, log: Log, env: UnitEnvironment) {
     const { unit } = options.machine;
@@ -97,10 +104,12 @@ export class AppliedState implements StateMachine {
     this.#log = log;
     this.#foldTimer = new FoldTimer(options.foldSeed);
     this.books = env.openBooks(unit);
-    const image = this.books.load();
-    this.#machine = this.#load(image);
+    const { image, machine } = this.#load(log.unit(unit).firstIndex() - 1, (loaded) =>
+      startLog(log, loaded),
+    );
+    this.#machine = machine;
     this.membership = image.membership && decodeMembership(image.membership);
-    startLog(log, image);
+    if (this.#halt !== null) startLogAlone(log, unit, this.#halt.cause);
     assertKnownRules(options.ruleVersion, image, log.unit(unit));
   }
 
@@ -113,12 +122,28 @@ export class AppliedState implements StateMachine {
   }
 
   get index(): number {
-    return this.#machine.index;
+    return this.#halt?.index ?? this.#machine.index;
+  }
+
+  get isHalted(): boolean {
+    return this.#halt !== null;
+  }
+
+  get haltCause(): EvenkeelError | null {
+    return this.#halt?.cause ?? null;
+  }
+
+  /** Halts the machine if the error tells of corrupt books, and throws any other. */
+  halt(cause: unknown): void {
+    if (!isCorruptBooks(cause)) throw cause;
+    this.books.noteCorruption(cause.message);
+    this.#halt ??= { index: this.index, cause };
+    this.#options.halted(cause);
   }
 
   /** This turns false before rows that the books don't hold yet fill the memory. */
   get ready(): boolean {
-    const isHeld = this.isPaused || this.isInstalling;
+    const isHeld = this.isPaused || this.isInstalling || this.isHalted;
     return !isHeld && this.#machine.unfoldedBytes < UNFOLDED_BYTES_MAX;
   }
 
@@ -137,6 +162,16 @@ export class AppliedState implements StateMachine {
   }
 
   apply(entry: Entry): void {
+    try {
+      this.#apply(entry);
+      this.#options.comparison.applied(entry.index, this.#machine.fingerprint);
+    } catch (error) {
+      // All reads of the books come before the machine changes.
+      this.halt(error);
+    }
+  }
+
+  #apply(entry: Entry): void {
     if (entry.kind !== EntryKind.command) {
       this.#machine.skip(entry.index, entry.term);
       this.#env.applied?.(this.#unit, entry, null);
@@ -177,12 +212,12 @@ export class AppliedState implements StateMachine {
         return;
       }
       this.#copied = null;
-      const image = this.books.load();
-      if (image.index !== mark.index || image.term !== mark.term) {
-        const installed = `books of ${image.index} were installed as ${mark.index}`;
-        throw new Error(`unit ${this.#unit}: ${installed}`);
-      }
-      this.#machine = this.#load(image);
+      this.#machine = this.#load(mark.index, ({ index, term }) => {
+        if (index !== mark.index || term !== mark.term)
+          throw corruptBooks(
+            `unit ${this.#unit}: books of ${index} were installed as ${mark.index}`,
+          );
+      }).machine;
       this.#options.gate.bypass(this.#unit);
       this.markBooks(mark);
       this.#env.log('info', `unit ${this.#unit}: books installed`, { index: mark.index });
@@ -208,18 +243,22 @@ export class AppliedState implements StateMachine {
     const machine = this.#machine;
     const nowMs = this.#env.clock.monotonicMs();
     if (this.#idsAreDue(nowMs)) {
-      machine.takeIds(this.books.idsAfter(machine.idsFilledTo, ID_FILTER_SLICE_IDS));
+      try {
+        machine.takeIds(this.books.idsAfter(machine.idsFilledTo, ID_FILTER_SLICE_IDS));
+      } catch (error) {
+        this.halt(error);
+      }
       this.#idsDueMs = nowMs + ID_FILTER_SLICE_MS;
     }
     if (this.#foldIsDue(nowMs)) this.fold(membership);
   }
 
   #idsAreDue(nowMs: number): boolean {
-    return this.#machine.wantsIds && nowMs >= this.#idsDueMs;
+    return this.#machine.wantsIds && !this.isHalted && nowMs >= this.#idsDueMs;
   }
 
   #foldIsDue(nowMs: number): boolean {
-    if (this.#isFolding || this.#copied !== null) return false;
+    if (this.#isFolding || this.#copied !== null || this.isHalted) return false;
     return this.#foldTimer.isDue(this.#machine.unfoldedBytes, nowMs);
   }
 
@@ -229,7 +268,7 @@ export class AppliedState implements StateMachine {
    */
   fold(membership: Membership): boolean {
     if (this.#isFolding) return true;
-    if (this.#copied !== null) return false;
+    if (this.#copied !== null || this.isHalted) return false;
     const machine = this.#machine;
     const fold = machine.takeFold((words) => this.books.roomForRows(words));
     if (fold === null) return false;
@@ -242,12 +281,14 @@ export class AppliedState implements StateMachine {
     const machine = this.#machine;
     this.books.commit({ ...fold, membership: encodeMembership(membership) }, (error) => {
       this.#isFolding = false;
-      if (error !== null) {
+      if (isCorruptBooks(error)) this.halt(error);
+      else if (error !== null) {
         this.#env.fatal(error);
         return;
+      } else {
+        machine.folded(fold.throughIndex);
+        this.markBooks({ index: fold.throughIndex, term: fold.throughTerm, membership });
       }
-      machine.folded(fold.throughIndex);
-      this.markBooks({ index: fold.throughIndex, term: fold.throughTerm, membership });
       this.#afterFold?.();
       this.#afterFold = null;
       this.#foldTimer.folded(this.#env.clock.monotonicMs());
@@ -255,10 +296,26 @@ export class AppliedState implements StateMachine {
     });
   }
 
-  #load(image: BooksImage): Machine {
-    const machine = Machine.load(this.#options.machine, image);
-    this.#checkSlots(machine);
-    return machine;
+  /** If the books are corrupt, or `accept` finds them so, the machine is empty and halted at `index`. */
+  #load(
+    index: number,
+    accept: (image: BooksImage) => void,
+  ): { image: BooksImage; machine: Machine } {
+    try {
+      const image = this.books.load();
+      const machine = Machine.load(this.#options.machine, image);
+      this.#checkSlots(machine);
+      accept(image);
+      this.#halt = null;
+      this.#options.comparison.loaded(machine.index, machine.fingerprint);
+      return { image, machine };
+    } catch (cause) {
+      if (!isCorruptBooks(cause) && !isBooksBehind(cause)) throw cause;
+      this.books.noteCorruption(cause.message);
+      this.#halt = { index, cause };
+      const image = emptyImage(this.#unit);
+      return { image, machine: Machine.load(this.#options.machine, image) };
+    }
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { Feeds } from '../../api/services/watch.ts';
+import { isCorruptBooks } from '../../core/books/corruption.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { type LostEvents, lostEventsOf, positionAfter } from '../../core/feed/cursor.ts';
 import { Feed } from '../../core/feed/feed.ts';
@@ -13,10 +14,11 @@ import { ElsewhereError } from '../../system/net/elsewhere.ts';
 /**
  * Clients get events directly from what this server has applied. An error there means that an
  * invariant is broken: it goes to `fatal`, and also to the stream that waits. A stream of a unit
- * that is not here, or leaves, ends with `no_copy`.
+ * that is not here, leaves, or meets corrupt books ends with `no_copy`.
  */
 export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error) => void): Feeds {
   const noCopy = (unit: number) => {
+    const replica = core.unit(unit)?.books.corruption ? 'sound replica' : 'replica';
     const { topology } = core.registry;
     const servers = serversOf(config, topology).filter(({ id }) => id !== config.server);
     const holders =
@@ -27,7 +29,7 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
     const isSilent = (id: number) =>
       !core.health.peers.some(({ server, heardMsAgo }) => server === id && heardMsAgo < HEARD_MS);
     const sorted = holders.toSorted((a, b) => +isSilent(a.id) - +isSilent(b.id));
-    return new ElsewhereError('no_copy', `this server has no replica of unit ${unit}`, sorted);
+    return new ElsewhereError('no_copy', `this server has no ${replica} of unit ${unit}`, sorted);
   };
   const isPlaced = (unit: number) => placementOf(core.registry.topology ?? {}, unit) !== undefined;
   return {
@@ -43,27 +45,42 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
       if (lost !== null) throw eventsLost(unit, lost);
       const replica = core.unit(unit);
       // A copy that is on its way here would keep the stream silent until it has arrived.
-      if (replica === undefined || (!replica.machine.initialised && isPlaced(unit)))
+      if (
+        replica === undefined ||
+        replica.group.isHalted ||
+        (!replica.machine.initialised && isPlaced(unit))
+      )
         throw noCopy(unit);
       const position = cursor.length === 0 ? after : positionAfter(unit, cursor, formers.length);
-      const feed = new Feed(unit, replica, position, undefined, formers.length, tellsErasures);
+      const elsewhereIfCorrupt = <T>(read: () => T): T => {
+        try {
+          return read();
+        } catch (error) {
+          throw isCorruptBooks(error) ? noCopy(unit) : error;
+        }
+      };
+      const feed = elsewhereIfCorrupt(
+        () => new Feed(unit, replica, position, undefined, formers.length, tellsErasures),
+      );
+      const isGone = () => replica.isClosed || replica.group.isHalted;
       return {
         get hasNews() {
-          return replica.isClosed || feed.hasNews;
+          return isGone() || feed.hasNews;
         },
         get cursor() {
           return feed.cursor;
         },
         findEnd: (found) => {
-          if (replica.isClosed) found(null);
+          if (isGone()) found(null);
           else replica.confirmCurrent((isCurrent) => found(isCurrent ? feed.markEnd() : null));
         },
         next: () => {
-          if (replica.isClosed) throw noCopy(unit);
+          if (isGone()) throw noCopy(unit);
           try {
-            return feed.next();
+            return elsewhereIfCorrupt(() => feed.next());
           } catch (error) {
-            if (!(error instanceof ArchivedError)) fatal(error as Error);
+            if (!(error instanceof ArchivedError || error instanceof ElsewhereError))
+              fatal(error as Error);
             throw error;
           }
         },

@@ -67,6 +67,8 @@ export class Readiness {
     const damaged = recovering.find(({ unit }) => this.#counts(unit));
     if (damaged !== undefined)
       return `${nameOf(damaged.unit)} lacks entries, because the log is corrupt`;
+    const halted = this.#replicas.find(({ group }) => group.isHalted);
+    if (halted !== undefined) return `the books of unit ${halted.unit} are corrupt`;
     return this.whyNotServing() ?? this.#whyNotLevel(nowMs) ?? this.#whyNoVote();
   }
 
@@ -119,9 +121,9 @@ export class Readiness {
   }
 }
 
-/** Tells whether this server knows a leader of the unit, and its slots. */
+/** Tells whether this server knows a leader of the unit, and its slots. Corrupt books need not have these. */
 function isLed(unit: LedgerUnit): boolean {
-  return unit.group.leader !== 0 && unit.machine.initialised;
+  return unit.group.leader !== 0 && (unit.machine.initialised || unit.group.isHalted);
 }
 
 function nameOf(unit: number): string {

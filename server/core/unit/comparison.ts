@@ -1,0 +1,136 @@
+import type { ServerId } from '../../../consensus/types.ts';
+import { COMPARE_AGAIN_MS, COMPARE_ENTRIES, COMPARE_MS } from '../limits.ts';
+import { CopyKind, type CopyMessage } from '../peers/messages.ts';
+
+export interface ComparisonOptions {
+  readonly unit: number;
+  readonly self: ServerId;
+  voters(): readonly ServerId[];
+  /** False for a peer that is silent, or of a release that does not compare. */
+  answers(peer: ServerId): boolean;
+  isCorrupt(): boolean;
+  send(to: ServerId, message: CopyMessage): void;
+  /** After this entry, a majority of the voters have one fingerprint and this replica has another. */
+  outvoted(index: number): void;
+  /** After this entry, all voters have the fingerprint of this replica. */
+  confirmed(index: number): void;
+}
+
+interface Round {
+  readonly index: number;
+  readonly beganMs: number;
+  readonly fingerprints: Map<ServerId, number>;
+}
+
+/** A question has this fingerprint, and so has the answer of a replica whose books are corrupt. */
+const NONE = -1;
+const BODY_BYTES = 16;
+
+/**
+ * Compares one replica with the unit's voters. It asks them for their `Machine.fingerprint` after an
+ * entry that it has just applied. All answers are about that one entry, so they show who agrees with
+ * whom. Nothing is sent while the unit is idle and all have answered.
+ */
+export class ReplicaComparison {
+  readonly #options: ComparisonOptions;
+  /** This ring has the newest fingerprints of the entries from `#first` to `#last`. */
+  readonly #recent = new Float64Array(COMPARE_ENTRIES);
+  #first = 0;
+  #last = 0;
+  #round: Round | null = null;
+  #dueMs = 0;
+  readonly #agreeing = new Set<ServerId>();
+
+  constructor(options: ComparisonOptions) {
+    this.#options = options;
+  }
+
+  /** True if the peer's running process has last answered with this replica's fingerprint. */
+  agreesWith(peer: ServerId): boolean {
+    return this.#agreeing.has(peer);
+  }
+
+  /** A machine was loaded from books. */
+  loaded(index: number, fingerprint: number): void {
+    this.#first = index;
+    this.#round = null;
+    this.#agreeing.clear();
+    this.applied(index, fingerprint);
+  }
+
+  applied(index: number, fingerprint: number): void {
+    this.#last = index;
+    this.#recent[index % COMPARE_ENTRIES] = fingerprint;
+  }
+
+  /** What the peer has answered so far does not count any more. */
+  forget(peer: ServerId): void {
+    this.#agreeing.delete(peer);
+    this.#round?.fingerprints.delete(peer);
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.#dueMs || this.#last === 0) return;
+    this.#dueMs = nowMs + COMPARE_AGAIN_MS;
+    let round = this.#round;
+    if (round === null || (round.index < this.#last && nowMs - round.beganMs >= COMPARE_MS)) {
+      const own = this.#recent[this.#last % COMPARE_ENTRIES]!;
+      round = {
+        index: this.#last,
+        beganMs: nowMs,
+        fingerprints: new Map([[this.#options.self, own]]),
+      };
+      this.#round = round;
+    }
+    for (const peer of this.#options.voters()) {
+      if (!round.fingerprints.has(peer) && this.#options.answers(peer))
+        this.#send(peer, CopyKind.compare, round.index, NONE);
+    }
+  }
+
+  receive(from: ServerId, { kind, body }: CopyMessage): void {
+    if (body.byteLength !== BODY_BYTES) return;
+    const [index, fingerprint] = new Float64Array(new Uint8Array(body).buffer);
+    if (kind === CopyKind.compare) this.#answer(from, index!);
+    else if (fingerprint === NONE) this.forget(from);
+    else if (index === this.#round?.index) this.#judge(this.#round!, from, fingerprint!);
+  }
+
+  /** A replica that lacks the entry says nothing, and is asked again. */
+  #answer(to: ServerId, index: number): void {
+    const isKnown =
+      index >= this.#first && index <= this.#last && this.#last - index < COMPARE_ENTRIES;
+    if (this.#options.isCorrupt()) this.#send(to, CopyKind.compared, index, NONE);
+    else if (isKnown)
+      this.#send(to, CopyKind.compared, index, this.#recent[index % COMPARE_ENTRIES]!);
+  }
+
+  #judge({ index, fingerprints }: Round, from: ServerId, fingerprint: number): void {
+    fingerprints.set(from, fingerprint);
+    const voters = this.#options.voters();
+    const alike = voters.filter((voter) => fingerprints.get(voter) === fingerprint).length;
+    if (fingerprint === fingerprints.get(this.#options.self)) {
+      this.#agreeing.add(from);
+      if (alike === voters.length) this.#options.confirmed(index);
+    } else {
+      this.#agreeing.delete(from);
+      // One against one does not tell who is wrong, even if the other is the only voter.
+      if (alike > 1 && 2 * alike > voters.length) this.#options.outvoted(index);
+    }
+  }
+
+  #send(to: ServerId, kind: number, index: number, fingerprint: number): void {
+    const { unit } = this.#options;
+    const body = new Uint8Array(Float64Array.of(index, fingerprint).buffer);
+    this.#options.send(to, {
+      type: 'copy',
+      unit,
+      kind,
+      session: 0,
+      sequence: 0,
+      table: 0,
+      crc: 0,
+      body,
+    });
+  }
+}
