@@ -27,6 +27,7 @@ const SMALL_RUNS: Readonly<Record<SmallPlans, string>> = {
   promotions: 'that end with a promotion',
   splits: 'that split two cities with an arbiter',
   horizons: 'that archive old rows',
+  disks: 'in which the disk of one server damages any pages',
 };
 
 export function register(drill: Command): void {

@@ -78,13 +78,19 @@ export function settle({ world, load, balances }: CheckedRun): Settled {
     },
     ...(world.backup.askedUs.size > 0 ? [allArchived(world)] : []),
     ...(load.notes.share > 0 ? [erasuresDone(world)] : []),
+    // Damage to free pages shows only when they are written.
+    {
+      what: 'all books still sound',
+      seconds: SETTLED_SECONDS,
+      done: () => allSound(world) && settled(world),
+    },
   ];
   world.followRegistry();
   return { findings: steps.flatMap((step) => take(world, step)), made: steps.length };
 }
 
 function allSound({ members }: World): boolean {
-  return members.every(({ books }) => [...books.values()].every(({ flaw }) => flaw === null));
+  return members.every(({ books }) => [...books.values()].every(({ isSound }) => isSound));
 }
 
 /** Each replica has the registry's horizon, and has deleted what lies behind it. */

@@ -1,3 +1,4 @@
+import { badDisk } from './bad-disk.ts';
 import { bitRot } from './bit-rot.ts';
 import { bothCityZonesLost } from './both-city-zones-lost.ts';
 import { cityLoss, citySilent } from './city-loss.ts';
@@ -52,6 +53,7 @@ export const DRILLS: readonly Drill[] = [
   slowDisk,
   fullDisk,
   bitRot,
+  badDisk,
   failedSync,
   clockJump,
   doubleFault,

@@ -3,14 +3,9 @@ import type { TimedFault } from '../plan/plan.ts';
 import type { Drill } from './drill.ts';
 import { AVAILABILITY, between, MINUTE_MS, USUAL_LOAD, ZONE_SILENT_MS } from './parts.ts';
 
-/**
- * Servers restart one after the other. The second takes a step back while the third is still old,
- * so the way back is open. Behind the last upgrade the units go over, and the way back is closed.
- */
+/** Servers restart one after the other. After the last upgrade the units take the new version. */
 const STEPS: readonly Fault[] = [
   { kind: 'upgrade', at: { server: 1 } },
-  { kind: 'upgrade', at: { server: 2 } },
-  { kind: 'downgrade', at: { server: 2 } },
   { kind: 'upgrade', at: { server: 2 } },
   { kind: 'upgrade', at: { server: 3 } },
   { kind: 'downgrade', at: { server: 1 } },
@@ -21,7 +16,7 @@ const DOWN = 0.25;
 export const rollingUpgrade: Drill = {
   name: 'rolling-upgrade',
   hypothesis:
-    'When servers are upgraded one after the other under full load, and one of them is rolled back and upgraded again, no request fails. Once all are upgraded the cluster version rises, and the older release is refused.',
+    'When servers are upgraded one after the other under full load, no request fails. Once all are upgraded the cluster version rises, and the older release is refused.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -60,6 +60,7 @@ export const SMALL_PLANS = {
   promotions: (seed: number) => withNotes(drawPromotionPlan(seed)),
   splits: (seed: number) => withCorruption(withNotes(drawSplitPlan(seed))),
   horizons: (seed: number) => withCorruption(withHorizons(withNotes(drawAgingPlan(seed)), 1)),
+  disks: (seed: number) => withHorizons(withNotes(drawDiskPlan(seed)), HORIZONS_SHARE),
 } as const;
 export type SmallPlans = keyof typeof SMALL_PLANS;
 
@@ -124,6 +125,20 @@ function drawAgingPlan(seed: number): Plan {
     { atMs, forMs: 1_700 + random.below(400), what: { kind: 'crash', at, books } },
     { atMs: atMs + random.below(200), forMs: null, what },
   ]);
+}
+
+/** The disk of one server goes bad several times, while the server runs or while it is down. */
+function drawDiskPlan(seed: number): Plan {
+  const random = new Random(seed, 'disk plan');
+  const at = { server: random.pick([1, 1, 2, 3]) };
+  const faults = Array.from({ length: 1 + random.below(3) }, (): TimedFault[] => {
+    const atMs = 900 + random.below(1_500);
+    const what = { kind: 'corrupt books', at, pages: random.pick([1, 2, 4, 12]) } as const;
+    const down = { kind: random.pick(['crash', 'stop'] as const), at };
+    const restart = { atMs: atMs - 200 + random.below(400), forMs: 300, what: down };
+    return [{ atMs, forMs: 0, what }, ...(random.chance(0.4) ? [restart] : [])];
+  });
+  return withFaults(drawSmall(random, seed, 3_000), faults.flat());
 }
 
 function drawPromotionPlan(seed: number): Plan {

@@ -79,8 +79,8 @@ const DISKS = [
   // The next write to the log is acknowledged, but never happens or lands in another block.
   fault('lost write', AT),
   fault('misdirected write', AT),
-  // A row in the books of one unit is changed or lost, where no request reads it.
-  fault('corrupt books', AT),
+  // So many pages of the books' files, or one, are flipped, zeroed, cut off, stale or misplaced.
+  fault('corrupt books', { ...AT, pages: z.int().min(1).max(1_000).optional() }),
   // Each commit of the books takes longer.
   fault('slow books', { ...AT, times: TIMES }),
 ] as const;

@@ -33,10 +33,12 @@ export function booksSettings({
   load,
   durationMs,
   units,
+  faults,
 }: Plan): SimulatedBooksOptions {
-  if (drill !== 'swarm') return {};
+  const hasBadDisk = faults.some(({ what }) => what.kind === 'corrupt books');
+  if (drill !== 'swarm') return { hasBadDisk };
   const random = new Random(seed, 'books');
-  if (random.chance(USUAL_BOOKS_SHARE)) return { forgets: true };
+  if (random.chance(USUAL_BOOKS_SHARE)) return { forgets: true, hasBadDisk };
   const unitRows = (load.perSecond * durationMs) / 1_000 / units;
   const scale = Math.min(32, Math.ceil(unitRows / 128));
   const sizes = {
@@ -50,7 +52,7 @@ export function booksSettings({
     pruneBlocks: random.pick([1, 2]),
     snapshotRows: random.pick([1, 1_024]),
   };
-  return { forgets: true, sizes };
+  return { forgets: true, hasBadDisk, sizes };
 }
 
 export function ledgersOf({ load }: Plan): Pick<WorldOptions, 'moreLedgers'> {
@@ -70,6 +72,7 @@ function sizesOf(plan: Plan): Partial<ServerOptions> {
     segmentBytes: (16 << 10) << random.below(6),
     logCacheBytes: (4 << 10) << random.below(8),
     logKeepBytes: (4 << 10) << (3 * random.below(5)),
+    ...(plan.faults.some(({ what }) => 'pages' in what) && { tickMs: 10 }),
     ...(isAboutCities(plan) && citySettings(random)),
     ...((plan.load.old ?? 0) > 0 && seed % 4 > 0 && SHORT_LOG),
     ...((plan.load.notes ?? 0) > 0 && { erasureTimes: ERASURE_TIMES }),

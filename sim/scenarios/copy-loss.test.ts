@@ -10,6 +10,7 @@ import {
 } from '../../server/core/limits.ts';
 import { CopyKind, type CopyMessage } from '../../server/core/peers/messages.ts';
 import { CopyPair, someFolds } from '../testing/copy-pair.ts';
+import { damageRow } from '../testing/damage-row.ts';
 import { Random } from '../world/random.ts';
 
 /** Has the source send whole rows, and no sorted runs. */
@@ -89,15 +90,15 @@ describe('a copy of books', () => {
   });
 
   test.each([
-    ['a corrupt block', { place: 0, isLost: false }],
-    ['a corrupt index', { place: 1, isLost: false }],
-    ['lost a block', { place: 0, isLost: true }],
-    ['lost a part of an index', { place: 2, isLost: true }],
-  ])('is made from another source if the first has %s', (_what, flaw) => {
+    ['a corrupt block', 'transfer_row', false],
+    ['a corrupt index', 'run_block', false],
+    ['lost a block', 'transfer_row', true],
+    ['lost a part of an index', 'run_segment', true],
+  ] as const)('is made from another source if the first has %s', (_what, table, isLost) => {
     const pair = new CopyPair({ seed: 14, partRows: 2_000 });
     pair.near = [1, 3];
     pair.book(...someFolds(14));
-    pair.booksOf(3).flaw = flaw;
+    damageRow(pair.booksOf(3), table, isLost);
     pair.run(60);
     pair.expectSame();
     expect(pair.lines.join()).toMatch(/server 3 refuses|given up: copy_differs/);

@@ -135,7 +135,7 @@ export class Host {
   diskSlowness = 1;
   /** Each commit of the books takes this many times longer than usual. */
   booksSlowness = 1;
-  /** Checks take much of a run's time, so servers make them only once any books have a flaw. */
+  /** Checks take much of a run's time, so only a server with damaged books makes them. */
   checksBooks = false;
   /** The wall clock is off by so much. */
   clockOffsetMs = 0;

@@ -10,13 +10,16 @@ import { type Link, linksOf, type Standing, serversOf, unitsLedBy } from '../tar
 import { faultText } from '../text.ts';
 import { type ActiveFault, activeAt, sum } from './active.ts';
 import { Archiving } from './archiving.ts';
-import { corruptBooks, misdirect, rot } from './damage.ts';
+import { damageBooks, misdirect, rot } from './damage.ts';
 import { countOfDamage, countOfHost, setHosts } from './hosts.ts';
 import { countOfLinks, reconnect, setLinks } from './links.ts';
 import { Orders } from './orders.ts';
 import { Processes } from './processes.ts';
 import { Promotion } from './promotion.ts';
 import { Zones } from './zones.ts';
+
+/** A check takes days, so damaged books are mostly left to requests until the faults end. */
+const EARLY_CHECK_SHARE = 0.2;
 
 interface Begun extends ActiveFault {
   readonly atMs: number;
@@ -81,6 +84,7 @@ export class PlanFaults {
   /** Ends all faults, those to come too, so that every server runs and every link is whole. */
   heal(): void {
     this.#isHealed = true;
+    if (this.#begun.some(({ what }) => what.kind === 'corrupt books')) this.#beginChecks();
     for (const fault of this.#active) {
       fault.countAtEnd = this.#count(fault);
       fault.endedMs = this.#nowMs();
@@ -215,12 +219,17 @@ export class PlanFaults {
         this.#damage(servers, ({ disk }) => misdirect(disk, random));
         return;
       case 'corrupt books':
-        for (const id of servers) corruptBooks(this.#world.host(id), random);
-        for (const host of this.#world.machines) host.checksBooks = true;
+        for (const id of servers) damageBooks(this.#world.host(id), what.pages ?? 1, random);
+        if (random.chance(EARLY_CHECK_SHARE)) this.#beginChecks();
         return;
       default:
         return;
     }
+  }
+
+  #beginChecks(): void {
+    for (const host of this.#world.machines)
+      host.checksBooks ||= [...host.books.values()].some(({ isDamaged }) => isDamaged);
   }
 
   /** With a release the server is started as that one when the fault ends. */

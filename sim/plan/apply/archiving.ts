@@ -91,8 +91,8 @@ export class Archiving {
       this.#holders.set(unit, holder);
     }
     // A holder that lags, or has no books yet, is not waited for.
-    const tables = holder.host.books.get(unit)?.tables;
-    if (tables === undefined || !world.backup.of(unit).take(tables, RECORDS_A_LOOK))
+    const books = holder.host.books.get(unit);
+    if (!books?.unlessCorrupt(() => world.backup.of(unit).take(books.tables, RECORDS_A_LOOK)))
       this.#holders.delete(unit);
   }
 

@@ -31,11 +31,14 @@ export function misdirect(disk: SimDisk, random: Random): void {
   disk.misdirectNextWrite(name, block * BLOCK_BYTES, true);
 }
 
-/** Gives the books of one unit a flaw, if any has a transfer. */
-export function corruptBooks({ books }: Host, random: Random): void {
-  const all = [...books.values()].filter((one) => one.tables.transferCount() > 0);
-  const one = all[random.below(all.length)];
-  if (one !== undefined) one.flaw ??= { place: random.next(), isLost: random.chance(0.3) };
+/** Damages so many pages, each in the books of any unit. */
+export function damageBooks({ books }: Host, pages: number, random: Random): void {
+  const all = [...books.values()];
+  for (let i = 0; i < pages && all.length > 0; i += 1) {
+    const one = random.pick(all);
+    const neighbours = all.filter((other) => other !== one).map(({ file }) => file);
+    one.damage((disk) => disk.damage(random, neighbours));
+  }
 }
 
 function segmentOf(disk: SimDisk, random: Random): string | null {

@@ -97,7 +97,7 @@ export function countOfDamage({ kind }: Fault): ((host: Host) => number) | null 
       return ({ disk }) => disk.counts.damagedReads;
     case 'corrupt books':
       return ({ books }) =>
-        [...books.values()].reduce((sum, { flawsFound }) => sum + flawsFound, 0);
+        [...books.values()].reduce((sum, { corruptionsFound }) => sum + corruptionsFound, 0);
     default:
       return null;
   }

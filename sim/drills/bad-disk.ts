@@ -1,0 +1,34 @@
+import type { Drill } from './drill.ts';
+import {
+  ANSWERED_WITHIN_2S,
+  AVAILABILITY,
+  between,
+  MINUTE_MS,
+  PROCESS_KILLED_MS,
+  USUAL_LOAD,
+} from './parts.ts';
+
+const CORRUPTION = { kind: 'corrupt books', at: { zone: 'hz1' }, pages: 40 } as const;
+
+export const badDisk: Drill = {
+  name: 'bad-disk',
+  hypothesis:
+    'When the disk of a leading server damages pages of its books, no client gets a wrong answer, and the server fetches them again by itself.',
+  topology: '1-1-1',
+  weights: '1:1:0',
+  units: 4,
+  durationMs: MINUTE_MS,
+  load: USUAL_LOAD,
+  faults: (durationMs) => [
+    between(durationMs, 1 / 5, 1 / 5, CORRUPTION),
+    // The second time, it is a start that meets the damage.
+    between(durationMs, 3 / 5, 2 / 3, { kind: 'crash', at: { zone: 'hz1' } }),
+    between(durationMs, 3 / 5, 3 / 5, CORRUPTION),
+  ],
+  bounds: {
+    availability: AVAILABILITY,
+    answeredWithin2s: ANSWERED_WITHIN_2S,
+    rtoMs: PROCESS_KILLED_MS,
+  },
+  notLive: 'a drill does not corrupt the files of real processes',
+};
