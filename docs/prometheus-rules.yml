@@ -65,6 +65,19 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} has found its books of unit {{ $labels.unit }} corrupt and fetches them again; check its disk"
+      # A repair may end between two scrapes, and a server may find damage before its first scrape.
+      - alert: EvenkeelCorruptionFound
+        expr: increase(evenkeel_corruptions_total[1d]) > 0 or (evenkeel_corruptions_total > 0 unless evenkeel_corruptions_total offset 1d)
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has found corruption in its {{ $labels.files }} files; check its disk"
+      # With the default limits.booksCheckMs, a check begins 3.5 days after the last, and may take as long.
+      - alert: EvenkeelCheckOverdue
+        expr: time() - max_over_time(evenkeel_unit_checked_timestamp_seconds[1d]) > 4 * 86400
+        for: 4d
+        labels: { severity: ticket }
+        annotations:
+          summary: "The background check of unit {{ $labels.unit }} on {{ $labels.instance }} is overdue"
       - alert: EvenkeelDiskFull
         expr: increase(evenkeel_requests_total{outcome="disk_full"}[5m]) > 0
         labels: { severity: page }

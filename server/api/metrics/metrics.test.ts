@@ -16,6 +16,8 @@ const [UNIT] = TOPOLOGY.units;
 const peer = { isFit: true, rttMs: 1, clockOffsetMs: 0, logEnd: 0 };
 const FIGURES: Figures = {
   accessLog: { problem: 'the disk is full', usedRatio: 0.25 },
+  corruptions: { books: 2, audit: 0, log: 1 },
+  checks: [{ unit: 1, checkedMs: 1_800_000_000_500 }],
   issuers: [{ issuer: 'id', keys: { problem: 'HTTP 503' } }],
   topology: {
     ...TOPOLOGY,

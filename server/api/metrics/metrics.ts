@@ -20,6 +20,10 @@ export interface Figures {
   readonly requestEnds: RequestEnds;
   readonly logFlushes: number;
   readonly erasuresPending: number;
+  /** Counts what was found corrupt since the start. */
+  readonly corruptions: Readonly<Record<'books' | 'audit' | 'log', number>>;
+  /** The list is empty if the background check is off. */
+  readonly checks: readonly { readonly unit: number; readonly checkedMs: number }[];
   /** Only the registry's leader reads this. */
   readonly backlog?: Backlog | null;
   /** There are none without an audit log. */
@@ -77,6 +81,20 @@ export const METRICS = {
     type: 'gauge',
     help: "1 from the moment that this replica's books are found corrupt until it has fetched them again.",
     ...ofUnits(({ corruption }) => Number(corruption !== '')),
+  },
+  evenkeel_corruptions_total: {
+    type: 'counter',
+    help: 'Times that this server has found its books, its audit files or its log corrupt.',
+    label: 'files',
+    samples: ({ corruptions }) =>
+      Object.entries(corruptions).map(([files, count]) => [count, files]),
+  },
+  evenkeel_unit_checked_timestamp_seconds: {
+    type: 'gauge',
+    help: "When the background check last ended for both this replica's books and its audit files, or 0.",
+    label: 'unit',
+    samples: ({ checks }) =>
+      checks.map(({ unit, checkedMs }) => [Math.floor(checkedMs / 1_000), unit]),
   },
   evenkeel_unit_transfers_total: {
     type: 'counter',

@@ -230,6 +230,43 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelCorruptionFound: [
+    ...['0x5 1', '1'].map(
+      (values): Scene => ({
+        what: `a counter that reads ${values}`,
+        series: { [`evenkeel_corruptions_total{${a},files="log"}`]: values },
+        sounds: [
+          [
+            { ...AT_A, files: 'log', ...TICKET },
+            'a has found corruption in its log files; check its disk',
+          ],
+        ],
+      }),
+    ),
+    {
+      what: 'a finding of two days ago',
+      series: { [`evenkeel_corruptions_total{${a},files="log"}`]: '0 1' },
+      interval: '1h',
+      at: '2d',
+      sounds: [],
+    },
+  ],
+  EvenkeelCheckOverdue: [
+    {
+      what: 'a check of nine days ago',
+      series: { [`evenkeel_unit_checked_timestamp_seconds{${a},unit="1"}`]: '1' },
+      interval: '2h',
+      at: '9d',
+      sounds: [[{ ...AT_A, ...UNIT, ...TICKET }, 'The background check of unit 1 on a is overdue']],
+    },
+    {
+      what: 'a check of a week ago',
+      series: { [`evenkeel_unit_checked_timestamp_seconds{${a},unit="1"}`]: '1' },
+      interval: '2h',
+      at: '7d',
+      sounds: [],
+    },
+  ],
   EvenkeelDiskFull: [
     {
       what: 'requests that no disk had room for',

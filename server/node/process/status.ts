@@ -43,7 +43,7 @@ export function viewOf(
 }
 
 export function figuresOf(
-  { core, audit, access }: ProcessParts,
+  { config, core, storage, audit, access }: ProcessParts,
   topology: GetTopologyResponse,
 ): Figures {
   const { health, load, requestEnds, logFlushes, erasuresPending } = core;
@@ -54,6 +54,8 @@ export function figuresOf(
     requestEnds,
     logFlushes,
     erasuresPending,
+    corruptions: { books: storage.corruptions, audit: 0, log: 0 },
+    checks: config.limits.booksCheckMs > 0 ? storage.books : [],
     audit: audit?.view ?? [],
     accessLog: access.accessLog,
     issuers: access.issuers?.all ?? [],
