@@ -24,6 +24,8 @@ export class Machine {
   readonly etc: string;
   readonly data: string;
   readonly log: string;
+  /** The next start gets these variables too. */
+  env: Readonly<Record<string, string>> = {};
   #process: ChildProcess | null = null;
   #isEnabled = false;
   /** A server may exit for a full disk until it has been ready after it. */
@@ -88,7 +90,7 @@ export class Machine {
     const { root, number, onCrash } = this.options;
     const [file, ...args] = [...this.command(), 'server', '--config', `${root}/etc/config.json`];
     const log = openSync(this.log, 'a');
-    const env = { ...process.env, EVENKEEL_CONSENSUS_STALL_MS: `${TOLERANT.stallMs}` };
+    const env = { ...process.env, ...this.env, EVENKEEL_CONSENSUS_STALL_MS: `${TOLERANT.stallMs}` };
     this.#process = spawn(file!, args, { stdio: ['ignore', log, log], env });
     this.#process.on('exit', (code, signal) => {
       this.#process = null;

@@ -1,3 +1,4 @@
+import { damageDisk } from './bad-disk.ts';
 import {
   archive,
   backUp,
@@ -47,6 +48,8 @@ function losing(name: string, salvages: boolean): Step {
   return { ...step, weight: (life, taken) => step.weight(life, taken) / 2 };
 }
 
+const DAMAGING = rare('damage a disk', damageDisk, 25);
+
 const STEPS: readonly Step[] = [
   { name: 'upgrade', take: upgrade, seconds: 6, weight: (life) => (isUpgraded(life) ? 0 : 14) },
   { name: 'close days', take: closeDays, seconds: 15, weight: () => 7 },
@@ -63,6 +66,7 @@ const STEPS: readonly Step[] = [
     weight: (life) => (nextHorizon(life) !== undefined ? 6 : 0),
   },
   rare('replace a disk', replaceDisk, 10),
+  { ...DAMAGING, weight: (life, taken) => (isUpgraded(life) ? DAMAGING.weight(life, taken) : 0) },
   rare('move a unit', moveUnit, 15),
   rare('rotate audit keys', rotateAuditKeys, 3),
   losing('lose a city', false),

@@ -109,7 +109,9 @@ test('a server finds a corrupt block in the background, reports it, and fetches 
   expect(verified.stdout).toMatch(/are inconsistent: .*unit-1.*unit 4 are consistent/s);
   await cluster.restart(victim.id);
   const status = await run(onTestFinished, ['status', '--servers', cluster.addresses.join()]);
-  expect(status.stdout).toMatch(/has corrupt books of unit 1 \(.*transfer_row.*fails its CRC-32\)/);
+  expect(status.stdout).toMatch(
+    /has corrupt books of unit 1 \(.*transfer_row.*fails its checksum\)/,
+  );
   expect(status.code).toBe(1);
 
   await until('the repair', WAIT_MS, async () => {
@@ -126,7 +128,8 @@ test('a server finds a corrupt block in the background, reports it, and fetches 
   const findings = cluster.servers.map(
     (server) => logOf(server).split('the books are corrupt').length - 1,
   );
-  expect(findings.toSorted((a, b) => a - b)).toEqual([0, 0, 1]);
+  // Each of the victim's two processes says it once.
+  expect(findings.toSorted((a, b) => a - b)).toEqual([0, 0, 2]);
 });
 
 test.for([
