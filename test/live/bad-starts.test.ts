@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
@@ -193,6 +193,7 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
     const identity = JSON.parse(readFileSync(file, 'utf8')) as { formatVersion: number };
     const version = identity.formatVersion;
     writeFileSync(file, JSON.stringify({ ...identity, formatVersion: version + 1 }));
+    rmSync(join(config.dataDir, 'identity-copy.json'));
     const messages = [`format ${version + 1}`, `format ${version}`];
     await expectRefused(root, config, 'data_folder_foreign', ...messages);
   });
@@ -233,7 +234,8 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
   test('that does not tell any more with which disks its peers came', async () => {
     const { root, config } = await copy();
     const file = join(config.dataDir, 'peer-disks.json');
-    writeFileSync(file, '{"2":');
+    rmSync(file);
+    mkdirSync(file);
     await expectRefused(root, config, `${file} can't be read`);
   });
 

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -17,31 +17,30 @@ describe('the disks of peers', () => {
   afterEach(() => rmSync(folder, { recursive: true }));
 
   it('C142 a peer that comes back with another disk under its old id is refused, for good', () => {
-    expect(new KnownDisks(folder).refusalOf(2, OLD)).toBeNull();
+    expect(new KnownDisks(folder, () => {}).refusalOf(2, OLD)).toBeNull();
     for (let start = 0; start < 2; start++) {
-      const disks = new KnownDisks(folder);
+      const disks = new KnownDisks(folder, () => {});
       expect(disks.refusalOf(2, NEW)?.text).toContain(`other disk: server 2 came with disk ${OLD}`);
       expect(disks.refusalOf(2, NEW)?.text).toContain('add it under a new id');
       expect(disks.refusalOf(2, OLD)).toBeNull();
     }
     // This is the same machine, added again.
-    expect(new KnownDisks(folder).refusalOf(4, NEW)).toBeNull();
+    expect(new KnownDisks(folder, () => {}).refusalOf(4, NEW)).toBeNull();
   });
 
   it('a peer that names no disk is refused', () => {
-    expect(new KnownDisks(folder).refusalOf(2, '')?.text).toContain('no disk');
+    expect(new KnownDisks(folder, () => {}).refusalOf(2, '')?.text).toContain('no disk');
   });
 
   it('a peer that cannot be noted is refused for now', () => {
-    const disks = new KnownDisks(join(folder, 'gone'));
+    const disks = new KnownDisks(join(folder, 'gone'), () => {});
     expect(disks.refusalOf(2, OLD)?.text).toContain("the disk of server 2 can't be recorded");
     mkdirSync(join(folder, 'gone'));
     expect(disks.refusalOf(2, NEW)).toBeNull();
   });
 
-  it('are not guessed when their file is damaged', () => {
-    new KnownDisks(folder).refusalOf(2, OLD);
-    writeFileSync(join(folder, 'peer-disks.json'), '{"2":');
-    expect(() => new KnownDisks(folder)).toThrow("peer-disks.json can't be read");
+  it('are not guessed when their file cannot be opened', () => {
+    mkdirSync(join(folder, 'peer-disks.json'));
+    expect(() => new KnownDisks(folder, () => {})).toThrow("peer-disks.json can't be read");
   });
 });

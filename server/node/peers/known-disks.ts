@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { ServerId } from '../../../consensus/types.ts';
+import type { LogLine } from '../../core/log-line.ts';
 import { writeWhole } from '../../system/files/whole-file.ts';
 import { type HelloRefusal, otherDisk } from './handshake.ts';
-import { readPeerNotes } from './peer-notes.ts';
+import { readPeerNotes, withChecksum } from './peer-notes.ts';
 
 const FILE = 'peer-disks.json';
 
@@ -23,9 +24,15 @@ export class KnownDisks {
    * Throws `data_folder_foreign` if the file can't be read, for nobody could then tell a wiped peer
    * from another.
    */
-  constructor(folder: string) {
+  constructor(folder: string, log: LogLine) {
     this.#folder = folder;
-    this.#disks = readPeerNotes(join(folder, FILE), DISK);
+    this.#disks = readPeerNotes(join(folder, FILE), DISK, log);
+    try {
+      // The file of an earlier release has no checksum.
+      if (this.#disks.size > 0) this.#write(Object.fromEntries(this.#disks));
+    } catch {
+      // A server must start on a full disk too.
+    }
   }
 
   /**
@@ -40,9 +47,8 @@ export class KnownDisks {
         `server ${peer} came with disk ${known} before and has ${disk} now; its votes and acknowledged entries are lost. Run 'evenkeel member replace ${peer}' on its machine to add it under a new id`,
       );
     if (disk === '') return { text: `no disk: server ${peer} does not say which one it has` };
-    const disks = { ...Object.fromEntries(this.#disks), [`${peer}`]: disk };
     try {
-      writeWhole(this.#folder, FILE, disks);
+      this.#write({ ...Object.fromEntries(this.#disks), [`${peer}`]: disk });
     } catch (error) {
       // The disk may be full. The peer asks again, and this server goes on with the peers that it
       // knows.
@@ -51,5 +57,10 @@ export class KnownDisks {
     }
     this.#disks.set(`${peer}`, disk);
     return null;
+  }
+
+  #write(disks: Record<string, string>): void {
+    const asDisk = (checksum: number): string => `${checksum}`.padStart(32, '0');
+    writeWhole(this.#folder, FILE, withChecksum(disks, asDisk));
   }
 }

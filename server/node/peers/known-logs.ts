@@ -2,7 +2,8 @@ import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { ServerId } from '../../../consensus/types.ts';
-import { readPeerNotes } from './peer-notes.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import { readPeerNotes, withChecksum } from './peer-notes.ts';
 
 const FILE = 'peer-logs.json';
 
@@ -16,14 +17,13 @@ const FILE = 'peer-logs.json';
 export class KnownLogs {
   readonly #folder: string;
   readonly #ends: Map<string, number>;
-  #written: string;
+  #written = '';
   #writing = Promise.resolve();
 
   /** Throws `data_folder_foreign` if the file can't be read. */
-  constructor(folder: string) {
+  constructor(folder: string, log: LogLine) {
     this.#folder = folder;
-    this.#ends = readPeerNotes(join(folder, FILE), z.int().min(0));
-    this.#written = JSON.stringify(Object.fromEntries(this.#ends));
+    this.#ends = readPeerNotes(join(folder, FILE), z.int().min(0), log);
   }
 
   /**
@@ -46,7 +46,7 @@ export class KnownLogs {
   }
 
   async #write(): Promise<void> {
-    const text = JSON.stringify(Object.fromEntries(this.#ends));
+    const text = JSON.stringify(withChecksum(Object.fromEntries(this.#ends), Number));
     if (text === this.#written) return;
     const draft = join(this.#folder, `${FILE}.tmp`);
     const file = await open(draft, 'w');

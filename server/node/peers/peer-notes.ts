@@ -1,16 +1,45 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { crc32 } from 'node:zlib';
 import { z } from 'zod';
 import { EvenkeelError } from '../../core/error.ts';
+import type { LogLine } from '../../core/log-line.ts';
+import { parseWhole } from '../../system/files/whole-file.ts';
+
+/** Earlier releases read only notes, so the checksum has the form of one, under an id that no server has. */
+const CHECKSUM_KEY = '9999999999';
 
 /**
- * Reads a file with a note on each peer, by its server id. A missing file has none. Throws
- * `data_folder_foreign` if the file can't be read.
+ * Reads a file with a note on each peer, by its server id. A missing file has none. Nor has a corrupt
+ * one, for a wrong note would make a healthy peer exit. Throws `data_folder_foreign` if the file
+ * can't be read.
  */
-export function readPeerNotes<Note>(path: string, note: z.ZodType<Note>): Map<string, Note> {
+export function readPeerNotes<Note>(
+  path: string,
+  note: z.ZodType<Note>,
+  log: LogLine,
+): Map<string, Note> {
   if (!existsSync(path)) return new Map();
+  const found = parseWhole(z.record(z.string().regex(/^[1-9]\d*$/), note), readText(path));
+  if (found !== null) {
+    const { [CHECKSUM_KEY]: checksum, ...notes } = found;
+    if (checksum === undefined || Number(checksum) === crc32(JSON.stringify(notes)))
+      return new Map(Object.entries(notes));
+  }
+  log('error', 'the notes on the peers are corrupt, and are taken anew', { path });
+  return new Map();
+}
+
+/** `asNote` must give a note from which `Number` gets the checksum back. */
+export function withChecksum<Note>(
+  notes: Record<string, Note>,
+  asNote: (checksum: number) => Note,
+): Record<string, Note> {
+  return { ...notes, [CHECKSUM_KEY]: asNote(crc32(JSON.stringify(notes))) };
+}
+
+function readText(path: string): string {
   try {
-    const notes = z.record(z.string().regex(/^[1-9]\d*$/), note);
-    return new Map(Object.entries(notes.parse(JSON.parse(readFileSync(path, 'utf8')))));
+    return readFileSync(path, 'utf8');
   } catch (cause) {
     const message = `data_folder_foreign: ${path} can't be read`;
     throw new EvenkeelError('data_folder_foreign', message, { cause });

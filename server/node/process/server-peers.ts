@@ -49,7 +49,7 @@ export class ServerPeers {
   constructor(options: ServerPeersOptions) {
     this.#options = options;
     this.#members = membersOf(options.config, null);
-    this.#knownLogs = new KnownLogs(options.folder.path);
+    this.#knownLogs = new KnownLogs(options.folder.path, options.log);
     this.#herald = new Herald((address, notice) => tell(address, notice, options.tls), options.log);
     const { config, core } = options;
     this.fence = new Fence({
@@ -107,7 +107,7 @@ export class ServerPeers {
   #createLinks(): PeerLinks {
     const { config, release, folder, tls, epoch, log, core, input, fatal } = this.#options;
     const { server: self, zone, clusterId, links, limits } = config;
-    const knownDisks = new KnownDisks(folder.path);
+    const knownDisks = new KnownDisks(folder.path, log);
     return new PeerLinks({
       self,
       zone,

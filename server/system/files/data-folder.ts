@@ -1,14 +1,18 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { crc32 } from 'node:zlib';
 import Database from 'better-sqlite3';
 import { z } from 'zod';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogIdentity } from '../../core/log/log.ts';
+import { formerFolderOf } from './promoted-folder.ts';
 import { syncPath } from './sync-path.ts';
-import { writeWhole } from './whole-file.ts';
+import { parseWhole, writeWhole } from './whole-file.ts';
 
 export const IDENTITY_FILE = 'identity.json';
+const IDENTITY_COPY = 'identity-copy.json';
 const IDENTITY_DRAFT = `${IDENTITY_FILE}.tmp`;
 export const LOCK_FILE = 'lock';
 /** These files may lie in a folder whose identity was never written completely. */
@@ -26,6 +30,8 @@ const identitySchema = z.strictObject({
   /** The notice of a promotion. Older releases refuse a folder with a field that they don't know. */
   superseded: z.string().optional(),
 });
+
+const copySchema = z.object({ identity: identitySchema, crc: z.int() });
 
 type Identity = z.output<typeof identitySchema>;
 
@@ -65,8 +71,8 @@ export function openDataFolder(
   checkIdentity(path, identity);
   const release = lock(path);
   try {
-    if (!checkIdentity(path, identity))
-      writeIdentity(path, { ...identity, founders: [...founders], disk: randomId() });
+    if (checkIdentity(path, identity)) repairIdentity(path);
+    else writeIdentity(path, { ...identity, founders: [...founders], disk: randomId() });
     // An earlier process may have ended before the names in the folder were durable. Their contents
     // are.
     syncPath(path);
@@ -99,13 +105,13 @@ export function noticeIn(folder: string): string | null {
 }
 
 export function markSuperseded({ path }: DataFolder, notice: string): void {
-  writeWhole(path, IDENTITY_FILE, { ...readIdentity(path), superseded: notice });
+  writeIdentity(path, { ...readIdentity(path), superseded: notice });
 }
 
 /** Gives a folder to a new cluster, of which its server is the only founder. */
 export function changeCluster({ path }: DataFolder, clusterId: string): void {
-  const identity = readIdentity(path);
-  writeIdentity(path, { ...identity, clusterId, founders: [identity.server] });
+  const { server, zone, formatVersion, disk } = readIdentity(path);
+  writeIdentity(path, { clusterId, server, zone, formatVersion, founders: [server], disk });
 }
 
 export function newClusterId(): string {
@@ -148,18 +154,47 @@ export function needsIdentity(name: string): boolean {
   return !BEFORE_IDENTITY.includes(name) && !name.startsWith(FORMER_PREFIX);
 }
 
+/** The copy counts if its checksum holds, since nothing shows a flipped bit in the other file. */
 function readIdentity(path: string): Identity {
+  const plain = parseWhole(identitySchema, textOf(path, IDENTITY_FILE));
+  const identity = readCopy(path) ?? plain;
+  if (identity === null) throw foreign(`${join(path, IDENTITY_FILE)} can't be read`);
+  // The copy is written second, so it may lack the notice.
+  const superseded = identity.superseded ?? plain?.superseded;
+  return superseded === undefined ? identity : { ...identity, superseded };
+}
+
+/** Gives null if the copy is missing, corrupt, or from before a promotion. */
+function readCopy(path: string): Identity | null {
+  const copy = parseWhole(copySchema, textOf(path, IDENTITY_COPY));
+  if (copy === null || copy.crc !== crc32(JSON.stringify(copy.identity))) return null;
+  return existsSync(formerFolderOf(path, copy.identity.clusterId)) ? null : copy.identity;
+}
+
+function textOf(path: string, name: string): string {
+  const file = join(path, name);
   try {
-    return identitySchema.parse(JSON.parse(readFileSync(join(path, IDENTITY_FILE), 'utf8')));
+    return existsSync(file) ? readFileSync(file, 'utf8') : '';
   } catch (error) {
-    throw foreign(`${join(path, IDENTITY_FILE)} can't be read`, error);
+    throw foreign(`${file} can't be read`, error);
   }
 }
 
-function writeIdentity(path: string, identity: Identity): void {
-  const { clusterId, server, zone, formatVersion, founders, disk } = identitySchema.parse(identity);
-  writeWhole(path, IDENTITY_FILE, { clusterId, server, zone, formatVersion, founders, disk });
+function writeIdentity(path: string, given: Identity): void {
+  const identity = identitySchema.parse(given);
+  writeWhole(path, IDENTITY_FILE, identity);
+  writeWhole(path, IDENTITY_COPY, { identity, crc: crc32(JSON.stringify(identity)) });
   syncPath(join(path, '..'));
+}
+
+function repairIdentity(path: string): void {
+  const plain = parseWhole(identitySchema, textOf(path, IDENTITY_FILE));
+  if (isDeepStrictEqual(plain, readCopy(path))) return;
+  try {
+    writeIdentity(path, readIdentity(path));
+  } catch {
+    // A server must start on a full disk too. The next start tries again.
+  }
 }
 
 /**

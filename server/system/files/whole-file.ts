@@ -1,6 +1,16 @@
 import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { z } from 'zod';
 import { syncPath } from './sync-path.ts';
+
+/** Gives null unless the text is JSON of this form. */
+export function parseWhole<Value>(schema: z.ZodType<Value>, text: string): Value | null {
+  try {
+    return schema.parse(JSON.parse(text));
+  } catch {
+    return null;
+  }
+}
 
 /** Writes a small JSON file durably. After a power cut it is there whole or not at all. */
 export function writeWhole(folder: string, name: string, value: unknown): void {

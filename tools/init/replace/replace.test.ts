@@ -124,7 +124,11 @@ test('what a refused start has left is set aside, and the new server takes the f
   await run(folder, 3, false);
   await replace();
   const aside = readdirSync(folder).find((name) => name.startsWith('former-server-3-'))!;
-  expect(readdirSync(join(folder, aside)).sort()).toEqual(['identity.json', 'log']);
+  expect(readdirSync(join(folder, aside)).sort()).toEqual([
+    'identity-copy.json',
+    'identity.json',
+    'log',
+  ]);
   await run(folder, 4, true);
   expect(await replace()).toBe(4);
   expect(identityOf(folder)?.server).toBe(4);
