@@ -35,6 +35,7 @@ const NOT_LIVE: Readonly<Record<Exclude<FaultKind, Order['kind']>, string | null
   'failed sync': DISK,
   'lying disk': DISK,
   'bit rot': DISK,
+  'corrupt log': DISK,
   'lost write': DISK,
   'misdirected write': DISK,
   'corrupt books': DISK,

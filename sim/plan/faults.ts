@@ -81,6 +81,8 @@ const DISKS = [
   fault('misdirected write', AT),
   // So many pages of the books' files, or one, are flipped, zeroed, cut off, stale or misplaced.
   fault('corrupt books', { ...AT, pages: z.int().min(1).max(1_000).optional() }),
+  // A page of any file of the log is flipped, zeroed, cut off, stale or overwritten by another.
+  fault('corrupt log', AT),
   // Each commit of the books takes longer.
   fault('slow books', { ...AT, times: TIMES }),
 ] as const;

@@ -10,6 +10,7 @@ import type { Plan, TimedFault } from './plan.ts';
 export const DAMAGE: readonly FaultKind[] = [
   'wipe',
   'bit rot',
+  'corrupt log',
   'lost write',
   'misdirected write',
   'lying disk',

@@ -44,6 +44,7 @@ function ownClass(fault: Fault): FaultClass {
     case 'failed sync':
     case 'lying disk':
     case 'bit rot':
+    case 'corrupt log':
     case 'lost write':
     case 'misdirected write':
     case 'corrupt books':

@@ -1,3 +1,4 @@
+import { BLOCK_BYTES } from '../../server/core/log/format.ts';
 import { SparseBytes } from './sparse-bytes.ts';
 
 export const SECTOR_BYTES = 512;
@@ -40,6 +41,7 @@ interface Range extends Before<Uint8Array> {
   readonly was: Uint8Array;
 }
 
+const OLDER_PAGES_MAX = 4;
 const ZEROS = new Uint8Array(SECTOR_BYTES);
 
 /**
@@ -67,6 +69,8 @@ export class SimFile {
   readonly #damaged = new Set<number>();
   /** Writes up to this one were said to be durable, and are not. */
   #liedAbout = 0;
+  /** What the latest writes have replaced, by the offset at which they began. */
+  readonly #older = new Map<number, readonly Uint8Array[]>();
 
   constructor(from?: SimFile) {
     this.#bytes = from === undefined ? new SparseBytes() : from.#bytes.fork();
@@ -78,6 +82,7 @@ export class SimFile {
     this.#ranges = from.#ranges;
     for (const sector of from.#unreadable) this.#unreadable.add(sector);
     for (const sector of from.#damaged) this.#damaged.add(sector);
+    this.#older = new Map(from.#older);
     this.#liedAbout = from.#liedAbout;
   }
 
@@ -128,6 +133,8 @@ export class SimFile {
     const known = Math.max(firstSector, Math.min(endSector, Math.ceil(writtenTo / SECTOR_BYTES)));
     const was = this.#bytes.read(firstSector * SECTOR_BYTES, known * SECTOR_BYTES);
     this.#ranges = [...this.#ranges, { write, firstSector, endSector, was }];
+    if (was.length > 0 && !equal(was.subarray(0, SECTOR_BYTES), ZEROS))
+      this.#older.set(offset, [...this.olderPages(offset), was].slice(-OLDER_PAGES_MAX));
     if (this.#unreadable.size + this.#damaged.size === 0) return;
     for (let sector = firstSector; sector < endSector; sector++) {
       this.#unreadable.delete(sector);
@@ -204,6 +211,27 @@ export class SimFile {
       was.set(range.was);
       return { ...range, was: flip(was, offset - range.firstSector * SECTOR_BYTES) };
     });
+  }
+
+  /** A page that was written only once held zeros before. */
+  olderPages(offset: number): readonly Uint8Array[] {
+    return this.#older.get(offset) ?? [ZEROS];
+  }
+
+  /** Zeros follow the bytes. Like any write, a power cut may undo this where a sync is pending. */
+  replacePage(offset: number, bytes: Uint8Array): void {
+    const page = new Uint8Array(Math.min(BLOCK_BYTES, this.#size - offset));
+    page.set(bytes.subarray(0, page.length));
+    this.#bytes.write(offset, page);
+    this.damage(offset, page.length);
+  }
+
+  truncate(size: number): void {
+    this.damage(size, this.#size - size);
+    this.#bytes.truncate(size);
+    this.#size = size;
+    this.#sizes = this.#sizes.filter(({ was }) => was < size);
+    this.#ranges = this.#ranges.filter(({ firstSector }) => firstSector * SECTOR_BYTES < size);
   }
 
   makeUnreadable(offset: number): void {

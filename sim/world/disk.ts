@@ -221,12 +221,12 @@ export class SimDisk implements Disk {
 
   /** One bit rots, durably and unnoticed. */
   flipBit(name: string, offset: number, bit: number): void {
-    this.#at(name, offset).flipBit(offset, bit);
+    this.fileAt(name, offset).flipBit(offset, bit);
   }
 
   /** The sector of that byte can't be read until it is written again. */
   makeUnreadable(name: string, offset: number): void {
-    this.#at(name, offset).makeUnreadable(offset);
+    this.fileAt(name, offset).makeUnreadable(offset);
   }
 
   /**
@@ -440,7 +440,8 @@ export class SimDisk implements Disk {
     if (last.syncs === 2) this.#unnoticed = null;
   }
 
-  #at(name: string, offset: number): SimFile {
+  /** Gives the file that has this byte, to be damaged. */
+  fileAt(name: string, offset: number): SimFile {
     const file = this.#files.get(name);
     if (file === undefined || offset >= file.size) throw new Error(`no byte ${offset} in ${name}`);
     return file;

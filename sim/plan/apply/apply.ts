@@ -13,6 +13,7 @@ import { Archiving } from './archiving.ts';
 import { damageBooks, misdirect, rot } from './damage.ts';
 import { countOfDamage, countOfHost, setHosts } from './hosts.ts';
 import { countOfLinks, reconnect, setLinks } from './links.ts';
+import { corruptLog } from './log-damage.ts';
 import { Orders } from './orders.ts';
 import { Processes } from './processes.ts';
 import { Promotion } from './promotion.ts';
@@ -211,6 +212,9 @@ export class PlanFaults {
         return;
       case 'bit rot':
         this.#damage(servers, ({ disk }) => rot(disk, what.places, random));
+        return;
+      case 'corrupt log':
+        this.#damage(servers, ({ disk }) => corruptLog(disk, random));
         return;
       case 'lost write':
         this.#damage(servers, ({ disk }) => disk.loseNextWrite(true));

@@ -92,6 +92,7 @@ export function countOfDamage({ kind }: Fault): ((host: Host) => number) | null 
     case 'lying disk':
       return ({ disk }) => disk.counts.liesMet;
     case 'bit rot':
+    case 'corrupt log':
     case 'lost write':
     case 'misdirected write':
       return ({ disk }) => disk.counts.damagedReads;

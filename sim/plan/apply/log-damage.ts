@@ -1,0 +1,50 @@
+import { BLOCK_BYTES } from '../../../server/core/log/format.ts';
+import type { SimDisk } from '../../world/disk.ts';
+import type { Random } from '../../world/random.ts';
+
+export const PAGE_DAMAGES = ['flipped', 'zeroed', 'cut off', 'stale', 'overwritten'] as const;
+type PageDamage = (typeof PAGE_DAMAGES)[number];
+
+interface Page {
+  readonly name: string;
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Damages one page of any file of the log, in any way. */
+export function corruptLog(disk: SimDisk, random: Random): void {
+  const page = drawPage(disk, random);
+  if (page !== null) damagePage(disk, page, random.pick(PAGE_DAMAGES), random);
+}
+
+export function damagePage(disk: SimDisk, page: Page, how: PageDamage, random: Random): void {
+  const { name, offset, bytes } = page;
+  const usedBytes = 1 + bytes.findLastIndex((byte) => byte !== 0);
+  const file = disk.fileAt(name, offset);
+  if (how === 'flipped') file.flipBit(offset + random.below(usedBytes), random.below(8));
+  else if (how === 'zeroed') file.replacePage(offset, new Uint8Array(0));
+  else if (how === 'cut off') file.truncate(offset);
+  else if (how === 'stale') file.replacePage(offset, random.pick(file.olderPages(offset)));
+  else file.replacePage(offset, (drawPage(disk, random) ?? page).bytes);
+}
+
+/** Lists the pages of a file that hold data. */
+export function pagesOf(disk: SimDisk, name: string): Page[] {
+  const file = disk.peek(name);
+  const pages: Page[] = [];
+  for (let offset = 0; offset < file.length; offset += BLOCK_BYTES) {
+    const bytes = file.subarray(offset, offset + BLOCK_BYTES);
+    if (bytes.some((byte) => byte !== 0)) pages.push({ name, offset, bytes });
+  }
+  return pages;
+}
+
+/** Favours the newest segment, and both ends of a file. */
+function drawPage(disk: SimDisk, random: Random): Page | null {
+  const names = disk.list();
+  const newest = names.findLast((name) => name.endsWith('.seg'));
+  if (newest === undefined) return null;
+  const pages = pagesOf(disk, random.chance(0.5) ? newest : random.pick(names));
+  if (pages.length === 0) return null;
+  return random.pick(random.pick([pages, pages.slice(0, 3), pages.slice(-1)]));
+}
