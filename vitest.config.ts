@@ -17,7 +17,7 @@ const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'tes
 const LONG = [
   'server/api/metrics/rules.test.ts',
   'server/books/{checksums/pages,copy/crash,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
-  'sim/scenarios/{copy-loss,members,repair}.test.ts',
+  'sim/scenarios/{copy-loss,log-damage,members,repair}.test.ts',
   'test/{backup,bank-salvage,salvage}.test.ts',
 ];
 

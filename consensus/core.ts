@@ -33,10 +33,18 @@ interface ReadRound {
   readonly requests: readonly ReadRequest[];
 }
 
-/** A replica that lost a part of its log remembers what it waits for. */
-export interface Recovery {
+/** A replica in doubt insists on `held` for so many times `voteRefusalTicks` after its start. */
+const DOUBT_TIMEOUTS = 7;
+
+export interface Loss {
   /** The log never went beyond this place. Null means that the place is unknown. */
   readonly held: LogPosition | null;
+  /** The lost entries may never have been durable (recover.ts). */
+  readonly isInDoubt?: boolean;
+}
+
+/** A replica that lost a part of its log remembers what it waits for. */
+export interface Recovery extends Loss {
   /**
    * The leader of the term at the start may count acks from before the loss. Leaders of later terms
    * count none.
@@ -139,7 +147,7 @@ export function createCore(
   store: LogStore,
   hard: HardState,
   applied: number,
-  lost: { readonly held: LogPosition | null } | null,
+  lost: Loss | null,
 ): Core {
   // A recovering replica may have lost entries that it knew as committed.
   const commit = lost === null ? hard.commit : Math.min(hard.commit, store.lastIndex());
@@ -213,7 +221,12 @@ export function isPromotable(core: Core): boolean {
   const { self, log } = core;
   const votes = isVoter(core, self) || votersOf(log.committedMembership).includes(self);
   const mayLack = core.recovery !== null && !reachesHeld(core.recovery, log, log.lastIndex());
-  return votes && core.eligible && !mayLack && !log.restoring;
+  return votes && core.eligible && (!mayLack || hasDoubtExpired(core)) && !log.restoring;
+}
+
+export function hasDoubtExpired({ recovery, ticks, config }: Core): boolean {
+  const endTick = (config.ticks ?? 0) + DOUBT_TIMEOUTS * config.voteRefusalTicks;
+  return recovery?.isInDoubt === true && ticks >= endTick;
 }
 
 /** Whether a log that ends at `index` goes as far as that of this replica ever did. */

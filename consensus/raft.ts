@@ -7,7 +7,7 @@
  * be used.
  */
 import { checkConfig } from './config.ts';
-import { type Core, createCore, isVoter, ownTermCommitted, progressOf } from './core.ts';
+import { type Core, createCore, isVoter, type Loss, ownTermCommitted, progressOf } from './core.ts';
 import {
   campaign,
   checkQuorum,
@@ -50,7 +50,6 @@ import { startTransfer, tickTransfer, transferWhenCaughtUp } from './transfer.ts
 import {
   EntryKind,
   type HardState,
-  type LogPosition,
   type LogStore,
   type Membership,
   type Message,
@@ -81,7 +80,7 @@ export class Raft {
     store: LogStore,
     hard: HardState,
     applied: number,
-    lost: { readonly held: LogPosition | null } | null = null,
+    lost: Loss | null = null,
   ) {
     checkConfig(config);
     assertNatural(hard.term, 'term');
@@ -463,9 +462,10 @@ export class Raft {
     return this.#core.log.restoring;
   }
 
-  /** This replica may lack entries that it once acknowledged. */
+  /** This replica may lack entries that it once acknowledged, and is not merely in doubt. */
   get recovering(): boolean {
-    return this.#core.recovery !== null;
+    const { recovery } = this.#core;
+    return recovery !== null && recovery.isInDoubt !== true;
   }
 
   /** The membership of the last such entry in the log counts, committed or not. */

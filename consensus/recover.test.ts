@@ -138,3 +138,38 @@ describe('a replica that lost entries it had acknowledged', () => {
     expect(cluster.status(3).recovery).toBeNull();
   });
 });
+
+describe('a replica in doubt of its last entry', () => {
+  it('leaves the server that has the entry time to be elected', () => {
+    const cluster = new Cluster();
+    cluster.elect(1);
+    cluster.isolate(2);
+    cluster.propose(1, 'a');
+    cluster.settle();
+    for (const id of [1, 3]) cluster.crash(id);
+    Object.assign(cluster.node(3), { booksIndex: 0, applied: [], isInDoubt: true });
+    cluster.node(3).rot(1, true);
+    cluster.restart(3);
+    cluster.heal();
+    cluster.tick(40);
+    expect(cluster.leader()).toBe(0);
+    cluster.restart(1);
+    cluster.tick(500);
+    expect(cluster.log(3)).toContain('1:a');
+    expect(cluster.status(3).recovery).toBeNull();
+  });
+
+  it('does not wait for ever for an entry that nobody has', () => {
+    const cluster = new Cluster();
+    cluster.elect(1);
+    for (const id of [1, 2, 3]) {
+      cluster.crash(id);
+      const held = { term: 1, index: 2 };
+      Object.assign(cluster.node(id), { recovering: true, held, isInDoubt: true });
+      cluster.restart(id);
+    }
+    cluster.tick(500);
+    expect(cluster.leader()).not.toBe(0);
+    for (const id of [1, 2, 3]) expect(cluster.status(id).recovery).toBeNull();
+  });
+});

@@ -29,15 +29,20 @@
  * entry, these are a majority of an odd number of voters, and elect a leader by plain votes. One
  * case is left in which the group waits: disks are damaged while members change, and the longest
  * whole log lacks votes of a set that others don't know.
+ *
+ * A replica is in doubt if it can't tell whether the lost entries were ever durable. It recovers
+ * like any other, but votes and campaigns by its own log once DOUBT_TIMEOUTS have passed. A power
+ * cut can leave all replicas in doubt of an entry that none has, and they must not wait for ever.
  */
-import { type Core, progressOf, reachesHeld, trace } from './core.ts';
+import { type Core, hasDoubtExpired, progressOf, reachesHeld, trace } from './core.ts';
 import { isUpToDate } from './log.ts';
 import { sendAppend } from './replication.ts';
 import type { PreVote, Recover, RecoverReply, Vote } from './types.ts';
 
 /** A candidate's log must go as far as this replica's ever did, lost entries included. */
-export function reachesWhatWasHeld({ recovery }: Core, candidate: PreVote | Vote): boolean {
-  if (recovery === null) return true;
+export function reachesWhatWasHeld(core: Core, candidate: PreVote | Vote): boolean {
+  const { recovery } = core;
+  if (recovery === null || hasDoubtExpired(core)) return true;
   const { held } = recovery;
   const { lastTerm, lastIndex } = candidate;
   return held !== null && isUpToDate(lastTerm, lastIndex, held.term, held.index);

@@ -183,6 +183,7 @@ export class SimNode {
     entriesOf(new Array<number>(mark.index).fill(mark.term));
   /** The disk has lost entries, so that the next start must recover. */
   recovering = false;
+  isInDoubt = false;
   /** The log went up to here before the loss, if anything still tells. */
   held: LogPosition | null = null;
   showEarly: boolean;
@@ -214,7 +215,7 @@ export class SimNode {
     // Books hold only what was committed, though the mark that said so may not have been synced.
     const { hard } = this.disk;
     const commit = Math.max(hard.commit, this.booksIndex);
-    const lost = this.recovering ? { held: this.held } : null;
+    const lost = this.recovering ? { held: this.held, isInDoubt: this.isInDoubt } : null;
     return new Raft(this.config, store, { ...hard, commit }, this.booksIndex, lost);
   }
 

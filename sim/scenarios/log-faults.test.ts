@@ -113,7 +113,7 @@ describe('the log over a disk that fails', () => {
 describe('the log over a disk that loses or misplaces a write that it acknowledged', () => {
   it('comes back whole, or notes the damage', () => {
     const found = { whole: 0, damaged: 0 };
-    for (const step of some(stepsOf('write'))) {
+    for (const step of stepsOf('write')) {
       const run = live(step, ({ disk }) => disk.loseNextWrite());
       found[outcome(run)] += 1;
     }

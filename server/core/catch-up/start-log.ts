@@ -44,6 +44,9 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
     if (stored.installing.index > 0) log.setInstalling(unit, { index: 0, term: 0 });
     return;
   }
+  const { held, installing } = stored;
+  // Entries of a flush that looks torn were applied, so it was durable.
+  if (held !== null && index <= held.index && index !== installing.index) log.confirmLoss(unit);
   if (!mayBeAhead(stored, index, term)) {
     throw new EvenkeelError(
       'books_ahead',
@@ -54,7 +57,6 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
   }
   if (membership === null) throw new Error(`unit ${unit}: the books don't say who replicates it`);
   log.reset(unit, { index, term, membership: decodeMembership(membership) });
-  const { held } = stored;
   if (held !== null && isUpToDate(term, index, held.term, held.index)) log.finishRecovery(unit);
 }
 

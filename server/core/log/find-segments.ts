@@ -34,8 +34,10 @@ export function findSegments(disk: Disk, identity: LogIdentity): FoundSegments {
     const name = segmentName(segment);
     const file = readSkippingBadBlocks(disk, name, RECORDS_OFFSET);
     const header = decodeHeader(file);
-    if (header !== null) checkIdentity(name, header.identity, identity);
-    if (header?.segment === segment) valid.set(segment, header);
+    if (header?.segment === segment) {
+      checkIdentity(name, header.identity, identity);
+      valid.set(segment, header);
+    }
     if (header === null && isUnfinished(file)) unfinished.push(segment);
     else unfinished.length = 0;
   }

@@ -82,6 +82,9 @@ export interface LogEnd {
   readonly chain: number;
 }
 
+export type LogPlace = Pick<LogEnd, 'segment' | 'offset'>;
+export const LOG_START: LogPlace = { segment: 0, offset: 0 };
+
 /** Each flush begins at a new block; `offset` is where the record before it ends. */
 export function nextBlock(offset: number): number {
   return Math.ceil(offset / BLOCK_BYTES) * BLOCK_BYTES;

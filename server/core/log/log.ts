@@ -40,7 +40,7 @@ import type { Contents } from './contents.ts';
 import { EntryCache } from './entry-cache.ts';
 import { check, type LogError } from './error.ts';
 import { type LogIdentity, segmentName, viewOf } from './format.ts';
-import { mergeVotes, noteEnd, votesOf } from './merge-votes.ts';
+import { markInDoubt, mergeVotes, noteEnd, votesOf } from './merge-votes.ts';
 import { type RecordFields, RecordType, recordBytes } from './record.ts';
 import { recover } from './recovery.ts';
 import { SegmentRemover } from './segment-remover.ts';
@@ -61,6 +61,8 @@ export interface LogOptions {
   readonly segmentBytes: number;
   /** Recent entries of all units may take this much memory. The default is 32 MiB. */
   readonly cacheBytes: number;
+  /** Without peers that could have its entries, a torn last flush leaves no unit in doubt. */
+  readonly hasPeers?: boolean;
 }
 
 /**
@@ -101,6 +103,7 @@ export class Log {
   #cleaning: Cleaning | null = null;
   #votesOpened = false;
   #votesChanged = false;
+  #announcesBooks = false;
   #flushes = 0;
   /** The last flush ended in this segment, so only a repair after rot writes to an earlier one. */
   #flushedSegment = 0;
@@ -110,14 +113,16 @@ export class Log {
   #purgeThrough = 0;
 
   private constructor(disk: Disk, identity: LogIdentity, options: LogOptions) {
-    const recovered = recover(disk, identity);
-    const { contents, tail, end, tailRewrite, uncertain, highestFile, unused } = recovered;
+    this.#votes = new Votes(disk, (error) => this.#writer.fail(error));
+    const recovered = recover(disk, identity, this.#votes.reached);
+    const { contents, tail, end, tailRewrite, torn, uncertain, highestFile, unused } = recovered;
     this.#disk = disk;
     this.#contents = contents;
     this.#segmentBytes = options.segmentBytes;
-    this.#votes = new Votes(disk, (error) => this.#writer.fail(error));
     const { found } = this.#votes;
     const { lost: rotten, newerInFile } = mergeVotes(contents, found, recovered);
+    if (options.hasPeers === true) markInDoubt(contents, torn?.ends ?? []);
+    else for (const unit of contents.units()) if (!unit.recovering) unit.held = null;
     this.rot = rotten;
     const lost = this.rot !== null;
     this.#isNew = !lost && (tailRewrite?.after ?? end).segment === 0;
@@ -126,6 +131,7 @@ export class Log {
     this.#writer = new Writer(disk, options.segmentBytes, {
       tail: lost ? NO_TAIL : tail,
       end,
+      tornEnd: options.hasPeers === true ? (torn?.end ?? null) : null,
       beginsSegment: lost || tailRewrite !== null,
       uncertain: lost ? uncertain : null,
     });
@@ -222,6 +228,7 @@ export class Log {
     const fields = { type: RecordType.installing, unit: unitId, kind: 0, term, index };
     this.#add(fields, NO_PAYLOAD);
     unit.setInstalling({ index, term });
+    this.#announcesBooks = true;
   }
 
   /**
@@ -234,6 +241,12 @@ export class Log {
     checkReset(unit, mark, (what) => new Error(`log: ${what}`));
     this.#addMark(RecordType.reset, unitId, mark);
     unit.reset(mark);
+  }
+
+  /** The caller has proof that the flush which left the unit in doubt was durable. */
+  confirmLoss(unitId: number): void {
+    this.unit(unitId).recovering = true;
+    this.#votesChanged = true;
   }
 
   /**
@@ -482,19 +495,31 @@ export class Log {
    * file itself must be durable before the first segment is.
    */
   #voteSteps(): FlushSteps {
+    const after = this.#reachedStep();
     const changed = this.#votesChanged;
     // Most flushes change no vote, so the votes are not gathered for them.
-    if (this.#votesOpened && !changed) return { before: null, beside: null };
+    if (this.#votesOpened && !changed) return { before: null, beside: null, after };
     const votes = votesOf(this.#contents);
     this.#votesChanged = false;
     const write = (next: () => void) => this.#votes.write(votes, next);
-    if (this.#votesOpened) return { before: null, beside: write };
+    if (this.#votesOpened) return { before: null, beside: write, after };
     this.#votesOpened = true;
     // A crash may lose the first segment of a new log but keep the votes file. Promises in it would
     // then look like those of a lost log, so they are written only after the segment.
     const first = this.#isNew ? [] : votes;
     const open = (next: () => void) => this.#votes.open(first, next);
-    return { before: open, beside: this.#isNew && votes.length > 0 ? write : null };
+    return { before: open, beside: this.#isNew && votes.length > 0 ? write : null, after };
+  }
+
+  /**
+   * The votes file vouches for the first flush of a segment, and for one that announces books: no
+   * mark would explain why those are ahead of the log.
+   */
+  #reachedStep(): FlushSteps['after'] {
+    const { end } = this.#buffer;
+    if (end.segment === this.#votes.reached.segment && !this.#announcesBooks) return null;
+    this.#announcesBooks = false;
+    return (next) => this.#votes.noteReached(end, next);
   }
 
   #checkUsable(): void {

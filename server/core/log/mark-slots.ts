@@ -1,5 +1,5 @@
 import { type LogError, rotten } from './error.ts';
-import { type LogEnd, MARK_OFFSETS, segmentName } from './format.ts';
+import { type LogEnd, MARK_OFFSETS, RECORDS_OFFSET, segmentName } from './format.ts';
 import { recordsStart, type SegmentHeader } from './header.ts';
 import type { ChainedOffset, Mark, Slots, UnitEnd } from './mark.ts';
 
@@ -38,7 +38,7 @@ export function nextSequence(slots: Slots): number {
  * How far the units' logs went according to the marks of the newest segment: by the last flush, and
  * by the one before. The result is null if an unreadable mark, or a segment that is gone, may have
  * said more. If there is only one mark, it counts only if nothing was written behind its end
- * (`isBlankFrom`).
+ * (`isBlankFrom`), and if the file was not cut off before the other mark.
  */
 export function endsOf(
   slots: Slots,
@@ -47,8 +47,15 @@ export function endsOf(
   if (slots[0] === 'blank' || isSealed(slots)) return null;
   const marks = slots.filter((slot) => typeof slot === 'object');
   if (marks.length === 1 && !isBlankFrom(marks[0]!.end.offset)) return null;
+  if (slots[1] === 'blank' && isBlankFrom(RECORDS_OFFSET)) return null;
   const ends = marks.map((mark) => mark.ends).filter((found) => found !== null);
   return marks.length > 0 && ends.length === marks.length ? ends : null;
+}
+
+/** Gives the mark of a last flush that goes beyond the records that read back, or null. */
+export function tornMark(slots: Slots, end: LogEnd): Mark | null {
+  const newest = newestMark(slots, Number.POSITIVE_INFINITY);
+  return newest !== null && newest.end.offset > end.offset ? newest : null;
 }
 
 export function isSealed(slots: Slots): boolean {

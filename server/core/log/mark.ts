@@ -13,7 +13,7 @@ import { BLOCK_BYTES, getU53, MARK_OFFSETS, setU53, viewOf } from './format.ts';
  *
  * After a flush with no other behind it a closing mark with synced = end follows, without a sync.
  * Until that mark is on disk, a crash leaves the last flush unproved, and damage in it that comes
- * on top of the crash is taken for a torn tail.
+ * on top of the crash looks like a torn tail (`markInDoubt`).
  */
 export interface Mark {
   /** The number rises with each mark of a segment. */

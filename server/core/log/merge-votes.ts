@@ -63,9 +63,23 @@ function markRecovering(unit: UnitLog, ends: Recovered['ends']): void {
   const { end } = unit;
   const isThere = (at: UnitEnd | null) => at?.term === end.term && at.index === end.index;
   if (!unit.recovering && reached.length > 0 && reached.every(isThere)) return;
-  const known = unit.recovering ? [...reached, unit.held] : reached;
+  const known =
+    unit.recovering || (unit.mayLack && reached.length > 0) ? [...reached, unit.held] : reached;
   unit.held = known.length === 0 || known.includes(null) ? null : known.reduce(further);
   unit.recovering = true;
+}
+
+/**
+ * A last flush that a crash has torn looks the same as one that was acknowledged and then corrupted.
+ * So each unit that had entries in it is in doubt (consensus/recover.ts).
+ */
+export function markInDoubt(contents: Contents, ends: readonly UnitEnd[]): void {
+  for (const marked of ends) {
+    const unit = contents.unit(marked.unit);
+    const { term, index } = unit.end;
+    if (unit.recovering || (term === marked.term && index === marked.index)) continue;
+    unit.held = further(unit.held ?? marked, marked);
+  }
 }
 
 /** The unit's entries are to go, so it must remember how far they went. */

@@ -5,7 +5,7 @@ import { readSkippingBadBlocks } from './find-segments.ts';
 import { type LogEnd, nextBlock, segmentName, viewOf } from './format.ts';
 import { recordsStart, type SegmentHeader } from './header.ts';
 import { type ChainedOffset, decodeSlots } from './mark.ts';
-import { durableEnd, isSealed } from './mark-slots.ts';
+import { durableEnd, isSealed, tornMark } from './mark-slots.ts';
 import { decodeRecord, recordBytes } from './record.ts';
 import { type TailRewrite, UncertainRecords } from './tail-rewrite.ts';
 import type { UncertainBytes } from './writer.ts';
@@ -48,7 +48,8 @@ export function readLast(disk: Disk, header: SegmentHeader, contents: Contents):
   const uncertain = new UncertainRecords(contents, vouched.offset);
   const { end, rot } = readRecords(file, header, contents, vouched, uncertain);
   const lost = isSealed(slots) ? missingSegment(segment + 1) : null;
-  const isDurable = isBegun && uncertain.records.length === 0 && isBlank(file, end.offset);
+  const isTorn = tornMark(slots, end) !== null || !isBlank(file, end.offset);
+  const isDurable = isBegun && uncertain.records.length === 0 && !isTorn;
   const after = isBegun ? { segment, ...vouched } : header.previous;
   const from = isBegun ? nextBlock(vouched.offset) : 0;
   return {

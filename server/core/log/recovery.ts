@@ -1,11 +1,18 @@
 import type { Disk } from '../disk.ts';
 import { Contents } from './contents.ts';
-import type { LogError } from './error.ts';
+import { type LogError, rotten } from './error.ts';
 import { findSegments, readSkippingBadBlocks } from './find-segments.ts';
-import { type LogEnd, type LogIdentity, RECORDS_OFFSET, segmentName } from './format.ts';
+import {
+  LOG_START,
+  type LogEnd,
+  type LogIdentity,
+  type LogPlace,
+  RECORDS_OFFSET,
+  segmentName,
+} from './format.ts';
 import type { SegmentHeader } from './header.ts';
-import { decodeSlots, type UnitEnd } from './mark.ts';
-import { endsOf, nextSequence, nextSlot } from './mark-slots.ts';
+import { decodeSlots, type Mark, type Slots, type UnitEnd } from './mark.ts';
+import { endsOf, nextSequence, nextSlot, tornMark } from './mark-slots.ts';
 import {
   missingSegment,
   NO_BYTES,
@@ -22,6 +29,8 @@ export interface Recovered {
   readonly tail: Tail;
   /** If this is null, all records found are durable and the log goes on right behind them. */
   readonly tailRewrite: TailRewrite | null;
+  /** The mark of a last flush that does not read back whole, and may never have been durable. */
+  readonly torn: Mark | null;
   /** Bytes of the last segment read that may not be on the disk. */
   readonly uncertain: UncertainBytes;
   /**
@@ -64,8 +73,14 @@ interface ReadSegments extends SegmentResult {
  * If a durable record is damaged, what lies before it is kept. But each segment begins with the
  * state of all units: if the segments behind the damage hold all entries that the units need,
  * nothing is lost.
+ *
+ * The log must go as far as the votes file says that it has `reached`.
  */
-export function recover(disk: Disk, identity: LogIdentity): Recovered {
+export function recover(
+  disk: Disk,
+  identity: LogIdentity,
+  reached: LogPlace = LOG_START,
+): Recovered {
   const { headers, numbers, unfinished, rot: headerRot } = findSegments(disk, identity);
   const first = readSegments(disk, headers, 0);
   let read = first;
@@ -87,7 +102,9 @@ export function recover(disk: Disk, identity: LogIdentity): Recovered {
   const whole = read.rot === null && missing === null && !lacksStates;
   if (!whole) [read, from] = [first, 0];
   const statesRot = lacksStates ? missingSegment(front!.segment - 1) : null;
-  const rot = whole ? headerRot : (read.rot ?? missing ?? statesRot);
+  const rot = whole
+    ? (headerRot ?? shortOf(reached, read.end))
+    : (read.rot ?? missing ?? statesRot);
   if (rot !== null) read.contents.cutAtMissing();
   const kept = headers.slice(from, read.at + 1).map(({ segment }) => segment);
   const { contents, end, tailRewrite, uncertain } = read;
@@ -97,14 +114,25 @@ export function recover(disk: Disk, identity: LogIdentity): Recovered {
     contents,
     tail: tailAt(disk, tailRewrite?.after ?? end),
     tailRewrite,
+    torn: rot === null ? tornMark(slotsOf(disk, end.segment), end) : null,
     uncertain,
     rot,
     end,
     newestSegment,
-    highestFile: all.at(-1) ?? 0,
+    highestFile: Math.max(all.at(-1) ?? 0, reached.segment),
     unused: all.filter((number) => !kept.includes(number)),
-    ends: rot === null ? null : endsOfNewest(disk, numbers),
+    ends: rot === null || newestSegment < reached.segment ? null : endsOfNewest(disk, numbers),
   };
+}
+
+function shortOf({ segment, offset }: LogPlace, end: LogEnd): LogError | null {
+  if (end.segment > segment || (end.segment === segment && end.offset >= offset)) return null;
+  const what = end.segment === 0 ? 'all segments are missing' : 'the log ends before this place';
+  return rotten(segmentName(segment), offset, what);
+}
+
+function slotsOf(disk: Disk, segment: number): Slots {
+  return decodeSlots(readSkippingBadBlocks(disk, segmentName(segment), RECORDS_OFFSET), segment);
 }
 
 /**
@@ -115,8 +143,7 @@ function endsOfNewest(disk: Disk, numbers: readonly number[]): Recovered['ends']
   const newest = numbers.at(-1);
   if (newest === undefined) return null;
   const name = segmentName(newest);
-  const slots = decodeSlots(readSkippingBadBlocks(disk, name, RECORDS_OFFSET), newest);
-  return endsOf(slots, (offset) => {
+  return endsOf(slotsOf(disk, newest), (offset) => {
     try {
       return disk.read(name, offset, disk.size(name) - offset).every((byte) => byte === 0);
     } catch {
@@ -155,6 +182,6 @@ function readSegments(disk: Disk, headers: readonly SegmentHeader[], from: numbe
 function tailAt(disk: Disk, end: LogEnd): Tail {
   const name = segmentName(end.segment);
   if (disk.size(name) === 0) return NO_TAIL;
-  const slots = decodeSlots(readSkippingBadBlocks(disk, name, RECORDS_OFFSET), end.segment);
+  const slots = slotsOf(disk, end.segment);
   return { end, slot: nextSlot(slots, end), sequence: nextSequence(slots) };
 }

@@ -37,7 +37,7 @@ export class UnitLog implements LogStore, CachedUnit {
   recovering = false;
   /**
    * While the unit is recovering, this is how far its log went before the loss, or null if nothing
-   * tells.
+   * tells. Any other unit that has this is in doubt: a flush that went so far is torn or corrupt.
    */
   held: LogPosition | null = null;
   /** A unit whose copy is not simply here is `recovering` too, though nothing is damaged. */
@@ -67,6 +67,11 @@ export class UnitLog implements LogStore, CachedUnit {
     this.#disk = disk;
     this.#segments = segments;
     this.drops = new Drops(segments);
+  }
+
+  /** True if the unit is recovering or in doubt. */
+  get mayLack(): boolean {
+    return this.recovering || this.held !== null;
   }
 
   get hasRecords(): boolean {

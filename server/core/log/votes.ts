@@ -2,7 +2,15 @@ import { crc32 } from 'node:zlib';
 import type { LogPosition } from '../../../consensus/types.ts';
 import type { Disk, DiskDone } from '../disk.ts';
 import { check } from './error.ts';
-import { BLOCK_BYTES, getU53, nextBlock, setU53, viewOf } from './format.ts';
+import {
+  BLOCK_BYTES,
+  getU53,
+  LOG_START,
+  type LogPlace,
+  nextBlock,
+  setU53,
+  viewOf,
+} from './format.ts';
 
 /**
  * A server that no longer holds a unit has `deleted` its copy, or is about to. If the unit comes
@@ -17,18 +25,19 @@ export interface UnitVote {
   readonly vote: number;
   /** True while entries that the unit may have acknowledged are lost (consensus/recover.ts). */
   readonly recovering: boolean;
-  /** How far the unit's log went before the loss; null if nothing is lost, or nothing tells. */
+  /** As `UnitLog.held`. */
   readonly held: LogPosition | null;
   readonly copy: CopyState;
 }
 
 export const VOTES_FILE = 'votes';
-/** A slot has room for 1,364 units, or half as many if all are recovering. */
+/** A slot has room for 1,363 units, or half as many if all are recovering. */
 export const VOTES_SLOT_BYTES = 8 * BLOCK_BYTES;
 export const SLOTS = 3;
 const HEAD_BYTES = 24;
 const VOTE_BYTES = 24;
-const UNITS_MAX = Math.floor((VOTES_SLOT_BYTES - HEAD_BYTES) / VOTE_BYTES);
+const REACHED_BYTES = 16;
+const UNITS_MAX = Math.floor((VOTES_SLOT_BYTES - HEAD_BYTES - REACHED_BYTES) / VOTE_BYTES);
 const MAGIC = 0x65746f76;
 const RECOVERING = 1;
 /** The bits above RECOVERING hold the place in this list. */
@@ -38,6 +47,7 @@ const NO_SLOT = -1;
 interface Slot {
   readonly sequence: number;
   readonly votes: readonly UnitVote[];
+  readonly reached: LogPlace;
 }
 
 /**
@@ -56,11 +66,18 @@ interface Slot {
  *
  * A slot is the CRC-32 of what follows u32, magic u32, count u32, count of `held` u32, sequence
  * u53; then for each unit: unit u32, vote u32, term u53, flags u32, zero u32; then for each unit
- * with `held`: unit u32, zero u32, term u53, index u53.
+ * with `held`: unit u32, zero u32, term u53, index u53. `reached` may follow: its own CRC-32 u32,
+ * seeded with the slot's, segment u32, offset u53.
  */
 export class Votes {
   /** Null means that all slots are damaged, or that there is no file. */
   readonly found: readonly UnitVote[] | null;
+  /**
+   * The log is durable at least up to here. A segment that is cut off loses its marks with its
+   * records, so only another file can tell that it had any.
+   */
+  reached: LogPlace;
+  #votes: readonly UnitVote[] = [];
   readonly #disk: Disk;
   readonly #failed: (error: Error) => void;
   /** A damaged slot has NO_SLOT for its sequence. */
@@ -71,7 +88,9 @@ export class Votes {
     this.#failed = failed;
     const slots = Array.from({ length: SLOTS }, (_, slot) => readSlot(disk, slot));
     this.#sequences = slots.map((slot) => slot?.sequence ?? NO_SLOT);
-    this.found = slots[this.#byAge().at(-1)!]?.votes ?? null;
+    const newest = slots[this.#byAge().at(-1)!];
+    this.found = newest?.votes ?? null;
+    this.reached = newest?.reached ?? LOG_START;
   }
 
   /** The oldest slot comes first. */
@@ -96,16 +115,23 @@ export class Votes {
 
   /** The votes are durable in all slots when `done` is called. Only one write may run at a time. */
   write(votes: readonly UnitVote[], done: () => void): void {
+    this.#votes = votes;
     const [oldest, older, newest] = this.#byAge() as [number, number, number];
     const isDamaged = this.#sequences[oldest] === NO_SLOT;
     const [first, second] = isDamaged ? [oldest, older] : [older, oldest];
     this.#put([first], votes, () => this.#put([second, newest], votes, done));
   }
 
+  /** One slot is enough for this, since the segment's marks say the same. */
+  noteReached(reached: LogPlace, done: () => void): void {
+    this.reached = reached;
+    this.#put([this.#byAge()[1]!], this.#votes, done);
+  }
+
   #put(slots: readonly number[], votes: readonly UnitVote[], done: () => void): void {
     const sequence = 1 + Math.max(...this.#sequences);
     for (const slot of slots) this.#sequences[slot] = sequence;
-    this.#write(slots, encodeSlot({ sequence, votes }), done);
+    this.#write(slots, encodeSlot({ sequence, votes, reached: this.reached }), done);
   }
 
   #write([slot, ...others]: readonly number[], bytes: Uint8Array, done: () => void): void {
@@ -159,15 +185,23 @@ function readSlot(disk: Disk, slot: number): Slot | null {
       copy: COPY_STATES[flags >> 1]!,
     };
   });
-  return { sequence: getU53(view, 16), votes };
+  const reached =
+    view.getUint32(end, true) === reachedCrc(bytes, end)
+      ? { segment: view.getUint32(end + 4, true), offset: getU53(view, end + 8) }
+      : LOG_START;
+  return { sequence: getU53(view, 16), votes, reached };
 }
 
-function encodeSlot({ sequence, votes }: Slot): Uint8Array {
+function reachedCrc(slot: Uint8Array, at: number): number {
+  return crc32(slot.subarray(at + 4, at + REACHED_BYTES), viewOf(slot).getUint32(0, true));
+}
+
+function encodeSlot({ sequence, votes, reached }: Slot): Uint8Array {
   const lost = votes.filter(({ held }) => held !== null);
   const count = votes.length + lost.length;
   check(count <= UNITS_MAX, `at most ${UNITS_MAX} units`);
   const end = HEAD_BYTES + VOTE_BYTES * count;
-  const bytes = new Uint8Array(nextBlock(end));
+  const bytes = new Uint8Array(nextBlock(end + REACHED_BYTES));
   const view = viewOf(bytes);
   view.setUint32(4, MAGIC, true);
   view.setUint32(8, votes.length, true);
@@ -187,5 +221,8 @@ function encodeSlot({ sequence, votes }: Slot): Uint8Array {
     setU53(view, at + 16, held!.index);
   }
   view.setUint32(0, crc32(bytes.subarray(4, end)), true);
+  view.setUint32(end + 4, reached.segment, true);
+  setU53(view, end + 8, reached.offset);
+  view.setUint32(end, reachedCrc(bytes, end), true);
   return bytes;
 }

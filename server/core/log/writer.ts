@@ -38,6 +38,8 @@ export interface Opening {
   readonly tail: Tail;
   /** The log ended here when it was read back. */
   readonly end: LogEnd;
+  /** A last flush that does not read back whole went up to here. */
+  readonly tornEnd: ChainedOffset | null;
   /**
    * If this is true, the first flush begins a segment that counts only once all that it holds is
    * durable.
@@ -59,6 +61,8 @@ export interface FlushSteps {
    * both.
    */
   readonly beside: ((next: () => void) => void) | null;
+  /** This step is done once all else is durable. */
+  readonly after: ((next: () => void) => void) | null;
 }
 
 /**
@@ -103,10 +107,10 @@ export class Writer {
     return this.#opened;
   }
 
-  /** All records up to here are durable, or were read back at start. */
+  /** All records up to here are durable, or may have been before the start. */
   get end(): LogEnd {
-    const { tail, end } = this.#opening;
-    return this.#opened || tail === NO_TAIL ? this.#end : end;
+    const { tail, end, tornEnd } = this.#opening;
+    return this.#opened || tail === NO_TAIL ? this.#end : { ...end, ...tornEnd };
   }
 
   get busy(): boolean {
@@ -132,11 +136,13 @@ export class Writer {
     this.#isFollowed = false;
     this.#ends = ends;
     this.#done = done;
-    const { before, beside } = steps;
+    const { before, beside, after } = steps;
     let left = beside === null ? 1 : 2;
     const finished = () => {
       left -= 1;
-      if (left === 0 && this.#failure === null) this.#finish();
+      if (left > 0 || this.#failure !== null) return;
+      if (after === null) this.#finish();
+      else after(() => this.#finish());
     };
     // The votes follow the very first segment: without a segment they would look like the rest of a
     // lost log.
@@ -312,6 +318,7 @@ export class Writer {
   }
 
   #finish(): void {
+    if (this.#failure !== null) return;
     this.#busy = false;
     const done = this.#done;
     done(null);

@@ -175,7 +175,7 @@ export class Group {
       stored,
       hardStateToStartFrom(stored, machine.index),
       machine.index,
-      stored.recovering ? { held: stored.held } : null,
+      stored.mayLack ? { held: stored.held, isInDoubt: !stored.recovering } : null,
     );
   }
 

@@ -10,6 +10,7 @@ import { segmentName } from '../../core/log/format.ts';
 import { checkIdentity, decodeHeader, plainBytesOf } from '../../core/log/header.ts';
 import { LOG_FORMAT_VERSION, Log } from '../../core/log/log.ts';
 import { NodeDisk } from './disk.ts';
+import { pageDamages } from './testing/page-damages.ts';
 
 const IDENTITY = {
   clusterId: 'a'.repeat(32),
@@ -106,6 +107,29 @@ it('unpacks a block once for many small reads in it', async () => {
   expect(disk.read(FIRST, 60_000, 100)).toEqual(new Uint8Array(plain.subarray(60_000, 60_100)));
   expect(disk.read(FIRST, 70_000, 100)).toEqual(new Uint8Array(100));
 });
+
+it.each([FIRST, SECOND, THIRD, 'votes'])(
+  'gets over each kind of damage to the first pages of %s',
+  async (name) => {
+    await compress();
+    const files = FILES.map(stored);
+    const whole = stored(name);
+    const others = [files[0]!, files[2]!];
+    const offsets = [0, 4_096, 8_192, 12_288].filter((offset) => offset < whole.length);
+    for (const damaged of offsets.flatMap((offset) => pageDamages(whole, offset, others))) {
+      for (const left of disk.list()) rmSync(join(folder, left));
+      for (const [i, file] of FILES.entries())
+        writeFileSync(join(folder, file), file === name ? damaged : files[i]!);
+      await restart();
+      await flush();
+      const unit = log.unit(1);
+      expect(unit.hardState()).toMatchObject({ term: 1, vote: 2 });
+      expect(intactEntries() === 50 || unit.recovering).toBe(true);
+      expect(unit.held?.index ?? 50).toBe(50);
+      await idle();
+    }
+  },
+);
 
 it('compresses full segments alone, and reads any part of them as before', async () => {
   const plain = stored(FIRST);

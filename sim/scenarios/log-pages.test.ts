@@ -1,0 +1,73 @@
+import { expect, it } from 'vitest';
+import { isUpToDate } from '../../consensus/log.ts';
+import { RECORDS_OFFSET } from '../../server/core/log/format.ts';
+import { Log } from '../../server/core/log/log.ts';
+import { damagePage, PAGE_DAMAGES, pagesOf } from '../plan/apply/log-damage.ts';
+import { IDENTITY, LogRun, modelOf, seededRandom } from '../testing/log-run.ts';
+import { SteppedDisk } from '../testing/stepped-disk.ts';
+import { Random } from '../world/random.ts';
+
+const SEEDS = process.env.EVENKEEL_EXHAUSTIVE === undefined ? 40 : 600;
+const OPTIONS = { segmentBytes: RECORDS_OFFSET + 4 * 4096, cacheBytes: 0, hasPeers: true };
+
+/** The power has gone after some flushes, or within the last. */
+function crashedLog(seed: number): LogRun {
+  const run = new LogRun(seededRandom(seed), OPTIONS);
+  for (const unit of [1, 2, 3]) run.write({ unit, hard: { term: 1, vote: 1, commit: 0 } });
+  for (let flushes = 2 + (seed % 11); flushes > 0; flushes -= 1) {
+    run.drain();
+    for (let i = 0; i < 3; i += 1) run.writeAnything();
+    run.flush();
+  }
+  for (let steps = run.random() % 20; steps > 0; steps -= 1) run.complete();
+  run.disk.crash(run.random);
+  return run;
+}
+
+/** True if the log has, or knows that it may lack, all that so many records have made. */
+function accountsFor(log: Log, run: LogRun, records: number): boolean {
+  return [...modelOf(run.written.slice(0, records)).units].every(([id, model]) => {
+    const unit = log.unit(id);
+    const { term, vote } = unit.hardState();
+    const { hard, entries, start } = model;
+    if (term < hard.term || (term === hard.term && ![0, vote].includes(hard.vote))) return false;
+    if (unit.recovering && unit.held === null) return true;
+    const end = entries.at(-1) ?? start ?? { term: 0, index: 0 };
+    return [unit.end, unit.held].some(
+      (known) => known !== null && isUpToDate(known.term, known.index, end.term, end.index),
+    );
+  });
+}
+
+it.each(PAGE_DAMAGES)(
+  'forgets no vote and no entry without knowing it, if any page is %s after a power cut',
+  (how) => {
+    const forgotten: string[] = [];
+    let cases = 0;
+    for (let seed = 0; seed < SEEDS; seed += 1) {
+      const run = crashedLog(seed);
+      const random = new Random(seed, how);
+      const counts = run.written.map((_, i) => i + 1).filter((count) => count >= run.durable);
+      for (const page of run.disk.list().flatMap((name) => pagesOf(run.disk, name))) {
+        const stepped = new SteppedDisk(run.disk);
+        damagePage(stepped.disk, page, how, random);
+        cases += 1;
+        // What a start has learnt must outlast a power cut, during its first flush or after it.
+        for (const steps of [random.below(16), 100, 0]) {
+          const log = Log.open(stepped.disk, IDENTITY, OPTIONS);
+          if (!counts.some((count) => accountsFor(log, run, count))) {
+            forgotten.push(`seed ${seed}, ${page.name} at ${page.offset}: ${log.rot?.message}`);
+            break;
+          }
+          log.flush(() => {});
+          for (let step = 0; step < steps; step += 1) stepped.complete();
+          stepped.forget();
+          stepped.disk.crash(run.random);
+        }
+      }
+    }
+    expect(cases).toBeGreaterThan(5 * SEEDS);
+    expect(forgotten, `${forgotten.length} of ${cases}`).toEqual([]);
+  },
+  120_000,
+);
