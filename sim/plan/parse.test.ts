@@ -124,7 +124,7 @@ describe('a plan', () => {
   });
 
   it('may have every kind of fault', () => {
-    expect(FAULT_KINDS).toHaveLength(43);
-    expect(new Set(FAULT_KINDS).size).toBe(43);
+    expect(FAULT_KINDS).toHaveLength(44);
+    expect(new Set(FAULT_KINDS).size).toBe(44);
   });
 });
