@@ -8,7 +8,8 @@ import { newestRules, releaseTooOld } from '../release.ts';
  */
 export function assertKnownRules(known: number, books: BooksImage, log: UnitLog): void {
   let newest = books.ruleVersion;
-  for (let index = log.lastIndex(); index > books.index; index -= 1) {
+  const first = Math.max(books.index + 1, log.firstIndex());
+  for (let index = log.lastIndex(); index >= first; index -= 1) {
     const found = newestRules(log.entries(index, index + 1, 0));
     if (found === null) continue;
     newest = found;
