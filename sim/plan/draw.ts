@@ -131,14 +131,18 @@ function drawAgingPlan(seed: number): Plan {
 function drawDiskPlan(seed: number): Plan {
   const random = new Random(seed, 'disk plan');
   const at = { server: random.pick([1, 1, 2, 3]) };
-  const faults = Array.from({ length: 1 + random.below(3) }, (): TimedFault[] => {
-    const atMs = 900 + random.below(1_500);
-    const what = { kind: 'corrupt books', at, pages: random.pick([1, 2, 4, 12]) } as const;
+  const faults = Array.from({ length: 1 + random.below(3) }, (_, i): TimedFault[] => {
+    const atMs = 800 + random.below(1_100);
+    // Two damages may destroy both of the log's records of one fact (docs/concepts/guarantees.md).
+    const isLog = i === 0 && random.chance(0.4);
+    const books = { kind: 'corrupt books', at, pages: random.pick([1, 2, 4, 12]) } as const;
+    const what = isLog ? ({ kind: 'corrupt log', at } as const) : books;
     const down = { kind: random.pick(['crash', 'stop'] as const), at };
     const restart = { atMs: atMs - 200 + random.below(400), forMs: 300, what: down };
-    return [{ atMs, forMs: 0, what }, ...(random.chance(0.4) ? [restart] : [])];
+    return [{ atMs, forMs: 0, what }, ...(isLog || random.chance(0.4) ? [restart] : [])];
   });
-  return withFaults(drawSmall(random, seed, 3_000), faults.flat());
+  const plan = drawSmall(random, seed, 2_500);
+  return withFaults({ ...plan, load: { ...plan.load, perSecond: 60 } }, faults.flat());
 }
 
 function drawPromotionPlan(seed: number): Plan {

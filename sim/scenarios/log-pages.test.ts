@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { isUpToDate } from '../../consensus/log.ts';
 import { RECORDS_OFFSET } from '../../server/core/log/format.ts';
 import { Log } from '../../server/core/log/log.ts';
-import { damagePage, PAGE_DAMAGES, pagesOf } from '../plan/apply/log-damage.ts';
+import { DAMAGES } from '../books/page-damage.ts';
+import { damagePage, pagesOf } from '../plan/apply/log-damage.ts';
 import { IDENTITY, LogRun, modelOf, seededRandom } from '../testing/log-run.ts';
 import { SteppedDisk } from '../testing/stepped-disk.ts';
 import { Random } from '../world/random.ts';
@@ -39,7 +40,7 @@ function accountsFor(log: Log, run: LogRun, records: number): boolean {
   });
 }
 
-it.each(PAGE_DAMAGES)(
+it.each(DAMAGES)(
   'forgets no vote and no entry without knowing it, if any page is %s after a power cut',
   (how) => {
     const forgotten: string[] = [];

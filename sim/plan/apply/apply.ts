@@ -214,7 +214,7 @@ export class PlanFaults {
         this.#damage(servers, ({ disk }) => rot(disk, what.places, random));
         return;
       case 'corrupt log':
-        this.#damage(servers, ({ disk }) => corruptLog(disk, random));
+        this.#damage(servers, ({ disk }) => corruptLog(disk, random), false);
         return;
       case 'lost write':
         this.#damage(servers, ({ disk }) => disk.loseNextWrite(true));
@@ -246,9 +246,9 @@ export class PlanFaults {
     });
   }
 
-  #damage(servers: readonly ServerId[], damage: (host: Host) => void): void {
+  #damage(servers: readonly ServerId[], damage: (host: Host) => void, isReplaceable = true): void {
     for (const id of servers) {
-      this.#processes.damaged(id);
+      this.#processes.damaged(id, isReplaceable);
       damage(this.#world.host(id));
     }
   }

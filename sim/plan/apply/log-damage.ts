@@ -1,9 +1,7 @@
 import { BLOCK_BYTES } from '../../../server/core/log/format.ts';
+import { DAMAGES, type Damage } from '../../books/page-damage.ts';
 import type { SimDisk } from '../../world/disk.ts';
 import type { Random } from '../../world/random.ts';
-
-export const PAGE_DAMAGES = ['flipped', 'zeroed', 'cut off', 'stale', 'overwritten'] as const;
-type PageDamage = (typeof PAGE_DAMAGES)[number];
 
 interface Page {
   readonly name: string;
@@ -14,10 +12,10 @@ interface Page {
 /** Damages one page of any file of the log, in any way. */
 export function corruptLog(disk: SimDisk, random: Random): void {
   const page = drawPage(disk, random);
-  if (page !== null) damagePage(disk, page, random.pick(PAGE_DAMAGES), random);
+  if (page !== null) damagePage(disk, page, random.pick(DAMAGES), random);
 }
 
-export function damagePage(disk: SimDisk, page: Page, how: PageDamage, random: Random): void {
+export function damagePage(disk: SimDisk, page: Page, how: Damage, random: Random): void {
   const { name, offset, bytes } = page;
   const usedBytes = 1 + bytes.findLastIndex((byte) => byte !== 0);
   const file = disk.fileAt(name, offset);

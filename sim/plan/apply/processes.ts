@@ -30,6 +30,8 @@ export class Processes {
   readonly #stopping = new Set<ServerId>();
   /** Any process on a damaged disk may find the damage, and end. */
   readonly #damaged = new Set<ServerId>();
+  /** Operators may replace these. Any other server that does not mend itself fails the run. */
+  readonly #replaceable = new Set<ServerId>();
   readonly #keptDown = new Set<ServerId>();
   readonly #wiped = new Set<ServerId>();
 
@@ -39,7 +41,7 @@ export class Processes {
     world.onEnded = (server) => this.#ended(server);
     const { onDisowned } = world;
     world.onDisowned = (server) => {
-      if (!this.#damaged.has(server)) onDisowned(server);
+      if (!this.#replaceable.has(server)) onDisowned(server);
       this.replacements.replace(server);
     };
   }
@@ -86,7 +88,8 @@ export class Processes {
     this.startAll(this.#active);
   }
 
-  damaged(id: ServerId): void {
+  damaged(id: ServerId, isReplaceable = true): void {
+    if (isReplaceable) this.#replaceable.add(id);
     this.#damaged.add(id);
     this.#world.mayFail(id);
   }
@@ -112,7 +115,7 @@ export class Processes {
         this.#ended(id);
         return true;
       }
-      if (!(error instanceof EvenkeelError) || !this.#damaged.has(id)) throw error;
+      if (!(error instanceof EvenkeelError) || !this.#replaceable.has(id)) throw error;
       return false;
     }
     if (this.#damaged.has(id)) this.#world.mayFail(id);
