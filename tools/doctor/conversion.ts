@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { BooksDamage } from '../../server/books/file/checked-file.ts';
 import { booksFile } from '../../server/books/file/connection.ts';
 import { openUntouched } from '../../server/books/file/untouched.ts';
 import { replaceHint } from '../../server/books/upgrade/at-start.ts';
+import { AddedObject } from '../../server/books/upgrade/old-schema.ts';
 import { lackOfSpace, planConversion } from '../../server/books/upgrade/plan.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
@@ -25,7 +25,7 @@ export function conversionFinding({ dataDir, units, server }: ServerConfig): Fin
     return { ...finding, seconds };
   } catch (error) {
     // A file that a server is writing may look corrupt to this reader, but its schema stays the same.
-    if (error instanceof EvenkeelError && error.cause instanceof BooksDamage)
+    if (error instanceof EvenkeelError && error.cause instanceof AddedObject)
       return fail('conversion', error.message, `drop what was added, or ${replaceHint(server)}`);
     return warn('conversion', reasonOf(error), "try again, or run 'evenkeel verify-books' on it");
   }

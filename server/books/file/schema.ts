@@ -218,7 +218,11 @@ const META_COLUMNS = `unit, cluster_id AS clusterId, format_version AS formatVer
 export function readMeta(database: Database, formats: readonly number[] = [FORMAT_VERSION]): Meta {
   const meta = readUnlisted(database, formats);
   if (meta.formatVersion !== FORMAT_VERSION) return meta;
-  return tablesOf(database).atomically(() => readUnlisted(database, formats));
+  // The row must be that of the state which the trees have checked.
+  const { inTransaction } = database;
+  return tablesOf(database).atomically(() =>
+    inTransaction ? meta : readUnlisted(database, formats),
+  );
 }
 
 /** Checks the row by itself, as books without checksum trees need it. */

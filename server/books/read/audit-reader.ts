@@ -19,6 +19,7 @@ import { CheckedFile } from '../file/checked-file.ts';
 import { idWords } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
+import { prepared } from '../file/prepared.ts';
 import { requestedBetween } from '../file/requested-rows.ts';
 import { readMeta } from '../file/schema.ts';
 import { findHandle } from './image-reader.ts';
@@ -54,7 +55,7 @@ export class AuditReader implements AuditSource {
     return this.#inForce().read(after, limit);
   }
 
-  /** The file holds this many rows of transfers. */
+  /** The file holds this many rows of transfers. The count is unchecked, and only tells of progress. */
   transfers(): number {
     return (this.#open ?? this.#inForce()).transfers();
   }
@@ -132,7 +133,7 @@ class OpenFile {
   }
 
   transfers(): number {
-    return readMeta(this.file.database).transferCount;
+    return prepared(this.file.database, 'SELECT transfer_count FROM meta').pluck().get() as number;
   }
 
   #read(after: AuditCursor, limit: number): AuditBatch {

@@ -15,7 +15,7 @@ import { CheckedFile } from '../file/checked-file.ts';
 import { keyOf } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { type Pages, pagesOf } from '../file/pages.ts';
-import { readMeta } from '../file/schema.ts';
+import { type Meta, readMeta } from '../file/schema.ts';
 import { HistoryReader } from './history-reader.ts';
 import { IdReader } from './id-reader.ts';
 import { readImage } from './image-reader.ts';
@@ -51,11 +51,15 @@ export class BooksReader {
   }
 
   index(): number {
-    return this.#file.reading('meta', () => readMeta(this.#file.database).index);
+    return this.#meta().index;
   }
 
   transferCount(): number {
-    return this.#file.reading('meta', () => readMeta(this.#file.database).transferCount);
+    return this.#meta().transferCount;
+  }
+
+  #meta(): Meta {
+    return this.#file.reading('meta', () => readMeta(this.#file.database));
   }
 
   /** A commit up to this index is done, so any older state of the file is damage from now on. */

@@ -54,7 +54,7 @@ export function figuresOf(
     requestEnds,
     logFlushes,
     erasuresPending,
-    corruptions: { books: storage.corruptions, audit: 0, log: 0 },
+    corruptions: { books: storage.corruptions, audit: 0, log: Number(core.wasLogCorrupt) },
     checks: config.limits.booksCheckMs > 0 ? storage.books : [],
     audit: audit?.view ?? [],
     accessLog: access.accessLog,
