@@ -298,7 +298,7 @@ describe(`a restored cluster (seed ${seed})`, () => {
       const place = { ...config, units: UNITS.length, secretFile: join(into, 'secret') };
       const question = { kind: 'blocks', fromEpoch: 0, epoch, blockBytes: 8 << 20 } as const;
       const assertWanted = vi.fn();
-      const own = { assertWanted, pause: () => {}, crossings: () => undefined };
+      const own = { assertWanted, found: () => {}, pause: () => {}, crossings: () => undefined };
       const head = answerOfOwn(place, 1, { kind: 'head', epoch }, own).next().value;
       const batches = Math.ceil((head as { size: number }).size / RECORDS_AT_ONCE);
       assertWanted.mockReset().mockImplementation(() => {

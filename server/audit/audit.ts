@@ -16,6 +16,7 @@ import { EPOCHS_LOG } from './log/store.ts';
 import { keepsLog } from './log-places.ts';
 import { MissedCheckpoints } from './missed-checkpoints.ts';
 import { OtherKeys } from './other-keys.ts';
+import { Repairs } from './repairs.ts';
 import { rotateKeys } from './rotate-keys.ts';
 import { Rounds } from './rounds.ts';
 import { SealHeads } from './seal-heads.ts';
@@ -28,6 +29,8 @@ const POLL_MS = 10;
 const COVER_MS_MAX = 60_000;
 /** Another server stands in for one that signs no epoch for this long. */
 const STAND_IN_MS = 2_000;
+/** A unit's checkpoints may lag under load, and pause for hours while its leader rebuilds the log. */
+const UNIT_STAND_IN_MS = 15_000;
 /** A server whose log of epochs lacks more than these sends callers to another. */
 const EPOCHS_BEHIND_MAX = 1_000;
 /** A server that has been silent for this long is not asked first to cosign. */
@@ -63,6 +66,7 @@ export class Audit {
   readonly #log: LogLine;
   readonly #lagMax: number;
   readonly #others: () => readonly ServerRow[];
+  readonly #repairs: Repairs;
   readonly #rounds: Rounds;
   readonly #missed: MissedCheckpoints;
   readonly #heads: SealHeads;
@@ -93,8 +97,21 @@ export class Audit {
     this.#lagMax = limits.auditLagMax;
     this.#ledgers = new LedgersFile(dataDir, log);
     this.#place = { clusterId, units, dataDir, secretFile };
-    const task = { ...this.#place, server, zone, feed, lagMax: this.#lagMax };
-    this.thread = new AuditThread(task, log, () => this.#progressed());
+    const task = {
+      ...this.#place,
+      server,
+      zone,
+      feed,
+      lagMax: this.#lagMax,
+      checkMs: limits.booksCheckMs,
+    };
+    this.thread = new AuditThread(
+      task,
+      log,
+      () => this.#progressed(),
+      (finding, generation) => this.#repairs.foundByThread(finding, generation),
+    );
+    this.#repairs = new Repairs(core, this.thread, (unit) => this.#keeping(unit).length > 0);
     this.#calls = calls;
     this.#others = () =>
       serversOf(config, core.registry.topology).filter(({ id }) => id !== server);
@@ -147,6 +164,7 @@ export class Audit {
       place: this.#place,
       core,
       calls,
+      repairs: this.#repairs,
       epochs: () => this.#epochs.size,
       seal: (epoch) => this.seal(epoch),
       assertEpochs: () => this.#assertEpochs(),
@@ -159,12 +177,13 @@ export class Audit {
     return this.thread.progress;
   }
 
+  /** Counts the corrupt audit files found since the start. */
+  get corruptions(): number {
+    return this.#repairs.corruptions;
+  }
+
   get view(): AuditView[] {
-    const nowMs = performance.now();
-    return this.progress.map((progress) => {
-      const { sinceMs = nowMs } = this.#unsigned.get(progress.log) ?? {};
-      return { ...progress, unsignedMs: nowMs - sinceMs };
-    });
+    return this.progress.map((one) => ({ ...one, unsignedMs: this.#unsignedMs(one.log) }));
   }
 
   /** Has the thread keep the logs of the units held now. Resolves once it has closed all others. */
@@ -199,6 +218,7 @@ export class Audit {
     for (const unit of this.#core.units) unit.foldNow();
     this.#heads.hurry();
     while (!(await this.#covers(epoch))) {
+      this.#assertEpochs();
       if (this.#core.isCutOff || performance.now() > untilMs) {
         const text = `epoch ${epoch} is sealed, but no other zone has signed all of it yet`;
         throw new EvenkeelError('unavailable', text);
@@ -274,17 +294,19 @@ export class Audit {
     );
   }
 
-  /** Two servers that lead the log of epochs for a moment do no harm, for both sign the same tree. */
+  /** Two servers that lead a log for a moment do no harm, for both sign the same tree. */
   #led(): number[] {
     const { registry, units } = this.#core;
-    const led = units.filter(({ group }) => group.serving).map(({ unit }) => unit);
-    const standsIn = this.#isPlaced && this.#isEpochOverdue;
+    const led = units
+      .filter(({ group, unit }) => group.serving || this.#unsignedMs(unit) > UNIT_STAND_IN_MS)
+      .map(({ unit }) => unit);
+    const standsIn = this.#unsignedMs(EPOCHS_LOG) > STAND_IN_MS;
     return registry.group.serving || standsIn ? [EPOCHS_LOG, ...led] : led;
   }
 
-  get #isEpochOverdue(): boolean {
-    const { sinceMs = Number.POSITIVE_INFINITY } = this.#unsigned.get(EPOCHS_LOG) ?? {};
-    return performance.now() - sinceMs > STAND_IN_MS;
+  #unsignedMs(log: number): number {
+    const unsigned = this.#unsigned.get(log);
+    return unsigned === undefined ? 0 : performance.now() - unsigned.sinceMs;
   }
 
   get #epochs(): Pick<LogProgress, 'size' | 'checkpointSize'> {
@@ -306,7 +328,9 @@ export class Audit {
   /** Gives the units whose books or audit logs are still being made here, which may take hours. */
   get #catchingUp(): number[] {
     const logs = this.progress.filter(({ wasLevel, behind }) => !wasLevel && behind > this.#lagMax);
-    const empty = this.#core.units.filter(({ machine }) => !machine.initialised);
+    const empty = this.#core.units.filter(
+      ({ unit, machine }) => !machine.initialised || !this.#repairs.isUsable(unit),
+    );
     return [...logs.map(({ log }) => log), ...empty.map(({ unit }) => unit)];
   }
 
@@ -328,7 +352,10 @@ export class Audit {
   /** A new server may need minutes for its log of epochs, so callers are sent to another. */
   #assertEpochs(): void {
     if (this.#holdsAll) {
-      if (this.#isPlaced && this.#catchingUp.length > 0)
+      const isRepaired =
+        (this.corruptions > 0 && this.#others().length > 0) ||
+        this.#core.units.some(({ unit }) => !this.#repairs.isUsable(unit));
+      if ((this.#isPlaced || isRepaired) && this.#catchingUp.length > 0)
         throw this.#notKeeper('is a full replica that has not caught up yet');
     } else if (!this.#isPlaced) throw this.#notKeeper('does not have all units yet');
     else if (this.#newestEpoch - this.#epochs.size > EPOCHS_BEHIND_MAX)
@@ -345,6 +372,7 @@ export class Audit {
 
   #tellHeld(): void {
     if (this.#heldLogs().join() !== this.#held) void this.followHoldings();
+    this.#repairs.tellBooks();
   }
 
   /** Call this at least with each heartbeat. It tells the thread of new commits in the books. */

@@ -75,10 +75,13 @@ export class OtherKeys {
   }
 }
 
-/** A file that is missing or can't be read is made anew from the servers' answers. */
+/** A file that is missing or corrupt is made anew from the servers' answers. */
 function keysIn(file: string): string[] {
   try {
-    return readFileSync(file, 'utf8').match(/\S+/g) ?? [];
+    const keys = readFileSync(file, 'utf8').match(/\S+/g) ?? [];
+    // Each key has a checksum.
+    for (const key of keys) parseVerifierKey(key);
+    return keys;
   } catch {
     return [];
   }

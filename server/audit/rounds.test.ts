@@ -196,3 +196,30 @@ describe('the log of epochs', () => {
     expect(await cosigners('away')).toMatchObject({ signed: { length: 4 }, askedFar: [] });
   });
 });
+
+it.each([
+  [[2], false],
+  [[2, 3], true],
+])('a leader from which the servers %j differ is outvoted: %s', async (ids, isOutvoted) => {
+  const asked: string[] = [];
+  const ask = (name: string) => {
+    asked.push(name);
+    return Promise.resolve([headOf(1)]);
+  };
+  const refusal = { line: '', key: '', differs: true, signedSize: 0 };
+  rounds.push(
+    new Rounds({
+      zone: 'hz1',
+      checkpointMs: 1,
+      thread: { ask: ask as never, progress: [] },
+      calls: { cosign: () => Promise.resolve([refusal]), keep: () => Promise.resolve() },
+      led: () => [1],
+      others: () => ids.map((id) => ({ id, zone: `hz${id}`, address: `${id}` })) as never,
+      holds: () => true,
+      isFarAndHeard: () => false,
+      log: () => {},
+    }),
+  );
+  await until(() => asked.length > 3);
+  expect(asked.includes('outvoted')).toBe(isOutvoted);
+});

@@ -145,7 +145,7 @@ export class Rounds {
   async #cosigned(
     heads: readonly LogHead[],
   ): Promise<{ readonly items: CosignedHead[]; readonly late: LogHead[] }> {
-    const { zone, calls, holds, isFarAndHeard, log } = this.#options;
+    const { zone, calls, holds, isFarAndHeard, log, thread } = this.#options;
     const others = this.#options.others().filter((server) => server.zone !== zone);
     if (others.length === 0) {
       return { items: heads.map((head) => ({ head, cosignatures: [] })), late: [] };
@@ -157,6 +157,7 @@ export class Rounds {
     const hasNear = others.some(({ id }) => !isFar(id) && holds(id, EPOCHS_LOG));
     const items: CosignedHead[] = [];
     const tooSmall = new Set<LogHead>();
+    const refusals = new Map<LogHead, number>();
     let left = heads;
     for (const { id, address } of others) {
       const asked = left.filter((head) => holds(id, head.log));
@@ -174,6 +175,7 @@ export class Rounds {
           if (answer === undefined || answer.line === '') unsigned.push(head);
           else if (answer.signedSize === 0) items.push({ head, cosignatures: [answer] });
           if ((answer?.signedSize ?? 0) > 0) tooSmall.add(head);
+          if (answer?.differs === true) refusals.set(head, (refusals.get(head) ?? 0) + 1);
         }
         if (unsigned.length < left.length && !isEpochs) this.#cosigner = id;
         left = unsigned;
@@ -181,6 +183,12 @@ export class Rounds {
         log('debug', 'no cosignature', { server: id, error: String(error) });
       }
     }
-    return { items, late: left.filter((head) => !tooSmall.has(head)) };
+    for (const head of left)
+      if ((refusals.get(head) ?? 0) > 1) await thread.ask('outvoted', head.log);
+    // An outvoted head is not asked for again, for its store is rebuilt.
+    return {
+      items,
+      late: left.filter((head) => !tooSmall.has(head) && (refusals.get(head) ?? 0) < 2),
+    };
   }
 }

@@ -14,7 +14,7 @@ function folderWithEpochs(): { folder: string; file: string } {
   const file = storeFile(folder, EPOCHS_LOG);
   const store = AuditStore.openToWrite(file, 'former key');
   store.tiles.write(0, 0, new Uint8Array(64).fill(7));
-  for (const size of [1, 2]) store.addCheckpoint({ size, timestamp: 0, note: `of ${size}` });
+  for (const size of [1, 2]) store.addCheckpoint({ size, note: `of ${size}` });
   store.close();
   return { folder, file };
 }
@@ -24,7 +24,7 @@ test('a store keeps its hashes under the new key, and a repeat drops no new chec
   handOverStore(folder, EPOCHS_LOG, { ...HANDOVER, kept: 3 });
   const store = AuditStore.openToWrite(file, HANDOVER.firstKey);
   expect([store.tiles.leaves(), store.checkpointSize]).toEqual([2, 0]);
-  store.addCheckpoint({ size: 2, timestamp: 0, note: 'new' });
+  store.addCheckpoint({ size: 2, note: 'new' });
   store.close();
   handOverStore(folder, EPOCHS_LOG, { ...HANDOVER, kept: 3 });
   expect(checkpointUpTo(folder, 3)).toBe('new');

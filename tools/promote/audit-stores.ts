@@ -3,7 +3,12 @@
 import { existsSync } from 'node:fs';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { formatVerifierKey } from '../../ledger/audit/key.ts';
-import { EPOCHS_LOG, removeStore, storeFile } from '../../server/audit/log/store.ts';
+import {
+  EPOCHS_LOG,
+  isOfOtherSecret,
+  removeStore,
+  storeFile,
+} from '../../server/audit/log/store.ts';
 import { TileStore } from '../../server/audit/log/tile-store.ts';
 import { type AuditKeys, originOf } from '../../server/audit/signing/keys.ts';
 import { takeInWal } from '../../server/books/file/leftover-wal.ts';
@@ -24,7 +29,7 @@ export function assertSecret(
   for (let log = EPOCHS_LOG; log <= units; log += 1) {
     const file = storeFile(dataDir, log);
     const key = unlessDamaged(file, openUntouched, keyIn);
-    if (key === null || key === firstKeyOf(keys, clusterId, log)) continue;
+    if (!isOfOtherSecret(key, firstKeyOf(keys, clusterId, log))) continue;
     const text = `other_secret: ${file} was made with another secret; put the former first line of audit.secretFile back`;
     throw new EvenkeelError('other_secret', text);
   }

@@ -22,7 +22,7 @@ export function* answer(logged: LoggedUnit, asked: Question, crossings?: Crossin
     case 'survey':
       return {
         covered: coveredEpoch(store),
-        generation: store.newestSeal()?.generation ?? 0,
+        generation: store.generation,
         from: asked.fromNs === undefined ? null : store.epochAround(asked.fromNs, 'from'),
         to: asked.toNs === undefined ? null : store.epochAround(asked.toNs, 'to'),
         base: store.base()?.reach ?? null,

@@ -49,7 +49,7 @@ export function* cutEnd(
   return {
     end,
     timeMs: Number(seal.timestamp / NS_PER_MS),
-    generation: store.newestSeal()!.generation,
+    generation: store.generation,
     hasNotes: notes.notesBetween(0, Number.MAX_SAFE_INTEGER, 1).length > 0,
   };
 }

@@ -7,6 +7,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { ClusterLogs } from './bundle.ts';
 import type { CutAbout } from './cut-about.ts';
 import type { CutSettings } from './cut-settings.ts';
+import { promisedCheckpoint } from './period.ts';
 import { looking, whole } from './questions.ts';
 
 /** What a running server adds to its logs for one cut of a backup. */
@@ -43,7 +44,8 @@ function* filesOf(
 ): Generator<BundlePart, number> {
   const { fromEpoch } = task;
   // A checkpoint that ends with the cut is the beginning of a restored cluster's log as well.
-  const { size: epoch, note } = logs.epochs.checkpointOver(task.epoch)!;
+  const { size: epoch, note } = promisedCheckpoint(logs.epochs, task.epoch);
+  logs.epochs.assertLeadsTo({ size: epoch, note });
   if (fromEpoch >= epoch) {
     const text = `bad_range: the backup ends with epoch ${fromEpoch}, and the cluster has only come to ${epoch}`;
     throw new EvenkeelError('bad_range', text);

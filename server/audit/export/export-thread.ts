@@ -2,6 +2,7 @@ import { Worker } from 'node:worker_threads';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import { EXPORT_WORKER } from '../../../package/files.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { Finding } from '../log/damage.ts';
 import type { CrossingsOf } from './answers.ts';
 import type { CutTask } from './cut.ts';
 import type { LogsPlace } from './open-logs.ts';
@@ -18,6 +19,7 @@ export type ExportTask = { readonly place: LogsPlace; readonly self: number } & 
 export interface ExportHost {
   holders(unit: number): readonly number[];
   crossings: CrossingsOf;
+  found(finding: Finding): void;
   /** Begins a call to a holder, and ends the one before. */
   send(server: number, unit: number, question: Uint8Array): void;
   /** Gives the next piece of that call, and null at its end. */

@@ -4,6 +4,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
+import type { Repairs } from '../repairs.ts';
 import { cutSettingsOf } from './cut-settings.ts';
 import { type ExportTask, ExportThread } from './export-thread.ts';
 import { hostOf } from './host.ts';
@@ -14,6 +15,7 @@ export interface ExportsOptions {
   readonly config: ServerConfig;
   readonly place: LogsPlace;
   readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health'>;
+  readonly repairs: Repairs;
   readonly calls: {
     exportUnit(
       address: string,
@@ -38,7 +40,6 @@ const SPARE_MS = 5_000;
 /** Begins the exports of a running server. Whoever asks for one must close it. */
 export class Exports {
   readonly #options: ExportsOptions;
-  readonly #own: Pick<ExportTask, 'place' | 'self'>;
   /** An export has been promised this epoch, so each holder must have reached it. */
   #sealed = 0;
   #isAskingHeads = false;
@@ -48,7 +49,11 @@ export class Exports {
 
   constructor(options: ExportsOptions) {
     this.#options = options;
-    this.#own = { place: options.place, self: options.config.server };
+  }
+
+  get #own(): Pick<ExportTask, 'place' | 'self'> {
+    const { place, core, config } = this.#options;
+    return { place: { ...place, ledgers: core.registry.topology?.ledgers }, self: config.server };
   }
 
   async seal(asked: number): Promise<number> {
@@ -127,8 +132,8 @@ export class Exports {
   /** Answers the question of another server about a unit. Throws `unavailable`. */
   answer(unit: number, question: Uint8Array): Pieces {
     const replica = this.#options.core.unit(unit);
-    if (replica === undefined)
-      throw new EvenkeelError('unavailable', `this server has no replica of unit ${unit}`);
+    if (replica === undefined || !this.#options.repairs.isUsable(unit))
+      throw new EvenkeelError('unavailable', `this server has no sound replica of unit ${unit}`);
     // The audit log follows the books, which may not have the newest seal yet.
     replica.foldNow();
     const thread = this.#takeSpare() ?? new ExportThread(hostOf(this.#options));

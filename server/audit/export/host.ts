@@ -14,20 +14,27 @@ const SILENT_PIECE_MS_MAX = 10_000;
 const LOOK_MS = 500;
 
 /** Connects the thread of one export to its server. `close` ends the call to a holder. */
-export function hostOf({ config, core, calls }: ExportsOptions): ExportHost & { close(): void } {
+export function hostOf({
+  config,
+  core,
+  calls,
+  repairs,
+}: ExportsOptions): ExportHost & { close(): void } {
   const self = config.server;
+  const generations = new Map(core.units.map(({ unit }) => [unit, repairs.generationOf(unit)]));
   const isSilent = (id: number) =>
     !core.health.peers.some(({ server, heardMsAgo }) => server === id && heardMsAgo < SILENT_MS);
   let call: { server: number; ending: AbortController; pieces: AsyncGenerator<BundlePart> };
   const close = () => call?.ending.abort();
   return {
     close,
+    found: (finding) => repairs.foundByExport(finding, generations.get(finding.log) ?? -1),
     pause: (ms) => sleep(ms, undefined, { ref: false }),
     crossings: (unit, epoch) => core.unit(unit)?.machine.sealedCrossings.get(epoch),
     /** The own replica comes first. The unit's preferred leader comes after the others, and near before far. */
     holders(unit) {
       const { topology } = core.registry;
-      const own = core.unit(unit) === undefined ? [] : [self];
+      const own = repairs.isUsable(unit) ? [self] : [];
       if (topology === null) return own;
       const cityOf = (id: number) => zoneOfServer(topology, id)?.city;
       const leader = preferredLeader(topology, unit);

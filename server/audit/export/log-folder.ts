@@ -29,6 +29,7 @@ export class LogFolder {
       const message = `no_checkpoint: no checkpoint of ${folder} covers ${size} leaves: a running cluster that has them makes one when you export up to the present`;
       throw new EvenkeelError('no_checkpoint', message);
     }
+    store.assertLeadsTo(checkpoint);
     this.folder = folder;
     this.#store = store;
     this.#note = checkpoint.note;

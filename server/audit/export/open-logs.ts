@@ -11,7 +11,9 @@ import { converting } from '../../books/upgrade/convert.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { slotOwners } from '../../core/topology.ts';
 import { u64At } from '../../core/words.ts';
+import { blamingBooks, inBooks } from '../log/damage.ts';
 import { attachBooks, type LoggedUnit } from '../log/entries.ts';
+import { provedSeal } from '../log/proved-seal.ts';
 import { AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
 import { AuditKeys, bundleName, originOf } from '../signing/keys.ts';
 import { askAtHand } from './answers.ts';
@@ -25,6 +27,8 @@ export interface LogsPlace {
   readonly units: number;
   readonly dataDir: string;
   readonly secretFile: string;
+  /** A running server knows its ledgers better than its files do. */
+  readonly ledgers?: ClusterLogs['ledgers'] | undefined;
 }
 
 type Connect = (file: string) => Database;
@@ -90,7 +94,7 @@ function furthest<Log extends Closing<object>>(
 export function openEpochs(place: LogsPlace, connect?: Connect): Closing<Omit<ClusterLogs, 'ask'>> {
   const { clusterId, units } = place;
   const keys = AuditKeys.read(place.secretFile);
-  const ledgers = readLedgers(place.dataDir);
+  const ledgers = place.ledgers ?? readLedgers(place.dataDir);
   const epochs = openStore(place, keys, EPOCHS_LOG, connect);
   const all = Array.from({ length: units }, (_, i) => i + 1);
   return {
@@ -117,17 +121,16 @@ export function openUnit(
   const saltKey = keys.saltKey(originOf(place.clusterId, unit));
   const store = openStore(place, keys, unit, connect);
   const file = booksFile(join(place.dataDir, 'books'), unit);
-  let source: AuditReader;
-  try {
-    source = new AuditReader(file, connectBooks);
-  } catch (error) {
-    store.close();
-    throw error;
-  }
+  const source = blamingBooks(file, new AuditReader(file, connectBooks));
   attachBooks({ store, source, saltKey });
+  store.provedSeal = (epoch) => provedSeal({ store, source, saltKey }, epoch);
   // Only some exports look anything up.
   let reader: BooksReader | undefined;
-  const books = () => (reader ??= new BooksReader(file, connectBooks));
+  const books = () =>
+    (reader ??= blamingBooks(
+      file,
+      inBooks(file, () => new BooksReader(file, connectBooks)),
+    ));
   return {
     unit,
     store,

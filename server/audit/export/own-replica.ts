@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { booksFile } from '../../books/file/connection.ts';
 import type { BooksSource } from '../log/base.ts';
+import { blameOf, type Finding } from '../log/damage.ts';
 import { storeFile } from '../log/store.ts';
 import { answer, type CrossingsOf } from './answers.ts';
 import { type Holders, unavailable } from './holders.ts';
@@ -17,11 +18,12 @@ interface OwnServer extends Pick<Holders, 'pause'> {
   readonly crossings: CrossingsOf;
   /** This is called before each batch of records, and throws once the caller has left. */
   assertWanted(): void;
+  found(finding: Finding): void;
 }
 
 /**
- * Answers from the replica of a running server. Throws `unavailable` if there is none, if it lags,
- * or if it is removed or replaced before the answer is complete.
+ * Answers from the replica of a running server. Throws `unavailable` if there is none, if it lags or
+ * is corrupt, or if it is removed or replaced before the answer is complete.
  */
 export function* answerOfOwn(
   place: LogsPlace,
@@ -54,11 +56,22 @@ export function* answerOfOwn(
       return answered;
     } catch (error) {
       assertKept();
+      server.assertWanted();
+      const told = reported(error as Error, unit, server);
       // The files of a new replica can't be opened at first.
-      throw logged === undefined ? unavailable((error as Error).message) : error;
+      throw logged === undefined ? unavailable(told.message) : told;
     } finally {
       logged?.close();
     }
   }
   throw unavailable(`it has no checkpoint of unit ${unit} over epoch ${question.epoch} yet`);
+}
+
+/** Tells the server if an error may mean a corrupt file, and then gives one that sends callers elsewhere. */
+export function reported(error: Error, log: number, server: Pick<OwnServer, 'found'>): Error {
+  // An error without a code is no refusal, but says that store and books contradict each other.
+  const what = blameOf(error) ?? ('code' in error ? null : 'suspect');
+  if (what === null) return error;
+  server.found({ log, what, message: error.message });
+  return unavailable(`its files of audit log ${log} can't be used: ${error.message}`);
 }

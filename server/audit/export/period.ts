@@ -4,7 +4,7 @@ import { epochEntry } from '../../../ledger/audit/epochs.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { archived } from '../log/base.ts';
-import type { AuditStore, StoredSeal } from '../log/store.ts';
+import type { AuditStore, StoredCheckpoint, StoredSeal } from '../log/store.ts';
 import type { ClusterLogs, ExportedLogs } from './bundle.ts';
 import { whole } from './questions.ts';
 import { isClearing } from './scope.ts';
@@ -35,7 +35,7 @@ export function periodOf(
     point && 'timeNs' in point ? point.timeNs : undefined;
   const isPeriod = ['all', 'ledger', 'account'].includes(request.scope.kind);
   const times = { fromNs: timeOf(isPeriod ? request.from : null), toNs: timeOf(request.to) };
-  const epoch = sealed === 0 ? 0 : (epochs.checkpointOver(sealed)?.size ?? sealed);
+  const epoch = sealed === 0 ? 0 : promisedCheckpoint(epochs, sealed).size;
   const surveys = units.map((unit) => whole(ask(unit, { kind: 'survey', epoch, ...times }))[0]);
   const newest = newestWithin(epochs, Math.min(...surveys.map(({ covered }) => covered)));
   const at = (side: 'from' | 'to') => {
@@ -116,11 +116,18 @@ export function entryOf({ epochs, unitsOf, ask }: ClusterLogs, epoch: number): U
     const [{ size, root }] = whole(ask(unit, { kind: 'head', epoch }));
     return { size, root: Buffer.from(root, 'base64') };
   };
-  return epochs.entries.of(epoch) ?? epochEntry(epoch, unitsOf(null).map(headOf));
+  return epochs.provedEntry(epoch) ?? epochEntry(epoch, unitsOf(null).map(headOf));
+}
+
+/** The server has had a checkpoint of this epoch, but may be rebuilding its log. Throws `unavailable`. */
+export function promisedCheckpoint(epochs: AuditStore, epoch: number): StoredCheckpoint {
+  const checkpoint = epochs.checkpointOver(epoch);
+  if (checkpoint !== null) return checkpoint;
+  throw new EvenkeelError('unavailable', `this server has lost its checkpoint of epoch ${epoch}`);
 }
 
 export function sealAt(store: AuditStore, epoch: number): StoredSeal {
-  const seal = store.sealOf(epoch);
+  const seal = store.provedSeal(epoch);
   if (seal !== null) return seal;
   throw new EvenkeelError('no_seal', `no_seal: epoch ${epoch} is not sealed in all units yet`);
 }
@@ -166,6 +173,6 @@ function newestWithin(epochs: AuditStore, covered: number): number {
 export function coveredEpoch(store: AuditStore): number {
   if (store.checkpointSize <= (store.base()?.seal.leaf ?? 0)) return 0;
   let epoch = store.newestSeal()?.epoch ?? 0;
-  while (epoch > 0 && store.sealOf(epoch)!.leaf >= store.checkpointSize) epoch -= 1;
+  while (epoch > 0 && store.provedSeal(epoch)!.leaf >= store.checkpointSize) epoch -= 1;
   return epoch;
 }

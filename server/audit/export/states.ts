@@ -30,8 +30,7 @@ export function* exportStates(
   yield* atSeal.prepare(empty);
   const roots = atSeal.roots();
   const handle = 'account' in scope ? logged.handleOf(scope.account) : null;
-  if (roots !== null && handle !== null)
-    return yield* exportOne(atSeal, roots, handle, scope, path);
+  if (handle !== null) return yield* exportOne(atSeal, roots, handle, scope, path);
   const picked = new Uint32Array(accounts);
   let count = 0;
   let seen = 0;

@@ -2,6 +2,7 @@ import { setPriority } from 'node:os';
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { Finding } from '../log/damage.ts';
 import type {
   ExportFlags,
   ExportHost,
@@ -28,7 +29,8 @@ const { exportBundle } = await import('./bundle.ts');
 const { exportCut } = await import('./cut.ts');
 const { answerOfOther, askHolders, partsOfAnswer } = await import('./holders.ts');
 const { openEpochs } = await import('./open-logs.ts');
-const { answerOfOwn } = await import('./own-replica.ts');
+const { answerOfOwn, reported } = await import('./own-replica.ts');
+const { EPOCHS_LOG } = await import('../log/store.ts');
 const { inPieces } = await import('./pieces.ts');
 const { decodeQuestion, looking, toJson, whole } = await import('./questions.ts');
 
@@ -52,6 +54,7 @@ function host<Name extends keyof ExportHost>(name: Name, ...values: Parameters<E
 
 const server = {
   assertWanted,
+  found: (finding: Finding) => host('found', finding),
   pause: (ms: number) => host('pause', ms),
   crossings: (unit: number, epoch: number) => host('crossings', unit, epoch),
 };
@@ -80,13 +83,19 @@ function* partsOf(task: ExportTask): Generator<BundlePart> {
     const heads = Array.from({ length: place.units }, (_, i) => whole(ask(i + 1, question))[0]);
     return yield { path: 'heads', bytes: Buffer.from(toJson(heads)) };
   }
-  const logs = { ...openEpochs(place), ask };
+  let epochs: ReturnType<typeof openEpochs> | undefined;
   try {
+    epochs = openEpochs(place);
+    const logs = { ...epochs, ask };
     yield* 'cut' in task
       ? exportCut(logs, task.cut)
       : exportBundle(logs, task.request, task.sealed);
+  } catch (error) {
+    // Other servers' refusals come with their codes, and say nothing of this one's files.
+    if (epochs !== undefined && error instanceof EvenkeelError) throw error;
+    throw reported(error as Error, EPOCHS_LOG, server);
   } finally {
-    logs.close();
+    epochs?.close();
   }
 }
 

@@ -18,6 +18,8 @@ function followerOf({ file }: Replica): Follower {
     release: () => {},
     nowMs: () => 0,
     lagMax: 1_000_000,
+    checkMs: 0,
+    found: () => {},
     isCrowded: () => false,
     log: (_, text) => expect.unreachable(text),
   });

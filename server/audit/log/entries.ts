@@ -1,6 +1,7 @@
 import { leafHash } from '../../../ledger/audit/hash.ts';
 import { kindAt } from '../../../ledger/audit/log.ts';
 import { saltsFrom } from '../../../ledger/audit/salts.ts';
+import type { AuditBatch } from '../../../ledger/audit/source.ts';
 import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,
@@ -11,7 +12,8 @@ import {
 } from '../../../ledger/audit-layout.ts';
 import type { Books } from '../../core/books/books.ts';
 import { Base, type BooksSource } from './base.ts';
-import type { AuditStore } from './store.ts';
+import { assertSound, BooksBehind, blameOf, isSame } from './damage.ts';
+import type { AuditStore, Mark } from './store.ts';
 
 /**
  * The audit log of one unit as it is read: the store has the hashes, and the books have what was
@@ -64,17 +66,73 @@ export function attachBooks(log: LogWithBooks): void {
   store.tiles.hashLeaves = (from, to) => hashLeaves(log, from, to);
 }
 
-/** Reads the leaves [from, to) of a log from the books. Throws `archived` behind their base. */
-export function* entriesOf(
-  { store, source }: LogWithBooks,
+/**
+ * Reads the leaves [from, to) of a log from the books. Throws `archived` behind their base, and
+ * `audit_damaged` if the store has a wrong place for them or a wrong seal among them.
+ */
+export function* entriesOf(log: LogWithBooks, from: number, to: number): Generator<LoggedEntries> {
+  const mark = log.store.markBefore(from);
+  assertMark(log, mark);
+  for (const run of unprovedEntries(log, mark, from, to)) {
+    // A seal ends its run.
+    const last = run.records.subarray(-AUDIT_RECORD_WORDS);
+    const leaf = run.first + run.records.length / AUDIT_RECORD_WORDS - 1;
+    if (kindAt(last, 0) === RECORD_KIND.seal) assertLeaf(log, leaf, last);
+    yield run;
+  }
+}
+
+export function assertLeaf(log: LogWithBooks, leaf: number, record: Uint32Array): void {
+  const hash = leafHash(saltedEntries(log, leaf, record));
+  assertSound(isSame(hash, log.store.tiles.read(0, leaf, 1)), `leaf ${leaf} is not its record's`);
+}
+
+/** Throws `audit_damaged` unless the books lead to this mark from the one before it. */
+export function assertMark(log: LogWithBooks, mark: Mark): void {
+  if (mark.leaf === log.store.firstMark().leaf) return;
+  let { leaf, cursor } = readable(log, log.store.markBefore(mark.leaf - 1));
+  while (leaf < mark.leaf) {
+    const batch = batchAt(log, { leaf, cursor }, mark.leaf);
+    leaf += batch.records.length / AUDIT_RECORD_WORDS;
+    cursor = batch.cursor;
+  }
+  const fits = cursor.row === mark.cursor.row && cursor.event === mark.cursor.event;
+  assertSound(fits, `leaf ${leaf} has another place in the books`);
+}
+
+/**
+ * Sound books look corrupt or archived from a place that they don't have, so the store is blamed.
+ * If the books are corrupt there, its rebuild finds that.
+ */
+function readable({ store, source }: LogWithBooks, mark: Mark): Mark {
+  const first = store.firstMark();
+  if (mark.leaf <= first.leaf) return mark;
+  const text = `the books can't be read from the place of leaf ${mark.leaf}`;
+  assertSound(mark.cursor.event >= first.cursor.event, text);
+  try {
+    source.read(mark.cursor, 1);
+  } catch (error) {
+    assertSound(blameOf(error as Error) === null, text);
+  }
+  return mark;
+}
+
+function batchAt({ source }: LogWithBooks, { leaf, cursor }: Mark, to: number): AuditBatch {
+  const batch = source.read(cursor, Math.min(RECORDS_AT_ONCE, to - leaf));
+  if (batch.records.length > 0) return batch;
+  throw new BooksBehind(`the books end at leaf ${leaf}, the audit log does not`);
+}
+
+function* unprovedEntries(
+  log: LogWithBooks,
+  mark: Mark,
   from: number,
   to: number,
 ): Generator<LoggedEntries> {
-  let { leaf, cursor } = store.markBefore(from);
+  let { leaf, cursor } = mark;
   while (leaf < to) {
-    const batch = source.read(cursor, Math.min(RECORDS_AT_ONCE, to - leaf));
+    const batch = batchAt(log, { leaf, cursor }, to);
     const count = batch.records.length / AUDIT_RECORD_WORDS;
-    if (count === 0) throw new Error(`the books end at leaf ${leaf}, the audit log does not`);
     cursor = batch.cursor;
     const skipped = Math.max(0, from - leaf);
     if (skipped < count) {
@@ -82,7 +140,7 @@ export function* entriesOf(
       const words = (records: number) => records * AUDIT_RECORD_WORDS;
       const before = contentsIn(batch.records.subarray(0, words(Math.min(skipped, count))));
       const records = batch.records.slice(words(skipped), words(kept));
-      complete(store, records);
+      complete(log.store, records);
       const contents = batch.contents.slice(before, before + contentsIn(records));
       yield { first: leaf + skipped, records, contents };
     }
@@ -112,7 +170,8 @@ export function saltedEntries(
 /** Makes the hashes of the leaves [from, to) again, for a store that has not kept them. */
 function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
   const hashes: Uint8Array[] = [];
-  for (const { first, records } of entriesOf(log, from, to)) {
+  const mark = readable(log, log.store.markBefore(from));
+  for (const { first, records } of unprovedEntries(log, mark, from, to)) {
     const entries = saltedEntries(log, first, records);
     for (let at = 0; at < entries.length; at += ENTRY_BYTES)
       hashes.push(leafHash(entries.subarray(at, at + ENTRY_BYTES)));
@@ -127,7 +186,12 @@ function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
 function complete(store: AuditStore, records: Uint32Array): void {
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
     if (kindAt(records, at) !== RECORD_KIND.seal) continue;
-    records.set(store.sealOf(records[at + body + SealBodyWord.epoch]!)!.record, at);
+    const epoch = records[at + body + SealBodyWord.epoch]!;
+    const record = store.sealOf(epoch)?.record;
+    const hash = body + SealBodyWord.contentHash;
+    const fits = record !== undefined && record[hash] === records[at + hash];
+    assertSound(fits, `the seal of epoch ${epoch} is lost, or is not that of the books`);
+    records.set(record, at);
   }
 }
 

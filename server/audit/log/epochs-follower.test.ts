@@ -34,13 +34,21 @@ function behindHorizon(store: AuditStore): AuditStore {
   const { tiles } = store;
   const newestSeal = () => store.newestSeal();
   const sealOf = (epoch: number) => store.sealOf(Math.max(epoch, 3));
-  return { tiles, newestSeal, sealOf } as AuditStore;
+  return { tiles, newestSeal, sealOf, guarded: (work) => work() } as AuditStore;
 }
 
 let servers = 0;
 
 function serverIn(zone: string, units: UnitStores, file = ':memory:') {
-  const follower = new EpochsFollower({ storeFile: file, firstKey: 'k', zone, log: () => {} });
+  const follower = new EpochsFollower({
+    storeFile: file,
+    firstKey: 'k',
+    zone,
+    checkMs: 0,
+    nowMs: () => 0,
+    found: () => {},
+    log: () => {},
+  });
   onTestFinished(() => follower.close());
   follower.follow(units);
   const { log, store } = follower.open!;

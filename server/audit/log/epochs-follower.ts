@@ -1,18 +1,16 @@
 import { epochEntry, epochOf, headsIn } from '../../../ledger/audit/epochs.ts';
 import type { TreeHead } from '../../../ledger/audit/tree.ts';
+import { epochsParts } from './check.ts';
+import { type CheckerOptions, StoreChecker } from './checker.ts';
+import { assertSound, type Finding, isDamage } from './damage.ts';
 import { agreedHeads, ownHeads, sealsOf, type UnitStores } from './epochs-heads.ts';
 import { EpochsLog } from './epochs-log.ts';
-import { isDamage } from './follower.ts';
 import type { LogProgress } from './progress.ts';
-import { AuditStore, EPOCHS_LOG, removeStore } from './store.ts';
+import { AuditStore, closedOnError, EPOCHS_LOG, removeStore } from './store.ts';
 
-export interface EpochsFollowerOptions {
-  readonly storeFile: string;
-  /**
-   * The first verifier key of the log, with which `AuditStore` tells its own file from one of
-   * another secret.
-   */
-  readonly firstKey: string;
+export interface EpochsFollowerOptions extends CheckerOptions {
+  /** The store was corrupt, and is being rebuilt. */
+  readonly found: (finding: Finding) => void;
   readonly zone: string;
   readonly log: (level: 'warn' | 'error', text: string) => void;
 }
@@ -37,6 +35,7 @@ const HEADS_ASKED = 4_096;
  * server's word, for that server either holds the unit or has heard two zones.
  */
 export class EpochsFollower {
+  readonly checker: StoreChecker;
   readonly #options: EpochsFollowerOptions;
   #open: { readonly store: AuditStore; readonly log: EpochsLog } | null = null;
   /** Maps each server to its last answer, whose entries are mapped by their epochs. */
@@ -45,6 +44,7 @@ export class EpochsFollower {
 
   constructor(options: EpochsFollowerOptions) {
     this.#options = options;
+    this.checker = new StoreChecker(options);
   }
 
   /** The log is null until it is open, and while it can't be opened. */
@@ -62,6 +62,7 @@ export class EpochsFollower {
       behind: 0,
       lagMs: 0,
       wasLevel: true,
+      checkedMs: this.checker.checkedMs,
       error: this.#error,
     };
   }
@@ -78,10 +79,13 @@ export class EpochsFollower {
 
   /** Gives what this server knows of these epochs, or of the first ones if that takes long. */
   known(epochs: readonly number[], units: UnitStores): Uint8Array[] {
-    const newest = Math.max(...units.map((store) => store?.newestSeal()?.epoch ?? 0));
+    const newest = Math.max(
+      ...units.map((store) => store?.guarded(() => store.newestSeal())?.epoch ?? 0),
+    );
     let left = stepOf(units);
     return epochs.slice(0, 2 * Math.ceil(HEADS_ASKED / units.length)).flatMap((epoch) => {
-      const stored = this.#open?.store.entries.of(epoch) ?? null;
+      const own = this.#open?.store;
+      const stored = own?.guarded(() => own.provedEntry(epoch)) ?? null;
       if (stored !== null || epoch > newest || left === 0) return stored ?? [];
       left -= 1;
       return epochEntry(epoch, ownHeads(epoch, units));
@@ -98,9 +102,11 @@ export class EpochsFollower {
    * may be more. After an error, such as a full disk, it must be called again.
    */
   follow(units: UnitStores): boolean {
-    const { storeFile, firstKey, log } = this.#options;
+    const { storeFile, firstKey } = this.#options;
     try {
       this.#open ??= open(AuditStore.openToWrite(storeFile, firstKey));
+      const { damage } = this.#open.store;
+      assertSound(damage === null, damage!);
       const epochs = this.#open.log;
       const add = (epoch: number): boolean => {
         const heads = epoch > 0 ? this.#headsOf(epoch, units) : null;
@@ -111,18 +117,37 @@ export class EpochsFollower {
       this.#error = '';
       return left === 0;
     } catch (error) {
-      this.close();
-      const { message } = error as Error;
-      if (isDamage(error as Error)) {
-        log('warn', `the stored log of epochs is damaged, and is being rebuilt: ${message}`);
-        removeStore(storeFile);
-      } else if (this.#error === '') log('error', `the log of epochs is stalled: ${message}`);
-      this.#error = message;
+      this.#failed(error as Error);
       return false;
     }
   }
 
+  /** Takes one step of the check. Gives false if none is due. */
+  check(): boolean {
+    if (this.#open === null) return false;
+    try {
+      return this.checker.step((store) => epochsParts(store, this.progress, this.#open!.log.first));
+    } catch (error) {
+      this.#failed(error as Error);
+      return true;
+    }
+  }
+
+  #failed(error: Error): void {
+    const { storeFile, log, found } = this.#options;
+    const { message } = error;
+    this.close();
+    if (isDamage(error)) {
+      log('warn', `the stored log of epochs is damaged, and is being rebuilt: ${message}`);
+      removeStore(storeFile);
+      this.checker.rewind();
+      found({ log: EPOCHS_LOG, what: 'store', message });
+    } else if (this.#error === '') log('error', `the log of epochs is stalled: ${message}`);
+    this.#error = message;
+  }
+
   close(): void {
+    this.checker.close();
     this.#open?.store.close();
     this.#open = null;
   }
@@ -146,10 +171,12 @@ function stepOf(units: UnitStores): number {
 }
 
 function open(store: AuditStore): { readonly store: AuditStore; readonly log: EpochsLog } {
-  try {
-    return { store, log: new EpochsLog(store) };
-  } catch (error) {
-    store.close();
-    throw error;
-  }
+  return closedOnError(store, () => {
+    const log = new EpochsLog(store);
+    assertSound(store.tiles.storesAllLeaves && Number.isInteger(log.size), 'it lacks leaves');
+    store.assertLeadsTo(store.newestCheckpoint());
+    for (let epoch = store.checkpointSize + 1; epoch <= log.size; epoch += 1)
+      store.provedEntry(epoch);
+    return { store, log };
+  });
 }

@@ -16,12 +16,14 @@ const UNKNOWN: TreeHead = { size: 0, root: new Uint8Array(32) };
 
 /** Gives each unit's seal of an epoch. A later seal never stands in for one that a store lacks. */
 export function sealsOf(epoch: number, units: UnitStores): (StoredSeal | null)[] {
-  const seals = units.map((store) => store?.sealOf(epoch) ?? null);
+  const seals = units.map((store) => store?.guarded(() => store.sealOf(epoch)) ?? null);
   return seals.map((seal) => (seal !== null && seal.after < epoch ? seal : null));
 }
 
 export function ownHeads(epoch: number, units: UnitStores): TreeHead[] {
-  return sealsOf(epoch, units).map((seal, i) => (seal ? headOf(units[i]!, seal) : UNKNOWN));
+  return sealsOf(epoch, units).map((seal, i) =>
+    seal ? units[i]!.guarded(() => headOf(units[i]!, seal)) : UNKNOWN,
+  );
 }
 
 /** Gives the heads on each of which two zones agree, or null while a unit has none. */

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { formatCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { Hasher } from '../../../ledger/audit/hasher.ts';
 import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { MadeUpUnit, slotsOf } from '../testing/made-up-logs.ts';
@@ -49,6 +50,8 @@ class Bank {
       },
       nowMs: () => this.nowMs,
       lagMax: 1_000_000,
+      checkMs: 0,
+      found: () => {},
       isCrowded: () => this.isCrowded,
       log: (level, text) => this.told.push(`${level} ${text}`),
       openBooks: () => ({
@@ -79,6 +82,13 @@ class Bank {
     const root = log === undefined ? '' : Buffer.from(log.rootAt(log.size)).toString('hex');
     return { size: log?.size ?? 0, root };
   }
+}
+
+function checkpoint({ follower }: Bank): void {
+  const { store, log } = follower.open!;
+  const text = formatCheckpoint({ origin: 'log', size: log.size, root: log.rootAt(log.size) });
+  const note = `${text}\n— log AAAAAAAA\n`;
+  store.transaction(() => store.addCheckpoint({ size: log.size, note }));
 }
 
 describe('a follower', () => {
@@ -157,10 +167,6 @@ describe('a store without most of its leaves', () => {
       (_, i) => log.size - i * 211,
     );
     return sizes.map((size) => Buffer.from(log.rootAt(size)).toString('hex'));
-  };
-  const checkpoint = ({ follower }: Bank): void => {
-    const { store, log } = follower.open!;
-    store.transaction(() => store.addCheckpoint({ size: log.size, timestamp: 0, note: '' }));
   };
   const tilesOfLeaves = ({ storeFile }: Bank): unknown[] => {
     const file = new Sqlite(storeFile, { readonly: true });
@@ -302,7 +308,7 @@ describe('books with a base', () => {
     const bank = new Bank();
     addWindow(bank, 1);
     bank.follow();
-    bank.follower.open!.store.addCheckpoint({ size: 20, timestamp: 0, note: 'kept' });
+    bank.follower.open!.store.addCheckpoint({ size: 20, note: 'kept' });
     for (const window of [2, 3]) addWindow(bank, window);
     archive(bank, 5);
     change(bank);
@@ -331,6 +337,27 @@ describe('books with a base', () => {
     expect(counts[2]).toEqual(counts[1]);
     expect([rootOf(bank), bank.told]).toEqual([expected, []]);
   });
+
+  it.each([0, 2, 4, 6, 8, 10, 12, 14, 16, 20, 24])(
+    'that comes at step %i of a check are no damage',
+    (step) => {
+      const bank = new Bank();
+      for (const window of [1, 2, 3]) {
+        addWindow(bank, window);
+        rootOf(bank);
+        checkpoint(bank);
+      }
+      bank.follower.checker.suspect();
+      for (let i = 0; i < step; i += 1) bank.follower.check();
+      archive(bank, 5);
+      for (let tries = 0; tries < 2; tries += 1) {
+        shrink(bank);
+        while (bank.follower.check());
+      }
+      expect(bank.follower.progress.checkedMs).toBeGreaterThan(0);
+      expect(bank.told.join()).not.toContain('damaged');
+    },
+  );
 
   it('that is older than what the store has deleted make it start there again', () => {
     const bank = new Bank();

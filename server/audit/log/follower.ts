@@ -2,11 +2,15 @@ import { AuditError } from '../../../ledger/audit/error.ts';
 import type { Hasher } from '../../../ledger/audit/hasher.ts';
 import type { Commit } from '../../books/storage/commit-feed.ts';
 import type { BooksSource } from './base.ts';
+import { unitParts } from './check.ts';
+import { StoreChecker } from './checker.ts';
+import { blameOf, type Finding, isDamage, unlessBehind } from './damage.ts';
 import { attachBooks } from './entries.ts';
 import type { LogProgress } from './progress.ts';
+import { provedSeal } from './proved-seal.ts';
 import { RecentCommits } from './recent-commits.ts';
 import { accountsDue } from './seal-pace.ts';
-import { AuditStore, removeStore, StoreVersion } from './store.ts';
+import { AuditStore, closedOnError, removeStore, StoreVersion } from './store.ts';
 import { UnitLog } from './unit-log.ts';
 
 /** The books of one unit, whichever generation of the file is in force. */
@@ -37,6 +41,10 @@ export interface FollowerOptions {
   readonly lagMax: number;
   /** Tells whether more threads want a core than there are cores. */
   readonly isCrowded: () => boolean;
+  /** The whole store is checked within this time, or never with 0. */
+  readonly checkMs: number;
+  /** The books are corrupt, or the store was and is being rebuilt. */
+  readonly found: (finding: Finding) => void;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
 
@@ -48,6 +56,8 @@ const RECORDS_AT_ONCE = 4_096;
 const ACCOUNTS_AT_ONCE = { min: 128, max: 4_096 };
 /** An error such as a full disk is waited out for this long. */
 const RETRY_MS = 2_000;
+/** A rebuild that fails is begun again at most this often, for the cause may not be the store. */
+const REMAKE_MS = 600_000;
 /** A store that had nothing to delete is asked again after this time. */
 const SHRINK_CHECK_MS = 10_000;
 
@@ -56,6 +66,7 @@ const SHRINK_CHECK_MS = 10_000;
  * stored, and it makes a damaged store anew.
  */
 export class Follower {
+  readonly checker: StoreChecker;
   readonly #options: FollowerOptions;
   readonly #recent: RecentCommits;
   #open: { readonly store: AuditStore; readonly log: UnitLog } | null = null;
@@ -67,6 +78,9 @@ export class Follower {
   /** The books have had so many transfers since this time. */
   #booked = { transfers: 0, sinceMs: 0 };
   #sealBeganMs = 0;
+  /** The log has been compared with its newest checkpoint since it was opened. */
+  #isCompared = false;
+  #areBooksUsable = true;
   #hasNews = true;
   #wasLevel = false;
   /** The time of the last failure, or null if none came since. */
@@ -74,14 +88,15 @@ export class Follower {
   /** A retry begins at the last seal, and the error is over only once it has come further than this. */
   #failedSize = 0;
   #error = '';
-  /** The store was damaged and removed, and the new one has not been level with the books yet. */
-  #isRemade = false;
+  /** The store was removed at this time, and the new one has not been level with the books yet. */
+  #remadeMs = Number.NEGATIVE_INFINITY;
   /** The same refusal twice would mean that starting at the base has not helped. */
   #archived = '';
   #shrunkMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: FollowerOptions) {
     this.#options = options;
+    this.checker = new StoreChecker(options);
     this.#recent = new RecentCommits(options.release);
   }
 
@@ -100,6 +115,7 @@ export class Follower {
       behind: this.#behind,
       lagMs: this.#lagMs,
       wasLevel: this.#wasLevel,
+      checkedMs: this.checker.checkedMs,
       error: this.#error,
     };
   }
@@ -107,6 +123,31 @@ export class Follower {
   /** True until the log is level with the books. */
   get hasNews(): boolean {
     return this.#hasNews;
+  }
+
+  /** The books were replaced, or wait for that. What was read since the last seal is dropped. */
+  booksChanged(areUsable: boolean): void {
+    this.close();
+    this.#areBooksUsable = areUsable;
+    this.#hasNews = true;
+    this.#wasLevel = false;
+    this.#remadeMs = Number.NEGATIVE_INFINITY;
+    this.#failedMs = null;
+  }
+
+  /** Takes one step of the check. Gives false if none is due. */
+  check(): boolean {
+    if (this.#open === null || !this.#wasLevel) return false;
+    try {
+      return this.checker.step((store) => {
+        const log = { store, source: this.#books!, saltKey: this.#options.saltKey };
+        attachBooks(log);
+        return unitParts(log, this.progress);
+      });
+    } catch (error) {
+      this.#failed(error as Error);
+      return true;
+    }
   }
 
   /** Tells that the books have new commits. */
@@ -129,11 +170,14 @@ export class Follower {
    * continues only when this is called again, with or without news.
    */
   work(): boolean {
-    if (!this.#hasNews || this.#isPausing()) return false;
+    const damage = this.#open?.store.damage ?? null;
+    if (damage !== null) this.#failed(new AuditError('audit_damaged', damage));
+    if (!this.#hasNews || !this.#areBooksUsable || this.#isPausing()) return false;
     const size = this.#open?.log.size ?? 0;
     try {
       if (!this.#open?.log.openSeal) this.#hasNews = this.#follow();
       else if (!this.#continueSeal(this.#open.log)) return false;
+      this.#compare();
       if (!this.#hasNews || this.#open!.log.size > this.#failedSize) this.#error = '';
     } catch (error) {
       this.#failedSize = Math.max(this.#failedSize, size);
@@ -149,9 +193,8 @@ export class Follower {
     try {
       if (this.#open.store.shrink()) return true;
     } catch (error) {
-      if (isDamage(error as Error)) {
+      if (blameOf(error as Error) !== null) {
         this.#failed(error as Error);
-        this.news();
       } else {
         const { unit, log } = this.#options;
         log('warn', `unit ${unit}: can't delete old audit data: ${(error as Error).message}`);
@@ -159,6 +202,14 @@ export class Follower {
     }
     this.#shrunkMs = nowMs;
     return false;
+  }
+
+  /** Nothing is signed before the log has reached its newest checkpoint, whose root it must have. */
+  #compare(): void {
+    const { store, log } = this.#open!;
+    if (this.#isCompared || log.size < store.checkpointSize) return;
+    unlessBehind(() => store.assertLeadsTo(store.newestCheckpoint()));
+    this.#isCompared = true;
   }
 
   #isPausing(): boolean {
@@ -186,7 +237,7 @@ export class Follower {
     if (isMore || recent !== null) return true;
     // Empty books may be about to be replaced by a copy, which the log would take long to follow.
     this.#wasLevel = log.size > 0;
-    this.#isRemade = false;
+    this.#remadeMs = Number.NEGATIVE_INFINITY;
     return false;
   }
 
@@ -227,35 +278,40 @@ export class Follower {
     const { saltKey, hasher, storeFile, firstKey } = this.#options;
     const store = AuditStore.openToWrite(storeFile, firstKey);
     attachBooks({ store, source, saltKey });
-    try {
+    this.#isCompared = false;
+    return closedOnError(store, () => {
+      const seal = store.newestSeal();
+      if (seal !== null) provedSeal({ store, source, saltKey }, seal.epoch);
       const log = new UnitLog(saltKey, hasher, store);
       this.#transfers = source.transfers() - source.transfersAfter(log.newestRow);
       return { store, log };
-    } catch (error) {
-      store.close();
-      throw error;
-    }
+    });
   }
 
   #failed(error: Error): void {
-    const { unit, storeFile, log } = this.#options;
+    const { unit, storeFile, log, found, nowMs } = this.#options;
+    const { message } = error;
     this.close();
+    this.news();
     if ((error as { code?: unknown }).code === 'archived' && error.message !== this.#archived) {
       // The books have got a base beyond the log, which starts there when it is opened again.
       this.#archived = error.message;
       this.#wasLevel = false;
       return;
     }
-    if (isDamage(error) && !this.#isRemade) {
+    if (isDamage(error) && Math.abs(nowMs() - this.#remadeMs) >= REMAKE_MS) {
       log(
         'warn',
         `unit ${unit}: the stored audit log is damaged, and is being rebuilt from the books: ${error.message}`,
       );
       removeStore(storeFile);
-      this.#isRemade = true;
+      this.checker.rewind();
+      found({ log: unit, what: 'store', message });
+      this.#remadeMs = nowMs();
       this.#wasLevel = false;
       return;
     }
+    if (blameOf(error) === 'books') found({ log: unit, what: 'books', message });
     if (this.#error === '')
       log('error', `unit ${unit}: its audit log is stalled: ${error.message}`);
     this.#error = error.message;
@@ -263,19 +319,11 @@ export class Follower {
   }
 
   close(): void {
+    this.checker.close();
     this.#open?.store.close();
     this.#books?.close();
     this.#recent.clear();
     this.#open = null;
     this.#books = null;
   }
-}
-
-/**
- * Tells whether an error means that a store is damaged. Its content follows from the books, so it
- * can be removed.
- */
-export function isDamage(error: Error): boolean {
-  const { code } = error as { code?: unknown };
-  return error instanceof AuditError || /^SQLITE_(CORRUPT|NOTADB)/.test(String(code));
 }

@@ -14,6 +14,8 @@ export interface LogProgress {
   readonly wasLevel: boolean;
   /** Another server has another root for this log. */
   readonly differs: boolean;
+  /** The wall time at which the last check of the store ended, or 0. */
+  readonly checkedMs: number;
   /** An empty text means that all is well. */
   readonly error: string;
 }

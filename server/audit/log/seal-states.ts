@@ -1,8 +1,20 @@
+import { hash } from 'node:crypto';
 import { AuditError } from '../../../ledger/audit/error.ts';
+import { leafHash } from '../../../ledger/audit/hash.ts';
 import type { HashStore } from '../../../ledger/audit/hash-store.ts';
 import { Hasher } from '../../../ledger/audit/hasher.ts';
 import { AuditLog } from '../../../ledger/audit/log.ts';
+import { MemoryHashes } from '../../../ledger/audit/memory-hashes.ts';
+import { SUBTREE_STATES } from '../../../ledger/audit/seal-fold.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
+import { addLeaves, rootAt } from '../../../ledger/audit/tree.ts';
+import {
+  AuditRecordWord,
+  HASH_BYTES,
+  SealBodyWord,
+  STATE_WORDS,
+} from '../../../ledger/audit-layout.ts';
+import { assertSound, isSame } from './damage.ts';
 import { type LogWithBooks, RECORDS_AT_ONCE } from './entries.ts';
 import { REGION_ACCOUNTS } from './state-store.ts';
 import type { StoredSeal } from './store.ts';
@@ -10,12 +22,13 @@ import type { StoredSeal } from './store.ts';
 /**
  * Reads the account states at one seal. If the seal is thinned, even in the middle of reading, they
  * are computed from the last seal before it that has its states. They then take as much memory as the
- * unit's audit log does.
+ * unit's audit log does. Stored states must lead to the seal's root, or this throws `audit_damaged`.
  */
 export class SealStates {
   readonly seal: StoredSeal;
   readonly #log: LogWithBooks;
   #replayed: { readonly log: AuditLog; readonly roots: Uint8Array } | null = null;
+  #roots: Uint8Array | null = null;
 
   constructor(log: LogWithBooks, seal: StoredSeal) {
     this.#log = log;
@@ -31,6 +44,38 @@ export class SealStates {
       // The books may have taken a base meanwhile, from which the replay now begins.
       yield* this.#replay(progress);
     }
+    yield* this.#proveRoots(progress);
+  }
+
+  /** Reads what the store has of the seal's states, a region with each step. */
+  *check(): Generator<undefined> {
+    const { store } = this.#log;
+    const { epoch, accounts } = this.seal;
+    for (let number = 0; number * REGION_ACCOUNTS < accounts; number += 1) {
+      if (store.keptUpTo(epoch) !== epoch) break;
+      yield* this.#proveRoots(undefined);
+      this.region(number);
+      yield;
+    }
+    const kept = store.keptUpTo(epoch);
+    const isKept = store.sealOf(kept)?.epoch === kept && store.keptUpTo(kept) === kept;
+    assertSound(isKept, `no seal before that of epoch ${epoch} has its states`);
+  }
+
+  *#proveRoots<T>(progress: T): Generator<T> {
+    if (this.#roots !== null) return;
+    const { epoch, accounts, record } = this.seal;
+    const known = this.#replayed?.roots ?? this.#log.store.stateRoots(epoch);
+    const computed: Uint8Array[] = [];
+    for (let number = 0; known === null && number * REGION_ACCOUNTS < accounts; number += 1) {
+      computed.push(rootsOf(this.#unproved(number)));
+      yield progress;
+    }
+    const roots = known ?? Buffer.concat(computed);
+    const body = record.subarray(AuditRecordWord.body);
+    const root = bytesOf(body.subarray(SealBodyWord.accountsRoot, SealBodyWord.totalsRoot));
+    assertSound(isSame(rootOver(roots), root), `the states at epoch ${epoch} have another root`);
+    this.#roots = roots;
   }
 
   *#replay<T>(progress: T): Generator<T> {
@@ -40,7 +85,7 @@ export class SealStates {
     if (this.#replayed !== null || kept === epoch) return;
     // The store has every hash that the replay computes.
     const hashes: HashStore = { read: (...where) => store.tiles.read(...where), write: () => {} };
-    const image = store.image(store.sealOf(kept));
+    const image = store.image(store.provedSeal(kept));
     const log = new AuditLog({ saltKey, hashes, hasher: new Hasher() }, image);
     for (;;) {
       const batch = source.read(log.cursor, RECORDS_AT_ONCE);
@@ -55,12 +100,24 @@ export class SealStates {
     }
   }
 
-  /** Gives `SealFold.stateRoots`, or null for a seal that was stored without them. */
-  roots(): Uint8Array | null {
-    return this.#replayed?.roots ?? this.#log.store.stateRoots(this.seal.epoch);
+  /** Gives `SealFold.stateRoots`. */
+  roots(): Uint8Array {
+    Array.from(this.#proveRoots(null));
+    return this.#roots!;
   }
 
   region(number: number): Uint32Array {
+    const states = this.#unproved(number);
+    const bytes = (REGION_ACCOUNTS / SUBTREE_STATES) * HASH_BYTES;
+    const fits = isSame(
+      rootsOf(states),
+      this.roots().subarray(number * bytes, (number + 1) * bytes),
+    );
+    assertSound(fits, `region ${number} has wrong states at epoch ${this.seal.epoch}`);
+    return states;
+  }
+
+  #unproved(number: number): Uint32Array {
     const { epoch, accounts } = this.seal;
     const stored = this.#log.store.regionAt(epoch, accounts, number);
     if (stored !== null) return stored;
@@ -72,4 +129,29 @@ export class SealStates {
     for (let number = 0; number * REGION_ACCOUNTS < this.seal.accounts; number += 1)
       yield this.region(number);
   }
+}
+
+/** Exports read states several times, and seals share most of theirs, so roots are kept by digest. */
+const KNOWN_ROOTS = new Map<string, Uint8Array>();
+const KNOWN_ROOTS_MAX = 4_096;
+
+/** Gives the root of each SUBTREE_STATES of these states. */
+function rootsOf(states: Uint32Array): Uint8Array {
+  const digest = hash('sha256', states, 'base64');
+  const known = KNOWN_ROOTS.get(digest);
+  if (known !== undefined) return known;
+  const leaves: Uint8Array[] = [];
+  for (let at = 0; at < states.length; at += STATE_WORDS)
+    leaves.push(leafHash(bytesOf(states.subarray(at, at + STATE_WORDS))));
+  const roots: Uint8Array[] = [];
+  while (leaves.length > 0) roots.push(rootOver(Buffer.concat(leaves.splice(0, SUBTREE_STATES))));
+  if (KNOWN_ROOTS.size === KNOWN_ROOTS_MAX) KNOWN_ROOTS.clear();
+  KNOWN_ROOTS.set(digest, new Uint8Array(Buffer.concat(roots)));
+  return KNOWN_ROOTS.get(digest)!;
+}
+
+function rootOver(hashes: Uint8Array): Uint8Array {
+  const tree = new MemoryHashes();
+  addLeaves(tree, 0, hashes);
+  return rootAt(tree, Math.floor(hashes.length / HASH_BYTES));
 }

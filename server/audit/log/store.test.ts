@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { afterAll, describe, expect, it } from 'vitest';
 import { leafHash } from '../../../ledger/audit/hash.ts';
+import { formatVerifierKey, KEY_TYPE, signerKey } from '../../../ledger/audit/key.ts';
 import { MemoryHashes } from '../../../ledger/audit/memory-hashes.ts';
 import type { SealFold } from '../../../ledger/audit/seal-fold.ts';
 import { addLeaves, rootAt } from '../../../ledger/audit/tree.ts';
@@ -42,7 +43,7 @@ it('keeps its WAL short, for the syncs of the log wait behind what is unwritten'
   const store = open(file);
   const note = 'signed'.repeat(10_000);
   for (let size = 1; size <= 60; size += 1) {
-    store.transaction(() => store.addCheckpoint({ size, timestamp: size, note }));
+    store.transaction(() => store.addCheckpoint({ size, note }));
   }
   expect(statSync(`${file}-wal`).size).toBeLessThan(1.25 * 2 ** 20);
   store.close();
@@ -55,12 +56,12 @@ describe('hashes', () => {
     addLeaves(store.tiles, 0, leaves(0, 100));
     const root = rootAt(store.tiles, 100);
     const fail = () => {
-      store.addCheckpoint({ size: 100, timestamp: 1, note: 'signed' });
+      store.addCheckpoint({ size: 100, note: 'signed' });
       throw new Error('disk is full');
     };
     expect(() => store.transaction(fail)).toThrow('disk is full');
     expect(store.checkpointSize).toBe(0);
-    store.transaction(() => store.addCheckpoint({ size: 100, timestamp: 1, note: 'signed' }));
+    store.transaction(() => store.addCheckpoint({ size: 100, note: 'signed' }));
     store.close();
     store = open(file);
     expect([store.checkpointSize, rootAt(store.tiles, 100)]).toEqual([100, root]);
@@ -140,7 +141,7 @@ describe('seals', () => {
       const file = newFile();
       const store = open(file);
       store.addSeal(sealFold(1, 10, [0, 1, 2]), 0);
-      store.addCheckpoint({ size: 11, timestamp: 5, note: 'signed' });
+      store.addCheckpoint({ size: 11, note: 'signed' });
       const reader = AuditStore.openToRead(file, 'key');
       const of = (epoch: number) =>
         [...reader.statesAt(epoch, 3)].flatMap((states) => [states[0], states[32], states[64]]);
@@ -161,7 +162,7 @@ describe('seals', () => {
 
 it('keeps for each seal the first checkpoint that covers it, and the newest two', () => {
   const store = open(newFile());
-  const add = (size: number) => store.addCheckpoint({ size, timestamp: 5, note: `${size}` });
+  const add = (size: number) => store.addCheckpoint({ size, note: `${size}` });
   const sizes = () => {
     const all: number[] = [];
     for (let next = store.checkpointOver(0); next !== null; ) {
@@ -185,8 +186,7 @@ it('keeps for each seal the first checkpoint that covers it, and the newest two'
 
 it('has an epoch to export though a unit has yet to sign what the newest checkpoint of the epochs binds', () => {
   const [epochs, unit] = [open(newFile()), open(newFile())];
-  const add = (store: AuditStore, size: number) =>
-    store.addCheckpoint({ size, timestamp: 5, note: '' });
+  const add = (store: AuditStore, size: number) => store.addCheckpoint({ size, note: '' });
   unit.addSeal(sealFold(1, 7, []), 0);
   add(unit, 8);
   unit.addSeal(sealFold(2, 14, []), 0);
@@ -226,9 +226,11 @@ it('finds a leaf in the books by the mark before it', () => {
 
 it('refuses a file of another secret, and one that is no database', () => {
   const file = newFile();
-  open(file).close();
-  expect(() => AuditStore.openToWrite(file, 'other')).toThrow(/other_secret/);
-  open(file).close();
+  const keyOf = (secret: number) =>
+    formatVerifierKey(signerKey('log', KEY_TYPE.ed25519, new Uint8Array(32).fill(secret)));
+  AuditStore.openToWrite(file, keyOf(1)).close();
+  expect(() => AuditStore.openToWrite(file, keyOf(2))).toThrow(/other_secret/);
+  AuditStore.openToWrite(file, keyOf(1)).close();
   writeFileSync(file, 'x'.repeat(10_000));
   expect(() => open(file)).toThrow(/not a database/);
 });
@@ -259,7 +261,7 @@ it('holds a limited number of leaves in memory, and none before the newest check
   tiles.write(0, 0, new Uint8Array((RECENT_TILES_MAX + 1) * 256 * 32));
   tiles.read(0, 0, 1);
   expect(hashedAgain).toEqual([0]);
-  store.addCheckpoint({ size: 10 * 256, timestamp: 5, note: 'signed' });
+  store.addCheckpoint({ size: 10 * 256, note: 'signed' });
   for (const tile of [8, 9, 10]) tiles.read(0, tile * 256, 1);
   expect(hashedAgain).toEqual([0, 8]);
   store.close();

@@ -1,8 +1,13 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import Sqlite, { type Database, type Statement, type Transaction } from 'better-sqlite3';
+import { parseCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { AuditError } from '../../../ledger/audit/error.ts';
+import { leafHash } from '../../../ledger/audit/hash.ts';
+import { parseVerifierKey } from '../../../ledger/audit/key.ts';
+import { parseNote } from '../../../ledger/audit/note.ts';
 import type { AuditImage, SealFold } from '../../../ledger/audit/seal-fold.ts';
 import type { AuditCursor } from '../../../ledger/audit/source.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
@@ -13,7 +18,9 @@ import { type Pages, pagesOf } from '../../books/file/pages.ts';
 import { wordsOf } from '../../books/file/with-crc.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { archived, type Base } from './base.ts';
+import { assertSound, isDamage, isSame } from './damage.ts';
 import { EpochEntries } from './epochs-entries.ts';
+import { ProvedTiles } from './proved-tiles.ts';
 import { REGION_ACCOUNTS, STATES_TABLE, StateStore } from './state-store.ts';
 import { keptUpTo, THINNED_TABLE, thin } from './thinning.ts';
 import { TileStore } from './tile-store.ts';
@@ -31,7 +38,8 @@ export const StoreVersion = {
 } as const;
 export type StoreVersion = (typeof StoreVersion)[keyof typeof StoreVersion];
 const VERSIONS: readonly number[] = Object.values(StoreVersion);
-const FILE_ENDS = ['', '-wal', '-shm'];
+export const CHECKED_END = '-checked';
+const FILE_ENDS = ['', '-wal', '-shm', CHECKED_END];
 const CACHE_KIB = 2 * 1_024;
 /**
  * The WAL is synced and copied into the file at 1 MiB. The log's syncs wait behind whatever the
@@ -53,7 +61,8 @@ const WAL_BYTES_KEPT = 4 << 20;
  *   version 1 writes them here (state-store.ts).
  * - seal: the fields of `SealFold`, and the generation of the log's key at the seal.
  * - checkpoint: cosigned checkpoints. The newest ones stay, and the first one that covers each
- *   seal.
+ *   seal. No hash covers the signatures, so `timestamp` holds a checksum, which is negative. Older
+ *   releases write a time there, and never read it.
  */
 const TABLES = `
   CREATE TABLE log (key TEXT NOT NULL) STRICT;
@@ -120,8 +129,6 @@ export interface StoredSeal {
 
 export interface StoredCheckpoint {
   readonly size: number;
-  /** The time is in milliseconds since 1970. */
-  readonly timestamp: number;
   readonly note: string;
 }
 
@@ -141,6 +148,11 @@ export class AuditStore {
   readonly tiles: TileStore;
   /** Gives the base of the books as it is now (`attachBooks`). */
   base: () => Base | null = () => null;
+  /** Does what `sealOf` does. A reader with the books sets it to `provedSeal`. */
+  provedSeal: (epoch: number) => StoredSeal | null = (epoch) => this.sealOf(epoch);
+  /** The writer rebuilds a store once this says what is wrong with it. */
+  damage: string | null = null;
+  readonly #firstKey: string;
   readonly #database: Database;
   readonly #inTransaction: Transaction<(work: () => unknown) => unknown>;
   readonly #states: StateStore;
@@ -156,10 +168,12 @@ export class AuditStore {
   #trimming: { readonly epoch: number; readonly steps: Generator<void> } | null = null;
   #newestRoot: TreeHead = { size: -1, root: new Uint8Array(0) };
 
-  private constructor(database: Database) {
+  private constructor(database: Database, firstKey: string) {
+    assertKey(database, firstKey);
+    this.#firstKey = firstKey;
     this.#database = database;
     this.#inTransaction = database.transaction((work: () => unknown) => work());
-    this.tiles = new TileStore(database);
+    this.tiles = database.readonly ? this.#provedTiles() : new TileStore(database);
     this.#states = new StateStore(database, () => this.#checkedBase());
     this.#version = versionOf(database);
     this.tiles.storesAllLeaves = this.#version < StoreVersion.compact;
@@ -185,6 +199,10 @@ export class AuditStore {
     mkdirSync(dirname(file), { recursive: true });
     takeInWal(file);
     const database = open(file, false);
+    return closedOnError(database, () => AuditStore.#prepare(database, file, firstKey));
+  }
+
+  static #prepare(database: Database, file: string, firstKey: string): AuditStore {
     // An empty file needs no sync.
     database.pragma('synchronous = OFF');
     database.pragma('journal_mode = WAL');
@@ -204,8 +222,7 @@ export class AuditStore {
     database.pragma('synchronous = NORMAL');
     database.pragma(`wal_autocheckpoint = ${WAL_PAGES}`);
     database.pragma(`journal_size_limit = ${WAL_BYTES_KEPT}`);
-    assertKey(database, firstKey);
-    return new AuditStore(database);
+    return new AuditStore(database, firstKey);
   }
 
   /**
@@ -218,13 +235,46 @@ export class AuditStore {
     connect?: (file: string) => Database,
   ): AuditStore {
     const database = connect?.(file) ?? open(file, true);
-    if (!VERSIONS.includes(versionOf(database))) {
-      database.close();
+    return closedOnError(database, () => {
+      if (VERSIONS.includes(versionOf(database))) return new AuditStore(database, firstKey);
       const text = `${file} is of another release; a server of this one rebuilds it`;
       throw new EvenkeelError('other_release', `other_release: ${text}`);
+    });
+  }
+
+  #provedTiles(): ProvedTiles {
+    const tiles = new ProvedTiles(this.#database);
+    tiles.signedOver = (size) => {
+      const checkpoint = this.checkpointOver(Math.max(size, this.firstMark().leaf));
+      return checkpoint && signedHead(checkpoint);
+    };
+    return tiles;
+  }
+
+  /** Runs work on behalf of others. Damage that it meets is noted, and is `unavailable` to them. */
+  guarded<T>(work: () => T): T {
+    try {
+      return work();
+    } catch (error) {
+      if (!isDamage(error as Error)) throw error;
+      this.damage ??= (error as Error).message;
+      throw new EvenkeelError('unavailable', `${this.#database.name} is corrupt: ${this.damage}`);
     }
-    assertKey(database, firstKey);
-    return new AuditStore(database);
+  }
+
+  /** Gives the stored entry of an epoch. Throws `audit_damaged` unless it fits its leaf. */
+  provedEntry(epoch: number): Uint8Array | null {
+    const entry = this.entries.of(epoch);
+    const fits = entry === null || isSame(leafHash(entry), this.tiles.read(0, epoch - 1, 1));
+    assertSound(fits, `the entry of epoch ${epoch} does not fit its leaf`);
+    return entry;
+  }
+
+  /** Throws `audit_damaged` unless the hashes have the root of a checkpoint after the base. */
+  assertLeadsTo(checkpoint: StoredCheckpoint | null): void {
+    if (checkpoint === null || checkpoint.size < this.firstMark().leaf) return;
+    const { size, root } = signedHead(checkpoint);
+    assertSound(isSame(rootAt(this.tiles, size), root), `checkpoint ${size} has another root`);
   }
 
   /** Only the log of epochs has these. */
@@ -285,32 +335,35 @@ export class AuditStore {
 
   /** Gives the last mark at or before a leaf, or else the beginning of the books. */
   markBefore(leaf: number): Mark {
-    const first = this.#firstMark();
+    const first = this.firstMark();
     if (leaf < first.leaf) throw archived(this.base()!.reach);
     const sql = 'SELECT leaf, row, event FROM mark WHERE leaf <= ? ORDER BY leaf DESC LIMIT 1';
     const found = this.#database.prepare(sql).safeIntegers().get(leaf) as
       | Record<'leaf' | 'row' | 'event', bigint>
       | undefined;
     if (found === undefined || found.leaf <= first.leaf) return first;
+    assertSound(found.leaf <= leaf, 'the marks are out of order');
     return { leaf: Number(found.leaf), cursor: { row: found.row, event: Number(found.event) } };
   }
 
   /** The books begin after the seal of their base. */
-  #firstMark(): Mark {
+  firstMark(): Mark {
     const seal = this.base()?.seal;
     return { leaf: (seal?.leaf ?? -1) + 1, cursor: seal?.cursor ?? { row: 0n, event: 0 } };
   }
 
-  /** Gives all marks in order, the first of which is the beginning of the books. */
-  marks(): Mark[] {
-    const first = this.#firstMark();
-    const sql = 'SELECT leaf, row, event FROM mark WHERE leaf > ? ORDER BY leaf';
-    const rows = this.#database.prepare(sql).safeIntegers().raw().all(first.leaf) as [
+  /** Gives the beginning of the books, and then the marks after a leaf in order, by default all. */
+  marks(after = 0, limit = -1): Mark[] {
+    const first = this.firstMark();
+    const sql = 'SELECT leaf, row, event FROM mark WHERE leaf > ? ORDER BY leaf LIMIT ?';
+    const from = Math.max(after, first.leaf);
+    const rows = this.#database.prepare(sql).safeIntegers().raw().all(from, limit) as [
       bigint,
       bigint,
       bigint,
     ][];
-    const marks = rows.map(([leaf, row, event]) => {
+    const marks = rows.map(([leaf, row, event], i) => {
+      assertSound(leaf > (rows[i - 1]?.[0] ?? from), 'the marks are out of order');
       return { leaf: Number(leaf), cursor: { row, event: Number(event) } };
     });
     return [first, ...marks];
@@ -320,7 +373,11 @@ export class AuditStore {
   leafBefore(row: bigint): number {
     const sql = 'SELECT leaf FROM mark WHERE row < ? ORDER BY leaf DESC LIMIT 1';
     const leaf = (this.#database.prepare(sql).pluck().get(row) as number | undefined) ?? 0;
-    return Math.max(leaf, this.#firstMark().leaf);
+    const first = this.firstMark().leaf;
+    if (leaf <= first) return first;
+    const mark = this.markBefore(leaf);
+    assertSound(mark.leaf === leaf && mark.cursor.row < row, 'the marks are out of order');
+    return leaf;
   }
 
   /** Also writes the hashes that a log needs to continue from here. */
@@ -374,12 +431,23 @@ export class AuditStore {
       const isOfBase = side === 'to' && (after === 0 || base.sealOf(after).timestamp <= timeNs);
       return isOfBase ? after + 1 : after;
     }
-    const sql =
-      side === 'from'
-        ? 'SELECT max(ifnull(max(epoch), 0), :base) FROM seal WHERE timestamp <= :timeNs'
-        : 'SELECT min(after) + 1 FROM seal WHERE timestamp > :timeNs';
-    const values = { timeNs, base: base?.seal.epoch ?? 0 };
-    return this.#database.prepare(sql).pluck().get(values) as number | null;
+    const sql = 'SELECT max(ifnull(max(epoch), 0), ?) FROM seal WHERE timestamp <= ?';
+    const last = this.#database.prepare(sql).pluck();
+    return this.snapshot(() => {
+      const epoch = last.get(base?.seal.epoch ?? 0, timeNs) as number;
+      const next = this.provedSeal(epoch + 1);
+      const isAround =
+        (epoch === 0 || this.provedSeal(epoch)!.timestamp <= timeNs) &&
+        (next === null || next.timestamp > timeNs);
+      assertSound(isAround, `the seals around epoch ${epoch} are out of order`);
+      return side === 'from' ? epoch : next && epoch + 1;
+    });
+  }
+
+  /** Gives the generation of the log's key at the newest seal. */
+  get generation(): number {
+    const seal = this.newestSeal();
+    return seal === null ? 0 : this.provedSeal(seal.epoch)!.generation;
   }
 
   #seal(which: string, ...values: number[]): StoredSeal | null {
@@ -481,13 +549,28 @@ export class AuditStore {
   }
 
   newestCheckpoint(): StoredCheckpoint | null {
-    return (this.#newestCheckpoint.get() as StoredCheckpoint | undefined) ?? null;
+    return this.#checked(this.#newestCheckpoint.get(), 0);
   }
 
   /** Gives the first checkpoint that covers this many leaves. */
   checkpointOver(size: number): StoredCheckpoint | null {
     const sql = 'SELECT * FROM checkpoint WHERE size >= ? ORDER BY size LIMIT 1';
-    return (this.#database.prepare(sql).get(size) as StoredCheckpoint | undefined) ?? null;
+    return this.#checked(this.#database.prepare(sql).get(size), size);
+  }
+
+  #checked(row: unknown, sizeMin: number): StoredCheckpoint | null {
+    if (row === undefined) return null;
+    const { size, note, timestamp } = row as StoredCheckpoint & { readonly timestamp: number };
+    const fits =
+      timestamp > 0
+        ? signedHead({ size, note }).size === size
+        : timestamp === this.#checksum(size, note);
+    assertSound(fits && size >= sizeMin, `checkpoint ${size} fails its checksum`);
+    return { size, note };
+  }
+
+  #checksum(size: number, note: string): number {
+    return -1 - crc32(`${this.#firstKey} ${size} ${note}`);
   }
 
   /**
@@ -496,13 +579,13 @@ export class AuditStore {
    * The one before it stays as well, for the newest checkpoint of the epochs binds logs of units
    * that may have none that is as far. Others stay only if a seal needs them.
    */
-  addCheckpoint({ size, timestamp, note }: StoredCheckpoint): void {
+  addCheckpoint({ size, note }: StoredCheckpoint): void {
     if (this.#checkpointSize >= size) return;
     if (this.#hasSeal(this.#checkpointSize, size)) this.tiles.storeLeaf(size - 1);
     this.tiles.flush();
     this.tiles.forgetBefore(size - 1);
     const former = this.#sizeBefore(this.#checkpointSize);
-    this.#insertCheckpoint.run(size, timestamp, note);
+    this.#insertCheckpoint.run(size, this.#checksum(size, note), note);
     this.#checkpointSize = size;
     if (!this.#hasSeal(this.#sizeBefore(former), former)) this.#removeCheckpoint.run(former);
   }
@@ -541,10 +624,28 @@ export async function removeStoreInBackground(file: string): Promise<void> {
   for (const end of FILE_ENDS) await rm(`${file}${end}`, { force: true });
 }
 
-/** With another secret nothing in the file would be right. The database is closed in that case. */
+function signedHead({ size, note }: StoredCheckpoint): TreeHead {
+  try {
+    return parseCheckpoint(parseNote(note).text);
+  } catch (error) {
+    throw new AuditError('audit_damaged', `checkpoint ${size}: ${(error as Error).message}`);
+  }
+}
+
+/** A verifier key has its own checksum, so a corrupt one is no key of the same log. */
+export function isOfOtherSecret(stored: unknown, firstKey: string): boolean {
+  try {
+    return stored !== firstKey && firstKey.startsWith(`${parseVerifierKey(String(stored)).name}+`);
+  } catch {
+    return false;
+  }
+}
+
+/** With another secret nothing in the file would be right. */
 function assertKey(database: Database, firstKey: string): void {
-  if (database.prepare('SELECT key FROM log').pluck().get() === firstKey) return;
-  database.close();
+  const stored = database.prepare('SELECT key FROM log').pluck().get();
+  if (stored === firstKey) return;
+  assertSound(isOfOtherSecret(stored, firstKey), `${database.name} lacks the key of its log`);
   const text = `${database.name} was made with another secret: put the former first line of audit.secretFile back, or remove the folder, which begins a new audit log`;
   throw new EvenkeelError('other_secret', `other_secret: ${text}`);
 }
@@ -555,6 +656,15 @@ function versionOf(database: Database): number {
 
 function open(file: string, readonly: boolean): Database {
   const database = new Sqlite(file, { readonly });
-  database.pragma(`cache_size = -${CACHE_KIB}`);
+  closedOnError(database, () => database.pragma(`cache_size = -${CACHE_KIB}`));
   return database;
+}
+
+export function closedOnError<T>(file: { close(): unknown }, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    file.close();
+    throw error;
+  }
 }

@@ -85,6 +85,11 @@ export class TileStore implements HashStore {
       if ((number + 1) * TILE_HASHES <= index) this.#recent.delete(number);
   }
 
+  /** Tells whether the file has the tile of this leaf. */
+  hasLeaf(index: number): boolean {
+    return this.#get.get(0, Math.floor(index / TILE_HASHES)) !== undefined;
+  }
+
   /** Counts the leaves of a file that has all of them. */
   leaves(): number {
     const [last] = this.#database

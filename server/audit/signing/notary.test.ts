@@ -41,6 +41,7 @@ function newServer(zone: string, secret = secretFile, signedSizes = '') {
       return { store, size, generation: 0, rootAt: (at) => store.rootAt(at) };
     },
     nowMs: () => Date.now(),
+    outvoted: () => {},
     log: (_, text) => errors.push(text),
   });
   const grow = (to: number, text = 'leaf') => {

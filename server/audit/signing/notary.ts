@@ -29,6 +29,8 @@ export interface NotaryOptions {
   readonly signedSizes: SignedSizes;
   /** Gives null while the log can't be read. */
   readonly openLog: (log: number) => OpenLog | null;
+  /** Other servers have signed another root for this log. */
+  readonly outvoted: (log: number) => void;
   readonly nowMs: () => number;
   readonly log: (level: 'error', text: string) => void;
 }
@@ -51,6 +53,8 @@ export class Notary {
    */
   readonly #early = new Map<number, { readonly size: number; readonly note: string }>();
   readonly #differing = new Set<number>();
+  /** Maps a log to the largest head that was found to be the same on another server. */
+  readonly #agreed = new Map<number, LogHead>();
 
   constructor(options: NotaryOptions) {
     this.#options = options;
@@ -94,13 +98,13 @@ export class Notary {
    * for their newest one. Without a line they would ask for the same head for ever.
    */
   #cosign(head: LogHead): Cosignature {
-    const { openLog, signatures } = this.#options;
+    const { signatures } = this.#options;
     const { log } = head;
     const size = this.#largest(log);
     const isSmaller = head.size < size;
-    const open = openLog(log)!;
-    if (open.size < size) return { line: '', key: '', differs: false, signedSize: size };
-    const signed = isSmaller ? { log, size, root: open.rootAt(size) } : head;
+    // A root that is read from the store again has been compared with nobody's.
+    const signed = isSmaller ? this.#agreed.get(log) : head;
+    if (signed?.size !== size) return { line: '', key: '', differs: false, signedSize: size };
     const line = signatures.cosign(this.#checkpointOf(signed), this.#nowS());
     const key = signatures.cosignerKey;
     return { line, key, differs: false, signedSize: isSmaller ? size : 0 };
@@ -120,6 +124,10 @@ export class Notary {
       const open = this.#options.openLog(head.log)!;
       const checkpoint = this.#checkpointOf(head);
       for (const { line, key } of cosignatures) assertSigned(checkpoint, line, key);
+      const { store } = open;
+      // Without a second zone, only the checkpoint before can show that stored hashes have changed.
+      if (cosignatures.length === 0)
+        store.guarded(() => store.assertLeadsTo(store.newestCheckpoint()));
       const lines = cosignatures.map(({ line }) => line);
       const { signatures } = this.#options;
       const note = signatures.sign(head.log, open.generation, checkpoint, lines, this.#nowS());
@@ -141,6 +149,7 @@ export class Notary {
         throw new AuditError('not_signed', `${origin} has not signed a checkpoint that was sent`);
       }
       const verdict = this.#judge({ log, size, root });
+      if (verdict === 'differs') this.#options.outvoted(log);
       if (verdict === 'early') this.#early.set(log, { size, note });
       if (verdict === 'same') this.#keep(this.#options.openLog(log)!, size, note);
     }
@@ -149,7 +158,8 @@ export class Notary {
 
   /** Gives the whole text of the newest checkpoint, or null if there is none. */
   checkpoint(log: number): string | null {
-    return this.#options.openLog(log)?.store.newestCheckpoint()?.note ?? null;
+    const store = this.#options.openLog(log)?.store;
+    return store?.guarded(() => store.newestCheckpoint())?.note ?? null;
   }
 
   /**
@@ -177,10 +187,8 @@ export class Notary {
     return Math.max(this.#options.signedSizes.of(log), seen);
   }
 
-  #keep(open: OpenLog, size: number, note: string): void {
-    open.store.transaction(() =>
-      open.store.addCheckpoint({ size, timestamp: this.#options.nowMs(), note }),
-    );
+  #keep({ store }: OpenLog, size: number, note: string): void {
+    store.guarded(() => store.transaction(() => store.addCheckpoint({ size, note })));
   }
 
   #judge({ log, size, root }: LogHead): 'same' | 'early' | 'differs' {
@@ -188,6 +196,7 @@ export class Notary {
     if (open === null || open.size < size) return 'early';
     if (Buffer.compare(open.rootAt(size), root) === 0) {
       this.#differing.delete(log);
+      if (size >= (this.#agreed.get(log)?.size ?? 0)) this.#agreed.set(log, { log, size, root });
       return 'same';
     }
     if (!this.#differing.has(log)) {

@@ -1,6 +1,3 @@
-import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { type Checkpoint, formatCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { cosign } from '../../../ledger/audit/cosignature.ts';
 import {
@@ -11,12 +8,8 @@ import {
 } from '../../../ledger/audit/key.ts';
 import { keyChange } from '../../../ledger/audit/key-change.ts';
 import { formatNote, parseSignature, signatureLine, signText } from '../../../ledger/audit/note.ts';
-import { syncPath } from '../../system/files/sync-path.ts';
-import { writeWholeText } from '../../system/files/whole-file.ts';
 import { AuditKeys, cosignerName, originOf } from './keys.ts';
-
-const KEY_FILE = 'cosigner.key';
-const SEED_BYTES = 32;
+import { ownSeed } from './own-seed.ts';
 
 /** Identifies the server that signs, and its secret file. */
 export interface Signer {
@@ -46,12 +39,12 @@ export class Signatures {
   readonly #logKeys = new Map<string, SignerKey>();
 
   /** `folder` is that of the audit log. The server's own key is made there at its first start. */
-  constructor(signer: Signer, folder: string) {
+  constructor(signer: Signer, folder: string, onRepair: (file: string) => void = () => {}) {
     const { clusterId, zone, server } = signer;
     this.#signer = signer;
     this.#keys = AuditKeys.read(signer.secretFile);
     const name = cosignerName(clusterId, zone, server);
-    this.#cosigner = signerKey(name, KEY_TYPE.cosignature, ownSeed(folder));
+    this.#cosigner = signerKey(name, KEY_TYPE.cosignature, ownSeed(folder, onRepair));
   }
 
   saltKey(log: number): Uint8Array {
@@ -119,13 +112,4 @@ export class Signatures {
     const { generations } = this.#keys;
     return { clusterId, serverId, zone, cosignerKey: this.cosignerKey, logKeys, generations };
   }
-}
-
-/** No other server has this key: a server with another key is another witness. */
-function ownSeed(folder: string): Uint8Array {
-  const file = join(folder, KEY_FILE);
-  // The process that made the file may have ended before its name was durable.
-  if (existsSync(file)) syncPath(folder);
-  else writeWholeText(folder, KEY_FILE, `${randomBytes(SEED_BYTES).toString('hex')}\n`, 0o600);
-  return new Uint8Array(Buffer.from(readFileSync(file, 'utf8').trim(), 'hex'));
 }

@@ -8,7 +8,6 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { EvenkeelError } from '../../core/error.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
 
 /** A slot holds the size of a log twice. Slots never cross the end of a sector. */
@@ -23,17 +22,23 @@ export class SignedSizes {
   readonly #fd: number;
   readonly #sizes: number[];
 
-  /** There are `logs` logs. Makes the file if there is none. Throws `signed_sizes_damaged`. */
-  constructor(file: string, logs: number) {
+  /**
+   * There are `logs` logs. Makes the file if there is none, and empties a corrupt one. The stored
+   * checkpoints then tell what was signed.
+   */
+  constructor(file: string, logs: number, onRepair: (file: string) => void = () => {}) {
     this.#fd = openSync(file, constants.O_RDWR | constants.O_CREAT, 0o600);
     const bytes = Buffer.alloc(logs * SLOT_BYTES);
     readSync(this.#fd, bytes, 0, bytes.length, 0);
-    this.#sizes = Array.from({ length: logs }, (_, log) => {
-      const size = bytes.readBigUInt64LE(log * SLOT_BYTES);
-      if (size === bytes.readBigUInt64LE(log * SLOT_BYTES + SLOT_BYTES / 2)) return Number(size);
-      const text = `signed_sizes_damaged: ${file} is damaged, so nobody knows what this server has signed: remove it together with audit/cosigner.key, and give auditors the new policy`;
-      throw new EvenkeelError('signed_sizes_damaged', text);
-    });
+    const sizeAt = (at: number): number => Number(bytes.readBigUInt64LE(at));
+    const slots = Array.from({ length: logs }, (_, log) => log * SLOT_BYTES);
+    const isSound = (at: number): boolean =>
+      Number.isSafeInteger(sizeAt(at)) && sizeAt(at) === sizeAt(at + SLOT_BYTES / 2);
+    if (!slots.every(isSound)) {
+      bytes.fill(0);
+      onRepair(file);
+    }
+    this.#sizes = slots.map(sizeAt);
     // After a failed sync of an earlier process the disk may lack what reads back, so everything is
     // written anew. Later writes then never change the length of the file, and need only one sync.
     writeSync(this.#fd, bytes, 0, bytes.length, 0);

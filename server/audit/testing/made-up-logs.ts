@@ -354,7 +354,7 @@ export function madeUpLogs(
     const text = formatCheckpoint({ origin, size, root: rootAt(store.tiles, size) });
     const cosignatures = cosigners.map((name) => cosign(text, cosignerKey(name), 1_700_000_000));
     const signatures = [signText(text, keys.logKey(origin, 0)), ...cosignatures];
-    store.addCheckpoint({ size, timestamp: 0, note: formatNote({ text, signatures }) });
+    store.addCheckpoint({ size, note: formatNote({ text, signatures }) });
   }
 
   return {

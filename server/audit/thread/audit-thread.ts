@@ -2,11 +2,13 @@ import { Worker } from 'node:worker_threads';
 import { AUDIT_WORKER } from '../../../package/files.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
+import type { Finding } from '../log/damage.ts';
 import type { LogProgress } from '../log/progress.ts';
 import { EPOCHS_LOG } from '../log/store.ts';
 import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
 
 type Asked = PromiseWithResolvers<unknown>;
+export type OnFound = (finding: Finding, generation: number) => void;
 
 const NOTHING_YET: LogProgress = {
   log: EPOCHS_LOG,
@@ -17,6 +19,7 @@ const NOTHING_YET: LogProgress = {
   lagMs: 0,
   wasLevel: false,
   differs: false,
+  checkedMs: 0,
   error: '',
 };
 
@@ -32,8 +35,10 @@ export class AuditThread {
   #death: EvenkeelError | null = null;
   #progress: readonly LogProgress[] = [];
   readonly #onProgress: () => void;
+  readonly #onFound: OnFound;
 
-  constructor(task: AuditTask, log: LogLine, onProgress: () => void) {
+  constructor(task: AuditTask, log: LogLine, onProgress: () => void, onFound: OnFound) {
+    this.#onFound = onFound;
     this.#onProgress = onProgress;
     this.#worker = new Worker(AUDIT_WORKER, {
       name: 'audit',
@@ -88,6 +93,9 @@ export class AuditThread {
       case 'progress':
         this.#progress = message.logs;
         this.#onProgress();
+        break;
+      case 'found':
+        this.#onFound(message.finding, message.generation);
         break;
       case 'log':
         log(message.level, message.text);

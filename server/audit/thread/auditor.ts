@@ -5,6 +5,7 @@ import { booksFile } from '../../books/file/connection.ts';
 import type { Pages } from '../../books/file/pages.ts';
 import { type Commit, release } from '../../books/storage/commit-feed.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { Finding } from '../log/damage.ts';
 import { EpochsFollower, type HeardEntries } from '../log/epochs-follower.ts';
 import type { UnitStores } from '../log/epochs-heads.ts';
 import { type FollowedBooks, Follower } from '../log/follower.ts';
@@ -14,10 +15,12 @@ import { Notary, type OpenLog } from '../signing/notary.ts';
 import { Signatures } from '../signing/signatures.ts';
 import { SignedSizes } from '../signing/signed-sizes.ts';
 import { lanesWith } from './lanes.ts';
-import type { AuditTask, KnownHeads, NextKeys } from './messages.ts';
+import type { AuditTask, BooksState, KnownHeads, NextKeys } from './messages.ts';
 
 export interface AuditorDeps {
   readonly openBooks: (file: string) => FollowedBooks;
+  /** An audit file was corrupt and is being repaired, or the books of this generation are. */
+  readonly found: (finding: Finding, generation: number) => void;
   readonly nowMs: () => number;
   readonly isCrowded: () => boolean;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
@@ -25,6 +28,10 @@ export interface AuditorDeps {
 
 /** After each step of deleting from a store, the thread has this long for its other work. */
 const SHRINK_PAUSE_MS = 40;
+/** The check works for this long at a time, and then pauses so many times as long unless it is late. */
+const CHECK_MS = 5;
+const CHECK_PAUSES = 19;
+const CHECK_PAUSE_MS_MAX = 5_000;
 
 /**
  * All audit logs of one server: the log of each unit follows the unit's books, and the log of
@@ -44,6 +51,11 @@ export class Auditor {
   #epochs: EpochsFollower | null = null;
   /** Counts the keys that each unit has had, from unit 1 on, as far as other servers have told. */
   #heardGenerations: readonly number[] = [];
+  readonly #books = new Map<number, BooksState>();
+  /** These logs were rebuilt because they differed. Doing so again from the same books is no use. */
+  readonly #outvoted = new Set<number>();
+  #checked = { atMs: 0, tookMs: 0 };
+  #isChecking = false;
   #turn = 0;
   #shrunkMs = 0;
   #isShrinking = false;
@@ -55,15 +67,29 @@ export class Auditor {
     const { nowMs, log } = deps;
     const folder = join(dataDir, 'audit');
     mkdirSync(folder, { recursive: true });
-    const signatures = new Signatures(task, folder);
+    const onRepair = (file: string): void => {
+      const message = `${file} was corrupt, and has been written again`;
+      log('warn', message);
+      deps.found({ log: EPOCHS_LOG, what: 'store', message }, 0);
+    };
+    const signatures = new Signatures(task, folder, onRepair);
     this.#task = task;
     this.#deps = deps;
     this.signatures = signatures;
     const logs = units + 1;
-    this.#signedSizes = new SignedSizes(join(dataDir, 'signed-sizes'), logs);
+    this.#signedSizes = new SignedSizes(join(dataDir, 'signed-sizes'), logs, onRepair);
     const openLog = (number: number) => this.#openLog(number);
     const signedSizes = this.#signedSizes;
-    this.notary = new Notary({ clusterId, logs, signatures, signedSizes, openLog, nowMs, log });
+    this.notary = new Notary({
+      clusterId,
+      logs,
+      signatures,
+      signedSizes,
+      openLog,
+      outvoted: (number) => this.outvoted(number),
+      nowMs,
+      log,
+    });
   }
 
   /**
@@ -76,6 +102,7 @@ export class Auditor {
       if (units.includes(unit)) continue;
       follower.close();
       this.#byUnit.delete(unit);
+      this.#books.delete(unit);
     }
     for (const unit of units)
       if (!this.#byUnit.has(unit)) this.#byUnit.set(unit, this.#follow(unit));
@@ -85,6 +112,9 @@ export class Auditor {
         storeFile: storeFile(this.#task.dataDir, EPOCHS_LOG),
         firstKey: this.signatures.firstKey(EPOCHS_LOG),
         zone: this.#task.zone,
+        checkMs: this.#task.checkMs,
+        nowMs: this.#deps.nowMs,
+        found: (finding) => this.#tell(finding),
         log: this.#deps.log,
       });
     } else {
@@ -101,6 +131,40 @@ export class Auditor {
     for (const unit of units) this.#byUnit.get(unit)?.news();
   }
 
+  booksChanged(books: BooksState): null {
+    const { unit, generation, isUsable } = books;
+    const former = this.#books.get(unit) ?? { generation: 0, isUsable: true };
+    if (generation === former.generation && isUsable === former.isUsable) return null;
+    this.#books.set(unit, books);
+    this.#outvoted.delete(unit);
+    this.#byUnit.get(unit)?.booksChanged(isUsable);
+    return null;
+  }
+
+  /** Has a store rebuilt, or checked if it is only suspect. */
+  found({ log, what, message }: Finding): null {
+    const follower = this.#followerOf(log);
+    if (what === 'suspect') follower?.checker.suspect();
+    else if (follower?.open) follower.open.store.damage ??= message;
+    return null;
+  }
+
+  /** Has a log rebuilt on whose root other servers agree against this one. */
+  outvoted(log: number): null {
+    // A store that has a checkpoint again has agreed with others since.
+    const store = this.#followerOf(log)?.open?.store;
+    if (store === undefined || (this.#outvoted.has(log) && store.checkpointSize === 0)) return null;
+    this.#outvoted.add(log);
+    // The log of epochs is made of what the other stores say.
+    if (log === EPOCHS_LOG) for (const { checker } of this.#followers) checker.suspect();
+    return this.found({ log, what: 'store', message: 'other servers have another root' });
+  }
+
+  /** True if `work` has a store to remove. */
+  get hasDamage(): boolean {
+    return this.#all.some(({ open }) => open !== null && open.store.damage !== null);
+  }
+
   /** Takes rows that the storage thread has handed on. Their unit may have gone since. */
   committed(commit: Commit): void {
     const follower = this.#byUnit.get(commit.unit);
@@ -115,6 +179,7 @@ export class Auditor {
   work(): boolean {
     this.#followEpochs();
     this.#shrink();
+    const isLate = this.#check();
     for (let tried = 0; tried < this.#followers.length; tried += 1) {
       const follower = this.#followers[this.#turn]!;
       this.#turn = (this.#turn + 1) % this.#followers.length;
@@ -127,12 +192,17 @@ export class Auditor {
     if (this.#sealsAreDue) return true;
     // What has failed is tried again with the next news, and not at once.
     this.#sealsAreDue = this.#epochs?.open === null || this.#isOpening;
-    return false;
+    return isLate;
   }
 
   /** True if `work` has left something for later. */
   get hasWaiting(): boolean {
-    return this.#isShrinking || this.#sealsAreDue || this.#followers.some(({ hasNews }) => hasNews);
+    return (
+      this.#isShrinking ||
+      this.#isChecking ||
+      this.#sealsAreDue ||
+      this.#followers.some(({ hasNews }) => hasNews)
+    );
   }
 
   /** Gives the sizes of the units' stores, but for those that are still being made from the books. */
@@ -144,7 +214,7 @@ export class Auditor {
   }
 
   get progress(): LogProgress[] {
-    const all = [this.#epochs, ...this.#followers].flatMap((log) => log?.progress ?? []);
+    const all = this.#all.map((log) => log.progress);
     return all.map((progress) => ({
       ...progress,
       differs: this.notary.differs(progress.log),
@@ -154,11 +224,13 @@ export class Auditor {
 
   /** A checkpoint binds all epochs in it, so those of the units must cover the last of these. */
   covers(epoch: number, units: readonly number[]): boolean {
-    const last = this.#epochs?.open?.store.checkpointOver(epoch)?.size;
+    const epochs = this.#epochs?.open?.store;
+    const last = epochs?.guarded(() => epochs.checkpointOver(epoch))?.size;
     if (last === undefined) return false;
     return units.every((unit) => {
       const store = this.#byUnit.get(unit)?.open?.store;
-      return store !== undefined && store.checkpointSize > (store.sealOf(last)?.leaf ?? Infinity);
+      const seal = store?.guarded(() => store.sealOf(last));
+      return store !== undefined && store.checkpointSize > (seal?.leaf ?? Infinity);
     });
   }
 
@@ -204,6 +276,34 @@ export class Auditor {
     this.#signedSizes.close();
   }
 
+  get #all(): readonly (Follower | EpochsFollower)[] {
+    return this.#epochs === null ? this.#followers : [this.#epochs, ...this.#followers];
+  }
+
+  #followerOf(log: number): Follower | EpochsFollower | null {
+    return log === EPOCHS_LOG ? this.#epochs : (this.#byUnit.get(log) ?? null);
+  }
+
+  #tell(finding: Finding): void {
+    if (finding.log !== EPOCHS_LOG) this.#outvoted.delete(EPOCHS_LOG);
+    this.#deps.found(finding, this.#books.get(finding.log)?.generation ?? 0);
+  }
+
+  /** Checks the stores that are due, the longest unchecked first. Gives true if it must not pause. */
+  #check(): boolean {
+    const { nowMs } = this.#deps;
+    const beganMs = nowMs();
+    const isLate = this.#isChecking && this.#all.some(({ checker }) => checker.isLate);
+    const { atMs, tookMs } = this.#checked;
+    const pauseMs = Math.min(Math.max(tookMs, CHECK_MS) * CHECK_PAUSES, CHECK_PAUSE_MS_MAX);
+    if (!isLate && Math.abs(beganMs - atMs) < pauseMs) return false;
+    const all = this.#all.toSorted((a, b) => a.checker.checkedMs - b.checker.checkedMs);
+    do this.#isChecking = all.some((follower) => follower.check());
+    while (this.#isChecking && Math.abs(nowMs() - beganMs) < CHECK_MS);
+    this.#checked = { atMs: nowMs(), tookMs: nowMs() - beganMs };
+    return isLate;
+  }
+
   #shrink(): void {
     const { nowMs } = this.#deps;
     if (Math.abs(nowMs() - this.#shrunkMs) < SHRINK_PAUSE_MS) return;
@@ -224,6 +324,8 @@ export class Auditor {
       release: (commit) => release(feed, commit),
       nowMs,
       lagMax,
+      checkMs: this.#task.checkMs,
+      found: (finding) => this.#tell(finding),
       isCrowded,
       log,
     });
@@ -248,7 +350,7 @@ export class Auditor {
   }
 
   #followEpochs(): void {
-    if (!this.#sealsAreDue) return;
+    if (!this.#sealsAreDue && !this.#epochs?.open?.store.damage) return;
     this.#sealsAreDue = !this.#isOpening && this.#epochs?.follow(this.#stores) === true;
   }
 
@@ -279,6 +381,12 @@ function openLog(
   store: AuditStore,
   log: { readonly size: number; rootAt(size: number): Uint8Array },
   generation: number,
-): OpenLog {
-  return { store, size: log.size, generation, rootAt: (size) => log.rootAt(size) };
+): OpenLog | null {
+  if (store.damage !== null) return null;
+  return {
+    store,
+    size: log.size,
+    generation,
+    rootAt: (size) => store.guarded(() => log.rootAt(size)),
+  };
 }

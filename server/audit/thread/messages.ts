@@ -1,5 +1,6 @@
 import type { Pages } from '../../books/file/pages.ts';
 import type { FeedEnd } from '../../books/storage/commit-feed.ts';
+import type { Finding } from '../log/damage.ts';
 import type { HeardEntries } from '../log/epochs-follower.ts';
 import type { LogProgress } from '../log/progress.ts';
 import type { Cosignature, CosignedHead, LogHead } from '../signing/cosignature.ts';
@@ -11,6 +12,16 @@ export interface AuditTask extends Signer {
   readonly feed: FeedEnd;
   /** A leader takes no more transfers while its log is behind by more than this. */
   readonly lagMax: number;
+  /** Each store is checked within this time, or never with 0. */
+  readonly checkMs: number;
+}
+
+export interface BooksState {
+  readonly unit: number;
+  /** This is `SqliteBooks.generation`. */
+  readonly generation: number;
+  /** False while the books wait for a copy from another replica. */
+  readonly isUsable: boolean;
 }
 
 export interface NextKeys {
@@ -29,6 +40,11 @@ export interface KnownHeads {
 export interface Questions {
   /** Keeps these logs from now on, which ascend. The files of all others are closed by the answer. */
   hold(logs: readonly number[]): null;
+  booksChanged(books: BooksState): null;
+  /** Takes what an export has found in a store. */
+  found(finding: Finding): null;
+  /** Two other servers have another root for this log. */
+  outvoted(log: number): null;
   /** Gives the heads of those of these logs that have grown since their newest checkpoint. */
   heads(logs: readonly number[]): readonly LogHead[];
   cosign(heads: readonly LogHead[]): readonly Cosignature[];
@@ -64,6 +80,8 @@ export type ToAudit =
   | { readonly kind: 'close' };
 
 export type FromAudit =
+  /** `generation` is that of the unit's books, as the thread was last told. */
+  | { readonly kind: 'found'; readonly finding: Finding; readonly generation: number }
   | { readonly kind: 'progress'; readonly logs: readonly LogProgress[] }
   | { readonly kind: 'answer'; readonly id: number; readonly answer: unknown }
   | {

@@ -3,6 +3,7 @@ import { AuditReader } from '../../books/read/audit-reader.ts';
 import type { Commit } from '../../books/storage/commit-feed.ts';
 import { Cpu } from '../../system/cpu.ts';
 import { workInBackground } from '../../system/priority.ts';
+import { blamingBooks } from '../log/damage.ts';
 import { Auditor } from './auditor.ts';
 import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
 
@@ -17,7 +18,8 @@ workInBackground();
 const cpu = new Cpu();
 const task = workerData as AuditTask;
 const auditor = new Auditor(task, {
-  openBooks: (file) => new AuditReader(file),
+  openBooks: (file) => blamingBooks(file, new AuditReader(file)),
+  found: (finding, generation) => post({ kind: 'found', finding, generation }),
   nowMs: () => Date.now(),
   isCrowded: () => cpu.isCrowded(performance.now()),
   log: (level, text) => post({ kind: 'log', level, text }),
@@ -29,6 +31,9 @@ const answers: { [Name in keyof Questions]: (about: never) => unknown } = {
     workOn();
     return auditor.hold(logs);
   },
+  booksChanged: (books: Parameters<Questions['booksChanged']>[0]) => auditor.booksChanged(books),
+  found: (finding: Parameters<Questions['found']>[0]) => auditor.found(finding),
+  outvoted: (log: number) => auditor.outvoted(log),
   heads: (logs: Parameters<Questions['heads']>[0]) => notary.heads(logs),
   cosign: (heads: Parameters<Questions['cosign']>[0]) => notary.cosign(heads),
   sign: (items: Parameters<Questions['sign']>[0]) => notary.sign(items),
@@ -106,6 +111,7 @@ async function answer({ id, name, about }: ToAudit & { kind: 'ask' }): Promise<v
     const { code, message } = error as Error & { code?: unknown };
     post({ kind: 'failed', id, code: String(code), message });
   }
+  if (auditor.hasDamage || name === 'booksChanged') workOn();
   // A checkpoint may have been signed or kept.
   tellProgress();
 }

@@ -1,0 +1,84 @@
+import { TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
+import { assertSound } from './damage.ts';
+import { assertMark, type LogWithBooks } from './entries.ts';
+import { checkGeneration, provedSeal } from './proved-seal.ts';
+import { SealStates } from './seal-states.ts';
+import type { AuditStore } from './store.ts';
+
+/** The writer knows from memory how far its store reaches. */
+export interface Written {
+  readonly sealedSize: number;
+  readonly checkpointSize: number;
+}
+
+/**
+ * Reads one kind of rows as exports do, in steps of milliseconds, and throws if one is wrong or lost.
+ * A step may yield a key, from which a later process can continue.
+ */
+export type CheckPart = (from: number) => Generator<number | undefined>;
+
+export function unitParts(log: LogWithBooks, written: Written): CheckPart[] {
+  return [
+    ...treeParts(log.store, written),
+    (from) => checkMarks(log, from, written),
+    (from) => checkSeals(log, from, written),
+  ];
+}
+
+/** The store has the entries from the epoch `first` on. */
+export function epochsParts(store: AuditStore, written: Written, first: number): CheckPart[] {
+  function* entries(from: number): Generator<number> {
+    for (let epoch = Math.max(from, first); epoch <= written.sealedSize; yield ++epoch)
+      assertSound(store.provedEntry(epoch) !== null, `the entry of epoch ${epoch} is lost`);
+  }
+  return [...treeParts(store, written), entries];
+}
+
+function treeParts(store: AuditStore, { checkpointSize }: Written): CheckPart[] {
+  function* checkpoints(from: number): Generator<number> {
+    for (let size = from; size < checkpointSize; yield size) {
+      const checkpoint = store.checkpointOver(size + 1);
+      assertSound(checkpoint !== null, `checkpoint ${checkpointSize} is lost`);
+      store.assertLeadsTo(checkpoint);
+      size = checkpoint.size;
+    }
+  }
+  function* tiles(from: number): Generator<number> {
+    const first = Math.max(from, Math.floor((store.base()?.seal.leaf ?? 0) / TILE_HASHES));
+    for (let number = first; (number + 1) * TILE_HASHES <= checkpointSize; yield ++number) {
+      const last = (number + 1) * TILE_HASHES - 1;
+      // Reading a tile proves those above it too.
+      if (store.tiles.storesAllLeaves || store.tiles.hasLeaf(last)) store.tiles.read(0, last, 1);
+      else store.tiles.read(1, number, 1);
+    }
+  }
+  return [checkpoints, tiles];
+}
+
+function* checkMarks(log: LogWithBooks, from: number, written: Written): Generator<number> {
+  for (let leaf = from; leaf < Math.max(written.sealedSize, written.checkpointSize); yield leaf) {
+    // The mark after the next one shows whether they are in order.
+    const [, mark] = log.store.marks(leaf, 2);
+    if (mark === undefined) return;
+    assertMark(log, mark);
+    leaf = mark.leaf;
+  }
+}
+
+function* checkSeals(
+  log: LogWithBooks,
+  from: number,
+  written: Written,
+): Generator<number | undefined> {
+  const { store } = log;
+  const first = Math.max(from, store.base()?.seal.epoch ?? 0);
+  let seal = first === 0 ? null : provedSeal(log, first);
+  while ((seal?.leaf ?? -1) + 1 < written.sealedSize) {
+    const epoch: number = (seal?.epoch ?? 0) + 1;
+    seal = provedSeal(log, epoch);
+    assertSound(seal !== null, `the seal of epoch ${epoch} is lost`);
+    yield* checkGeneration(log, seal);
+    yield* new SealStates(log, seal).check();
+    yield seal.epoch;
+  }
+}

@@ -1,0 +1,61 @@
+import { sha256 } from '../../../ledger/audit/hash.ts';
+import { kindAt } from '../../../ledger/audit/log.ts';
+import { bytesOf } from '../../../ledger/audit/sum-node.ts';
+import {
+  AUDIT_RECORD_WORDS,
+  AuditRecordWord,
+  RECORD_KIND,
+  SealBodyWord,
+} from '../../../ledger/audit-layout.ts';
+import { readU64 } from '../../../ledger/words.ts';
+import { assertSound, isSame, unlessBehind } from './damage.ts';
+import { assertLeaf, assertMark, entriesOf, type LogWithBooks } from './entries.ts';
+import type { StoredSeal } from './store.ts';
+
+/** Does what `sealOf` does, and compares every column with the log's hashes or with the books. */
+export function provedSeal(log: LogWithBooks, epoch: number): StoredSeal | null {
+  const { store } = log;
+  const base = store.base();
+  if (base !== null && epoch <= base.seal.epoch) return base.sealOf(epoch);
+  const seal = store.sealOf(epoch);
+  if (seal === null) return null;
+  const body = seal.record.subarray(AuditRecordWord.body);
+  const contentHash = body.subarray(SealBodyWord.contentHash, SealBodyWord.accountsRoot);
+  const fits =
+    seal.after < Math.max(epoch, 1) &&
+    seal.epoch >= epoch &&
+    seal.epoch === body[SealBodyWord.epoch] &&
+    seal.after === body[SealBodyWord.after] &&
+    seal.accounts === body[SealBodyWord.accountCount] &&
+    seal.timestamp === readU64(body, SealBodyWord.timestamp) &&
+    isSame(sha256(bytesOf(seal.content)), bytesOf(contentHash)) &&
+    store.tiles.hasLeaf(seal.leaf);
+  assertSound(fits, `the seal of epoch ${epoch} is lost, or differs from its record`);
+  assertLeaf(log, seal.leaf, seal.record);
+  unlessBehind(() => {
+    assertMark(log, { leaf: seal.leaf + 1, cursor: seal.cursor });
+    if (seal.generation !== sealBefore(log, seal).generation)
+      Array.from(checkGeneration(log, seal));
+  });
+  return seal;
+}
+
+/** No hash covers the generation of the key, so this reads the records since the seal before. */
+export function* checkGeneration(log: LogWithBooks, seal: StoredSeal): Generator<undefined> {
+  const before = sealBefore(log, seal);
+  let { generation } = before;
+  for (const { records } of entriesOf(log, before.leaf + 1, seal.leaf + 1)) {
+    for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS)
+      if (kindAt(records, at) === RECORD_KIND.keys)
+        generation = records[at + AuditRecordWord.body]!;
+    yield;
+  }
+  assertSound(generation === seal.generation, `the seal of epoch ${seal.epoch} names a wrong key`);
+}
+
+function sealBefore(
+  { store }: LogWithBooks,
+  { after }: StoredSeal,
+): Pick<StoredSeal, 'leaf' | 'generation'> {
+  return after === 0 ? { leaf: -1, generation: 0 } : store.sealOf(after)!;
+}

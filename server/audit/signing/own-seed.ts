@@ -1,0 +1,43 @@
+import { hash, randomBytes } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { SEED_BYTES } from '../../../ledger/audit/key.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { syncPath } from '../../system/files/sync-path.ts';
+import { writeWholeText } from '../../system/files/whole-file.ts';
+
+const KEY_FILE = 'cosigner.key';
+/** Any 64 digits are a key, so a copy with a checksum tells whether they are still this server's. */
+const COPY_FILE = 'cosigner.key.copy';
+
+/**
+ * Gives the seed of the key that no other server has, and makes a new one if its file is missing.
+ * Repairs the file from its copy, or the copy from the file. Throws `audit_damaged` if neither is sound.
+ */
+export function ownSeed(folder: string, onRepair: (file: string) => void): Uint8Array {
+  const [key, copy] = [KEY_FILE, COPY_FILE].map((name) =>
+    existsSync(join(folder, name)) ? readFileSync(join(folder, name), 'utf8').trim() : undefined,
+  );
+  const copied = copy?.split('\n')[0] ?? '';
+  let seed = randomBytes(SEED_BYTES).toString('hex');
+  if (key !== undefined) seed = copy === withChecksum(copied) ? copied : key;
+  if (!/^[0-9a-f]{64}$/i.test(seed)) {
+    const text = `audit_damaged: ${join(folder, KEY_FILE)} is corrupt and has no sound copy: remove it, start the server again, and give auditors the new policy`;
+    throw new EvenkeelError('audit_damaged', text);
+  }
+  const keep = (name: string, found: string | undefined, text: string): void => {
+    if (found === text) return;
+    writeWholeText(folder, name, `${text}\n`, 0o600);
+    if (key !== undefined && found !== undefined) onRepair(join(folder, name));
+  };
+  // The copy comes first, so that a crash never leaves a new key beside the copy of a former one.
+  keep(COPY_FILE, copy, withChecksum(seed));
+  keep(KEY_FILE, key, seed);
+  // The process that made the files may have ended before their names were durable.
+  syncPath(folder);
+  return new Uint8Array(Buffer.from(seed, 'hex'));
+}
+
+function withChecksum(seed: string): string {
+  return `${seed}\n${hash('sha256', seed)}`;
+}

@@ -1,0 +1,59 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import Sqlite from 'better-sqlite3';
+import { expect, onTestFinished, test } from 'vitest';
+import { loadCount, openLoad } from '../../bench/runner/load.ts';
+import { until } from '../../live/until.ts';
+import { storeFile } from '../../server/audit/log/store.ts';
+import { connect, startCluster } from './support/cluster.ts';
+import { run } from './support/command.ts';
+import { tempFolder } from './support/defer.ts';
+
+const WAIT_MS = 60_000;
+
+test.for([
+  ['an export', 0],
+  ['the check', 4_000],
+] as const)(
+  '%s finds corrupt audit files, which the server rebuilds',
+  { timeout: 180_000 },
+  async ([, booksCheckMs]) => {
+    const folder = tempFolder(onTestFinished);
+    const cluster = await startCluster(onTestFinished, folder, { limits: { booksCheckMs } });
+    const load = await openLoad([connect(onTestFinished, cluster.addresses)], {
+      accounts: 400,
+      batch: 4_000,
+    });
+    await loadCount(load, 40_000);
+    await cluster.seal(WAIT_MS);
+    const rebuilds = () =>
+      cluster.servers.map(
+        (one) =>
+          readFileSync(join(one.folder, 'server.log'), 'utf8').split('being rebuilt').length - 1,
+      );
+    const ask = (...words: string[]) =>
+      run(onTestFinished, [...words, '--servers', cluster.addresses[0]!]);
+    const policy = ['--policy', join(folder, 'policy.txt')];
+    const damages = [
+      [1, 'UPDATE mark SET row = row - 1 WHERE leaf > 0'],
+      [0, 'UPDATE log SET key = upper(key)'],
+    ] as const;
+    for (const [i, [log, sql]] of damages.entries()) {
+      new Sqlite(storeFile(join(cluster.server(1).folder, 'data'), log)).exec(sql).close();
+      const isFound = () => rebuilds()[0]! > i;
+      if (booksCheckMs > 0) await until('the finding', WAIT_MS, isFound);
+      const bundle = join(folder, `bundle-${i}`);
+      expect(await ask('audit', 'export', bundle)).toMatchObject({ code: 0 });
+      expect(await run(onTestFinished, ['audit', 'verify', bundle, ...policy])).toMatchObject({
+        code: 0,
+      });
+      await until('the finding', WAIT_MS, isFound);
+    }
+    const backup = join(folder, 'backup');
+    expect(await ask('backup', backup)).toMatchObject({ code: 0 });
+    expect(await run(onTestFinished, ['backup', backup, '--verify', ...policy])).toMatchObject({
+      code: 0,
+    });
+    expect(rebuilds()).toEqual([2, 0, 0]);
+  },
+);
