@@ -19,7 +19,7 @@ import { DAMAGES, type Damage, damagePage } from '../../sim/books/page-damage.ts
 import { type ClusterLogs, exportBundle } from './export/bundle.ts';
 import { type LogsPlace, openEpochs } from './export/open-logs.ts';
 import { answerOfOwn, reported } from './export/own-replica.ts';
-import type { Ask } from './export/questions.ts';
+import type { Ask, Question } from './export/questions.ts';
 import { blamingBooks, type Finding } from './log/damage.ts';
 import { AuditStore, storeFile } from './log/store.ts';
 import { MadeUpUnit, slotsOf } from './testing/made-up-logs.ts';
@@ -129,13 +129,19 @@ class Server {
   /** Gives a digest of each export, or the code of its error. */
   answers(found: (finding: Finding) => void = () => {}): string[] {
     const host = { found, assertWanted: () => {}, pause: () => {}, crossings: () => undefined };
-    const ask = ((unit, question) => answerOfOwn(this.place, unit, question, host)) as Ask;
+    const { place } = this;
+    // Unit 2 is never damaged, so its folder would only take time.
+    const ask = function* (unit: number, question: Question) {
+      return unit === 2 && question.kind === 'folder'
+        ? null
+        : yield* answerOfOwn(place, unit, question, host);
+    } as Ask;
     return REQUESTS.map((request) =>
       orRefusal(() => {
         let logs: ReturnType<typeof openEpochs> | undefined;
         try {
           logs = openEpochs(this.place);
-          const all: ClusterLogs = { ...logs, ask, unitsOf: () => [1], made: new Date(0) };
+          const all: ClusterLogs = { ...logs, ask, unitsOf: () => [1, 2], made: new Date(0) };
           const whole = { scope: { kind: 'all' }, from: null, to: null, since: [] } as const;
           return digestOf(exportBundle(all, { ...whole, ...request }, world.epoch));
         } catch (error) {

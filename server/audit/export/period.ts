@@ -38,6 +38,11 @@ export function periodOf(
   const epoch = sealed === 0 ? 0 : promisedCheckpoint(epochs, sealed).size;
   const surveys = units.map((unit) => whole(ask(unit, { kind: 'survey', epoch, ...times }))[0]);
   const newest = newestWithin(epochs, Math.min(...surveys.map(({ covered }) => covered)));
+  if (newest < sealed)
+    throw new EvenkeelError(
+      'unavailable',
+      `this server has lost its checkpoint of epoch ${sealed}`,
+    );
   const at = (side: 'from' | 'to') => {
     const around = surveys.map((survey) => survey[side] ?? newest + 1);
     return epochOf(request[side], side, around, newest);

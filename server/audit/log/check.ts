@@ -36,6 +36,7 @@ export function epochsParts(store: AuditStore, written: Written, first: number):
 
 function treeParts(store: AuditStore, { checkpointSize }: Written): CheckPart[] {
   function* checkpoints(from: number): Generator<number> {
+    assertSound(store.checkpointSize >= checkpointSize, `checkpoint ${checkpointSize} is lost`);
     for (let size = from; size < checkpointSize; yield size) {
       const checkpoint = store.checkpointOver(size + 1);
       assertSound(checkpoint !== null, `checkpoint ${checkpointSize} is lost`);
