@@ -57,6 +57,7 @@ const FIGURES: Figures = {
       behind: 3,
       lagMs: 40,
       wasLevel: true,
+      checkedMs: 0,
       unsignedMs: 1_500,
       differs: true,
       error: 'a full disk',
@@ -85,6 +86,9 @@ it('a scrape tells of units, and of money on its way where the unit is led', asy
 it('and of the server itself', async () => {
   const own = (await samples()).filter((line) => !/^evenkeel_unit|^process/.test(line));
   expect(own).toEqual([
+    'evenkeel_corruptions_total{files="books"} 2',
+    'evenkeel_corruptions_total{files="audit"} 0',
+    'evenkeel_corruptions_total{files="log"} 1',
     'evenkeel_requests_total{outcome="answered"} 9',
     'evenkeel_requests_total{outcome="refused"} 2',
     'evenkeel_requests_total{outcome="disk_full"} 0',

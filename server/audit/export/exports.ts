@@ -120,8 +120,7 @@ export class Exports {
       const all: Answers['head'][] = JSON.parse(
         Buffer.from((await pieces.next())!.bytes).toString(),
       );
-      // An older holder, which gives no time, may be upgraded before the next question.
-      if (all.every(({ time }) => time !== undefined)) this.#heads = { epoch, all };
+      this.#heads = { epoch, all };
       return all;
     } finally {
       this.#isAskingHeads = false;

@@ -1,6 +1,6 @@
 import { AuditError } from '../../../ledger/audit/error.ts';
-import { isCorruption } from '../../books/file/corruption.ts';
 import { BooksDamage } from '../../books/file/checked-file.ts';
+import { isCorruption } from '../../books/file/corruption.ts';
 
 /** A reader has met a corrupt file. A store that is only `suspect` is checked, and not rebuilt. */
 export interface Finding {
@@ -36,9 +36,7 @@ export function blameOf(error: Error): Finding['what'] | null {
   const { code = '' } = error as { code?: string };
   if (isCorruption(error) || /^audit_(damaged|differs)$/.test(code)) return 'store';
   // SQLite returns a wrong schema, or values of the wrong type or length, without complaint.
-  const isOdd =
-    /^(Type|Range|Syntax|Invariant)Error$/.test(error.name) ||
-    /^(other_release|SQLITE_(ERROR|CONSTRAINT.*|MISMATCH|READONLY|TOOBIG))$/.test(code);
+  const isOdd = /^(Type|Range|Syntax|Invariant)Error$/.test(error.name) || code === 'other_release';
   return isOdd ? 'suspect' : null;
 }
 

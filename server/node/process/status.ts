@@ -1,6 +1,8 @@
 // What a server says of itself: to clients, to metrics and the console, and to drills.
+
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Figures } from '../../api/metrics/metrics.ts';
+import { EPOCHS_LOG } from '../../audit/log/store.ts';
 import { troublesOf } from '../../audit/troubles.ts';
 import type { ServerWork } from './control.ts';
 import type { ProcessParts } from './parts.ts';
@@ -47,6 +49,12 @@ export function figuresOf(
   topology: GetTopologyResponse,
 ): Figures {
   const { health, load, requestEnds, logFlushes, erasuresPending } = core;
+  const logs = new Map(audit?.progress.map(({ log, checkedMs }) => [log, checkedMs]));
+  // The log of epochs belongs to no unit, so it counts for all.
+  const checks = storage.books.map(({ unit, checkedMs }) => ({
+    unit,
+    checkedMs: Math.min(checkedMs, logs.get(unit) ?? checkedMs, logs.get(EPOCHS_LOG) ?? checkedMs),
+  }));
   return {
     topology,
     peers: health.peers,
@@ -54,8 +62,12 @@ export function figuresOf(
     requestEnds,
     logFlushes,
     erasuresPending,
-    corruptions: { books: storage.corruptions, audit: 0, log: Number(core.wasLogCorrupt) },
-    checks: config.limits.booksCheckMs > 0 ? storage.books : [],
+    corruptions: {
+      books: storage.corruptions,
+      audit: audit?.corruptions ?? 0,
+      log: Number(core.wasLogCorrupt),
+    },
+    checks: config.limits.booksCheckMs > 0 ? checks : [],
     audit: audit?.view ?? [],
     accessLog: access.accessLog,
     issuers: access.issuers?.all ?? [],

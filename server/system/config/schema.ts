@@ -188,7 +188,7 @@ const limitsSchema = z.strictObject({
     .default(7 * 86_400_000)
     .meta({
       description:
-        'The server reads all its books within this time, in the background, and fetches those that are corrupt again. With 0 it checks none, not even the indexes that a snapshot has brought.',
+        'The server reads all its books and audit files within this time, in the background, and fetches those that are corrupt again. With 0 it checks none, not even the indexes that a snapshot has brought.',
       unit: 'ms',
     }),
   diskReserveBytes: bytes(0, 1_048_576 * MIB, 512 * MIB).meta({
