@@ -22,7 +22,8 @@ export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
     name: 'old-balances-over-snapshot',
     fault: "A replica's own newest balances stay, and hide those that a snapshot brings.",
     in: 'CopyWriter.#dropChanging',
-    find: "'DELETE FROM account_block;",
+    find: "[...CHANGING, 'account_block']",
+    replace: '[...CHANGING]',
     plans: 'horizons',
   },
   {
@@ -34,5 +35,13 @@ export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
     replace: 'false',
     notes: true,
     firstSeed: 9,
+  },
+  {
+    name: 'pages-believed',
+    fault: 'A read takes the rows that SQLite gives, without comparing them with their tree.',
+    in: 'Table.rows',
+    find: 'row && this.#isRow(row, words, at)',
+    replace: 'true',
+    plans: 'disks',
   },
 ];
