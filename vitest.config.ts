@@ -16,7 +16,7 @@ const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'tes
 /** These take too long for `.ci/run`, so only `.ci/long` runs them. */
 const LONG = [
   'server/api/metrics/rules.test.ts',
-  'server/books/{checksums/pages,copy/crash,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
+  'server/books/{copy/crash,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
   'sim/scenarios/{copy-loss,log-damage,members,repair}.test.ts',
   'server/audit/damage.test.ts',
   'test/{backup,bank-salvage,salvage}.test.ts',

@@ -16,13 +16,13 @@ import { EPOCHS_LOG } from './log/store.ts';
 import { keepsLog } from './log-places.ts';
 import { MissedCheckpoints } from './missed-checkpoints.ts';
 import { OtherKeys } from './other-keys.ts';
-import { Repairs } from './repairs.ts';
 import { rotateKeys } from './rotate-keys.ts';
 import { Rounds } from './rounds.ts';
 import { SealHeads } from './seal-heads.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import { AuditThread } from './thread/audit-thread.ts';
 import type { AuditTask, KnownHeads } from './thread/messages.ts';
+import { Repairs } from './thread/repairs.ts';
 
 const POLL_MS = 10;
 /** Other zones get this long to sign a new epoch before the seal fails. */

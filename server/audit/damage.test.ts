@@ -15,7 +15,7 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { BundlePart, BundleRequest } from '../../ledger/audit/bundle/request.ts';
 import type { AuditCursor } from '../../ledger/audit/source.ts';
 import { booksFile } from '../books/file/connection.ts';
-import { DAMAGES, type Damage, damagePage } from '../../sim/books/page-damage.ts';
+import { DAMAGES, type Damage, damagePage } from '../books/file/page-damage.ts';
 import { type ClusterLogs, exportBundle } from './export/bundle.ts';
 import { type LogsPlace, openEpochs } from './export/open-logs.ts';
 import { answerOfOwn, reported } from './export/own-replica.ts';

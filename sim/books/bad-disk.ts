@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { PAGE_BYTES } from '../../server/books/file/connection.ts';
 import { nextGeneration } from '../../server/books/file/generation.ts';
+import { DAMAGES, damagePage } from '../../server/books/file/page-damage.ts';
 import type { Random } from '../world/random.ts';
-import { DAMAGES, damagePage } from './page-damage.ts';
 
 /** So many former contents of each file are kept. */
 const OLDER_MAX = 4;

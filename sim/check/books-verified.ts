@@ -1,5 +1,5 @@
-import { tablesOf } from '../../server/books/checksums/tables.ts';
 import { BooksDamage, CheckedFile } from '../../server/books/file/checked-file.ts';
+import { tablesOf } from '../../server/books/file/checksums/tables.ts';
 import { readMeta } from '../../server/books/file/schema.ts';
 import { DifferenceError } from '../../server/books/verify/difference.ts';
 import { checkContents } from '../../server/books/verify/verify.ts';

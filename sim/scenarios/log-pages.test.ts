@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { isUpToDate } from '../../consensus/log.ts';
+import { DAMAGES } from '../../server/books/file/page-damage.ts';
 import { RECORDS_OFFSET } from '../../server/core/log/format.ts';
 import { Log } from '../../server/core/log/log.ts';
-import { DAMAGES } from '../books/page-damage.ts';
 import { damagePage, pagesOf } from '../plan/apply/log-damage.ts';
 import { IDENTITY, LogRun, modelOf, seededRandom } from '../testing/log-run.ts';
 import { SteppedDisk } from '../testing/stepped-disk.ts';

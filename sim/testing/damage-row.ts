@@ -1,5 +1,5 @@
 import Sqlite from 'better-sqlite3';
-import { LAYOUTS } from '../../server/books/checksums/layouts.ts';
+import { LAYOUTS } from '../../server/books/file/checksums/layouts.ts';
 import type { SimulatedBooks } from '../books/books.ts';
 
 export type BlobTable = 'transfer_row' | 'run_block' | 'run_segment' | 'account_row';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../live/until.ts';
 import { CHECKED_ENDING, readLastCheck } from '../../server/books/file/last-check.ts';
-import { DAMAGES, damagePage } from '../../sim/books/page-damage.ts';
+import { DAMAGES, damagePage } from '../../server/books/file/page-damage.ts';
 import type { Life } from './life.ts';
 
 const PAGE_BYTES = 4_096;

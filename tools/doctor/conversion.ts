@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { booksFile } from '../../server/books/file/connection.ts';
 import { openUntouched } from '../../server/books/file/untouched.ts';
-import { replaceHint } from '../../server/books/upgrade/at-start.ts';
+import { replaceHint } from '../../server/books/storage/convert-at-start.ts';
 import { AddedObject } from '../../server/books/upgrade/old-schema.ts';
 import { lackOfSpace, planConversion } from '../../server/books/upgrade/plan.ts';
 import { EvenkeelError } from '../../server/core/error.ts';

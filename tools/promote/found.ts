@@ -27,7 +27,7 @@ import { openToWrite } from '../../server/books/file/connection.ts';
 import { nextGeneration, removeGeneration } from '../../server/books/file/generation.ts';
 import { takeInWal } from '../../server/books/file/leftover-wal.ts';
 import { readMeta, writeMeta } from '../../server/books/file/schema.ts';
-import { convertInPlace } from '../../server/books/upgrade/in-place.ts';
+import { convertInPlace } from '../../server/books/storage/convert-in-place.ts';
 import { BooksWriter } from '../../server/books/write/writer.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { Log } from '../../server/core/log/log.ts';

@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
-import type { Repairs } from '../repairs.ts';
+import type { Repairs } from '../thread/repairs.ts';
 import { cutSettingsOf } from './cut-settings.ts';
 import { type ExportTask, ExportThread } from './export-thread.ts';
 import { hostOf } from './host.ts';

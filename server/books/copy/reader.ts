@@ -23,9 +23,9 @@ import {
 } from '../../core/books/copy.ts';
 import { partChunks } from '../../core/books/new-base.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { tableOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { idWords } from '../file/columns.ts';
 import { readMeta } from '../file/schema.ts';
 import { type BurntColumns, burntCrc } from '../file/with-crc.ts';

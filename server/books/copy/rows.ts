@@ -9,8 +9,8 @@ import {
 import { joinRows } from '../../../ledger/state/seals.ts';
 import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../core/books/copy.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf, tablesOf } from '../checksums/tables.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { requestedBetween } from '../file/requested-rows.ts';
 import { WHOLE_ROW_BYTES } from '../file/stored-row.ts';
 import { stripCrc } from '../file/with-crc.ts';

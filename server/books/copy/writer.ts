@@ -15,7 +15,6 @@ import { CopyTotals, differs } from '../../core/books/copy-totals.ts';
 import { erasuresIn, hasAskedErasure } from '../../core/books/notes.ts';
 import { concat, u64At } from '../../core/words.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
-import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { readSpan } from '../file/account-blocks.ts';
 import {
   BaseReader,
@@ -27,6 +26,7 @@ import {
 } from '../file/base.ts';
 import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { addNumbers, openToBuild } from '../file/connection.ts';
 import { insertRequested } from '../file/requested-rows.ts';
 import {

@@ -1,8 +1,8 @@
 import type { Database } from 'better-sqlite3';
-import type { Range } from '../checksums/table.ts';
-import { tableOf } from '../checksums/tables.ts';
 import { type AccountBlock, checkBlock } from './account-block.ts';
 import { BooksDamage } from './checked-file.ts';
+import type { Range } from './checksums/table.ts';
+import { tableOf } from './checksums/tables.ts';
 
 // A commit appends the balances that it changes to the table account_block, where
 // they lie together. An account stands as its newest entry says, and as account_row says only if it

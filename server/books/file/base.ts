@@ -7,8 +7,8 @@ import { TRANSFER_ROW_WORDS, TransferRowWord, TransferWord } from '../../../ledg
 import { clearsCredit, clearsDebit } from '../../../ledger/leg.ts';
 import { type BooksBase, decodeBase, encodeBase } from '../../core/books/base.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from './checked-file.ts';
+import { tableOf } from './checksums/tables.ts';
 import { keyOf } from './columns.ts';
 import { appendCrc, stripCrc, wordsOf } from './with-crc.ts';
 

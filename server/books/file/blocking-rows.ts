@@ -3,7 +3,7 @@ import { isBlocking } from '../../../ledger/block.ts';
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { isPendingTransfer } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf } from '../checksums/tables.ts';
+import { tableOf } from './checksums/tables.ts';
 
 /**
  * This index has the row timestamp of every transfer that has blocked an account, so that a machine

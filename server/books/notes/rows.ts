@@ -1,9 +1,9 @@
 import type { Database } from 'better-sqlite3';
 import { noteEnd } from '../../../ledger/note.ts';
 import { concat } from '../../core/words.ts';
-import type { Range } from '../checksums/table.ts';
-import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from '../file/checked-file.ts';
+import type { Range } from '../file/checksums/table.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { storedWords } from '../file/note-tables.ts';
 

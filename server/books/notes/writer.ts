@@ -5,7 +5,7 @@ import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { sameId } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf } from '../checksums/tables.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { NUMBER_BYTES, numberAt, putNumber } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';

@@ -13,9 +13,9 @@ import {
 import { joinRows } from '../../../ledger/state/seals.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { idWords } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';

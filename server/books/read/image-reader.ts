@@ -14,11 +14,11 @@ import {
 } from '../../../ledger/layout.ts';
 import { joinRows } from '../../../ledger/state/seals.ts';
 import { sameId } from '../../core/books/row.ts';
-import type { TableName } from '../checksums/layouts.ts';
-import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import { readBlockingRows } from '../file/blocking-rows.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
+import type { TableName } from '../file/checksums/layouts.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { keyOf } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { unpackDeltas } from '../file/delta-block.ts';

@@ -8,9 +8,9 @@ import {
 } from '../../core/books/notes.ts';
 import { sameId } from '../../core/books/row.ts';
 import { concat, u64At } from '../../core/words.ts';
-import type { Range } from '../checksums/table.ts';
-import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
+import type { Range } from '../file/checksums/table.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { stripCrc } from '../file/with-crc.ts';
 import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
 import { readNotes, readNotesAt, rowWords, storedNotes } from '../notes/rows.ts';

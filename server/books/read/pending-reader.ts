@@ -4,9 +4,9 @@ import {
   TIMEOUT_ROW_WORDS,
   TimeoutRowWord,
 } from '../../../ledger/layout.ts';
-import type { Table } from '../checksums/table.ts';
-import { tableOf } from '../checksums/tables.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
+import type { Table } from '../file/checksums/table.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 
 type Stored = [timestamp: bigint, state: bigint, deadline: bigint, resolved: bigint, crc: bigint];

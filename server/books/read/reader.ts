@@ -8,10 +8,10 @@ import type {
   LookUp,
   ScanQuery,
 } from '../../core/books/books.ts';
-import { between } from '../checksums/table.ts';
-import { tableOf, tablesOf } from '../checksums/tables.ts';
 import type { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { between } from '../file/checksums/table.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { keyOf } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { type Pages, pagesOf } from '../file/pages.ts';

@@ -8,9 +8,9 @@ import {
 import type { LookUp } from '../../core/books/books.ts';
 import { hasOwnId, isPendingTransfer, sameId } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { putId, slice } from '../file/columns.ts';
 import { requestedAt } from '../file/requested-rows.ts';
 import { IDS, timestampOf } from '../runs/entries.ts';

@@ -1,7 +1,7 @@
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
-import type { Table } from '../checksums/table.ts';
-import { tableOf, tablesOf } from '../checksums/tables.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
+import type { Table } from '../file/checksums/table.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import type { RowBlock } from '../file/row-block.ts';
 import { ROW_COUNT, unpackStored, WHOLE_ROW_BYTES } from '../file/stored-row.ts';
 

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
-import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from '../file/checked-file.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { prepared } from '../file/prepared.ts';
 import { type Key, keyAfter } from './entries.ts';
 

@@ -1,5 +1,5 @@
 import type { Database } from 'better-sqlite3';
-import { tableOf, tablesOf } from '../checksums/tables.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { BLOCK_ENTRIES, type Block } from './block.ts';
 import { compare, INDEXES, type Index, type Key, keyAfter, timestampOf } from './entries.ts';
 import { readList, type Span, spansOf } from './list.ts';

@@ -1,7 +1,7 @@
 import type { Database } from 'better-sqlite3';
-import type { Table } from '../checksums/table.ts';
-import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from '../file/checked-file.ts';
+import type { Table } from '../file/checksums/table.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { wordsOf } from '../file/with-crc.ts';
 import { Block, fitsCrc } from './block.ts';
 import { compare, type Index, type Key, keyAfter } from './entries.ts';

@@ -1,5 +1,5 @@
 import type { Database } from 'better-sqlite3';
-import { tablesOf } from '../checksums/tables.ts';
+import { tablesOf } from '../file/checksums/tables.ts';
 
 /**
  * Makes the checksum trees anew from the rows as they are, as a conversion does. Damage is then left

@@ -1,4 +1,4 @@
-import { convertInPlace } from '../upgrade/in-place.ts';
+import { convertInPlace } from '../storage/convert-in-place.ts';
 
 // Converts a file, and dies by kill -9 after this many steps.
 const [file, steps] = process.argv.slice(2) as [string, string];

@@ -4,7 +4,7 @@ import { brotliDecompressSync } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
 import { TransferRowWord } from '../../../ledger/layout.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf } from '../checksums/tables.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { booksFile } from '../file/connection.ts';
 import { appendCrc } from '../file/with-crc.ts';
 import { newFile } from './made-books.ts';

@@ -21,13 +21,13 @@ import { CopyWriter } from '../copy/writer.ts';
 import { openToRead, prepareFile } from '../file/connection.ts';
 import { openUntouched } from '../file/untouched.ts';
 import { BooksReader } from '../read/reader.ts';
+import { convertInPlace } from '../storage/convert-in-place.ts';
 import { Replica } from '../testing/aging-unit.ts';
 import { answersOf } from '../testing/answers.ts';
 import { newFile, rowsIn } from '../testing/made-books.ts';
 import { OLD_BOOKS, oldBooks, stored } from '../testing/old-books.ts';
 import { verifyBooks } from '../verify/verify.ts';
 import { converting, needsConversion } from './convert.ts';
-import { convertInPlace } from './in-place.ts';
 
 const CHILD = fileURLToPath(new URL('../testing/converting-child.ts', import.meta.url));
 

@@ -7,15 +7,15 @@
  * Transfers, events and notes are not rewritten. What is moved or replaced is checked first, so
  * damage either stops the conversion, or is still there for `verify-books` to find.
  *
- * A server converts its files at a start (in-place.ts). Tools that must not change a file convert
+ * A server converts its files at a start (storage/convert-at-start.ts). Tools that must not change a file convert
  * into temporary tables, which have no name on disk and no notes.
  */
 
 import type { Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
-import { TABLE_NAMES } from '../checksums/layouts.ts';
-import { tablesOf } from '../checksums/tables.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { TABLE_NAMES } from '../file/checksums/layouts.ts';
+import { tablesOf } from '../file/checksums/tables.ts';
 import { FORMAT_VERSION, writeMeta } from '../file/schema.ts';
 import { applyAccountChanges } from './account-changes.ts';
 import { moveIndexes } from './old-indexes.ts';

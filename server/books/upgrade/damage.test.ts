@@ -2,11 +2,11 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import Sqlite from 'better-sqlite3';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { BooksDamage } from '../file/checked-file.ts';
+import { convertInPlace } from '../storage/convert-in-place.ts';
 import { EXHAUSTIVE, flips, setValue, type Value } from '../testing/flips.ts';
 import { newFile } from '../testing/made-books.ts';
 import { oldBooks } from '../testing/old-books.ts';
 import { verifyBooks } from '../verify/verify.ts';
-import { convertInPlace } from './in-place.ts';
 
 if (EXHAUSTIVE) vi.setConfig({ testTimeout: 3_600_000 });
 

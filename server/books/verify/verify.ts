@@ -4,9 +4,9 @@ import { SLOT_COUNT, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger
 import { addSums } from '../../core/books/sum.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
-import { tablesOf } from '../checksums/tables.ts';
 import { BaseReader } from '../file/base.ts';
 import { BooksDamage, CheckedFile } from '../file/checked-file.ts';
+import { tablesOf } from '../file/checksums/tables.ts';
 import { isLocked, openToRead, PAGE_BYTES } from '../file/connection.ts';
 import { hasSchema, type Meta } from '../file/schema.ts';
 import { convertTemporarily, needsConversion, withTempFiles } from '../upgrade/convert.ts';

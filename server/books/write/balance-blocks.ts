@@ -2,8 +2,6 @@ import type { Database } from 'better-sqlite3';
 import { BALANCE_ROW_WORDS } from '../../../ledger/balance-row.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import { WordBuffer } from '../../../ledger/words.ts';
-import type { Table } from '../checksums/table.ts';
-import { tableOf } from '../checksums/tables.ts';
 import {
   type AccountBlock,
   AccountPacker,
@@ -18,6 +16,8 @@ import {
   readSpan,
   type Span,
 } from '../file/account-blocks.ts';
+import type { Table } from '../file/checksums/table.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 
 /**
  * The oldest blocks go once the table has this many entries an account. If all accounts are equally

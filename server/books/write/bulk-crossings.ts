@@ -8,8 +8,8 @@ import {
 } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
-import type { Table } from '../checksums/table.ts';
-import { tableOf } from '../checksums/tables.ts';
+import type { Table } from '../file/checksums/table.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { packDeltas, unpackDeltas } from '../file/delta-block.ts';
 
 /** A block that loses only some of its rows is written anew, so blocks stay small. */

@@ -4,8 +4,8 @@ import { BURNT_ROW_WORDS, BurntRowWord, TRANSFER_ROW_WORDS } from '../../../ledg
 import { KEPT_ID_WORDS } from '../../core/books/base.ts';
 import { hasOwnId, pick } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf } from '../checksums/tables.ts';
 import { indexBlockingRows } from '../file/blocking-rows.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { keyOf } from '../file/columns.ts';
 import { burntCrc } from '../file/with-crc.ts';
 import { HISTORY, historyEntries, IDS, swapOrder, transferEntries } from '../runs/entries.ts';

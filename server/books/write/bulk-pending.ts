@@ -6,8 +6,8 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from '../file/checked-file.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,
   NUMBER_BYTES,

@@ -2,7 +2,7 @@ import type { Database } from 'better-sqlite3';
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { addSums } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf } from '../checksums/tables.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import { BlockPacker } from './block-packer.ts';
 
 const { rowTimestamp } = TransferRowWord;

@@ -8,8 +8,8 @@ import {
 } from '../../../ledger/layout.ts';
 import { addSums } from '../../core/books/sum.ts';
 import { safeIntegerAt, u64At } from '../../core/words.ts';
-import { tableOf } from '../checksums/tables.ts';
 import { BooksDamage } from '../file/checked-file.ts';
+import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,
   ID_BYTES,

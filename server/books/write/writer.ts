@@ -24,9 +24,9 @@ import {
 import { hasAskedErasure } from '../../core/books/notes.ts';
 import { addSums, burntSum, historySum, requestedSum } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
-import { tableOf, tablesOf } from '../checksums/tables.ts';
 import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { addNumbers, isLocked, limitWriterCache, openToWrite } from '../file/connection.ts';
 import { insertRequested } from '../file/requested-rows.ts';
 import { readMeta, writeMeta } from '../file/schema.ts';

@@ -1,5 +1,5 @@
+import { DAMAGES, type Damage } from '../../../server/books/file/page-damage.ts';
 import { BLOCK_BYTES } from '../../../server/core/log/format.ts';
-import { DAMAGES, type Damage } from '../../books/page-damage.ts';
 import type { SimDisk } from '../../world/disk.ts';
 import type { Random } from '../../world/random.ts';
 

@@ -1,4 +1,3 @@
-import { compare } from '../runs/entries.ts';
 import {
   entryAt,
   LINK_WORDS,
@@ -142,15 +141,22 @@ export class Tree {
     let end = node[NodeWord.count]!;
     // The last entry is tried first, because most keys ascend.
     for (let i = end - 1; from < end; i = (from + end) >>> 1) {
-      if (compare(node, entryAt(node, i), key, 0, this.#keyWords) <= 0) from = i + 1;
+      if (compare(node, entryAt(node, i), key, this.#keyWords) <= 0) from = i + 1;
       else end = i;
     }
     return from - 1;
   }
 
   #has(node: Uint32Array, i: number, key: Uint32Array): boolean {
-    return compare(node, entryAt(node, i), key, 0, this.#keyWords) === 0;
+    return compare(node, entryAt(node, i), key, this.#keyWords) === 0;
   }
+}
+
+/** The result has the sign of the difference between two keys. */
+export function compare(a: Uint32Array, at: number, key: Uint32Array, words: number): number {
+  let word = 0;
+  while (word < words - 1 && a[at + word] === key[word]) word++;
+  return a[at + word]! - key[word]!;
 }
 
 function insert(node: Uint32Array, i: number, entry: Uint32Array): void {

@@ -10,10 +10,10 @@ import { isCorruption } from '../file/corruption.ts';
 import { nextGeneration, removeGeneration } from '../file/generation.ts';
 import { assertIdentity } from '../file/schema.ts';
 import { lockedText, prepareToOpen } from '../file/wait-for-locks.ts';
-import { convertInPlace } from './in-place.ts';
-import { AddedObject } from './old-schema.ts';
-import { assertFreeSpace, planConversion } from './plan.ts';
-import type { Steps } from './steps.ts';
+import { AddedObject } from '../upgrade/old-schema.ts';
+import { assertFreeSpace, planConversion } from '../upgrade/plan.ts';
+import type { Steps } from '../upgrade/steps.ts';
+import { convertInPlace } from './convert-in-place.ts';
 
 const PROGRESS_MS = 5_000;
 

@@ -1,11 +1,11 @@
 import { CheckedFile } from '../file/checked-file.ts';
 import { assertWritable, openToWrite } from '../file/connection.ts';
 import { readMeta } from '../file/schema.ts';
+import { convert, needsConversion } from '../upgrade/convert.ts';
+import type { Steps } from '../upgrade/steps.ts';
 import { DifferenceError } from '../verify/difference.ts';
 import { checkStructure } from '../verify/structure.ts';
 import { checkContents } from '../verify/verify.ts';
-import { convert, needsConversion } from './convert.ts';
-import type { Steps } from './steps.ts';
 
 /**
  * Converts the file if it needs that, in one transaction. So a crash or an error at any step leaves

@@ -1,6 +1,6 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checked-file.ts';
-import { prepared } from '../file/prepared.ts';
+import { BooksDamage } from '../checked-file.ts';
+import { prepared } from '../prepared.ts';
 import type { Value } from './hash.ts';
 import { TABLE_NAMES, type TableName } from './layouts.ts';
 import { Nodes, RootWord } from './nodes.ts';

@@ -1,7 +1,7 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checked-file.ts';
-import { prepared } from '../file/prepared.ts';
-import { wordsOf } from '../file/with-crc.ts';
+import { BooksDamage } from '../checked-file.ts';
+import { prepared } from '../prepared.ts';
+import { wordsOf } from '../with-crc.ts';
 import { hashWords } from './hash.ts';
 
 /**

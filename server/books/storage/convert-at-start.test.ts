@@ -5,8 +5,8 @@ import { openToRead, prepareFile } from '../file/connection.ts';
 import { nextGeneration } from '../file/generation.ts';
 import { waitForLocks } from '../file/wait-for-locks.ts';
 import { oldBooks, stored } from '../testing/old-books.ts';
-import { convertAtStart } from './at-start.ts';
-import { assertFreeSpace, planConversion } from './plan.ts';
+import { assertFreeSpace, planConversion } from '../upgrade/plan.ts';
+import { convertAtStart } from './convert-at-start.ts';
 
 async function start(file: string | string[], clusterId = 'c', onLine?: (text: string) => void) {
   const [files, told] = [[file].flat(), [] as string[]];

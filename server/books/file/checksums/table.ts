@@ -1,11 +1,10 @@
 import type { Database, Statement } from 'better-sqlite3';
-import { BooksDamage } from '../file/checked-file.ts';
-import { wordsOf } from '../file/with-crc.ts';
-import { compare } from '../runs/entries.ts';
+import { BooksDamage } from '../checked-file.ts';
+import { wordsOf } from '../with-crc.ts';
 import { halvesOf, hashValues, hashWords, type Value } from './hash.ts';
 import { INTEGER, LAYOUTS, type Layout, TABLE_NAMES, type TableName } from './layouts.ts';
 import type { Nodes } from './nodes.ts';
-import { Tree, type Visit } from './tree.ts';
+import { compare, Tree, type Visit } from './tree.ts';
 
 /** A row stands for its key too. */
 export type Key = readonly Value[];
@@ -198,10 +197,7 @@ export class Table {
     for (let after: Key | undefined; ; yield) {
       const rows = this.#select({ after }, PAGE_ROWS_MAX, 'rows');
       if (rows.length === 0) return;
-      if (
-        after &&
-        compare(this.#keyOf(after), 0, this.#keyOf(rows.at(-1)!), 0, this.#keyWords) >= 0
-      )
+      if (after && compare(this.#keyOf(after), 0, this.#keyOf(rows.at(-1)!), this.#keyWords) >= 0)
         throw this.#damage('its rows are out of order');
       this.#connection.atomically(() => {
         for (const row of rows) this.list(...row);
@@ -240,8 +236,8 @@ export class Table {
     const last = end === from ? end && first : end && this.#keyOf(end);
     let count = 0;
     this.#tree.walk(first, reversed, (words, at) => {
-      if (after && count === 0 && compare(words, at, first, 0, keyWords) === 0) return true;
-      if (last && compare(words, at, last, 0, keyWords) * (reversed ? -1 : 1) > 0) return false;
+      if (after && count === 0 && compare(words, at, first, keyWords) === 0) return true;
+      if (last && compare(words, at, last, keyWords) * (reversed ? -1 : 1) > 0) return false;
       return visit(words, at) && ++count < limit;
     });
     return count;
@@ -274,7 +270,7 @@ export class Table {
   #isRow(row: Key, words: Uint32Array, at: number): boolean {
     return (
       !row.some((value) => typeof value === 'number') &&
-      compare(this.#keyOf(row, this.#entry), 0, words, at, this.#keyWords) === 0 &&
+      compare(words, at, this.#keyOf(row, this.#entry), this.#keyWords) === 0 &&
       hashValues(row, this.#widths.length) === words[at + this.#keyWords]
     );
   }

@@ -1,26 +1,26 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import Sqlite from 'better-sqlite3';
 import { expect, test, vi } from 'vitest';
-import { createAccountsSubBatch, eraseNotesSubBatch } from '../../../ledger/entry-builder.ts';
-import { AccountFlag, TransferFlag } from '../../../ledger/layout.ts';
-import { spreadId } from '../../../ledger/model/fields.ts';
-import { ERASURE_WORDS } from '../../../ledger/note.ts';
-import { Random } from '../../../ledger/testing/random.ts';
-import { accountOf, packAccounts, transferOf } from '../../../ledger/testing/records.ts';
-import { DAMAGES, damagePage } from '../../../sim/books/page-damage.ts';
-import { channelRow, decisionRow, OTHER_UNIT, openRow } from '../../core/books/books.fixture.ts';
-import { checkBooks } from '../copy/check.ts';
-import { PAGE_BYTES, prepareFile } from '../file/connection.ts';
-import { isCorruption } from '../file/corruption.ts';
-import { AgingUnit, KEPT, Replica } from '../testing/aging-unit.ts';
-import { bless } from '../testing/bless.ts';
-import { EXHAUSTIVE } from '../testing/flips.ts';
-import { newFile } from '../testing/made-books.ts';
-import { oldBooks } from '../testing/old-books.ts';
-import { ask, questionsAbout } from '../testing/questions.ts';
-import { convertInPlace } from '../upgrade/in-place.ts';
-import { verifyBooks } from '../verify/verify.ts';
-import { BooksWriter } from '../write/writer.ts';
+import { createAccountsSubBatch, eraseNotesSubBatch } from '../../../../ledger/entry-builder.ts';
+import { AccountFlag, TransferFlag } from '../../../../ledger/layout.ts';
+import { spreadId } from '../../../../ledger/model/fields.ts';
+import { ERASURE_WORDS } from '../../../../ledger/note.ts';
+import { Random } from '../../../../ledger/testing/random.ts';
+import { accountOf, packAccounts, transferOf } from '../../../../ledger/testing/records.ts';
+import { channelRow, decisionRow, OTHER_UNIT, openRow } from '../../../core/books/books.fixture.ts';
+import { checkBooks } from '../../copy/check.ts';
+import { convertInPlace } from '../../storage/convert-in-place.ts';
+import { AgingUnit, KEPT, Replica } from '../../testing/aging-unit.ts';
+import { bless } from '../../testing/bless.ts';
+import { EXHAUSTIVE } from '../../testing/flips.ts';
+import { newFile } from '../../testing/made-books.ts';
+import { oldBooks } from '../../testing/old-books.ts';
+import { ask, questionsAbout } from '../../testing/questions.ts';
+import { verifyBooks } from '../../verify/verify.ts';
+import { BooksWriter } from '../../write/writer.ts';
+import { PAGE_BYTES, prepareFile } from '../connection.ts';
+import { isCorruption } from '../corruption.ts';
+import { DAMAGES, damagePage } from '../page-damage.ts';
 
 // Every table and index of the file gets every kind of damage. The tests know nothing of checksums:
 // they compare the answers of the damaged books with those of the sound ones.

@@ -1,5 +1,5 @@
-import { PendingState } from '../../../ledger/layout.ts';
-import { IS_ASKED_ERASURE } from '../file/note-tables.ts';
+import { PendingState } from '../../../../ledger/layout.ts';
+import { IS_ASKED_ERASURE } from '../note-tables.ts';
 
 /** A row is read and written as the columns of its key, followed by those of its values. */
 export interface Layout {

@@ -1,7 +1,7 @@
-import type { SqliteBooks } from '../books/storage/sqlite-books.ts';
-import type { Server } from '../core/server/server.ts';
-import type { Finding } from './log/damage.ts';
-import type { AuditThread } from './thread/audit-thread.ts';
+import type { SqliteBooks } from '../../books/storage/sqlite-books.ts';
+import type { Server } from '../../core/server/server.ts';
+import type { Finding } from '../log/damage.ts';
+import type { AuditThread } from './audit-thread.ts';
 
 /** Passes findings of corrupt files to whoever repairs them, and keeps the audit off corrupt books. */
 export class Repairs {
