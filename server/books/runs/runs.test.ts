@@ -199,7 +199,7 @@ test.each([
   ['DELETE FROM run_segment WHERE rowid = 1', /run_segment: .* is missing/],
   ['DELETE FROM run_segment WHERE rowid = 2', /run_segment: .* is missing/],
   ['DELETE FROM run_segment WHERE run = 1', /run_segment: .* is missing/],
-  ["UPDATE run_segment SET last_key = x'00' WHERE rowid = 2", /run_segment: .* is missing/],
+  ["UPDATE run_segment SET last_key = x'00000000' WHERE rowid = 2", /run_segment: .* is missing/],
   ['UPDATE run_segment SET fences = zeroblob(length(fences))', /run_segment: .* CRC/],
   ['DELETE FROM run_list', /run_list: it has 0 rows/],
   ["UPDATE run_list SET list = json_remove(list, '$.runs.transfer_id[0]')", /run_list: .* CRC/],

@@ -13,6 +13,7 @@ import { CopyReader } from '../copy/reader.ts';
 import { CopyWriter } from '../copy/writer.ts';
 import { TIMESTAMP_MAX } from '../read/stored-rows.ts';
 import { AgingUnit, KEPT, Replica } from '../testing/aging-unit.ts';
+import { bless } from '../testing/bless.ts';
 import { newFile } from '../testing/made-books.ts';
 import { verifyBooks } from '../verify/verify.ts';
 
@@ -261,7 +262,7 @@ test('verify-books finds what is lost of a base', async () => {
     ['DELETE FROM archive', 'archive'],
   ] as const) {
     const copy = await replica.copy(replica, null);
-    new Sqlite(copy.file).exec(sql).close();
+    bless(new Sqlite(copy.file).exec(sql)).close();
     expect(differenceOf(copy)?.table, sql).toMatch(table);
   }
 });

@@ -17,31 +17,32 @@ const EVENT = { key: { sequence: INTEGER }, values: 'row' };
 
 /**
  * Each table and index has a tree. Their order is part of the format, so add new ones at the end.
+ * Nearly every commit changes the first seven, whose top nodes thus share a page with the root.
  * The columns account_row.id and note_row.timestamp only repeat a part of the row for an index.
  */
 export const LAYOUTS = {
   // The CRC-32 covers all other columns.
   meta: { key: { id: INTEGER }, values: 'crc' },
-  account_row: { key: { rowid: INTEGER }, values: 'row' },
   account_block: { key: { place: INTEGER }, values: 'block' },
   account_span: { key: { rowid: INTEGER }, values: 'first, next' },
   transfer_row: { key: { timestamp: INTEGER }, values: 'row' },
+  run_list: { key: { rowid: INTEGER }, values: 'transfer_count, list, crc' },
+  run_segment: { key: { run: INTEGER, last_key: 6 }, values: 'fences' },
+  run_block: { key: { place: INTEGER }, values: 'entries' },
+  opened: { key: { far_unit: INTEGER, sequence: INTEGER }, values: 'row' },
+  decision: { key: { home_unit: INTEGER, sequence: INTEGER }, values: 'row' },
+  channel: { key: { other_unit: INTEGER }, values: 'row' },
   transfer_id: { key: { id: 4 }, values: 'timestamp, burnt' },
   pending_row: PENDING,
   pending_unresolved: { ...PENDING, of: 'pending_row', where: `state = ${PendingState.pending}` },
   requested_row: { key: { timestamp: INTEGER }, values: 'amount' },
-  blocking_row: { key: { timestamp: INTEGER } },
-  opened: { key: { far_unit: INTEGER, sequence: INTEGER }, values: 'row' },
-  decision: { key: { home_unit: INTEGER, sequence: INTEGER }, values: 'row' },
-  channel: { key: { other_unit: INTEGER }, values: 'row' },
-  seal: { key: { epoch: INTEGER, part: INTEGER }, values: 'row' },
+  account_row: { key: { rowid: INTEGER }, values: 'row' },
   event: EVENT,
-  event_erasure: { ...EVENT, of: 'event', where: IS_ASKED_ERASURE },
-  run_list: { key: { rowid: INTEGER }, values: 'transfer_count, list, crc' },
-  run_segment: { key: { run: INTEGER, last_key: 6 }, values: 'fences' },
-  run_block: { key: { place: INTEGER }, values: 'entries' },
   note_row: { key: { sequence: INTEGER }, values: 'row' },
   note_time: { key: { timestamp: INTEGER, sequence: INTEGER }, of: 'note_row' },
+  blocking_row: { key: { timestamp: INTEGER } },
+  seal: { key: { epoch: INTEGER, part: INTEGER }, values: 'row' },
+  event_erasure: { ...EVENT, of: 'event', where: IS_ASKED_ERASURE },
   note_part: { key: { number: INTEGER }, values: 'first_timestamp, last_timestamp, fences' },
   note_reference: { key: { place: INTEGER }, values: 'entries' },
   note_erasure: { key: { id: INTEGER }, values: 'log_index' },

@@ -5,7 +5,8 @@ import { wordsOf } from '../with-crc.ts';
 import { hashWords } from './hash.ts';
 
 /**
- * Row 0 is the root, and each other row a node of a tree or a free one. Rows keep their size and are
+ * Row 0 is the root, and the top nodes of the trees follow it. Each other row is a node of a tree or a
+ * free one. Rows keep their size and are
  * never deleted, so an erased note leaves no checksum behind (file/note-tables.ts).
  */
 export const NODE_TABLE = `
@@ -43,11 +44,15 @@ export class Nodes {
     this.#database = database;
   }
 
-  /** Makes all trees empty. */
-  clear(): void {
+  /** Begins anew with so many empty trees. */
+  clear(trees: number): void {
     this.#database.exec('DELETE FROM checksum_node');
-    prepared(this.#database, ADD).run(0);
     this.root = new Uint32Array(NODE_WORDS);
+    const empty = hashWords(this.root, 0, NODE_WORDS);
+    for (let number = 0; number <= trees; number++) prepared(this.#database, ADD).run(number);
+    for (let tree = 0; tree < trees; tree++)
+      this.root.set([tree + 1, empty], RootWord.trees + tree * LINK_WORDS);
+    this.root[RootWord.lastNumber] = trees;
     this.#hasChanged = true;
     this.save();
   }
@@ -80,8 +85,8 @@ export class Nodes {
     return this.#changed.get(words[at]!) ?? this.#asChanged(words[at]!, this.read(words, at));
   }
 
-  /** Makes an empty node, and writes the link to it. */
-  create(words: Uint32Array, at: number, isInner: boolean, entryWords: number): Uint32Array {
+  /** Makes an empty node of the same kind as another, and writes the link to it. */
+  create(words: Uint32Array, at: number, like: Uint32Array): Uint32Array {
     const { root } = this;
     let number = root[RootWord.free]!;
     if (number !== 0)
@@ -91,8 +96,7 @@ export class Nodes {
       prepared(this.#database, ADD).run(number);
     }
     const node = new Uint32Array(NODE_WORDS);
-    node[NodeWord.isInner] = Number(isInner);
-    node[NodeWord.entryWords] = entryWords;
+    node.set(like.subarray(0, NodeWord.count));
     words[at] = number;
     return this.#asChanged(number, node);
   }

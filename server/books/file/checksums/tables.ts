@@ -71,7 +71,7 @@ export class Tables {
   /** Makes all trees anew: those of these tables from their rows as they are, and the others empty. */
   *build(names: readonly TableName[] = TABLE_NAMES): Generator<TableName> {
     const crc = this.database.prepare('SELECT crc FROM meta').pluck().get() as Value;
-    this.nodes.clear();
+    this.nodes.clear(TABLE_NAMES.length);
     // There is no root to check until it has the row of `meta`.
     this.#isInside = true;
     try {

@@ -34,24 +34,21 @@ export class Tree {
 
   /** Visits the entries from the key `start` on, or down from it. */
   walk(start: Uint32Array, reversed: boolean, visit: Visit): void {
-    const { root } = this.#nodes;
-    if (root[this.#top] !== 0)
-      this.#walk(this.#nodes.read(root, this.#top), start, reversed, visit);
+    this.#walk(this.#nodes.read(this.#nodes.root, this.#top), start, reversed, visit);
   }
 
   /** Adds the entry, or replaces the one with its key. */
   put(entry: Uint32Array): void {
     const nodes = this.#nodes;
-    const { root } = nodes;
-    if (root[this.#top] === 0) nodes.create(root, this.#top, false, entry.length);
-    const top = nodes.change(root, this.#top);
+    const top = nodes.change(nodes.root, this.#top);
+    if (top[NodeWord.count] === 0) setKind(top, false, entry);
     const second = this.#put(top, entry, true);
     if (second === null) return;
     const first = new Uint32Array(second.length);
-    first[this.#keyWords] = root[this.#top]!;
-    const above = nodes.create(root, this.#top, true, second.length);
-    insert(above, 0, first);
-    insert(above, 1, second);
+    move(top, 0, nodes.create(first, this.#keyWords, top));
+    setKind(top, true, second);
+    insert(top, 0, first);
+    insert(top, 1, second);
   }
 
   /** The tree must have the key. */
@@ -59,10 +56,10 @@ export class Tree {
     const nodes = this.#nodes;
     const top = nodes.change(nodes.root, this.#top);
     this.#remove(top, key);
-    if (!top[NodeWord.isInner] || top[NodeWord.count]! > 1) return;
-    nodes.free(nodes.root[this.#top]!);
-    // An inner node without entries has zeros there, which leaves an empty tree.
-    nodes.root.set(top.subarray(linkAt(top, 0), entryAt(top, 1)), this.#top);
+    if (!top[NodeWord.isInner] || top[NodeWord.count] !== 1) return;
+    const child = top[linkAt(top, 0)]!;
+    top.set(nodes.change(top, linkAt(top, 0)));
+    nodes.free(child);
   }
 
   #walk(node: Uint32Array, start: Uint32Array, reversed: boolean, visit: Visit): boolean {
@@ -101,12 +98,7 @@ export class Tree {
     }
     const keyWords = this.#keyWords;
     const toSecond = new Uint32Array(keyWords + LINK_WORDS);
-    const second = this.#nodes.create(
-      toSecond,
-      keyWords,
-      node[NodeWord.isInner] === 1,
-      entry.length,
-    );
+    const second = this.#nodes.create(toSecond, keyWords, node);
     const kept = isAtEnd ? count : count >>> 1;
     move(node, kept, second);
     if (i < kept) insert(node, i, entry);
@@ -157,6 +149,11 @@ export function compare(a: Uint32Array, at: number, key: Uint32Array, words: num
   let word = 0;
   while (word < words - 1 && a[at + word] === key[word]) word++;
   return a[at + word]! - key[word]!;
+}
+
+function setKind(node: Uint32Array, isInner: boolean, entry: Uint32Array): void {
+  node[NodeWord.isInner] = Number(isInner);
+  node[NodeWord.entryWords] = entry.length;
 }
 
 function insert(node: Uint32Array, i: number, entry: Uint32Array): void {
