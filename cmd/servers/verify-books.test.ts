@@ -58,7 +58,7 @@ test('a difference exits 1 and names table, row, what was expected and what was 
   out = '';
   await run(file);
   expect(out).toContain('  table     pending_row\n');
-  expect(out).toMatch(/found +row \d+ fails its CRC-32/);
+  expect(out).toMatch(/found +row \d+ is missing, or fails its checksum/);
 });
 
 test('what is not the books of a unit is misuse', async () => {

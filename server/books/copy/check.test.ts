@@ -79,6 +79,14 @@ test('an index that fits its checksums but not the rows is found, and verify-boo
   });
 });
 
+test('a changed view is found, and an added one does no harm', () => {
+  const books = new MadeBooks(4);
+  expect(corruptionOf(books.damagedBy('CREATE VIEW mine AS SELECT 1'))).toBe(null);
+  expect(corruptionOf(books.damagedBy('DROP VIEW note; CREATE VIEW note AS SELECT 1'))).toMatch(
+    'has changed',
+  );
+});
+
 test('a lock or a lack of memory is no corruption', () => {
   for (const code of ['SQLITE_BUSY', 'SQLITE_NOMEM', 'SQLITE_CANTOPEN', 'copy_failed']) {
     expect(isCorruption(Object.assign(new Error('failed'), { code }))).toBe(false);

@@ -5,6 +5,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { tablesOf } from '../file/checksums/tables.ts';
+import { modelObjects, objectsOf } from '../file/schema-objects.ts';
 import { wordsOf } from '../file/with-crc.ts';
 import { probeAccount } from '../read/image-reader.ts';
 import { compare, INDEXES, keyAfter } from '../runs/entries.ts';
@@ -30,6 +31,11 @@ const NO_ROWS = {
 export function* checkBooks(path: string, partRows: number): Generator<boolean> {
   const file = new CheckedFile(path);
   try {
+    for (const [name, sql] of objectsOf(file.database)) {
+      // What an operator has added does no harm.
+      if ((modelObjects().get(name) ?? sql) !== sql)
+        throw file.damage('sqlite_schema', `${name} has changed`);
+    }
     for (const _ of tablesOf(file.database).check()) yield true;
     yield* checkAccountIds(file);
     yield* checkSums(file, partRows);

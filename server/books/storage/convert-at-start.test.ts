@@ -17,7 +17,7 @@ async function start(file: string | string[], clusterId = 'c', onLine?: (text: s
   await convertAtStart(
     files,
     await waitForLocks(files, log),
-    { clusterId, server: 7, servers: [7] },
+    { clusterId, server: 7, hasPeers: false },
     log,
   );
   return told;
@@ -70,7 +70,7 @@ test('a server with peers leaves corrupt books as they are, converts the others,
     convertAtStart(
       some,
       await waitForLocks(some, () => {}),
-      { clusterId: 'c', server: 7, servers: [6, 7] },
+      { clusterId: 'c', server: 7, hasPeers: true },
       () => {},
     );
   new Sqlite(files[0])
@@ -81,6 +81,9 @@ test('a server with peers leaves corrupt books as they are, converts the others,
   expect(new Set((await convert(files)).keys())).toEqual(new Set(files.slice(0, 2)));
   expect(readFileSync(files[0]!).equals(damaged)).toBe(true);
   prepareFile(files[2]!, 1, 'c');
+  const ofOther = files[2]!.replace('unit-1', 'unit-2');
+  copyFileSync(oldBooks('16'), ofOther);
+  expect((await convert([ofOther])).get(ofOther)).toContain('that of unit 1');
   const withView = oldBooks('16');
   new Sqlite(withView).exec('CREATE VIEW mine AS SELECT 1').close();
   await expect(convert([withView])).rejects.toThrow('drop it');

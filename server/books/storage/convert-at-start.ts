@@ -20,7 +20,7 @@ const PROGRESS_MS = 5_000;
 interface Owner {
   readonly clusterId: string;
   readonly server: number;
-  readonly servers: readonly unknown[];
+  readonly hasPeers: boolean;
 }
 
 /**
@@ -34,19 +34,22 @@ interface Owner {
 export async function convertAtStart(
   files: readonly string[],
   takenIn: ReadonlySet<string>,
-  { clusterId, server, servers }: Owner,
+  { clusterId, server, hasPeers }: Owner,
   log: LogLine,
 ): Promise<ReadonlyMap<string, string>> {
   const corrupt = new Map<string, string>();
   const onError = (file: string, error: unknown): void => {
-    const isRepairable =
-      servers.length > 1 && isCorruptBooks(error) && !(error.cause instanceof AddedObject);
+    const isRepairable = hasPeers && isCorruptBooks(error) && !(error.cause instanceof AddedObject);
     if (!isRepairable) throw error;
     corrupt.set(file, (error.cause instanceof BooksDamage ? error.cause : error).message);
   };
   const plan = planConversion([...takenIn], openPlain, onError);
   for (const { file, meta } of plan.books) {
-    assertIdentity(meta, file, Number(/(\d+)\.sqlite$/.exec(file)![1]), clusterId);
+    const unit = Number(/(\d+)\.sqlite$/.exec(file)![1]);
+    // Books without trees can't tell a misplaced page of another unit from that unit's file.
+    if (hasPeers && meta.clusterId === clusterId && meta.unit !== unit)
+      corrupt.set(file, `${file}: table meta is that of unit ${meta.unit}`);
+    else assertIdentity(meta, file, unit, clusterId);
   }
   assertFreeSpace(plan, `free some space, or ${replaceHint(server)}`);
   for (const file of plan.books.length > 0 ? files.filter(existsSync) : []) {
@@ -64,6 +67,7 @@ export async function convertAtStart(
   let toldMs = startMs;
   const areLong = (seconds * 1_000) / books.length > PROGRESS_MS;
   for (const [i, { file, meta }] of books.entries()) {
+    if (corrupt.has(file)) continue;
     try {
       for (const { step, done, total } of onceUnlocked(file, log)) {
         // This lets a signal stop the server.

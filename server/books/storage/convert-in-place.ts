@@ -37,6 +37,9 @@ function* verifyConverted(file: CheckedFile): Steps {
     for (const { done, total } of checkContents(file, readMeta(file.database)))
       yield { step: 'verifying the books', done, total };
   } catch (error) {
+    // Rows that contradict each other may also break what the verifier takes for granted.
+    if (error instanceof TypeError || (error as Error).name === 'InvariantError')
+      throw file.damage('unknown', (error as Error).message);
     if (!(error instanceof DifferenceError)) throw error;
     const { table, row, expected, found } = error.difference;
     throw file.damage(table, `${row}: expected ${expected}, found ${found}`);

@@ -116,7 +116,9 @@ export class CrossingCheck {
       const sequence = u64At(row, OpenRowWord.sequence);
       mustEqual('opened', `(far_unit, sequence) ${key} row`, key, `${farUnit}, ${sequence}`);
       const name = `(far_unit, sequence) ${key}`;
-      const last = u64At(channels.get(farUnit)!, ChannelRowWord.lastSequence);
+      const channel =
+        channels.get(farUnit) ?? differ('channel', `other_unit ${farUnit}`, 'a channel', 'no row');
+      const last = u64At(channel, ChannelRowWord.lastSequence);
       if (sequence > last) differ('opened', name, `a sequence up to ${last}`, sequence);
       const kind = row[OpenRowWord.kindAndFlags]! & 0xffff;
       // No row shows members of a chain and earmarked transfers before they are booked.
