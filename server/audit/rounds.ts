@@ -172,7 +172,8 @@ export class Rounds {
         for (const [i, head] of asked.entries()) {
           const answer = answers[i];
           // Once a server has shown a larger tree, another that lags must not sign this one.
-          if (answer === undefined || answer.line === '') unsigned.push(head);
+          if (answer === undefined || (answer.line === '' && answer.signedSize === 0))
+            unsigned.push(head);
           else if (answer.signedSize === 0) items.push({ head, cosignatures: [answer] });
           if ((answer?.signedSize ?? 0) > 0) tooSmall.add(head);
           if (answer?.differs === true) refusals.set(head, (refusals.get(head) ?? 0) + 1);

@@ -35,6 +35,7 @@ export function blameOf(error: Error): Finding['what'] | null {
   if (error instanceof BooksDamage) return isCorruption(error) ? 'books' : null;
   const { code = '' } = error as { code?: string };
   if (isCorruption(error) || /^audit_(damaged|differs)$/.test(code)) return 'store';
+  if (/allocation failed|memory/i.test(error.message)) return null;
   // SQLite returns a wrong schema, or values of the wrong type or length, without complaint.
   const isOdd = /^(Type|Range|Syntax|Invariant)Error$/.test(error.name) || code === 'other_release';
   return isOdd ? 'suspect' : null;

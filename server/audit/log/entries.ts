@@ -10,6 +10,7 @@ import {
   SALT_BYTES,
   SealBodyWord,
 } from '../../../ledger/audit-layout.ts';
+import { BooksDamage } from '../../books/file/checked-file.ts';
 import type { Books } from '../../core/books/books.ts';
 import { Base, type BooksSource } from './base.ts';
 import { assertSound, BooksBehind, blameOf, isSame } from './damage.ts';
@@ -102,7 +103,7 @@ export function assertMark(log: LogWithBooks, mark: Mark): void {
 
 /**
  * Sound books look corrupt or archived from a place that they don't have, so the store is blamed.
- * If the books are corrupt there, its rebuild finds that.
+ * But no place makes them fail their checksum trees.
  */
 function readable({ store, source }: LogWithBooks, mark: Mark): Mark {
   const first = store.firstMark();
@@ -112,6 +113,7 @@ function readable({ store, source }: LogWithBooks, mark: Mark): Mark {
   try {
     source.read(mark.cursor, 1);
   } catch (error) {
+    if (error instanceof BooksDamage && /checksum|malformed/.test(error.text)) throw error;
     assertSound(blameOf(error as Error) === null, text);
   }
   return mark;

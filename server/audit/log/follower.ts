@@ -138,6 +138,8 @@ export class Follower {
   /** Takes one step of the check. Gives false if none is due. */
   check(): boolean {
     if (this.#open === null || !this.#wasLevel) return false;
+    // After a power cut the books lack signed records until the unit has a leader again.
+    if (this.#open.log.size < this.#open.store.checkpointSize) return false;
     try {
       return this.checker.step((store) => {
         const log = { store, source: this.#books!, saltKey: this.#options.saltKey };

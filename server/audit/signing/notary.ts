@@ -149,7 +149,8 @@ export class Notary {
         throw new AuditError('not_signed', `${origin} has not signed a checkpoint that was sent`);
       }
       const verdict = this.#judge({ log, size, root });
-      if (verdict === 'differs') this.#options.outvoted(log);
+      // Within a single zone a server signs alone, with the log's key and its own.
+      if (verdict === 'differs' && parsed.signatures.length > 2) this.#options.outvoted(log);
       if (verdict === 'early') this.#early.set(log, { size, note });
       if (verdict === 'same') this.#keep(this.#options.openLog(log)!, size, note);
     }

@@ -31,7 +31,12 @@ export function ownSeed(folder: string, onRepair: (file: string) => void): Uint8
     if (key !== undefined && found !== undefined) onRepair(join(folder, name));
   };
   // The copy comes first, so that a crash never leaves a new key beside the copy of a former one.
-  keep(COPY_FILE, copy, withChecksum(seed));
+  try {
+    keep(COPY_FILE, copy, withChecksum(seed));
+  } catch (error) {
+    // A sound key is enough on a full disk. The next start tries again.
+    if (key !== seed) throw error;
+  }
   keep(KEY_FILE, key, seed);
   // The process that made the files may have ended before their names were durable.
   syncPath(folder);
