@@ -152,7 +152,7 @@ export class Machine {
 
   /**
    * Sound replicas have the same fingerprint after the same entry. Beside the digest it covers counts
-   * of what a start loads, so that a lost account or crossing shows before a result needs it.
+   * and sums of what a start loads, so that a lost account or crossing shows before a result needs it.
    */
   get fingerprint(): number {
     const { digest, accounts, channels, events } = this.#state;
@@ -160,7 +160,7 @@ export class Machine {
     [all.a, all.b] = [digest.a, digest.b];
     all.mix(accounts.count);
     all.mix(events.last);
-    all.mix(channels.pool.count);
+    all.mix(channels.openSum);
     for (const { lastSequence, forgottenThrough } of channels.all) {
       // A channel that was never used need not be in the books.
       if (lastSequence > 0) all.mix(lastSequence);

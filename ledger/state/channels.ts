@@ -85,6 +85,8 @@ export type ChannelsView = Pick<Channels, 'find' | 'findOpen' | 'pool'>;
 /** A unit has its open crossings, decisions and channels here. */
 export class Channels {
   readonly pool = new OpenPool();
+  /** This adds up the keys of all open crossings, in any order, so that replicas can compare them. */
+  openSum = 0;
   readonly #byUnit: (Channel | undefined)[] = [];
   /** Channels ascend by the other unit. */
   readonly #all: Channel[] = [];
@@ -145,6 +147,7 @@ export class Channels {
     const at = channel.open.add(sequence);
     channel.open.words[at] = place + 1;
     channel.openCount += 1;
+    this.openSum = (this.openSum + keyHash(channel, sequence)) | 0;
     channel.lastSequence = sequence;
     if (isMember(kind) || kind === CrossingKind.earmarked) channel.chained += 1;
     this.#openedSinceTaken += 1;
@@ -161,6 +164,7 @@ export class Channels {
   close(channel: Channel, sequence: number, place: OpenPlace): void {
     channel.open.remove(sequence);
     channel.openCount -= 1;
+    this.openSum = (this.openSum - keyHash(channel, sequence)) | 0;
     this.pool.release(place);
     // A crossing that was opened and closed between two folds never reaches the books.
     if (sequence > channel.takenThrough) return;
@@ -319,6 +323,7 @@ export class Channels {
     const slot = channel.open.add(sequence);
     channel.open.words[slot] = place + 1;
     channel.openCount += 1;
+    this.openSum = (this.openSum + keyHash(channel, sequence)) | 0;
     const askedBy = rows[at + OpenRowWord.askedBy]!;
     if (askedBy !== 0) {
       const asked = readSafeU64(rows, at + OpenRowWord.askedSequence);
@@ -416,4 +421,9 @@ function setDecision(channel: Channel, sequence: number, status: number, lo: num
 /** The home unit has completed every sequence up to this one. */
 export function finishedThrough(channel: Channel): number {
   return Math.min(channel.open.first - 1, channel.lastSequence);
+}
+
+function keyHash({ otherUnit }: Channel, sequence: number): number {
+  const product = Math.imul(sequence ^ (otherUnit << 23), 0x9e37_79b1);
+  return product ^ (product >>> 15);
 }

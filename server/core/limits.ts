@@ -497,6 +497,6 @@ export const FEED_NAME_CHARS_MAX = 256;
 /** A replica compares itself with the others this often, as long as it applies entries. */
 export const COMPARE_MS = 1_000;
 /** Those that have not answered are asked again after this time. */
-export const COMPARE_AGAIN_MS = 250;
+export const COMPARE_AGAIN_MS = 100;
 /** A replica can answer for so many of its newest entries, which take 8 bytes each. */
 export const COMPARE_ENTRIES = 4_096;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { drawPlan } from './draw.ts';
+import { drawPlan, SMALL_PLANS } from './draw.ts';
 import type { Fault } from './faults.ts';
 import { FAULT_KINDS } from './faults.ts';
 import { parsePlan } from './parse.ts';
@@ -25,7 +25,9 @@ describe('a drawn plan', () => {
 
   it('has, with others, everything that can go wrong, everywhere', () => {
     const plans = SEEDS.map(drawPlan);
-    const faults = plans.flatMap((plan) => plan.faults.map(({ what }) => what));
+    const faults = [...plans, ...SEEDS.slice(0, 20).map(SMALL_PLANS.disks)].flatMap((plan) =>
+      plan.faults.map(({ what }) => what),
+    );
     const seen = new Set(faults.map(({ kind }) => kind));
     expect([...seen].sort()).toEqual([...FAULT_KINDS].sort());
     const targets = new Set(

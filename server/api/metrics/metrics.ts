@@ -21,7 +21,7 @@ export interface Figures {
   readonly logFlushes: number;
   readonly erasuresPending: number;
   /** Counts what was found corrupt since the start. */
-  readonly corruptions: Readonly<Record<'books' | 'audit' | 'log', number>>;
+  readonly corruptions: Readonly<Record<string, number>>;
   /** The list is empty if the background check is off. */
   readonly checks: readonly { readonly unit: number; readonly checkedMs: number }[];
   /** Only the registry's leader reads this. */
@@ -84,7 +84,7 @@ export const METRICS = {
   },
   evenkeel_corruptions_total: {
     type: 'counter',
-    help: 'Times that this server has found its books, its audit files or its log corrupt.',
+    help: 'Times that this server has found its books, audit, log or other files corrupt.',
     label: 'files',
     samples: ({ corruptions }) =>
       Object.entries(corruptions).map(([files, count]) => [count, files]),

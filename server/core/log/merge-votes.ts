@@ -84,7 +84,7 @@ export function markInDoubt(contents: Contents, ends: readonly UnitEnd[]): void 
 
 /** The unit's entries are to go, so it must remember how far they went. */
 export function noteEnd(unit: UnitLog): void {
-  if (!unit.recovering) unit.held = unit.end;
+  if (!unit.recovering) unit.held = further(unit.held ?? unit.end, unit.end);
   else if (unit.held !== null) unit.held = further(unit.held, unit.end);
   unit.recovering = true;
 }

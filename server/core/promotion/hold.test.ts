@@ -37,7 +37,11 @@ class FarServer {
     this.units.of(2).applyEntry(new TwoUnits().book(1n).decide().lastEntry(2));
     this.hold = new FoldHold({
       ...{ self: 3, limits, topology: () => TOPOLOGY, arbiter: () => null },
-      units: this.units.machines.map((machine) => ({ machine, leads: false })),
+      units: this.units.machines.map((machine) => ({
+        machine,
+        leads: false,
+        books: { corruption: null },
+      })),
       groups: [this.#group],
       siteOf: () => undefined,
       nowMs: () => this.nowMs,

@@ -11,6 +11,8 @@ export interface ServerOptions {
   readonly clusterId: string;
   /** The topology as configured. The registry's first leader writes it into the registry. */
   readonly topology: Topology;
+  /** True if this server has ever met another, which `topology` need not name. */
+  readonly hasMetPeers?: boolean;
   /** A cluster that this server founds has rights in force from its first moment. */
   readonly beginsWithRights?: boolean;
   /**

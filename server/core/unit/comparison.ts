@@ -63,10 +63,10 @@ export class ReplicaComparison {
     this.#recent[index % COMPARE_ENTRIES] = fingerprint;
   }
 
-  /** What the peer has answered so far does not count any more. */
+  /** The peer's next process must agree anew, and may know no entry as old as that of this round. */
   forget(peer: ServerId): void {
     this.#agreeing.delete(peer);
-    this.#round?.fingerprints.delete(peer);
+    this.#round = null;
   }
 
   tick(nowMs: number): void {
@@ -92,7 +92,7 @@ export class ReplicaComparison {
     if (body.byteLength !== BODY_BYTES) return;
     const [index, fingerprint] = new Float64Array(new Uint8Array(body).buffer);
     if (kind === CopyKind.compare) this.#answer(from, index!);
-    else if (fingerprint === NONE) this.forget(from);
+    else if (fingerprint === NONE) this.#agreeing.delete(from);
     else if (index === this.#round?.index) this.#judge(this.#round!, from, fingerprint!);
   }
 

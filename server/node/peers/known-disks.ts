@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { ServerId } from '../../../consensus/types.ts';
@@ -9,6 +10,11 @@ import { readPeerNotes, withChecksum } from './peer-notes.ts';
 const FILE = 'peer-disks.json';
 
 const DISK = z.string().regex(/^[0-9a-f]{32}$/);
+
+/** The configuration of a founder need not name the servers that were added later. */
+export function hasMetPeers(folder: string): boolean {
+  return existsSync(join(folder, FILE));
+}
 
 /**
  * Remembers in the data folder which disk each peer had when this server first met it.

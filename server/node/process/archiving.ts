@@ -72,6 +72,8 @@ export class Archiving {
       );
     if (!(await new Promise((resolve) => registry.confirmCurrent(resolve))))
       throw refused('unavailable', "this server does not reach the registry's leader");
+    if (units.some(({ group }) => group.isHalted))
+      throw refused('unavailable', 'this server is repairing its books; ask another');
     changes.checkHorizon(horizon);
     if (registry.horizon?.baseHash === horizon.baseHash && registry.horizon.epoch === horizon.epoch)
       return false;

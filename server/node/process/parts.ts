@@ -25,6 +25,8 @@ export interface ProcessParts {
   readonly config: ServerConfig;
   readonly release: Release;
   readonly dataFolder: string;
+  /** The start has found so many of the folder's small files corrupt. */
+  readonly otherCorruptions: number;
   readonly booksFileOf: (unit: number) => string;
   readonly tls: ServerTls | null;
   readonly log: LogLine;

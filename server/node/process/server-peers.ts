@@ -46,16 +46,30 @@ export class ServerPeers {
   #knownTopology: Topology | null = null;
   #members: readonly NamedServer[];
 
+  /** So many files of notes on the peers were corrupt at the start. */
+  corruptions = 0;
+  readonly #logCorruption: LogLine = (...line) => {
+    this.corruptions += 1;
+    this.#options.log(...line);
+  };
+
   constructor(options: ServerPeersOptions) {
     this.#options = options;
     this.#members = membersOf(options.config, null);
-    this.#knownLogs = new KnownLogs(options.folder.path, options.log);
+    this.#knownLogs = new KnownLogs(options.folder.path, this.#logCorruption);
     this.#herald = new Herald((address, notice) => tell(address, notice, options.tls), options.log);
     const { config, core } = options;
     this.fence = new Fence({
       ...options,
       formers: () => core().registry.formers,
-      keyGeneration: () => Math.max(0, ...core().units.map(({ machine }) => machine.keyGeneration)),
+      // Books that were not loaded may have retired all keys but the newest.
+      keyGeneration: () =>
+        Math.max(
+          0,
+          ...core().units.map(({ machine, group }) =>
+            group.isHalted && !machine.initialised ? Infinity : machine.keyGeneration,
+          ),
+        ),
       peerAddresses: () => peersAmong(this.#members, config.server).map(({ address }) => address),
     });
     this.links = this.#createLinks();
@@ -107,7 +121,7 @@ export class ServerPeers {
   #createLinks(): PeerLinks {
     const { config, release, folder, tls, epoch, log, core, input, fatal } = this.#options;
     const { server: self, zone, clusterId, links, limits } = config;
-    const knownDisks = new KnownDisks(folder.path, log);
+    const knownDisks = new KnownDisks(folder.path, this.#logCorruption);
     return new PeerLinks({
       self,
       zone,

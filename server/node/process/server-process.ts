@@ -48,6 +48,7 @@ import { assertNotPromoted } from '../../system/files/promoted-folder.ts';
 import { bind } from '../../system/net/bind.ts';
 import { ServerCalls } from '../../system/net/server-calls.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
+import { hasMetPeers } from '../peers/known-disks.ts';
 import type { PeerLinks } from '../peers/links.ts';
 import { refuseIfSuperseded } from '../promotion/fence.ts';
 import { Archiving } from './archiving.ts';
@@ -158,12 +159,20 @@ export class ServerProcess {
     const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
     const founders = config.join ? [] : config.servers.map(({ id }) => id);
     const folder = openDataFolder(config.dataDir, identity, founders);
+    if (folder.wasIdentityCorrupt)
+      log('error', 'an identity file is corrupt, and is restored from the other');
     const endOpeningProbes = answerProbesWhileOpening(config, log);
     let starting: ServerProcess;
     try {
       const files = booksFiles(folder.path, config.units);
       const takenIn = await waitForLocks(files, log);
-      const unconverted = await convertAtStart(files, takenIn, config, log);
+      const hasPeers = config.servers.length > 1 || hasMetPeers(folder.path);
+      const unconverted = await convertAtStart(
+        files,
+        takenIn,
+        { clusterId, server, hasPeers },
+        log,
+      );
       starting = new ServerProcess(
         config,
         { tls, issuers },
@@ -245,7 +254,7 @@ export class ServerProcess {
     });
     try {
       this.#core = new Server(
-        coreOptions(config, folder.founders, release),
+        { ...coreOptions(config, folder.founders, release), hasMetPeers: hasMetPeers(folder.path) },
         this.#environment(epoch, log),
       );
     } catch (error) {
@@ -329,6 +338,7 @@ export class ServerProcess {
       release,
       archiving,
       dataFolder: folder.path,
+      otherCorruptions: Number(folder.wasIdentityCorrupt) + this.#peers.corruptions,
       booksFileOf: (unit) => booksFile(booksFolder(folder.path), unit),
       arbiterCheck: this.#arbiterCheck,
       forecaster: this.#forecaster,

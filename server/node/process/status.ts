@@ -45,7 +45,7 @@ export function viewOf(
 }
 
 export function figuresOf(
-  { config, core, storage, audit, access }: ProcessParts,
+  { config, core, storage, audit, access, otherCorruptions }: ProcessParts,
   topology: GetTopologyResponse,
 ): Figures {
   const { health, load, requestEnds, logFlushes, erasuresPending } = core;
@@ -66,6 +66,7 @@ export function figuresOf(
       books: storage.corruptions,
       audit: audit?.corruptions ?? 0,
       log: Number(core.wasLogCorrupt),
+      other: otherCorruptions,
     },
     checks: config.limits.booksCheckMs > 0 ? checks : [],
     audit: audit?.view ?? [],

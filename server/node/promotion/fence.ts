@@ -85,7 +85,9 @@ export class Fence {
     const { secretFile } = config.audit;
     if (secretFile === undefined) return false;
     try {
-      return isOwnNotice(notice, config.clusterId, AuditKeys.read(secretFile), keyGeneration());
+      const keys = AuditKeys.read(secretFile);
+      const inUse = Number.isFinite(keyGeneration()) ? keyGeneration() : keys.generations - 1;
+      return isOwnNotice(notice, config.clusterId, keys, inUse);
     } catch {
       return false;
     }

@@ -37,6 +37,7 @@ type Identity = z.output<typeof identitySchema>;
 
 /** A server's folder. This process alone holds it, until `release` or its death. */
 export interface DataFolder {
+  readonly wasIdentityCorrupt: boolean;
   readonly path: string;
   /**
    * The voters that this server began with, as its first start was told. A server that was added
@@ -71,13 +72,14 @@ export function openDataFolder(
   checkIdentity(path, identity);
   const release = lock(path);
   try {
-    if (checkIdentity(path, identity)) repairIdentity(path);
+    let wasIdentityCorrupt = false;
+    if (checkIdentity(path, identity)) wasIdentityCorrupt = repairIdentity(path);
     else writeIdentity(path, { ...identity, founders: [...founders], disk: randomId() });
     // An earlier process may have ended before the names in the folder were durable. Their contents
     // are.
     syncPath(path);
     const { founders: first, disk } = readIdentity(path);
-    return { path, founders: first, disk, release };
+    return { path, wasIdentityCorrupt, founders: first, disk, release };
   } catch (error) {
     release();
     throw error;
@@ -176,6 +178,7 @@ function textOf(path: string, name: string): string {
   try {
     return existsSync(file) ? readFileSync(file, 'utf8') : '';
   } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EIO') return '';
     throw foreign(`${file} can't be read`, error);
   }
 }
@@ -187,14 +190,17 @@ function writeIdentity(path: string, given: Identity): void {
   syncPath(join(path, '..'));
 }
 
-function repairIdentity(path: string): void {
+/** Gives true if one of the two files was corrupt. Earlier releases made no copy. */
+function repairIdentity(path: string): boolean {
   const plain = parseWhole(identitySchema, textOf(path, IDENTITY_FILE));
-  if (isDeepStrictEqual(plain, readCopy(path))) return;
+  if (isDeepStrictEqual(plain, readCopy(path))) return false;
+  const hasCopy = existsSync(join(path, IDENTITY_COPY));
   try {
     writeIdentity(path, readIdentity(path));
   } catch {
     // A server must start on a full disk too. The next start tries again.
   }
+  return hasCopy;
 }
 
 /**
