@@ -1,4 +1,5 @@
 import { invariant } from './invariant.ts';
+import { WORD_BYTES } from './layout.ts';
 
 const LENGTH_MIN = 64;
 
@@ -127,4 +128,10 @@ export function readU64(words: Uint32Array, at: number): bigint {
 export function writeU64(words: Uint32Array, at: number, value: bigint): void {
   words[at] = Number(value & 0xffff_ffffn);
   words[at + 1] = Number(value >> 32n);
+}
+
+/** Gives the words of a blob. The blob is copied only if it doesn't start on a word. */
+export function wordsOf(blob: Uint8Array): Uint32Array {
+  const aligned = blob.byteOffset % WORD_BYTES === 0 ? blob : new Uint8Array(blob);
+  return new Uint32Array(aligned.buffer, aligned.byteOffset, aligned.byteLength / WORD_BYTES);
 }

@@ -1,4 +1,5 @@
-import { BooksDamage, CheckedFile } from '../../server/books/file/checked-file.ts';
+import { CheckedFile } from '../../server/books/file/checked-file.ts';
+import { BooksDamage } from '../../server/books/file/checksums/damage.ts';
 import { tablesOf } from '../../server/books/file/checksums/tables.ts';
 import { readMeta } from '../../server/books/file/schema.ts';
 import { DifferenceError } from '../../server/books/verify/difference.ts';

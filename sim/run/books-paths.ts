@@ -1,4 +1,4 @@
-import { prepared } from '../../server/books/file/prepared.ts';
+import { prepared } from '../../server/books/file/checksums/prepared.ts';
 import { ROW_COUNT } from '../../server/books/file/stored-row.ts';
 import { type Run, readList } from '../../server/books/runs/list.ts';
 import type { BooksTables } from '../books/tables.ts';

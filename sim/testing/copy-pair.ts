@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
 import { votersOnly } from '../../consensus/membership.ts';
 import type { ServerId, Snapshot } from '../../consensus/types.ts';
+import { wordsOf } from '../../ledger/words.ts';
 import { valuesIn } from '../../server/books/copy/stored-values.ts';
 import { unpackStored } from '../../server/books/file/stored-row.ts';
-import { wordsOf } from '../../server/books/file/with-crc.ts';
 import { FoldMaker } from '../../server/core/books/books.fixture.ts';
 import { COPY_ROW_WORDS, CopyTable } from '../../server/core/books/copy.ts';
 import { CopyReceiver } from '../../server/core/catch-up/copy-receiver.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { AuditKeys } from '../../server/audit/signing/keys.ts';
-import { BooksDamage } from '../../server/books/file/checked-file.ts';
+import { BooksDamage } from '../../server/books/file/checksums/damage.ts';
 import { isCorruption } from '../../server/books/file/corruption.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { findCut } from '../../server/core/promotion/cut.ts';

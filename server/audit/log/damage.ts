@@ -1,5 +1,5 @@
 import { AuditError } from '../../../ledger/audit/error.ts';
-import { BooksDamage } from '../../books/file/checked-file.ts';
+import { BooksDamage } from '../../books/file/checksums/damage.ts';
 import { isCorruption } from '../../books/file/corruption.ts';
 
 /** A reader has met a corrupt file. A store that is only `suspect` is checked, and not rebuilt. */

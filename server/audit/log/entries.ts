@@ -10,7 +10,7 @@ import {
   SALT_BYTES,
   SealBodyWord,
 } from '../../../ledger/audit-layout.ts';
-import { BooksDamage } from '../../books/file/checked-file.ts';
+import { BooksDamage } from '../../books/file/checksums/damage.ts';
 import type { Books } from '../../core/books/books.ts';
 import { Base, type BooksSource } from './base.ts';
 import { assertSound, BooksBehind, blameOf, isSame } from './damage.ts';

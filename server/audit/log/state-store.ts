@@ -5,7 +5,7 @@ import { AuditError } from '../../../ledger/audit/error.ts';
 import type { StateChunk } from '../../../ledger/audit/seal-fold.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { STATE_WORDS } from '../../../ledger/audit-layout.ts';
-import { wordsOf } from '../../books/file/with-crc.ts';
+import { wordsOf } from '../../../ledger/words.ts';
 import type { Base } from './base.ts';
 
 /** Accounts form regions by their numbers. All states of a region take 1 MiB. */

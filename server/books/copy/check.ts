@@ -1,3 +1,4 @@
+import { wordsOf } from '../../../ledger/words.ts';
 import { CopyTable } from '../../core/books/copy.ts';
 import { CopyTotals } from '../../core/books/copy-totals.ts';
 import { NO_ROW_SUMS } from '../../core/books/sum.ts';
@@ -6,7 +7,6 @@ import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { tablesOf } from '../file/checksums/tables.ts';
 import { modelObjects, objectsOf } from '../file/schema-objects.ts';
-import { wordsOf } from '../file/with-crc.ts';
 import { probeAccount } from '../read/image-reader.ts';
 import { compare, INDEXES, keyAfter } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';

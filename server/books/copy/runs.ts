@@ -5,14 +5,15 @@
  */
 
 import type { Database } from 'better-sqlite3';
+import { wordsOf } from '../../../ledger/words.ts';
 import { type BooksChunk, CopyTable } from '../../core/books/copy.ts';
 import { differs } from '../../core/books/copy-totals.ts';
 import { pick } from '../../core/books/row.ts';
 import { addSums, historySum } from '../../core/books/sum.ts';
-import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import type { Key } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { wordsOf } from '../file/with-crc.ts';
 import { fitsCrc } from '../runs/block.ts';
 import { HISTORY, historyRows, INDEXES, type Index, timestampOf } from '../runs/entries.ts';
 import { type RunList, spansOf, writeList } from '../runs/list.ts';

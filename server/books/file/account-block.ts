@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { BALANCE_ROW_WORDS, BalanceRowWord } from '../../../ledger/balance-row.ts';
 import { WORD_BYTES } from '../../../ledger/layout.ts';
-import { wordsOf } from './with-crc.ts';
+import { wordsOf } from '../../../ledger/words.ts';
 
 // A block of the table account_block holds BALANCE rows as entries. Most of a row is the zeros
 // above its four balances, which an entry leaves out. All entries of a block have the same length,

@@ -1,6 +1,6 @@
 import type { Database } from 'better-sqlite3';
 import { type AccountBlock, checkBlock } from './account-block.ts';
-import { BooksDamage } from './checked-file.ts';
+import { BooksDamage } from './checksums/damage.ts';
 import type { Range } from './checksums/table.ts';
 import { tableOf } from './checksums/tables.ts';
 

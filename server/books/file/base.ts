@@ -5,12 +5,13 @@ import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { TRANSFER_ROW_WORDS, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
 import { clearsCredit, clearsDebit } from '../../../ledger/leg.ts';
+import { wordsOf } from '../../../ledger/words.ts';
 import { type BooksBase, decodeBase, encodeBase } from '../../core/books/base.ts';
 import { u64At } from '../../core/words.ts';
-import { BooksDamage } from './checked-file.ts';
+import { BooksDamage } from './checksums/damage.ts';
 import { tableOf } from './checksums/tables.ts';
 import { keyOf } from './columns.ts';
-import { appendCrc, stripCrc, wordsOf } from './with-crc.ts';
+import { appendCrc, stripCrc } from './with-crc.ts';
 
 const FRAME_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 

@@ -1,4 +1,5 @@
 import type { Database } from 'better-sqlite3';
+import { BooksDamage } from './checksums/damage.ts';
 import { openToRead } from './connection.ts';
 
 /** An open file of a unit's books whose errors name the file and the table. */
@@ -23,18 +24,5 @@ export class CheckedFile {
 
   damage(table: string, text: string, cause?: unknown): BooksDamage {
     return new BooksDamage(this.file, table, text, cause);
-  }
-}
-
-/** Says that what was read can't be what was written. */
-export class BooksDamage extends Error {
-  override readonly name = 'BooksDamage';
-  readonly table: string;
-  readonly text: string;
-
-  constructor(file: string, table: string, text: string, cause?: unknown) {
-    super(`${file}: table ${table}: ${text}`, { cause });
-    this.table = table;
-    this.text = text;
   }
 }

@@ -5,8 +5,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { WORD_BYTES } from '../../../ledger/layout.ts';
-import { copyWords, WordBuffer } from '../../../ledger/words.ts';
-import { wordsOf } from './with-crc.ts';
+import { copyWords, WordBuffer, wordsOf } from '../../../ledger/words.ts';
 
 const MASK_BITS = 32;
 let room = new Uint32Array(0);

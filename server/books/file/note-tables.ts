@@ -6,18 +6,13 @@
  * is made of the content. Archived notes are deleted with care (notes/delete.ts).
  * What remains then is the WAL, which `BooksWriter.emptyWal` removes.
  */
+
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EventRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { ERASURE_REASON_WORD, ErasureReason, NoteWord, noteWords } from '../../../ledger/note.ts';
+import { IS_ASKED_ERASURE } from './checksums/layouts.ts';
 
-const eventByteIs = (word: number, value: number): string =>
-  `substr(row, ${word * WORD_BYTES + 1}, 1) = x'${value.toString(16).padStart(2, '0')}'`;
-
-/** A query must have this very condition to use the index event_erasure. */
-export const IS_ASKED_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.erasure)}
-    AND ${eventByteIs(EventRowWord.body + ERASURE_REASON_WORD, ErasureReason.asked)}`;
-
-/** Tells whether the EVENT row at `at` meets that condition. */
+/** Tells whether the EVENT row at `at` meets the condition of the index event_erasure. */
 export function isAskedErasure(events: Uint32Array, at: number): boolean {
   return (
     (events[at + EventRowWord.kind]! & 0xff) === RECORD_KIND.erasure &&

@@ -3,10 +3,10 @@ import { REQUESTED_ROW_WORDS, RequestedRowWord, WORD_BYTES } from '../../../ledg
 import { writeU64 } from '../../../ledger/words.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from './checked-file.ts';
+import { prepared } from './checksums/prepared.ts';
 import { tableOf, tablesOf } from './checksums/tables.ts';
 import { chunks, NUMBER_BYTES, numberAt, slice, u64Column } from './columns.ts';
 import { NUMBERS } from './connection.ts';
-import { prepared } from './prepared.ts';
 import { appendCrc, stripCrc } from './with-crc.ts';
 
 // requested_row has the amounts that were requested where others were booked.

@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
 import { TRANSFER_ROW_WORDS, TransferRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { wordsOf } from '../../../ledger/words.ts';
 import { crc32OfWords } from './crc32.ts';
 import { crcChange } from './row-crcs.ts';
-import { wordsOf } from './with-crc.ts';
 
 // Transfers that are booked one after the other share most words of their rows. A block holds such
 // rows, and each shared word only once. It is not compressed any further, so that SQL alone finds

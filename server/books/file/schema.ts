@@ -9,11 +9,11 @@ import { EvenkeelError } from '../../core/error.ts';
 import { BASE_TABLES } from './base-tables.ts';
 import { BLOCKING_ROWS } from './blocking-rows.ts';
 import { NODE_TABLE } from './checksums/nodes.ts';
+import { prepared } from './checksums/prepared.ts';
 import { tablesOf } from './checksums/tables.ts';
 import { NOTE_TABLES } from './note-tables.ts';
 import { noteView } from './note-view.ts';
 import { pagesOf } from './pages.ts';
-import { prepared } from './prepared.ts';
 import { RUN_TABLES } from './run-tables.ts';
 import { views } from './views.ts';
 

@@ -1,5 +1,5 @@
 import { BurntRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
-import { copyWords } from '../../../ledger/words.ts';
+import { copyWords, wordsOf } from '../../../ledger/words.ts';
 import { crc32OfWords } from './crc32.ts';
 
 /** Puts each row's CRC-32 behind it, as the small tables store rows. */
@@ -32,9 +32,3 @@ export function burntCrc(rows: Uint32Array, at: number): number {
 }
 
 export type BurntColumns = [id: Buffer, timestamp: bigint, burnt: bigint];
-
-/** Gives the words of a blob. The blob is copied only if it doesn't start on a word. */
-export function wordsOf(blob: Uint8Array): Uint32Array {
-  const aligned = blob.byteOffset % WORD_BYTES === 0 ? blob : new Uint8Array(blob);
-  return new Uint32Array(aligned.buffer, aligned.byteOffset, aligned.byteLength / WORD_BYTES);
-}

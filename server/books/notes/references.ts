@@ -13,7 +13,7 @@ import { WORD_BYTES } from '../../../ledger/layout.ts';
 import { NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { concat } from '../../core/words.ts';
-import { BooksDamage } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { u64Of } from '../file/columns.ts';
 import { crc32OfBytes } from '../file/crc32.ts';

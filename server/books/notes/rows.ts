@@ -1,7 +1,7 @@
 import type { Database } from 'better-sqlite3';
 import { noteEnd } from '../../../ledger/note.ts';
 import { concat } from '../../core/words.ts';
-import { BooksDamage } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import type { Range } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { crc32OfWords } from '../file/crc32.ts';

@@ -5,12 +5,12 @@ import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { sameId } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
+import { prepared } from '../file/checksums/prepared.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { NUMBER_BYTES, numberAt, putNumber } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { storedWords } from '../file/note-tables.ts';
-import { prepared } from '../file/prepared.ts';
 import { addPart, partOf, removeEntries } from './references.ts';
 import { readNotesAt } from './rows.ts';
 

@@ -1,9 +1,10 @@
 import { copy, greater } from '../../../ledger/u128.ts';
+import { wordsOf } from '../../../ledger/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import type { Table } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { idColumn, idWords, keyOf } from '../file/columns.ts';
-import { type BurntColumns, wordsOf } from '../file/with-crc.ts';
+import type { BurntColumns } from '../file/with-crc.ts';
 import { IDS, keyAfter, swapOrder } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';
 

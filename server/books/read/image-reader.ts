@@ -13,18 +13,18 @@ import {
   TransferRowWord,
 } from '../../../ledger/layout.ts';
 import { joinRows } from '../../../ledger/state/seals.ts';
+import { wordsOf } from '../../../ledger/words.ts';
 import { sameId } from '../../core/books/row.ts';
 import { BaseReader } from '../file/base.ts';
 import { readBlockingRows } from '../file/blocking-rows.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import type { TableName } from '../file/checksums/layouts.ts';
+import { prepared } from '../file/checksums/prepared.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { keyOf } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
-import { prepared } from '../file/prepared.ts';
 import { readMeta } from '../file/schema.ts';
-import { wordsOf } from '../file/with-crc.ts';
 import { IdReader } from './id-reader.ts';
 import { NewestBalances, PIECE_ROWS } from './newest-balances.ts';
 import type { RowReader } from './row-reader.ts';

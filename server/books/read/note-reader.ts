@@ -8,7 +8,8 @@ import {
 } from '../../core/books/notes.ts';
 import { sameId } from '../../core/books/row.ts';
 import { concat, u64At } from '../../core/words.ts';
-import { BooksDamage, type CheckedFile } from '../file/checked-file.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import type { Range } from '../file/checksums/table.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { stripCrc } from '../file/with-crc.ts';

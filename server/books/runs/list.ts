@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
+import { prepared } from '../file/checksums/prepared.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { prepared } from '../file/prepared.ts';
 import { type Key, keyAfter } from './entries.ts';
 
 /**

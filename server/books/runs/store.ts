@@ -1,8 +1,8 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checked-file.ts';
+import { wordsOf } from '../../../ledger/words.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import type { Table } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { wordsOf } from '../file/with-crc.ts';
 import { Block, fitsCrc } from './block.ts';
 import { compare, type Index, type Key, keyAfter } from './entries.ts';
 import type { Run, Span } from './list.ts';

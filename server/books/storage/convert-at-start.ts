@@ -4,7 +4,7 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { isCorruptBooks } from '../../core/books/corruption.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { BooksDamage } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import { isLocked, openingError } from '../file/connection.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { nextGeneration, removeGeneration } from '../file/generation.ts';

@@ -1,8 +1,8 @@
 import { ACCOUNT_ROW_WORDS, AccountRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { wordsOf } from '../../../ledger/words.ts';
 import { sameId } from '../../core/books/row.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { wordsOf } from '../file/with-crc.ts';
 import { type Steps, walk } from './steps.ts';
 
 // Release 0.2.0 let changes of accounts wait in account_change, where the newest one hides the

@@ -7,13 +7,13 @@ import {
   TransferRowWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
-import { writeU64 } from '../../../ledger/words.ts';
+import { wordsOf, writeU64 } from '../../../ledger/words.ts';
 import { isTransfer, legOf } from '../../core/books/row.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { keyOf } from '../file/columns.ts';
 import type { Meta } from '../file/schema.ts';
-import { stripCrc, wordsOf } from '../file/with-crc.ts';
+import { stripCrc } from '../file/with-crc.ts';
 import { StoredRows, TIMESTAMP_MAX } from '../read/stored-rows.ts';
 import {
   compare,

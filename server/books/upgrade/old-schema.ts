@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import { FORMAT_VERSION, type Meta, readMeta } from '../file/schema.ts';
 import { objectsOf, withEmptyBooks } from '../file/schema-objects.ts';
 import { OLD_TABLES } from './old-tables.ts';

@@ -1,7 +1,7 @@
 import { existsSync, statfsSync } from 'node:fs';
 import type { Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
-import { BooksDamage } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import { openingError } from '../file/connection.ts';
 import { pagesOf } from '../file/pages.ts';
 import { hasSchema, type Meta } from '../file/schema.ts';

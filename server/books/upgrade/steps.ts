@@ -1,5 +1,5 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 
 /**
  * A conversion writes into the file itself, or into temporary tables. SQLite looks among those

@@ -6,7 +6,7 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { u64At } from '../../core/words.ts';
-import { BooksDamage } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,

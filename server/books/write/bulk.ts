@@ -8,7 +8,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { addSums } from '../../core/books/sum.ts';
 import { safeIntegerAt, u64At } from '../../core/words.ts';
-import { BooksDamage } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,

@@ -1,5 +1,6 @@
-import { PendingState } from '../../../../ledger/layout.ts';
-import { IS_ASKED_ERASURE } from '../note-tables.ts';
+import { RECORD_KIND } from '../../../../ledger/audit-layout.ts';
+import { EventRowWord, PendingState, WORD_BYTES } from '../../../../ledger/layout.ts';
+import { ERASURE_REASON_WORD, ErasureReason } from '../../../../ledger/note.ts';
 
 /** A row is read and written as the columns of its key, followed by those of its values. */
 export interface Layout {
@@ -10,6 +11,13 @@ export interface Layout {
   readonly of?: string;
   readonly where?: string;
 }
+
+const eventByteIs = (word: number, value: number): string =>
+  `substr(row, ${word * WORD_BYTES + 1}, 1) = x'${value.toString(16).padStart(2, '0')}'`;
+
+/** A query must have this very condition to use the index event_erasure. */
+export const IS_ASKED_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.erasure)}
+    AND ${eventByteIs(EventRowWord.body + ERASURE_REASON_WORD, ErasureReason.asked)}`;
 
 export const INTEGER = 2;
 const PENDING = { key: { timestamp: INTEGER }, values: 'state, deadline, resolved, crc' };

@@ -1,13 +1,13 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../checked-file.ts';
-import { prepared } from '../prepared.ts';
-import { wordsOf } from '../with-crc.ts';
+import { wordsOf } from '../../../../ledger/words.ts';
+import { BooksDamage } from './damage.ts';
 import { hashWords } from './hash.ts';
+import { prepared } from './prepared.ts';
 
 /**
- * Row 0 is the root, and the top nodes of the trees follow it. Each other row is a node of a tree or a
- * free one. Rows keep their size and are
- * never deleted, so an erased note leaves no checksum behind (file/note-tables.ts).
+ * Row 0 is the root, and the top nodes of the trees follow it. Each other row is a node of a tree
+ * or a free one. Rows keep their size and are never deleted, so an erased note leaves no checksum
+ * behind (file/note-tables.ts).
  */
 export const NODE_TABLE = `
   CREATE TABLE checksum_node (number INTEGER PRIMARY KEY, words BLOB NOT NULL) STRICT;

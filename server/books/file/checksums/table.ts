@@ -1,6 +1,6 @@
 import type { Database, Statement } from 'better-sqlite3';
-import { BooksDamage } from '../checked-file.ts';
-import { wordsOf } from '../with-crc.ts';
+import { wordsOf } from '../../../../ledger/words.ts';
+import { BooksDamage } from './damage.ts';
 import { halvesOf, hashValues, hashWords, type Value } from './hash.ts';
 import { INTEGER, LAYOUTS, type Layout, TABLE_NAMES, type TableName } from './layouts.ts';
 import type { Nodes } from './nodes.ts';

@@ -1,9 +1,9 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../checked-file.ts';
-import { prepared } from '../prepared.ts';
+import { BooksDamage } from './damage.ts';
 import type { Value } from './hash.ts';
 import { TABLE_NAMES, type TableName } from './layouts.ts';
 import { Nodes, RootWord } from './nodes.ts';
+import { prepared } from './prepared.ts';
 import { Table } from './table.ts';
 
 /**
