@@ -15,7 +15,6 @@ import { CopyTotals, differs } from '../../core/books/copy-totals.ts';
 import { erasuresIn, hasAskedErasure } from '../../core/books/notes.ts';
 import { concat, u64At } from '../../core/words.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
-import { readSpan } from '../file/account-blocks.ts';
 import {
   BaseReader,
   indexKeptRows,
@@ -341,9 +340,7 @@ export class CopyWriter {
    */
   #dropChanging(): void {
     const database = this.#database;
-    const { next } = readSpan(database);
     for (const table of [...CHANGING, 'account_block'] as const) tableOf(database, table).clear();
-    tableOf(database, 'account_span').put(1, next, next);
   }
 
   #insertTransfers(): void {

@@ -7,14 +7,17 @@ import { accountsIn, MadeBooks, rowsIn, UNIT } from '../testing/made-books.ts';
 import { verifyBooks } from '../verify/verify.ts';
 import { BalanceBlocks } from '../write/balance-blocks.ts';
 import { BooksWriter } from '../write/writer.ts';
+import { readSpan } from './account-blocks.ts';
 import { openToWrite } from './connection.ts';
 
 const VIEW = 'SELECT * FROM account ORDER BY handle';
 
 function spanOf({ file }: MadeBooks): { first: number; entries: number; blocks: number } {
-  const sql = 'SELECT first, next - first, (SELECT count(*) FROM account_block) FROM account_span';
-  const [first, entries, blocks] = rowsIn(file, sql)[0]!.map(Number) as [number, number, number];
-  return { first, entries, blocks };
+  const database = openToWrite(file);
+  const { first, next } = readSpan(database);
+  database.close();
+  const blocks = Number(rowsIn(file, 'SELECT count(*) FROM account_block')[0]);
+  return { first, entries: next - first, blocks };
 }
 
 /** Makes BALANCE rows that no transfers would give: balances of every width, and closed accounts. */
@@ -155,14 +158,7 @@ describe('damage is named, and the books are not loaded', () => {
   const OLDEST = `(SELECT block FROM account_block WHERE place = ${FIRST})`;
   test.each([
     ['a lost block', `DELETE FROM account_block WHERE place = ${SECOND}`, 'missing'],
-    ['the loss of the oldest', `DELETE FROM account_block WHERE place = ${FIRST}`, 'missing'],
-    ['the loss of the newest', `DELETE FROM account_block WHERE place = ${LAST}`, 'missing'],
-    ['the loss of all', 'DELETE FROM account_block', 'missing'],
-    [
-      'a doubled block',
-      `INSERT INTO account_block SELECT next, ${OLDEST} FROM account_span`,
-      'CRC',
-    ],
+    ['a doubled block', `INSERT INTO account_block SELECT ${LAST} + 1, ${OLDEST}`, 'CRC'],
     [
       'an older block in the place of a newer one',
       `UPDATE account_block SET block = ${OLDEST} WHERE place = ${SECOND}`,
@@ -170,17 +166,27 @@ describe('damage is named, and the books are not loaded', () => {
     ],
     ['a cut block', `UPDATE account_block SET block = substr(block, 25)`, 'CRC'],
     ['an empty block', `UPDATE account_block SET block = x'' WHERE place = ${LAST}`, 'CRC'],
-    ['a block beyond the span', `UPDATE account_span SET next = ${LAST}`, 'not in account_span'],
-    ['a lost span', 'DELETE FROM account_span', '0 rows instead of one'],
   ])('%s', (_, sql, text) => {
     const books = new MadeBooks(300);
     for (let i = 0; i < 2; i += 1) books.book(200);
     const damaged = books.damagedBy(sql);
     expect(() => accountsIn(damaged)).toThrow(text);
     expect(verifyBooks(damaged, () => {}).difference).toMatchObject({
-      table: expect.stringMatching(/^account_(block|span)$/),
+      table: 'account_block',
       found: expect.stringContaining(text),
     });
+  });
+
+  test.each([
+    ['the oldest', `place = ${FIRST}`],
+    ['the newest', `place = ${LAST}`],
+    ['all', 'TRUE'],
+  ])('the loss of %s', (_, lost) => {
+    const books = new MadeBooks(300);
+    for (let i = 0; i < 2; i += 1) books.book(200);
+    openToWrite(books.file).exec(`DELETE FROM account_block WHERE ${lost}`).close();
+    expect(() => accountsIn(books.file)).toThrow(/account_block: row \d+ is missing/);
+    expect(verifyBooks(books.file, () => {}).difference).toMatchObject({ table: 'account_block' });
   });
 
   test('a lost account that has an entry', () => {

@@ -6,10 +6,9 @@ import { tableOf } from './checksums/tables.ts';
 
 // A commit appends the balances that it changes to the table account_block, where
 // they lie together. An account stands as its newest entry says, and as account_row says only if it
-// has none. The one row of account_span tells which entries the table must have.
+// has none.
 
 export const BLOCKS_TABLE = 'account_block';
-const SPAN_TABLE = 'account_span';
 /** Disks read ahead only forwards, so the way back goes in stretches of this many entries. */
 const STRETCH_ENTRIES = 200_000;
 
@@ -20,8 +19,9 @@ export interface Span {
 }
 
 export function readSpan(database: Database): Span {
-  const [, first, next] = tableOf(database, SPAN_TABLE).only();
-  return { first: Number(first), next: Number(next) };
+  const [oldest] = blocksOf(database, {});
+  const newest = newestBlock(database);
+  return { first: oldest?.place ?? 0, next: newest ? newest.place + newest.count : 0 };
 }
 
 /** Yields the blocks from the place `first` to the end of the table, which must be at `next`. */
@@ -53,11 +53,9 @@ export function* newestFirst(database: Database, { first, next }: Span): Generat
   if (begin !== first) throw gap(database, first, begin);
 }
 
-/** Gives the block that ends at `next`, or null if the table is empty. */
-export function newestBlock(database: Database, { first, next }: Span): AccountBlock | null {
+/** Gives null if the table is empty. */
+export function newestBlock(database: Database): AccountBlock | null {
   const [block] = blocksOf(database, { reversed: true });
-  const end = block === undefined ? first : block.place + block.count;
-  if (end !== next) throw gap(database, end, next);
   return block ?? null;
 }
 
@@ -75,6 +73,6 @@ function gap({ name }: Database, from: number, to: number): BooksDamage {
   const text =
     from < to
       ? `the entries from place ${from} to ${to - 1} are missing`
-      : `the entries from place ${to} to ${from - 1} are doubled, or not in ${SPAN_TABLE}`;
+      : `the entries from place ${to} to ${from - 1} are doubled`;
   return new BooksDamage(name, BLOCKS_TABLE, text);
 }

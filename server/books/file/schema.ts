@@ -114,20 +114,12 @@ const TABLES = `
   ) STRICT;
 `;
 
-/**
- * `place` numbers the entries of all blocks (account-block.ts), and a block has that of its first.
- * account_span has the first place and the next one, so that a lost block shows at either end.
- */
+/** `place` numbers the entries of all blocks (account-block.ts), and a block has that of its first. */
 const ACCOUNT_BLOCKS = `
   CREATE TABLE account_block (
     place INTEGER PRIMARY KEY,
     block BLOB NOT NULL
   ) STRICT;
-  CREATE TABLE account_span (
-    first INTEGER NOT NULL,
-    next INTEGER NOT NULL
-  ) STRICT;
-  INSERT INTO account_span VALUES (0, 0);
 `;
 
 /** The one row of the table `meta`. A u64 may pass 2^53, so these are BigInts. */
@@ -180,7 +172,7 @@ export function createSchema(database: Database, unit: number, clusterId: string
     });
     database.exec(ACCOUNT_BLOCKS + RUN_TABLES + NOTE_TABLES + BLOCKING_ROWS + BASE_TABLES);
     database.exec(NODE_TABLE);
-    for (const _ of tablesOf(database).build(['account_span', 'run_list', 'archive']));
+    for (const _ of tablesOf(database).build(['run_list', 'archive']));
     for (const view of [...views(), noteView()]) database.exec(view);
   });
   create.immediate();

@@ -7,12 +7,13 @@
  * Transfers, events and notes are not rewritten. What is moved or replaced is checked first, so
  * damage either stops the conversion, or is still there for `verify-books` to find.
  *
- * A server converts its files at a start (storage/convert-at-start.ts). Tools that must not change a file convert
- * into temporary tables, which have no name on disk and no notes.
+ * A server converts its files at a start (storage/convert-at-start.ts). Tools that must not change
+ * a file convert into temporary tables, which have no name on disk and no notes.
  */
 
 import type { Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
+import { readSpan } from '../file/account-blocks.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { TABLE_NAMES } from '../file/checksums/layouts.ts';
 import { tablesOf } from '../file/checksums/tables.ts';
@@ -52,6 +53,7 @@ export function* convert(database: Database, target: Target): Steps {
   const checked = tablesOf(database);
   for (const name of checked.build(TABLE_NAMES.filter((name) => name !== 'transfer_id')))
     yield { step: `computing the checksums of ${name}`, done: 0, total: 0 };
+  checkSpan(file);
   yield* moveIndexes(file, meta, target);
   yield { step: 'emptying the old tables', done: 0, total: 0 };
   emptyOldTables(database, target);
@@ -103,4 +105,17 @@ export function converting(open: (file: string) => Database): (file: string) => 
       throw new EvenkeelError('disk_full', text, { cause: error });
     }
   };
+}
+
+/** The one row of account_span told which entries account_block must have. */
+function checkSpan(file: CheckedFile): void {
+  const { first, next } = readSpan(file.database);
+  const sql = 'SELECT next - first = ? AND first IN (?, next) FROM account_span';
+  if (
+    file.database
+      .prepare(sql)
+      .pluck()
+      .get(next - first, first) !== 1
+  )
+    throw file.damage('account_block', 'it has other entries than account_span names');
 }

@@ -25,6 +25,11 @@ export const OLD_TABLES = `
     number INTEGER PRIMARY KEY,
     changes INTEGER NOT NULL
   ) STRICT;
+  CREATE TABLE account_span (
+    first INTEGER NOT NULL,
+    next INTEGER NOT NULL
+  ) STRICT;
+  INSERT INTO account_span VALUES (0, 0);
 `;
 
 export const OLD_NAMES: readonly string[] = OLD_TABLES.match(/(?<=CREATE TABLE )\w+/g)!;

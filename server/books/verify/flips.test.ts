@@ -47,7 +47,6 @@ const KEYS: Record<string, readonly string[]> = {
   meta: ['id'],
   account_row: ['rowid'],
   account_block: ['place'],
-  account_span: ['first', 'next'],
   transfer_row: ['timestamp'],
   transfer_id: ['id'],
   run_list: ['transfer_count'],

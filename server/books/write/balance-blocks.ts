@@ -75,10 +75,9 @@ export class BalanceBlocks {
       // Blocks are dropped first, so that new ones take their pages and no page is written twice.
       if (surplus > 0) first = this.#dropOldest(span, surplus, DROPPED_AN_ENTRY * added);
     }
-    const next = this.#appendAll(this.#takeBackShort({ first, next: span.next }), balances);
+    const next = this.#appendAll(this.#takeBackShort(span.next), balances);
     if (isCounted) this.#counted = next;
     invariant(next - first >= added, 'new balances are dropped at once');
-    tableOf(this.#database, 'account_span').put(1, first, next);
   }
 
   /** Counts about `limit` more of the stored entries. Tells whether all are counted now. */
@@ -135,9 +134,9 @@ export class BalanceBlocks {
    * Small commits would fill the table with small blocks, which are slow to read. So a short newest
    * block is written anew with the next entries. Gives the place where they begin.
    */
-  #takeBackShort(span: Span): number {
-    const newest = newestBlock(this.#database, span);
-    if (newest === null || newest.entries.length * 2 > BLOCK_WORDS_MAX) return span.next;
+  #takeBackShort(next: number): number {
+    const newest = newestBlock(this.#database);
+    if (newest === null || newest.entries.length * 2 > BLOCK_WORDS_MAX) return next;
     for (let at = 0; at < newest.entries.length; at += newest.stride) this.#keep(newest, at);
     this.#blocks.delete([newest.place]);
     return newest.place;

@@ -102,7 +102,8 @@ function records(set: (at: number, i: number) => [word: number, value: number]):
 
 test(`the books write at most ${BYTES_MAX} bytes a transfer, with folds as of a million accounts`, () => {
   const unit = new Unit();
-  const dropped = (): number => Number(rowsIn(unit.file, 'SELECT first FROM account_span')[0]);
+  const dropped = (): number =>
+    Number(rowsIn(unit.file, 'SELECT min(place) FROM account_block')[0]);
   // Old blocks are dropped at their lasting rate only once the table has been full for a while.
   while (dropped() < ACCOUNTS) unit.fold(FOLD_BYTES / 4);
   const database = openToWrite(unit.file);

@@ -25,14 +25,13 @@ const EVENT = { key: { sequence: INTEGER }, values: 'row' };
 
 /**
  * Each table and index has a tree. Their order is part of the format, so add new ones at the end.
- * Nearly every commit changes the first seven, whose top nodes thus share a page with the root.
+ * Most commits change the first seven, whose top nodes thus share a page with the root.
  * The columns account_row.id and note_row.timestamp only repeat a part of the row for an index.
  */
 export const LAYOUTS = {
   // The CRC-32 covers all other columns.
   meta: { key: { id: INTEGER }, values: 'crc' },
   account_block: { key: { place: INTEGER }, values: 'block' },
-  account_span: { key: { rowid: INTEGER }, values: 'first, next' },
   transfer_row: { key: { timestamp: INTEGER }, values: 'row' },
   run_list: { key: { rowid: INTEGER }, values: 'transfer_count, list, crc' },
   run_segment: { key: { run: INTEGER, last_key: 6 }, values: 'fences' },
