@@ -13,7 +13,7 @@ export const NODE_TABLE = `
   CREATE TABLE checksum_node (number INTEGER PRIMARY KEY, words BLOB NOT NULL) STRICT;
 `;
 
-/** Eight nodes fill a page. */
+const NODES_A_PAGE = 8;
 export const NODE_WORDS = 252;
 /** A link has the number of a node and its checksum. Number 0 leads nowhere. */
 export const LINK_WORDS = 2;
@@ -89,7 +89,8 @@ export class Nodes {
   create(words: Uint32Array, at: number, like: Uint32Array): Uint32Array {
     const { root } = this;
     let number = root[RootWord.free]!;
-    if (number !== 0)
+    // The last page is filled first, because most commits write it anyway.
+    if (number !== 0 && (root[RootWord.lastNumber]! + 1) % NODES_A_PAGE === 0)
       root.set(this.read(root, RootWord.free).subarray(0, LINK_WORDS), RootWord.free);
     else {
       number = ++root[RootWord.lastNumber]!;
