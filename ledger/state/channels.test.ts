@@ -23,3 +23,23 @@ it.each([1, 40])(
     expect(finishedThrough(loaded)).toBe(last);
   },
 );
+
+it('sums up which crossings are open, however they came to be', () => {
+  const sumOf = (sequences: number[], closed?: number) => {
+    const channel = new Uint32Array(CHANNEL_ROW_WORDS);
+    channel[ChannelRowWord.otherUnit] = FAR_UNIT;
+    channel[ChannelRowWord.lastSequence] = 4;
+    const open = new Uint32Array(sequences.length * OPEN_ROW_WORDS);
+    for (const [i, sequence] of sequences.entries()) {
+      open[i * OPEN_ROW_WORDS + OpenRowWord.farUnit] = FAR_UNIT;
+      open[i * OPEN_ROW_WORDS + OpenRowWord.sequence] = sequence;
+    }
+    const channels = new Channels();
+    channels.load(channel, open, new Uint32Array(0));
+    const places = sequences.map((_, i) => channels.loadOpen(open, i * OPEN_ROW_WORDS));
+    if (closed) channels.close(channels.get(FAR_UNIT), closed, places[sequences.indexOf(closed)]!);
+    return channels.openSum;
+  };
+  expect(sumOf([1, 2, 4], 2)).toBe(sumOf([1, 4]));
+  expect(sumOf([2, 3])).not.toBe(sumOf([1, 4]));
+});

@@ -223,3 +223,32 @@ it.each([
   await until(() => asked.length > 3);
   expect(asked.includes('outvoted')).toBe(isOutvoted);
 });
+
+it('asks no other server to sign a tree, once one names a larger size without its line', async () => {
+  const asked: string[] = [];
+  const ask = (name: string) => {
+    asked.push(name);
+    return Promise.resolve(name === 'heads' ? [headOf(1)] : ['cluster/unit-1\n9\n']);
+  };
+  const cosign = () => {
+    const isFirst = asked.at(-1) === 'heads';
+    asked.push('cosign');
+    const answer = isFirst ? { line: '', signedSize: 12 } : { line: 'line', signedSize: 0 };
+    return Promise.resolve([{ ...answer, key: '', differs: false }]);
+  };
+  rounds.push(
+    new Rounds({
+      zone: 'hz1',
+      checkpointMs: 1,
+      thread: { ask: ask as never, progress: [] },
+      calls: { cosign, keep: () => Promise.resolve() },
+      led: () => [1],
+      others: () => [2, 3].map((id) => ({ id, zone: `z${id}`, address: `${id}` })) as never,
+      holds: () => true,
+      isFarAndHeard: () => false,
+      log: () => {},
+    }),
+  );
+  await until(() => asked.filter((name) => name === 'cosign').length >= 4);
+  expect(asked).not.toContain('sign');
+});
