@@ -1,12 +1,21 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { id } from '../../client/index.ts';
 import { freePorts, isFree } from '../../live/cluster/free-ports.ts';
+import { until } from '../../live/until.ts';
 import { FORMAT_VERSION } from '../../server/books/file/schema.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, EVENKEEL, run } from './support/command.ts';
@@ -111,6 +120,47 @@ async function expectRefused(root: string, config: unknown, ...messages: string[
   expect(folderDigest(root)).toEqual(before);
 }
 
+describe.each([
+  [
+    'that SQLite cannot read',
+    "can't be opened",
+    (file: string) => writeFileSync(file, readFileSync(file).fill(0x77, 100, 8_000)),
+  ],
+  [
+    'with a damaged row',
+    'table account_row',
+    (file: string) =>
+      void new Database(file)
+        .exec(`INSERT INTO account_row (id, row) VALUES (x'01', zeroblob(144))`)
+        .close(),
+  ],
+])('books %s', (_, cause, damage) => {
+  test('are fetched again from another server', async () => {
+    const { root, config } = await copy();
+    const file = join(config.dataDir, 'books', 'unit-1.sqlite');
+    damage(file);
+    startOthers(root, config);
+    const server = start(config);
+    await until('the new books', 60_000, () =>
+      Boolean(lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink()),
+    );
+    expect(server.stderr).toContain(cause);
+  });
+
+  test('are refused by the only server of a cluster', async () => {
+    const { root, config } = await copy();
+    const [zones, servers] = [config.zones.slice(0, 1), config.servers.slice(0, 1)];
+    const alone = { ...config, zones, servers, dataDir: join(root, 'alone') };
+    const first = start(alone);
+    await until('the start', 60_000, () => first.stdout !== '');
+    first.signal('SIGTERM');
+    await first.ended;
+    const file = join(alone.dataDir, 'books', 'unit-1.sqlite');
+    damage(file);
+    await expectRefused(root, alone, file, cause);
+  });
+});
+
 describe('a server refuses a data folder, and changes nothing in it', () => {
   test('of another zone', async () => {
     const { root, config } = await copy();
@@ -211,24 +261,6 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
       config,
       `${file} has books of format ${FORMAT_VERSION + 1}, this release reads format ${FORMAT_VERSION}`,
     );
-  });
-
-  test('with books that SQLite cannot read', async () => {
-    const { root, config } = await copy();
-    const file = join(config.dataDir, 'books', 'unit-1.sqlite');
-    const bytes = readFileSync(file);
-    writeFileSync(file, bytes.fill(0x77, 100, 8_000));
-    await expectRefused(root, config, `${file} can't be opened`);
-  });
-
-  test('with a damaged row in its books', async () => {
-    const { root, config } = await copy();
-    const file = join(config.dataDir, 'books', 'unit-1.sqlite');
-    const books = new Database(file);
-    books.exec(`INSERT INTO account_row (id, row) VALUES (x'01', zeroblob(144))`);
-    books.pragma('wal_checkpoint(TRUNCATE)');
-    books.close();
-    await expectRefused(root, config, `${file}: table account_row`);
   });
 
   test('that does not tell any more with which disks its peers came', async () => {
