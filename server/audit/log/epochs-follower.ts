@@ -138,7 +138,7 @@ export class EpochsFollower {
     const { message } = error;
     this.close();
     if (isDamage(error)) {
-      log('warn', `the stored log of epochs is damaged, and is being rebuilt: ${message}`);
+      log('warn', `the stored log of epochs is corrupt, and is being rebuilt: ${message}`);
       removeStore(storeFile);
       this.checker.rewind();
       found({ log: EPOCHS_LOG, what: 'store', message });

@@ -105,7 +105,7 @@ describe('a follower', () => {
     bank.follower = bank.start();
     expect(bank.follow()).toEqual(whole);
     expect(bank.told).toEqual([
-      expect.stringMatching(/^warn unit 1: .*damaged, and is being rebuilt/),
+      expect.stringMatching(/^warn unit 1: .*corrupt, and is being rebuilt/),
     ]);
     expect(bank.follower.progress).toMatchObject({ behind: 0, wasLevel: true, error: '' });
   });
@@ -355,7 +355,7 @@ describe('books with a base', () => {
         while (bank.follower.check());
       }
       expect(bank.follower.progress.checkedMs).toBeGreaterThan(0);
-      expect(bank.told.join()).not.toContain('damaged');
+      expect(bank.told.join()).not.toContain('corrupt');
     },
   );
 

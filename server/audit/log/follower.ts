@@ -304,7 +304,7 @@ export class Follower {
     if (isDamage(error) && Math.abs(nowMs() - this.#remadeMs) >= REMAKE_MS) {
       log(
         'warn',
-        `unit ${unit}: the stored audit log is damaged, and is being rebuilt from the books: ${error.message}`,
+        `unit ${unit}: the stored audit log is corrupt, and is being rebuilt from the books: ${error.message}`,
       );
       removeStore(storeFile);
       this.checker.rewind();
