@@ -16,7 +16,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { id } from '../../client/index.ts';
 import { freePorts, isFree } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
-import { FORMAT_VERSION } from '../../server/books/file/schema.ts';
+import { FORMAT_VERSION, readMeta, writeMeta } from '../../server/books/file/schema.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, EVENKEEL, run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
@@ -157,7 +157,11 @@ describe.each([
     await first.ended;
     const file = join(alone.dataDir, 'books', 'unit-1.sqlite');
     damage(file);
-    await expectRefused(root, alone, file, cause);
+    const before = readFileSync(file);
+    const { code, stderr } = await startServer(alone);
+    for (const part of ['books_rotten', file, cause]) expect(stderr).toContain(part);
+    expect(code).toBe(1);
+    expect(readFileSync(file).equals(before)).toBe(true);
   });
 });
 
@@ -252,8 +256,8 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
     const { root, config } = await copy();
     const file = join(config.dataDir, 'books', 'unit-1.sqlite');
     const books = new Database(file);
-    // An older row has a checksum over other fields; one that fits ours would be a flipped bit.
-    books.exec(`UPDATE meta SET format_version = ${FORMAT_VERSION + 1}, crc = crc + 1`);
+    // With a wrong checksum, the number would be a flipped bit.
+    writeMeta(books, { ...readMeta(books), formatVersion: FORMAT_VERSION + 1 });
     books.pragma('wal_checkpoint(TRUNCATE)');
     books.close();
     await expectRefused(

@@ -1,4 +1,4 @@
-import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Sqlite from 'better-sqlite3';
@@ -130,6 +130,32 @@ test('a server finds a corrupt block in the background, reports it, and fetches 
   );
   // Each of the victim's two processes says it once.
   expect(findings.toSorted((a, b) => a - b)).toEqual([0, 0, 2]);
+});
+
+test('books that are deleted come back and are reported, whether the server runs or not', async () => {
+  const limits = { booksCheckMs: 4_000 };
+  const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished), { limits });
+  const load = await openLoad([connect(onTestFinished, cluster.addresses)], {
+    accounts: 40,
+    batch: 100,
+  });
+  await loadCount(load, 1_000);
+  const victim = cluster.server(1);
+  const [first, second] = booksFilesOf(victim, UNITS) as [string, string];
+  rmSync(first);
+  await until('the repair', WAIT_MS, async () => {
+    await loadAtRate({ ...load, batch: 1 }, 50, 1);
+    return isCopied(first);
+  });
+  expect(logOf(victim)).toContain('unit-1.sqlite is missing');
+  cluster.kill(victim.id, 'SIGKILL', { hold: true });
+  for (const end of ['', '-wal', '-shm']) rmSync(second + end, { force: true });
+  await cluster.restart(victim.id);
+  await cluster.seal(WAIT_MS);
+  await new Views(cluster).untilLevel(WAIT_MS);
+  expect(logOf(victim)).toContain('unit-2.sqlite was empty or missing');
+  await cluster.stop();
+  expect(verifyFiles(cluster)).toEqual([]);
 });
 
 test.for([

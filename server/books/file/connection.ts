@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync, mkdirSync, realpathSync } from 'node
 import { dirname, join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
+import { lockFile } from '../../system/files/lock-file.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
 import { isCorruption } from './corruption.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
@@ -27,17 +28,20 @@ export function booksFile(folder: string, unit: number): string {
 
 /**
  * Makes the file if there is none, and refuses one that is not the books of this unit in this
- * cluster. The storage thread must get the file only afterwards.
+ * cluster. The storage thread must get the file only afterwards. Gives true if the books are new.
  */
-export function prepareFile(file: string, unit: number, clusterId: string): void {
+export function prepareFile(file: string, unit: number, clusterId: string): boolean {
   const database = openToWrite(file);
+  let isNew: boolean;
   try {
-    if (!hasSchema(database)) createSchema(database, unit, clusterId);
+    isNew = !hasSchema(database);
+    if (isNew) createSchema(database, unit, clusterId);
     assertIdentity(readMeta(database), file, unit, clusterId);
   } finally {
     database.close();
   }
   syncPath(dirname(file));
+  return isNew;
 }
 
 /** SQLite opens a file read-only if it lacks the right to write, and that would pass for damage. */
@@ -148,12 +152,10 @@ export function addNumbers(database: Database): void {
  */
 export function lockToWrite(file: string): Database {
   mkdirSync(dirname(file), { recursive: true });
-  const lock = new Sqlite(`${file}.lock`, { timeout: 0 });
   try {
-    lock.exec('BEGIN EXCLUSIVE');
-    return lock;
+    return lockFile(`${file}.lock`, 0);
   } catch (error) {
-    lock.close();
+    if (!isLocked(error)) throw error;
     throw new Error(`${file} has another writer`, { cause: error });
   }
 }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { LogLine } from '../../core/log-line.ts';
@@ -35,6 +36,9 @@ export class Checker {
     this.#options = options;
     this.#lookMs = Math.min(LOOK_MS_MAX, options.periodMs / 4);
     this.#timer = setInterval(() => {
+      // Open connections go on with a deleted file, and so would never tell.
+      for (const books of options.books())
+        if (!existsSync(books.file)) books.noteCorruption(`${books.file} is missing`);
       this.#work ??= this.#look().finally(() => {
         this.#work = null;
       });

@@ -121,7 +121,7 @@ export class SqliteBooks extends BooksReads implements Books {
   get pages(): Pages {
     return (
       this.unlessCorrupt(() => this.reader.pages()) ?? {
-        usedBytes: statSync(this.file).size,
+        usedBytes: statSync(this.file, { throwIfNoEntry: false })?.size ?? 0,
         freeBytes: 0,
       }
     );

@@ -15,7 +15,7 @@ import {
 } from '../file/connection.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { dropOtherGenerations, removeAllGenerations } from '../file/generation.ts';
-import { noteCheck } from '../file/last-check.ts';
+import { noteCheck, readLastCheck } from '../file/last-check.ts';
 import { takeInWal } from '../file/leftover-wal.ts';
 import { BooksReader } from '../read/reader.ts';
 import type { FeedEnd } from './commit-feed.ts';
@@ -188,7 +188,13 @@ export class StorageThread {
     if (this.#unconverted.delete(file)) return unconverted!;
     try {
       if (!this.#takenIn.delete(file)) takeInWal(file);
-      prepareFile(file, unit, clusterId);
+      // Only books that were there before have the note of a check.
+      if (prepareFile(file, unit, clusterId) && readLastCheck(file) !== null) {
+        this.corruptions += 1;
+        this.#log('error', `unit ${unit}: the books are corrupt: ${file} was empty or missing`, {
+          unit,
+        });
+      }
       return null;
     } catch (error) {
       if (!isCorruption(error as Error)) throw error;

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import Sqlite from 'better-sqlite3';
 import { SLOT_COUNT, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { addSums } from '../../core/books/sum.ts';
@@ -239,6 +239,7 @@ function unread(file: string, error: Error & { readonly code: string }): Evenkee
       : /^SQLITE_(READONLY|CANTOPEN|PERM|AUTH)/.test(code)
         ? 'this user may not read it, or not write beside it, which SQLite needs while no server has it open: verify a copy'
         : 'the disk failed, or this machine lacks disk space or memory';
-  const text = `${file} was not verified, and nothing is known of its books: ${todo} (${code}: ${message})`;
+  const cause = existsSync(file) ? todo : 'it is missing';
+  const text = `${file} was not verified, and nothing is known of its books: ${cause} (${code}: ${message})`;
   return new EvenkeelError('books_unread', text, { cause: error });
 }

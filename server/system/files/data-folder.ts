@@ -3,10 +3,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statfsSync } from 'no
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
-import Database from 'better-sqlite3';
 import { z } from 'zod';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogIdentity } from '../../core/log/log.ts';
+import { lockFile } from './lock-file.ts';
 import { formerFolderOf } from './promoted-folder.ts';
 import { syncPath } from './sync-path.ts';
 import { parseWhole, writeWhole } from './whole-file.ts';
@@ -203,21 +203,12 @@ function repairIdentity(path: string): boolean {
   return hasCopy;
 }
 
-/**
- * Node has no file locks, but SQLite does: an exclusive transaction on an otherwise empty file. The
- * kernel ends the lock with the process, so no stale lock stays. Containers that share the folder
- * see it too.
- */
+/** Locks a file in the folder, until the result is called or the process ends. */
 export function lock(path: string, file = LOCK_FILE, waitMs = 0): () => void {
-  let database: Database.Database | null = null;
   try {
-    const held = new Database(join(path, file), { timeout: waitMs });
-    database = held;
-    held.pragma('locking_mode = EXCLUSIVE');
-    held.exec('BEGIN EXCLUSIVE');
+    const held = lockFile(join(path, file), waitMs);
     return () => held.close();
   } catch (error) {
-    database?.close();
     const { code, message } = error as { code?: unknown; message: string };
     if (String(code).startsWith('SQLITE_BUSY')) {
       const text = `data_folder_locked: ${path} is in use by another process; stop that one first, or use another folder`;
