@@ -13,7 +13,7 @@ const BYTES_A_SECOND = 10e6;
 /** What replaces an old table takes at most this many times its bytes. */
 const GROWTH_MAX = 1.25;
 /** It computes the checksums of about this many bytes of the books in a second, and verifies them. */
-const CHECKED_BYTES_A_SECOND = 20e6;
+const CHECKED_BYTES_A_SECOND = 10e6;
 /** The checksum trees take about this share of books that are full of notes, and less of most others. */
 const TREES_SHARE = 0.1;
 const MIB = 1 << 20;
