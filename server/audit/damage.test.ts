@@ -22,6 +22,8 @@ import { answerOfOwn, reported } from './export/own-replica.ts';
 import type { Ask, Question } from './export/questions.ts';
 import { blamingBooks, type Finding } from './log/damage.ts';
 import { AuditStore, storeFile } from './log/store.ts';
+import { originOf } from './signing/keys.ts';
+import { Signatures } from './signing/signatures.ts';
 import { MadeUpUnit, slotsOf } from './testing/made-up-logs.ts';
 import { Auditor } from './thread/auditor.ts';
 
@@ -193,12 +195,22 @@ const notes: string[][] = [];
 const past: Server[] = [];
 const right: string[][] = [];
 const sound = new Server().start();
+const elsewhere = new Server().place;
+const second = new Signatures({ ...elsewhere, server: 2, zone: 'b' }, elsewhere.dataDir);
 // The first release has written the first seal, so that its table has rows too.
 const upgrade = vi.spyOn(AuditStore.prototype, 'upgrade').mockReturnValue();
 for (let epoch = 1; epoch <= EPOCH + 1; epoch += 1) {
   const { notary } = sound.follow(epoch).auditor;
   upgrade.mockRestore();
-  notes[epoch] = notary.sign(notary.heads(LOGS).map((head) => ({ head, cosignatures: [] })));
+  notes[epoch] = notary.sign(
+    notary.heads(LOGS).map((head) => {
+      const line = second.cosign({ ...head, origin: originOf('c', head.log) }, 1);
+      return {
+        head,
+        cosignatures: [{ line, key: second.cosignerKey, differs: false, signedSize: 0 }],
+      };
+    }),
+  );
   for (const log of LOGS) inFile(sound.file(log), EMPTY_WAL);
   past[epoch] = new Server(sound);
   if (epoch >= EPOCH) right[epoch] = sound.answers();
@@ -337,6 +349,16 @@ it('corrupt books are reported, sign nothing, and are followed again once they a
   expect([auditor.notary.heads([1]), auditor.notary.checkpoint(1)]).toEqual([[], null]);
   auditor.booksChanged({ unit: 1, generation: 2, isUsable: true });
   expect(server.follow(EPOCH + 1).answers()).toEqual(right[EPOCH + 1]);
+});
+
+it('a checkpoint of one server alone outvotes nobody', () => {
+  const [own] = world.units.splice(0, 1, historyOf(1, 1n));
+  const alone = notes[EPOCH]!.map((note) => note.replace(/.*\n$/, ''));
+  const [cosigned] = notes.splice(EPOCH, 1, alone);
+  const server = new Server().start(0).follow(EPOCH).follow(EPOCH);
+  onTestFinished(() => server.auditor.close());
+  [world.units[0], notes[EPOCH]] = [own!, cosigned!];
+  expect(server.findings).toEqual([]);
 });
 
 it('a store of books that differ is rebuilt once, and again when they are replaced', () => {
