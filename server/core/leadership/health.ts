@@ -30,7 +30,7 @@ export interface HealthView {
     readonly isFit: boolean;
     readonly rttMs: number | null;
     readonly clockOffsetMs: number | null;
-    /** How far the peer's log is durable, as `Log.durableEnd` counts. */
+    /** How far the peer's log is durable, as `Log.promisedEnd` counts. */
     readonly logEnd: number;
   }[];
 }

@@ -39,7 +39,7 @@ import { Cleaning } from './cleaning.ts';
 import type { Contents } from './contents.ts';
 import { EntryCache } from './entry-cache.ts';
 import { check, type LogError } from './error.ts';
-import { type LogIdentity, segmentName, viewOf } from './format.ts';
+import { type LogIdentity, type LogPlace, segmentName, viewOf } from './format.ts';
 import { markInDoubt, mergeVotes, noteEnd, votesOf } from './merge-votes.ts';
 import { type RecordFields, RecordType, recordBytes } from './record.ts';
 import { recover } from './recovery.ts';
@@ -111,11 +111,14 @@ export class Log {
   #compressedBefore = 0;
   /** The segments up to this one must go, however few dead bytes they have. */
   #purgeThrough = 0;
+  /** The log is durable up to here, in a segment that the votes file names. */
+  #named: LogPlace;
 
   private constructor(disk: Disk, identity: LogIdentity, options: LogOptions) {
     this.#votes = new Votes(disk, (error) => this.#writer.fail(error));
     const recovered = recover(disk, identity, this.#votes.reached);
     const { contents, tail, end, tailRewrite, torn, uncertain, highestFile, unused } = recovered;
+    this.#named = this.#votes.reached;
     this.#disk = disk;
     this.#contents = contents;
     this.#segmentBytes = options.segmentBytes;
@@ -377,7 +380,16 @@ export class Log {
   get durableEnd(): number {
     const { segment, offset } = this.#writer.end;
     if (this.recovering.length > 0 || (this.rot !== null && segment === 0)) return 0;
-    return 1 + segment * 2 ** 32 + offset;
+    return numberOf({ segment, offset });
+  }
+
+  /**
+   * Peers may hold this much of `durableEnd` against the next start. A new segment can be cut off
+   * without a trace until the votes file names it, and nothing in it is acknowledged before that.
+   */
+  get promisedEnd(): number {
+    const isNamed = this.#writer.end.segment === this.#named.segment;
+    return Math.min(this.durableEnd, isNamed ? Number.POSITIVE_INFINITY : numberOf(this.#named));
   }
 
   /** Only flushes since the start are counted. */
@@ -416,6 +428,7 @@ export class Log {
     this.#writer.write(batches, ends, this.#voteSteps(), (error) => {
       if (error === null) {
         this.#flushes += 1;
+        this.#named = this.#writer.end;
         this.#flushedSegment = this.#writer.end.segment;
         this.#cache.markDurable(added);
         for (const { unit, entry } of moved) unit.finishMove(entry);
@@ -525,4 +538,8 @@ export class Log {
   #checkUsable(): void {
     if (this.#writer.failure !== null) throw this.#writer.failure;
   }
+}
+
+function numberOf({ segment, offset }: LogPlace): number {
+  return 1 + segment * 2 ** 32 + offset;
 }

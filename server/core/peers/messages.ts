@@ -43,7 +43,7 @@ export interface EnvelopeMessage {
   readonly echoUs: number;
   /** The sender's wall clock, in ms since 1970. */
   readonly wallMs: number;
-  /** How far the sender's log is durable, as `Log.durableEnd` counts. */
+  /** How far the sender's log is durable, as `Log.promisedEnd` counts. */
   readonly logEnd: number;
   /** True if the sender's disk, event loop or clock could not be relied on lately. */
   readonly isSick: boolean;
