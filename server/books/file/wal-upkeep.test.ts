@@ -3,6 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { BooksDamage } from './checksums/damage.ts';
 import { openToRead, openToWrite } from './connection.ts';
 import {
   CHECKPOINT_BYTES_MAX,
@@ -38,7 +39,7 @@ function newWriter() {
     if (statSync(file).size > before) return 'c';
     return synced.pop() === statSync(`${file}-wal`).ino ? 's' : '.';
   };
-  return { file, commit, sync };
+  return { file, commit, sync, upkeep };
 }
 
 test('a WAL is synced every few commits, and checkpointed at lengths that differ', () => {
@@ -72,4 +73,10 @@ test('a sync that fails is not swallowed', () => {
     throw new Error('EIO');
   });
   expect(() => Array.from({ length: 10 }, commit)).toThrow('EIO');
+});
+
+test('a WAL that is gone counts as damage, which a repair mends, and not as a failed disk', () => {
+  const { file, upkeep } = newWriter();
+  rmSync(`${file}-wal`);
+  expect(() => upkeep.empty()).toThrow(BooksDamage);
 });

@@ -1,7 +1,8 @@
 import { randomInt } from 'node:crypto';
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import type { Database } from 'better-sqlite3';
 import { syncPath } from '../../system/files/sync-path.ts';
+import { BooksDamage } from './checksums/damage.ts';
 import { PAGE_BYTES } from './connection.ts';
 
 /** A longer WAL would save few writes, and make reads and restarts slower. */
@@ -49,7 +50,7 @@ export class WalUpkeep {
     const { log, checkpointed } = state;
     if (checkpointed === log || log < this.#syncedPages) this.#syncedPages = 0;
     if ((log - Math.max(checkpointed, this.#syncedPages)) * PAGE_BYTES < UNSYNCED_BYTES_MAX) return;
-    syncPath(this.#wal);
+    this.#sync();
     this.#syncedPages = log;
   }
 
@@ -60,8 +61,15 @@ export class WalUpkeep {
     this.#database.pragma('busy_timeout = 0');
     if (busy !== 0) return false;
     this.#syncedPages = 0;
-    syncPath(this.#wal);
+    this.#sync();
     return true;
+  }
+
+  /** SQLite deletes the WAL when any connection opens a file that is cut off to nothing. */
+  #sync(): void {
+    if (!existsSync(this.#wal))
+      throw new BooksDamage(this.#database.name, 'file', 'its WAL is gone');
+    syncPath(this.#wal);
   }
 
   #checkpoint(mode: 'NOOP' | 'PASSIVE' | 'TRUNCATE'): WalState {
