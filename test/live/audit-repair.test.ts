@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { expect, onTestFinished, test } from 'vitest';
@@ -57,3 +57,22 @@ test.for([
     expect(rebuilds()).toEqual([2, 0, 0]);
   },
 );
+
+test('another replica signs for a leader whose audit log has stopped', async () => {
+  const folder = tempFolder(onTestFinished);
+  const cluster = await startCluster(onTestFinished, folder);
+  cluster.kill(1, 'SIGKILL', { hold: true });
+  for (const name of ['cosigner.key', 'cosigner.key.copy'])
+    writeFileSync(join(cluster.server(1).folder, 'data/audit', name), 'garbage');
+  await cluster.restart(1);
+  const client = connect(onTestFinished, cluster.addresses);
+  const led = async () =>
+    (await client.topology()).units.find(({ id, leaderServerId }) => id > 0 && leaderServerId === 1)
+      ?.id;
+  await until('its lead', WAIT_MS, async () => (await led()) !== undefined);
+  const unit = await led();
+  const line = ['audit', 'export', join(folder, 'bundle'), '--servers', cluster.addresses[1]!];
+  expect(await run(onTestFinished, line)).toMatchObject({ code: 0 });
+  const checkpoint = readFileSync(join(folder, `bundle/unit-${unit}/checkpoint`), 'utf8');
+  expect(checkpoint.match(/server-\d/g)!.sort()).toEqual(['server-2', 'server-3']);
+});

@@ -1,4 +1,4 @@
-import { existsSync, lstatSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, realpathSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Sqlite from 'better-sqlite3';
@@ -191,3 +191,33 @@ test.for([
     expect(verifyFiles(cluster)).toEqual([]);
   },
 );
+
+test('a founder whose configuration names only itself mends its books from servers that joined later', async () => {
+  const cluster = await startCluster(
+    onTestFinished,
+    tempFolder(onTestFinished),
+    {},
+    { zones: 1, units: 1 },
+  );
+  const client = connect(onTestFinished, cluster.addresses);
+  await client.createAccounts([{ id: 1n, ledger: 978, code: 1 }]);
+  for (const { id, member } of await cluster.startJoiners(ZONES.slice(1))) {
+    await whenAllowed(() => client.addZone(ZONES[id - 1]!));
+    await whenAllowed(() => client.addServer(member));
+  }
+  await until('three voters', WAIT_MS, async () =>
+    (await client.topology()).units.every(({ voters }) => voters.length === 3),
+  );
+  const founder = cluster.server(1);
+  expect(
+    JSON.parse(readFileSync(join(founder.folder, 'config.json'), 'utf8')).servers,
+  ).toHaveLength(1);
+  founder.restarts = 'never';
+  await founder.end();
+  const file = join(founder.folder, 'data/books/unit-1.sqlite');
+  rmSync(`${file}-wal`, { force: true });
+  truncateSync(file, 8_192);
+  await cluster.restart(1);
+  await until('new books', WAIT_MS, () => isCopied(file));
+  expect(await client.lookupAccounts([1n])).toHaveLength(1);
+});

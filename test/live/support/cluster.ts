@@ -17,7 +17,14 @@ export async function startCluster(
   more?: Partial<
     Pick<
       LocalClusterOptions,
-      'units' | 'command' | 'serversPerZone' | 'drill' | 'metrics' | 'administrators' | 'tls'
+      | 'units'
+      | 'zones'
+      | 'command'
+      | 'serversPerZone'
+      | 'drill'
+      | 'metrics'
+      | 'administrators'
+      | 'tls'
     >
   >,
 ): Promise<LocalCluster> {
