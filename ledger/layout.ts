@@ -159,6 +159,8 @@ export const RuleVersion = {
   reminders: 25,
   /** Servers ask each other for their replicas' digests. No rule of the ledger changes. */
   comparedReplicas: 26,
+  /** Replicas give what links a bundle to an older checkpoint. No rule of the ledger changes. */
+  linkedBundles: 26,
   /** This release can apply no newer rules. */
   last: 26,
 } as const;

@@ -44,11 +44,15 @@ export const EVER = {
  * Three units that have booked transfers of every kind, sealed now and then, also while money was
  * between them, and given new keys.
  */
-export function worldAfter(seed: number, random: Random, { endsWithSeal = false } = {}): World {
+export function worldAfter(
+  seed: number,
+  random: Random,
+  { endsWithSeal = false, notes = 0 } = {},
+): World {
   const world = new World({ seed, units: UNITS.length });
   const { scheduler } = world;
   world.start();
-  const plan = testPlan({ ...LOAD, imports: 0.3 * random.below(2) }, STEPS * STEP_MS);
+  const plan = testPlan({ ...LOAD, notes, imports: 0.3 * random.below(2) }, STEPS * STEP_MS);
   const load = startLoad(world, { ...plan, drill: 'bundles', seed, units: UNITS.length });
   for (let step = 0; step < STEPS; step += 1) {
     const { gateway, changes } = world.host(SERVER).server!;

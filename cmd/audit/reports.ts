@@ -155,6 +155,15 @@ function warningsOf(bundle: Bundle, flags: CamtFlags): string[] {
   ];
 }
 
+/** With other decimal places, the same proved amounts would read very differently. */
+function unboundText({ ledgers }: Bundle): string {
+  const all = [...ledgers.values()].map(
+    ({ number, currency, currencyCode, scale }) =>
+      `ledger ${number} is ${currencyCode ?? currency} with ${scale}`,
+  );
+  return `no proof binds currencies and decimal places, so check them: ${all.join(', ')}`;
+}
+
 async function write(
   folder: string,
   { output }: Flags,
@@ -171,8 +180,10 @@ async function write(
           signal.throwIfAborted();
         };
       };
-      const { pieces, count, warnings = [] } = await make(openBundle(folder), begin);
+      const bundle = openBundle(folder);
+      const { pieces, count, warnings = [] } = await make(bundle, begin);
       await writeReport(pieces, output, begin('writing', count));
+      progress.note(unboundText(bundle));
       for (const warning of warnings) progress.note(`warning: ${warning}`);
     }),
   );

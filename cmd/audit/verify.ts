@@ -4,15 +4,6 @@ import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 
-interface Flags {
-  readonly policy?: string;
-  readonly formerPolicy?: string;
-  readonly dropped?: string;
-  readonly since: readonly string[];
-  readonly explain?: true;
-  readonly json?: true;
-}
-
 /** Adds `audit verify`. It runs the program that every bundle contains, and exits with its code. */
 export function register(audit: Command): void {
   audit
@@ -27,6 +18,16 @@ export function register(audit: Command): void {
       addValue,
       [],
     )
+    .option('--strict', 'fail instead of warning if the checkpoint does not bind all that is shown')
+    .option(
+      '--witnesses <file>',
+      'your own list of witnesses, with the quorum that must have cosigned',
+    )
+    .option(
+      '--witnessed <file>',
+      "what 'audit witness --bundle' wrote for this bundle; repeatable",
+      addValue,
+    )
     .option(
       '--former-policy <file>',
       'after a restore or promotion: the keys to trust for checkpoints of the former cluster',
@@ -35,24 +36,27 @@ export function register(audit: Command): void {
       '--dropped <folder>',
       "after a promotion: the bundle of 'salvage --bundle', to show what was lost",
     )
+    .option(
+      '--accept-lost <cluster>',
+      'accept that witnesses saw more of this former cluster than its successor has; repeatable',
+      addValue,
+    )
     .option('--explain', 'show details of what failed')
     .option('--json', 'print JSON')
-    .action(
-      async (folder: string, { policy, formerPolicy, dropped, since, explain, json }: Flags) => {
-        const args = [
-          folder,
-          ...(policy === undefined ? [] : ['--policy', policy]),
-          ...(formerPolicy === undefined ? [] : ['--former-policy', formerPolicy]),
-          ...(dropped === undefined ? [] : ['--dropped', dropped]),
-          ...since.flatMap((file) => ['--since', file]),
-          ...(explain === true ? ['--explain'] : []),
-          ...(json === true ? ['--json'] : []),
-        ];
-        process.exitCode = json
-          ? await verifyAsJson(main, args)
-          : await main(args, (line: string) => console.log(colouredVerdicts(line)), refuse);
-      },
-    );
+    .action(async (folder: string, { json }: { json?: true }, command: Command) => {
+      const args = [folder, ...argumentsOf(command)];
+      process.exitCode = json
+        ? await verifyAsJson(main, args)
+        : await main(args, (line: string) => console.log(colouredVerdicts(line)), refuse);
+    });
+}
+
+/** The verifier has the same options as the command. */
+function argumentsOf(command: Command): string[] {
+  return command.options.flatMap((option) => {
+    const values: (string | true)[] = [command.getOptionValue(option.attributeName()) ?? []].flat();
+    return values.flatMap((value) => (value === true ? [option.long!] : [option.long!, value]));
+  });
 }
 
 /** Prints the verifier's report with `ok` added, and gives its exit code. */

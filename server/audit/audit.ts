@@ -50,7 +50,7 @@ export interface AuditView extends LogProgress {
 
 type Core = Pick<
   Server,
-  'units' | 'unit' | 'registry' | 'gateway' | 'changes' | 'isCutOff' | 'health'
+  'units' | 'unit' | 'registry' | 'gateway' | 'changes' | 'isCutOff' | 'health' | 'version'
 >;
 
 /**

@@ -19,6 +19,8 @@ export interface Claim {
 export interface Verdict {
   readonly verdict: 'VERIFIED' | 'SELF-CONSISTENT' | 'FAILED';
   readonly claims: readonly Claim[];
+  /** The verdict does not vouch for what a warning with the code `unbound` names. */
+  readonly warnings: readonly Required<Pick<Claim, 'subject' | 'code' | 'text'>>[];
 }
 
 export interface VerifyOptions {
@@ -26,6 +28,10 @@ export interface VerifyOptions {
   readonly formerPolicy?: Uint8Array | undefined;
   readonly since?: readonly Uint8Array[];
   readonly explain?: boolean;
+  readonly strict?: boolean;
+  readonly witnesses?: Uint8Array;
+  readonly witnessed?: readonly Uint8Array[];
+  readonly acceptLost?: readonly string[];
 }
 
 export interface NoteKey {
@@ -115,6 +121,12 @@ export class OwedNotes {
   /** False if the entry is not that of one of `holds`, from which it is taken otherwise. */
   addHold(unit: number, entry: Uint8Array): boolean;
 }
+export const IDS_NAMED_MAX: number;
+/** Yields each key that occurs more than once, as Latin-1. `eachKey` is called several times. */
+export function repeatedKeys<Place>(
+  count: number,
+  eachKey: (look: (key: Uint8Array, place: Place) => void) => unknown,
+): AsyncGenerator<[key: string, places: Place[]]>;
 export class Sha256 {
   update(bytes: Uint8Array): this;
   digest(): Uint8Array;

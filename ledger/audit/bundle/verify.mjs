@@ -1,11 +1,13 @@
 #!/usr/bin/env node
-// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] [--policy FILE] [--since CHECKPOINT]... [--former-policy FILE] [--dropped FOLDER] [--explain] [--json]
+// Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] --policy FILE [OPTIONS], as OPTIONS lists them below.
 // Needs nothing but Node 18 or later, or a browser (see verifyBundle). What the bytes mean: docs/reference/audit-format.md.
 //
 // Exit 0: VERIFIED, by keys from outside the bundle. 3: SELF-CONSISTENT, but only by keys that the bundle names itself.
 // 1: FAILED, each failure with a reason code. 2: the arguments make no sense.
 //
 // All input may be hostile: numbers are parsed before they are used, and any error at all is a failure.
+// The bank has all keys, so a signature alone settles nothing: each claim must lead by hashes to epochs/checkpoint, which
+// the auditor keeps. Older bundles lack some of these links, and each such gap gets a warning with the code `unbound`.
 
 const REASONS = {
   account_elsewhere: 'an account belongs to another unit',
@@ -13,6 +15,7 @@ const REASONS = {
   account_missing: 'a record moves an account that is not there',
   account_twice: 'an account is there twice',
   accounts_omitted: 'not all accounts of the ledger are there',
+  backdated: 'a record or a seal has an earlier time than a seal before it',
   balance_range: 'a balance goes below 0, or above what there may be',
   base64: 'not base64 in its only canonical form',
   bundle_form: 'bundle.json is malformed, or is for a newer verifier',
@@ -28,7 +31,10 @@ const REASONS = {
   file_unlisted: 'a file is not in the manifest',
   file_unproved: 'nothing proves what this file says',
   key_form: 'not a verifier key, or its id is not its own',
+  key_type: 'only Ed25519 keys can be checked here, so ask the owner for one',
   key_unusable: 'not an Ed25519 key, or no Ed25519 here: use a newer Node or browser',
+  leaf_unbound:
+    "a record lies beyond the bundle's last epoch, so it could still be changed; ask for a new bundle",
   log_foreign: 'this is of another log',
   log_forked:
     'the older log is not a prefix of this one: something was changed after it had been shown',
@@ -40,9 +46,12 @@ const REASONS = {
   manifest_signature: 'the manifest must have one signature, by a key of the policy',
   note_changed: "a transfer's note is not the one that was logged",
   note_form: 'not a signed note',
+  note_late: "a transfer's note or hold was logged after a seal that covers the transfer",
   note_not_erased: "a transfer's note is shown as erased, and no record of an erasure follows it",
   note_withheld: "a transfer's note, or the hold that it may come from, is left out",
   number: 'not a count, or one above 2^53',
+  past_unproved:
+    'the logs are not shown to begin with all that a witness saw of a former cluster; have the bank account for what was lost, then give --accept-lost with this id',
   policy_form: 'the policy has a malformed line, or not exactly one quorum',
   proof_form: 'not a proof with an entry',
   proof_index: 'the proof is of another leaf, or its rows are out of order',
@@ -58,13 +67,18 @@ const REASONS = {
   slots_differ: 'units do not agree on where accounts live: one could be in two of them',
   since_needed: 'name the older checkpoint: --since FILE',
   since_unproved: 'the bundle has no proof from that checkpoint on: export it with --since',
+  statement_changed: 'the postings up to the older checkpoint are not those that it binds',
   statement_incomplete: 'a posting was left out, added, moved or changed',
   states_root: 'balances are not those that were sealed',
   text_form: 'a text is not UTF-8',
   totals_root: 'totals are not those that were sealed',
+  transfer_twice: 'one unit has booked two transfers with one id',
   unbalanced: 'debits do not equal credits',
+  unbound: 'a part is not bound by the checkpoint, as the warnings say; ask for a new bundle',
   uncleared: 'money was sent that has neither arrived nor is on its way',
   unit_missing: 'not all units are there',
+  unwitnessed: "the witness's file does not cover this bundle; ask for one made with --bundle",
+  witnesses_missing: 'too few of your witnesses have cosigned all logs for your quorum',
 };
 
 /** What does not hold. `where`: the file, account or line; `details` for --explain, such as hashes that differ. */
@@ -415,11 +429,14 @@ class ChangingTree {
 
 const LOG_KEY = 1;
 const COSIGNER_KEY = 4;
+const OTHER_KEYS = { 2: 'ECDSA', 6: 'ML-DSA-44' };
 
 export function parseKey(text) {
   const [, name, id, encoded] = /^([^+\s]+)\+([0-9a-f]{8})\+(\S+)$/.exec(text) ?? [];
   must(name !== undefined, 'key_form', text.slice(0, 80));
   const bytes = decodeBase64(encoded);
+  const type = `${name} has type ${bytes[0]} (${OTHER_KEYS[bytes[0]] ?? 'unknown'})`;
+  must(bytes[0] === LOG_KEY || bytes[0] === COSIGNER_KEY, 'key_type', type);
   const ownId = hex(sha256(join(utf8.encode(`${name}\n`), bytes)).subarray(0, 4));
   must(id === ownId && bytes.length === 33, 'key_form', name);
   return { name, id, type: bytes[0], publicKey: bytes.subarray(1) };
@@ -441,6 +458,9 @@ export function parseNote(bytes) {
   return { text: note.slice(0, end), signatures };
 }
 
+/** The time of a cosignature, in seconds since 1970. */
+const secondsOf = (signature) => new DataView(signature.slice(0, 8).buffer).getBigUint64(0);
+
 /** Those of the keys that signed the note. Other signatures say nothing; a wrong one by a known key is a failure. */
 export async function signersOf({ text, signatures }, keys) {
   const signers = new Set();
@@ -451,7 +471,7 @@ export async function signersOf({ text, signatures }, keys) {
     must(signature.length === (isCosigner ? 72 : 64), 'signature_wrong', name);
     let [message, signed] = [text, signature];
     if (isCosigner) {
-      const seconds = new DataView(signature.slice(0, 8).buffer).getBigUint64(0);
+      const seconds = secondsOf(signature);
       [message, signed] = [`cosignature/v1\ntime ${seconds}\n${text}`, signature.subarray(8)];
     }
     must(await isSigned(key.publicKey, utf8.encode(message), signed), 'signature_wrong', name);
@@ -795,12 +815,27 @@ function parseSeal(entry) {
     epoch: u32(body, 0),
     after: u32(body, 4),
     timestamp: big(body, 8, 2),
+    lastRow: big(entry, AT.time, 2),
     accountCount: u32(body, 16),
     before: u64(body, 24),
     contentHash: body.subarray(32, 64),
     accountsRoot: body.subarray(64, 96),
     totalsRoot: body.subarray(96, 128),
   };
+}
+
+/** What is appended must not pass for a part of the sealed past. Only an import has an older time, and says so. */
+function mustFollowSeal(entry, seal) {
+  const time = big(entry, AT.time, 2);
+  const isImported = (u16(entry, AT.flags) & FLAG.imported) !== 0;
+  if (time > seal.lastRow && (isImported || time >= seal.timestamp)) return;
+  must(false, 'backdated', idText(idKey(entry)));
+}
+
+function mustAscend(earlier, later) {
+  if (earlier === null || later === null) return;
+  const ascends = earlier.timestamp <= later.timestamp && earlier.lastRow <= later.lastRow;
+  must(ascends, 'backdated', `the seal of epoch ${later.epoch}`);
 }
 
 const OPEN_BYTES = 184;
@@ -972,6 +1007,9 @@ function readText(files, path) {
   return readAll(files, path);
 }
 
+/** macOS and Windows leave these in a folder that was opened, copied or zipped. */
+const DESKTOP_FILE = /^__MACOSX\/|(^|\/)(\.DS_Store|\._[^/]*|Thumbs\.db|desktop\.ini)$/i;
+
 /** The folder holds exactly the files of its manifest. */
 async function checkFiles(files, manifest) {
   const listed = new Set(['MANIFEST']);
@@ -1003,31 +1041,34 @@ async function checkManifest({ cluster }, manifest, policy) {
 /** A ledger or an id in any other form would match no row, so that nothing of it could be missing. */
 function isScope({ kind, ledger, account, transfer }) {
   const isId = (id) => typeof id === 'string' && /^\d{1,39}$/.test(id);
+  const subjects = [ledger, account, transfer].filter((one) => one !== undefined).length;
+  if (subjects > 1) return false;
   if (kind === 'ledger') return ledger >>> 0 === ledger;
   // A clearing account is another one in each unit.
   if (kind === 'account' || kind === 'balance')
     return isId(account) && BigInt(account) >> 64n < 2n ** 64n - 1n;
   if (kind === 'transfer') return isId(transfer);
-  return ['all', 'trial-balance', 'consistency'].includes(kind);
+  return subjects === 0 && ['all', 'trial-balance', 'consistency'].includes(kind);
 }
 
 /** What else stood there nobody would have checked, and of a field that is there twice other programs may take the first one. */
 function hasOnlyKnownFields(text, info) {
   const { version, cluster, made, fromEpoch, toEpoch } = info;
-  const notes = version === 3 ? info.notes : undefined;
+  const notes = version >= 3 ? info.notes : undefined;
+  const since = version >= 4 ? info.since : undefined;
   const { kind, ledger, account, transfer } = info.scope;
   const about = { version, cluster, made, fromEpoch, toEpoch };
   const scope = { kind, ledger, account, transfer };
   const ledgers = info.ledgers.map(({ ledger, currency, scale, currencyCode }) => {
-    return { ledger, currency, scale, currencyCode: version === 3 ? currencyCode : undefined };
+    return { ledger, currency, scale, currencyCode: version >= 3 ? currencyCode : undefined };
   });
   const units = info.units.map(({ unit, fromTime, toTime }) => ({ unit, fromTime, toTime }));
-  const values = [about, scope, notes ?? [], ...ledgers, ...units].flatMap(Object.values);
+  const values = [about, scope, notes ?? [], since ?? [], ...ledgers, ...units].flatMap(Object.values);
   const withoutSpaces = text.replace(/("(?:[^"\\]|\\.)*")|\s+/g, '$1');
   // In this order: what is nested deeply takes minutes to write.
   return (
     values.every((value) => typeof value !== 'object') &&
-    withoutSpaces.length === JSON.stringify({ ...about, scope, ledgers, units, notes }).length &&
+    withoutSpaces.length === JSON.stringify({ ...about, scope, ledgers, units, notes, since }).length &&
     withoutSpaces === JSON.stringify(info)
   );
 }
@@ -1046,11 +1087,14 @@ function parseInfo(bytes) {
     hasOnlyKnownFields(text, info);
   // 2: a unit has more than one clearing account for another one, which verifiers that know 1 alone take for wrong.
   // 3: the bundle has the notes of its transfers, in a folder for each of the units in `notes`.
+  // 4: it has all that links it to the older epochs in `since`, and may have notes.
+  const ascends = (list) => list?.every((n, i) => Number.isSafeInteger(n) && n > (list[i - 1] ?? 0));
   const hasNotes =
-    info.version === 3 &&
-    ['all', 'ledger', 'account', 'transfer'].includes(info.scope.kind) &&
-    info.notes.every((unit, i) => Number.isSafeInteger(unit) && unit > (info.notes[i - 1] ?? 0));
-  const isKnown = info.version === 1 || info.version === 2 || hasNotes;
+    ['all', 'ledger', 'account', 'transfer'].includes(info.scope.kind) && ascends(info.notes);
+  const isKnown =
+    [1, 2].includes(info.version) ||
+    (info.version === 3 && hasNotes) ||
+    (info.version === 4 && ascends(info.since) && (hasNotes || info.notes === undefined));
   must(isKnown && isScope(info.scope) && isSound, 'bundle_form');
   return info;
 }
@@ -1072,8 +1116,27 @@ async function checkUsed(files, used, logs) {
 
 /** The folder of one log: its checkpoint, and proofs that lead to it. */
 class LogFolder {
-  constructor(files, folder, checkpoint) {
-    Object.assign(this, { files, folder, checkpoint });
+  /** For each older epoch that the bundle continues, ascending: { epoch, heads, size, seal }. The seal is null if the folder lacks it. */
+  older = [];
+
+  constructor(files, folder, checkpoint, claims) {
+    Object.assign(this, { files, folder, checkpoint, claims });
+    /** The checkpoint of the epochs binds so many leaves. A unit's own may have more, which only the bank's keys vouch for. */
+    this.bound = checkpoint.size;
+  }
+
+  has(name) {
+    return this.files.sizes.has(`${this.folder}/${name}`);
+  }
+
+  /** The seals of the older epochs that end at or before `leaf`. Warns of each that is missing. */
+  sealsBefore(leaf) {
+    const older = this.older.filter(({ size }) => size <= leaf);
+    for (const { epoch } of older.filter(({ seal }) => seal === null)) {
+      const text = `the bundle lacks the seal of epoch ${epoch}, so what it shows of the time until then may differ from what you saw`;
+      this.claims.warn(this.folder, 'unbound', text);
+    }
+    return older.filter(({ seal }) => seal !== null);
   }
 
   read(name) {
@@ -1086,18 +1149,29 @@ class LogFolder {
 
   /** The entry that is proved by that file; `index`: the leaf that it must be. */
   async entry(name, index) {
+    return (await this.proof(name, index)).entry;
+  }
+
+  async proof(name, index) {
     const proof = parseProof(await this.text(`${name}.tlog-proof`));
     mustEqual(proof.checkpoint, await this.text('checkpoint'), 'checkpoint_differs', name);
     must(index === undefined || proof.index === index, 'proof_index', name);
     const { size, root } = this.checkpoint;
     verifyInclusion(proof.index, size, leafHash(proof.entry), proof.hashes, root);
-    return proof.entry;
+    must(proof.index < this.bound, 'leaf_unbound', `leaf ${proof.index} of ${this.folder}`);
+    return proof;
+  }
+
+  /** An epoch's head of this unit is the beginning of the last epoch's. Otherwise the next bundle could drop the rest. */
+  async holdsHead({ size, root }) {
+    must(size <= this.bound, 'log_shrank', `from ${size} to ${this.bound} leaves`);
+    await this.holds(size, root);
   }
 
   /** The log, as it was with that size and root, is the beginning of what it is at the checkpoint. */
   async holds(size, root) {
     const now = this.checkpoint;
-    const hasProof = size >= now.size || this.files.sizes.has(`${this.folder}/consistency-${size}`);
+    const hasProof = size >= now.size || this.has(`consistency-${size}`);
     must(hasProof, 'since_unproved', `${now.origin}, ${size} leaves`);
     const proof = size >= now.size ? [] : await this.consistency(size);
     verifyConsistency(size, now.size, root, now.root, proof);
@@ -1161,8 +1235,11 @@ class Replay {
   place = -1n;
   #trees = new SealedTrees(true);
 
-  constructor(log, isWhole, { from, to, sealFrom, sealTo }, before, sealed) {
-    Object.assign(this, { log, isWhole, from, to, sealTo, accounts: before, sealed });
+  /** `stops`: the older seals within the period, ascending, each with the accounts that it has in the scope. */
+  constructor(log, isWhole, { from, to, sealFrom, sealTo, slots, stops }, before, sealed) {
+    Object.assign(this, { log, isWhole, from, to, sealTo, slots, accounts: before, sealed });
+    this.stops = [...stops];
+    this.lastSeal = sealFrom;
     this.accountCount = sealFrom?.accountCount ?? 0;
     this.sealBefore = from.size;
     this.contents = log.contents();
@@ -1190,6 +1267,7 @@ class Replay {
     if (this.isWhole)
       must(hashed.size === this.to.size, 'log_root', `${hashed.size} leaves of ${this.to.size}`);
     if (this.isWhole) mustEqual(hashed.root(), this.to.root, 'log_root');
+    while (this.stops.length > 0) this.#passStop();
     this.#compare();
     // A unit that missed epochs has one seal for both ends, and no records between.
     if (this.isWhole && this.content === undefined) await this.#checkContent(this.sealTo);
@@ -1219,15 +1297,34 @@ class Replay {
       if (this.isWhole) this.accountCount += 1;
     } else if (kind === KIND.transfer || kind === KIND.remainder) {
       this.#mustFollow(entry, kind === KIND.transfer ? 0 : 1);
+      while (this.stops.length > 0 && big(entry, AT.time, 2) > this.stops[0].seal.lastRow)
+        this.#passStop();
+      if (this.lastSeal !== null) mustFollowSeal(entry, this.lastSeal);
       const moved = this.accounts.post(entry, leaf);
       must(moved >= (this.isWhole ? 2 : 1), 'account_missing');
       this.postings += moved;
     } else {
       must(this.isWhole, 'record_foreign', `kind ${kind}`);
-      if (kind === KIND.slots)
+      if (kind === KIND.slots) {
         mustEqual(sha256(await this.#nextContent()), entry.subarray(32, 64), 'content_hash');
+        mustEqual(entry.subarray(32, 64), sha256(this.slots), 'slots_differ', this.log.folder);
+      }
       if (kind === KIND.seal) await this.#checkSeal(parseSeal(entry), index);
     }
+  }
+
+  /** Only the later seal vouches for a part of a log, and the bank could have made that one for other postings. */
+  #passStop() {
+    const { seal, accounts } = this.stops.shift();
+    for (const [key, { state }] of accounts.byId) {
+      const found = this.accounts.byId.get(key)?.state ?? NOTHING;
+      must(isSame(found, state), 'statement_changed', accountText(state));
+    }
+    for (const [key, { number, state }] of this.accounts.byId) {
+      const isNew = number >= seal.accountCount && u64(state, STATE.postings) === 0;
+      must(isNew || accounts.byId.has(key), 'statement_changed', accountText(state));
+    }
+    this.lastSeal = seal;
   }
 
   async #nextContent() {
@@ -1241,6 +1338,8 @@ class Replay {
     mustEqual(this.#trees.root(), seal.accountsRoot, 'states_root', `epoch ${seal.epoch}`);
     const follows = seal.before === this.sealBefore && seal.accountCount === this.accountCount;
     must(follows, 'seal_order', `epoch ${seal.epoch}`);
+    mustAscend(this.lastSeal, seal);
+    this.lastSeal = seal;
     this.sealBefore = index + 1;
     await this.#checkContent(seal);
   }
@@ -1269,8 +1368,8 @@ class Replay {
 }
 
 /** All accounts of the ledger are there: their totals are those sealed, and the groups beside them are of other ledgers. Gives the totals. */
-async function checkLedger(log, ledger, accounts, seal) {
-  const { size, numbers, rows, root } = await log.rows('totals', GROUP_BYTES);
+async function checkLedger(log, ledger, accounts, seal, name = 'totals') {
+  const { size, numbers, rows, root } = await log.rows(name, GROUP_BYTES);
   mustEqual(root, seal.totalsRoot, 'totals_root');
   const isGapless = numbers.every((number, i) => number === numbers[0] + i);
   const hasBegin = numbers[0] === 0 || u32(rows[0] ?? [], 0) < ledger;
@@ -1292,6 +1391,27 @@ function periodText({ sealFrom, sealTo }) {
   return `${since} until ${timeText(sealTo.timestamp)}`;
 }
 
+/** The seals of the period follow those of older epochs. Gives the stops that a replay of a part of the log must pass. */
+async function checkOlderSeals(log, { kind, ledger }, { from, to, sealFrom, sealTo }) {
+  mustAscend(sealFrom, sealTo);
+  const stops = [];
+  // All records of a period include its seals, which the replay checks.
+  for (const { epoch, size, seal } of log.sealsBefore(kind === 'all' ? from.size - 1 : to.size - 1)) {
+    mustAscend(seal, size <= from.size ? sealFrom : sealTo);
+    if (size <= from.size || (kind !== 'account' && kind !== 'ledger')) continue;
+    const accounts = await log.accounts(`states-${epoch}`, seal);
+    if (kind === 'ledger') await checkLedger(log, ledger, accounts, seal, `totals-${epoch}`);
+    stops.push({ seal, accounts });
+  }
+  return stops;
+}
+
+/** A proof of one account can't show that the unit has no other with its id, but their numbers would differ. */
+function numberText(log, { number }) {
+  const older = log.older.findLast(({ seal }) => seal !== null && number >= seal.accountCount);
+  return `number ${number} in its unit${older ? `, opened after epoch ${older.epoch}` : ''}`;
+}
+
 /** One unit between its seals. Gives what was found, in words, and the content of the later seal; of a ledger its totals there. */
 async function checkUnit(log, { kind, ledger, account }, range) {
   const { sealFrom, sealTo } = range;
@@ -1309,11 +1429,12 @@ async function checkUnit(log, { kind, ledger, account }, range) {
   }
   const sealed = await log.accounts('states-to', sealTo);
   const states = Array.from(sealed.byId.values(), ({ state }) => state);
+  const [first] = sealed.byId.values();
   if (account !== undefined) {
     must(states.length === 1 && String(idOf(states[0])) === account, 'account_foreign', account);
     const then = timeText(sealTo.timestamp);
     if (kind === 'balance')
-      return [`${accountText(states[0])} at ${then}: ${balancesOf(states[0])}`];
+      return [`${accountText(states[0])} at ${then}: ${balancesOf(states[0])}; ${numberText(log, first)}`];
   }
   if (account === undefined) mustLiveIn(range.unit, states, range.slots);
   const replay = new Replay(
@@ -1329,7 +1450,7 @@ async function checkUnit(log, { kind, ledger, account }, range) {
     const totals = await checkLedger(log, ledger, sealed, sealTo);
     return [`ledger ${ledger}: ${found}; debits are credits`, totals];
   }
-  if (kind === 'account') return [`${found}; ${accountText(states[0])}: ${balancesOf(states[0])}`];
+  if (kind === 'account') return [`${found}; ${accountText(states[0])}: ${balancesOf(states[0])}; ${numberText(log, first)}`];
   return [`${found}; debits are credits`, replay.content];
 }
 
@@ -1345,24 +1466,26 @@ async function readCut(epochs, name, epoch) {
   }));
 }
 
-/** The seal is the last leaf of the log as it was at that epoch, and that log is the beginning of the checkpoint's. */
+/** The seal is the last leaf of the log as it was at that epoch, and that log is the beginning of the checkpoint's. `time`: as bundle.json has it, or null. */
 async function readSeal(log, name, { size, root }, epoch, time) {
   if (size === 0) {
     must(time === '0', 'seal_order', name);
     return null;
   }
-  await log.holds(size, root);
+  await log.holdsHead({ size, root });
   const seal = parseSeal(await log.entry(name, size - 1));
-  must(
-    seal.after < epoch && epoch <= seal.epoch && String(seal.timestamp) === time,
-    'seal_order',
-    name,
-  );
+  const isThen = time === null || String(seal.timestamp) === time;
+  must(seal.after < epoch && epoch <= seal.epoch && isThen, 'seal_order', name);
   return seal;
 }
 
 class Claims {
   all = [];
+  warnings = [];
+
+  warn(subject, code, text) {
+    this.warnings.push({ subject, code, text });
+  }
 
   /** `work` gives what was found, in words, and a value for later claims. Undefined: it failed, in whatever way. */
   async check(subject, claim, work) {
@@ -1429,7 +1552,9 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
     const content = await claims.check(log.folder, scope.kind, async () => {
       const sealFrom = await readSeal(log, 'seal-from', from, fromEpoch, fromTime);
       const sealTo = await readSeal(log, 'seal-to', to, toEpoch, toTime);
-      return checkUnit(log, scope, { unit, slots, from, to, sealFrom, sealTo });
+      const range = { unit, slots, from, to, sealFrom, sealTo };
+      for (const older of log.older) if (older.size === from.size) older.seal = sealFrom;
+      return checkUnit(log, scope, { ...range, stops: await checkOlderSeals(log, scope, range) });
     });
     contents.push(content);
   }
@@ -1467,17 +1592,90 @@ function transferText(entry) {
 }
 
 async function checkTransfer(log, id) {
-  const entry = await log.entry('transfer-0');
+  const { entry, index } = await log.proof('transfer-0');
   // A hold alone may have come to nothing.
   const isIt =
     entry.length === ENTRY_BYTES &&
     kindOf(entry) === KIND.transfer &&
     [BOTH, HOME, FAR].includes(entry[AT.leg]);
   must(isIt && String(big(entry, AT.id, 4)) === id, 'record_foreign', log.folder);
-  return [transferText(entry)];
+  for (const { seal } of log.sealsBefore(index)) mustFollowSeal(entry, seal);
+  const older = log.older.findLast(({ size }) => size <= index);
+  return [`${transferText(entry)}; leaf ${index}${older ? `, after epoch ${older.epoch}` : ''}`];
 }
 
-// --- the notes of transfers, in bundles of version 3 ---
+// --- ids that are used twice ---
+
+/** One pass over the records sorts about so many hashes, of 8 bytes each. */
+const HASHES_AT_ONCE = 2 ** 24;
+export const IDS_NAMED_MAX = 1_000;
+
+async function eachRecord(log, look) {
+  for await (const chunk of chunksOf(log.files, `${log.folder}/records.bin`))
+    for (const entry of cut(chunk, ENTRY_BYTES, 'records.bin')) look(entry);
+}
+
+/**
+ * Yields [key, places] for each key that occurs more than once. `eachKey(look)` calls `look(bytes, place)` for at most about `count`
+ * keys, and is called once or twice for each pass.
+ */
+export async function* repeatedKeys(count, eachKey) {
+  const passes = Math.ceil(count / HASHES_AT_ONCE);
+  const eachHash = (pass, look) =>
+    eachKey((key, place) => {
+      let [high, low] = [0, 1];
+      for (let at = 0; at < key.length; at += 4) {
+        high = mix(high ^ u32(key, at));
+        low = mix(low + high);
+      }
+      if (high % passes === pass) look(high * 2 ** 21 + (low >>> 11), key, place);
+    });
+  for (let pass = 0; pass < passes; pass += 1) {
+    const hashes = [];
+    await eachHash(pass, (hash) => hashes.push(hash));
+    const sorted = new Float64Array(hashes).sort();
+    const suspects = new Set(sorted.filter((hash, i) => hash === sorted[i - 1]));
+    if (suspects.size === 0) continue;
+    const found = new Map();
+    await eachHash(pass, (hash, key, place) => {
+      if (!suspects.has(hash)) return;
+      if (!found.has(keyOf(key))) found.set(keyOf(key), []);
+      found.get(keyOf(key)).push(place);
+    });
+    yield* [...found].filter(([, places]) => places.length > 1);
+  }
+}
+
+/** Units that share no account each book a transfer whose id a program has reused. Within one unit no honest server does. */
+async function checkIds(claims, logs) {
+  const bytes = logs.reduce((sum, { files, folder }) => sum + files.sizes.get(`${folder}/records.bin`), 0);
+  const eachKey = async (look) => {
+    for (const log of logs)
+      await eachRecord(log, (entry) => {
+        // A transfer between units counts where its debit account is. A note's key has a timestamp too.
+        const isTransfer = entry[AT.kind] === KIND.transfer && entry[AT.leg] <= HOME;
+        if (isTransfer || entry[AT.kind] === KIND.note)
+          look(entry.subarray(AT.id, AT.id + (isTransfer ? 16 : 24)), log.folder);
+      });
+  };
+  let [repeated, reused] = [0, 0];
+  for await (const [key, folders] of repeatedKeys(bytes / ENTRY_BYTES, eachKey)) {
+    const isNote = key.length > 16;
+    must(isNote || new Set(folders).size === folders.length, 'transfer_twice', idText(key));
+    repeated += 1;
+    if (!isNote) reused += 1;
+    if (repeated > IDS_NAMED_MAX) continue;
+    const [code, text] = isNote
+      ? ['note_twice', `has ${folders.length} notes, which is right only for an import that was refused and sent again`]
+      : ['id_reused', `is the id of different transfers in ${folders.join(' and ')}`];
+    claims.warn('all units', code, `${idText(key)} ${text}`);
+  }
+  if (repeated > IDS_NAMED_MAX)
+    claims.warn('all units', 'id_reused', `${repeated - IDS_NAMED_MAX} more are not named`);
+  return [`no unit has an id twice in these records, and ${reused} are used in several units`];
+}
+
+// --- the notes of transfers, in bundles from version 3 on ---
 
 /** Where it stands in the entry of a note, or of an erasure. */
 const NOTE = { timestamp: 48, valueDay: 60, reason: 60, length: 64, hash: 68 };
@@ -1536,7 +1734,7 @@ export class OwedNotes {
   }
 }
 
-/** The entries of a folder of notes, which lead to its checkpoint. */
+/** The entries of a folder of notes, which lead to its checkpoint, each with its leaf. */
 async function provedEntries(log) {
   const rows = cut(await log.read('entries.bin'), NOTE_ROW_BYTES, 'entries.bin');
   const entries = rows.map((row) => row.subarray(8));
@@ -1544,7 +1742,7 @@ async function provedEntries(log) {
   const leaves = rows.map((row) => u64(row, 0));
   const { size, root } = log.checkpoint;
   mustEqual(rootOfSome(size, leaves, entries, others), root, 'proof_root', log.folder);
-  return entries;
+  return new Map(entries.map((entry, i) => [entry, leaves[i]]));
 }
 
 /** Yields each note among the entries with its content, which is null if the note is erased. */
@@ -1606,35 +1804,75 @@ function noteText({ key, entry, content }) {
   return `note of ${idText(key)}: ${parts.join(', ')}`;
 }
 
+/** A note is logged with its transfer, and a hold before its post. What a bank appends later must not stand in for them. */
+class Deadlines {
+  /** By the key of a note, or by a hold's id and unit: the first older epoch that is known to cover it. */
+  #epochs = new Map();
+
+  /** `leaf` is undefined in a part of a log, where times tell which seal follows a record. */
+  add(log, key, entry, leaf) {
+    const older = log.older.find(({ size, seal }) =>
+      leaf === undefined ? seal !== null && big(entry, AT.time, 2) <= seal.lastRow : leaf < size,
+    );
+    if (older?.epoch < (this.#epochs.get(key)?.epoch ?? Infinity)) this.#epochs.set(key, older);
+  }
+
+  mustMeet(key, unit, leaf) {
+    must(leaf < (this.#epochs.get(key)?.heads[unit - 1].size ?? Infinity), 'note_late', idText(key));
+  }
+}
+
 /** The transfers in the bundle have been proved by now. `noteLogs`: the folders of notes, by unit. */
-async function checkNotes(logs, noteLogs, { scope, units }) {
-  const owed = new OwedNotes();
+async function checkNotes(logs, noteLogs, { scope, units, fromEpoch, toEpoch }) {
+  const [owed, deadlines] = [new OwedNotes(), new Deadlines()];
+  const epochs = logs.get('epochs');
+  const date = (unit, entry, leaf) => {
+    if (entry[AT.kind] !== KIND.transfer || entry[AT.leg] > FAR) return;
+    const [log, hold] = [logs.get(`unit-${unit}`), idKey(entry, AT.pendingId)];
+    if ((u16(entry, AT.flags) & FLAG.noted) !== 0)
+      deadlines.add(log, noteKey(entry, AT.timestamp), entry, leaf);
+    else if (owed.holds.get(unit)?.has(hold)) deadlines.add(log, hold + unit, entry, leaf);
+  };
+  const from = fromEpoch === 0 ? [] : await readCut(epochs, 'epoch-from', fromEpoch);
   for (const { unit } of units) {
     const log = logs.get(`unit-${unit}`);
-    if (scope.kind === 'transfer') owed.add(unit, await log.entry('transfer-0'));
-    else {
-      for await (const chunk of chunksOf(log.files, `${log.folder}/records.bin`))
-        for (const entry of cut(chunk, ENTRY_BYTES, 'records.bin')) owed.add(unit, entry);
-    }
+    const add = ({ entry, index }) => {
+      owed.add(unit, entry);
+      date(unit, entry, index);
+    };
+    let leaf = from[unit - 1]?.size ?? 0;
+    if (scope.kind === 'transfer') add(await log.proof('transfer-0'));
+    else await eachRecord(log, (entry) => add({ entry, index: scope.kind === 'all' ? leaf++ : undefined }));
   }
-  const epochs = logs.get('epochs');
-  const heads = await readCut(epochs, `epoch-${epochs.checkpoint.size}`, epochs.checkpoint.size);
+  const heads = await lastHeads(logs);
+  const ends = scope.kind === 'transfer' ? heads : await readCut(epochs, 'epoch-to', toEpoch);
   const proved = new Map();
   for (const [unit, log] of noteLogs) {
     must(unit <= heads.length, 'unit_missing', log.folder);
     await log.holds(heads[unit - 1].size, heads[unit - 1].root);
-    proved.set(log, await provedEntries(log));
-    for (const entry of proved.get(log)) {
-      const fits = kindOf(entry) !== KIND.transfer || owed.addHold(unit, entry);
-      must(fits, 'record_foreign', `a transfer in ${log.folder}`);
+    proved.set(unit, await provedEntries(log));
+    for (const [entry, leaf] of proved.get(unit)) {
+      const [kind, id, isBound] = [kindOf(entry), idKey(entry), leaf < heads[unit - 1].size];
+      if (kind === KIND.erasure) {
+        const text = `the erasure of the note of ${idText(id)} is newer than the last epoch, so its text may have been withheld`;
+        if (!isBound) log.claims.warn(log.folder, 'unbound', text);
+        continue;
+      }
+      must(isBound, 'leaf_unbound', `leaf ${leaf} of ${log.folder}`);
+      must(leaf < ends[unit - 1].size, 'note_late', idText(id));
+      if (kind !== KIND.transfer) continue;
+      must(owed.addHold(unit, entry), 'record_foreign', `a transfer in ${log.folder}`);
+      deadlines.mustMeet(id + unit, unit, leaf);
+      date(unit, entry, leaf);
     }
   }
   for (const ids of owed.holds.values())
     for (const id of ids) must(false, 'note_withheld', idText(id));
   const texts = [];
   let [count, erased] = [0, 0];
-  for (const [log, entries] of proved) {
-    for (const note of notesAmong(entries, await log.read('contents.bin'))) {
+  for (const [unit, leaves] of proved) {
+    for (const note of notesAmong(leaves.keys(), await noteLogs.get(unit).read('contents.bin'))) {
+      deadlines.mustMeet(note.key, unit, leaves.get(note.entry));
       must(owed.notes.delete(note.key), 'record_foreign', `the note of ${idText(note.key)}`);
       count += 1;
       if (note.content === null) erased += 1;
@@ -1649,21 +1887,60 @@ async function checkNotes(logs, noteLogs, { scope, units }) {
   ];
 }
 
+// --- older checkpoints ---
+
+function lastHeads(logs) {
+  const { size } = logs.get('epochs').checkpoint;
+  return readCut(logs.get('epochs'), `epoch-${size}`, size);
+}
+
+/** Pairs the folder of each unit in the bundle with its head. */
+function withHeads(logs, heads) {
+  const units = [...logs.values()].filter(({ folder }) => folder !== 'epochs');
+  return units.map((log) => {
+    const head = heads[Number(log.folder.slice('unit-'.length)) - 1];
+    must(head !== undefined, 'unit_missing', log.folder);
+    return [log, head];
+  });
+}
+
+const absentUnits = (logs, heads) =>
+  heads.map((_, i) => `unit-${i + 1}`).filter((folder) => !logs.has(folder));
+
 /**
- * Each unit's log, as the epochs' log had it when it was so long, is the beginning of what it is now. Without that the units could have been
+ * Each unit's log, as the last epoch has it, is the beginning of what it is now. Without that the units could have been
  * written anew behind an epochs' log that only grows. `areAll`: a unit that the bundle leaves out could have been.
  */
-async function checkBound(logs, size, areAll) {
-  const heads = await readCut(logs.get('epochs'), `epoch-${size}`, size);
-  const missing = areAll && heads.findIndex((_, i) => !logs.has(`unit-${i + 1}`)) + 1;
-  must(!missing, 'unit_missing', `unit-${missing}`);
-  for (const [folder, log] of logs) {
-    if (folder === 'epochs') continue;
-    const head = heads[Number(folder.slice('unit-'.length)) - 1];
-    must(head !== undefined, 'unit_missing', folder);
-    await log.holds(head.size, head.root);
+async function checkBound(logs, areAll) {
+  const heads = await lastHeads(logs);
+  if (areAll) for (const folder of absentUnits(logs, heads)) must(false, 'unit_missing', folder);
+  const sizes = [];
+  for (const [log, { size, root }] of withHeads(logs, heads)) {
+    await log.holds(size, root);
+    log.bound = size;
+    sizes.push(`${size} leaves of ${log.folder}`);
   }
-  return [`the first ${size} epochs bind what the units' logs begin with`];
+  const { size } = logs.get('epochs').checkpoint;
+  return [`the first ${size} epochs bind what the units' logs begin with: ${sizes.join(', ')}`];
+}
+
+/** The last epoch binds all that an older one did, so that its checkpoint can take the older one's place. */
+async function linkOlder(logs, epoch) {
+  const epochs = logs.get('epochs');
+  const heads = await readCut(epochs, `epoch-${epoch}`, epoch);
+  must(heads.length === (await lastHeads(logs)).length, 'unit_missing', `epoch ${epoch}`);
+  for (const [log, head] of withHeads(logs, heads)) {
+    if (log.older.some((one) => one.epoch === epoch)) return;
+    await log.holdsHead(head);
+    const name = `seal-${epoch}`;
+    const seal = log.has(`${name}.tlog-proof`) ? await readSeal(log, name, head, epoch, null) : null;
+    log.older.push({ epoch, heads, size: head.size, seal });
+    log.older.sort((a, b) => a.epoch - b.epoch);
+  }
+  const absent = absentUnits(logs, heads);
+  if (absent.length === 0 || epoch === epochs.checkpoint.size) return;
+  const text = `the bundle lacks ${absent.join(', ')}, whose past its checkpoint may have changed: keep that of epoch ${epoch} too`;
+  epochs.claims.warn('older checkpoint', 'unbound', text);
 }
 
 /** A cluster that was restored from a backup goes on with the former one's logs, under other names. `former`: the policy of that one. */
@@ -1677,31 +1954,130 @@ async function checkSince(logs, bytes, former) {
   }
   must(log !== undefined, 'log_foreign', origin);
   await log.holds(size, root);
-  if (log.folder === 'epochs') await checkBound(logs, size);
+  const advice = `that of ${log.folder} binds no other unit and no later statement: give epochs/checkpoint`;
+  if (log.folder === 'epochs') await linkOlder(logs, size);
+  else log.claims.warn('older checkpoint', 'unbound', advice);
   const whose = log.checkpoint.origin === origin ? 'it' : log.checkpoint.origin;
   return [`the ${size} leaves of ${origin} are still the first of ${whose}`];
 }
 
+// --- witnesses that the bank does not run ---
+
+const clusterOf = (origin) => /^evenkeel\/([^/]+)\//.exec(origin)?.[1];
+
+/** The auditor's list of witnesses, which has the form of a policy. */
+function parseWitnesses(bytes) {
+  const list = parsePolicy(bytes);
+  must(list.quorum !== 'none', 'policy_form', 'a list of witnesses needs a quorum');
+  for (const { name } of list.witnesses.values())
+    must(clusterOf(name) === undefined, 'policy_form', `${name} is a server of the bank`);
+  return list;
+}
+
+/** The checkpoints in a witness's file by origin, each with its proofs, and with the time at which each of `keys` cosigned it. */
+async function readWitnessed(bytes, keys) {
+  const { version, logs } = JSON.parse(keptText(bytes));
+  must(version === 1, 'malformed', "the witness's file is for a newer verifier");
+  const seen = new Map();
+  for (const { checkpoint, proofs } of logs) {
+    const { origin, size, root, note } = parseCheckpoint(utf8.encode(checkpoint));
+    const times = new Map();
+    for (const key of await signersOf(note, keys)) {
+      const { signature } = note.signatures.find(({ name, id }) => name === key.name && id === key.id);
+      times.set(key, secondsOf(signature));
+    }
+    seen.set(origin, { origin, size, root, proofs, times });
+  }
+  return seen;
+}
+
+function mustExtend(seen, { size, root }) {
+  const proof = size === seen.size ? [] : seen.proofs[size];
+  must(proof !== undefined, 'unwitnessed', `${seen.origin}, ${size} leaves`);
+  verifyConsistency(size, seen.size, root, seen.root, parseHashes(proof));
+}
+
+/**
+ * To a witness a successor's log is a new one, which may begin with anything. A witness cosigns only the newest checkpoint that
+ * it knows, so a former one that it has cosigned again after the successor's is all that it ever saw of that log.
+ */
+function continues(seen, former, keys) {
+  if (former === undefined) return false;
+  if (!keys.every((key) => former.times.get(key) >= seen.times.get(key))) return false;
+  if (former.size === seen.size) return isSame(former.root, seen.root);
+  if (seen.proofs[former.size] === undefined) return false;
+  mustExtend(seen, former);
+  return true;
+}
+
+/**
+ * A quorum of the auditor's witnesses has cosigned logs that begin with all that the bundle's checkpoint binds. The log of epochs
+ * alone is not enough: a witness does not read its entries, so two of them could name different pasts of a unit.
+ */
+async function checkWitnesses(claims, logs, { witnesses, witnessed = [], formerPolicy, acceptLost = [] }) {
+  const list = parseWitnesses(witnesses);
+  const { checkpoint } = logs.get('epochs');
+  const cluster = clusterOf(checkpoint.origin);
+  const heads = [checkpoint, ...(await lastHeads(logs))];
+  const originOf = (id, log) => `evenkeel/${id}/${log === 0 ? 'epochs' : `unit-${log}`}`;
+  const formerLogs = formerPolicy === undefined ? [] : parsePolicy(formerPolicy).logs;
+  const demanded = [...list.logs, ...formerLogs].map(({ name }) => clusterOf(name));
+  const [signers, texts] = [new Set(), []];
+  for (const bytes of witnessed) {
+    const all = await readWitnessed(bytes, [...list.witnesses.values()]);
+    const own = heads.map((head, log) => {
+      const seen = all.get(originOf(cluster, log));
+      must(seen !== undefined, 'unwitnessed', originOf(cluster, log));
+      mustExtend(seen, head);
+      return seen;
+    });
+    const keys = [...own[0].times.keys()].filter((key) => own.every(({ times }) => times.has(key)));
+    if (keys.length === 0) continue;
+    for (const key of keys) {
+      signers.add(key);
+      texts.push(`${key.name} saw these logs at ${timeText(own[0].times.get(key) * 1_000_000_000n)}`);
+    }
+    for (const former of new Set([...demanded, ...Array.from(all.keys(), clusterOf)])) {
+      if (former === undefined || former === cluster) continue;
+      if (own.every((seen, log) => continues(seen, all.get(originOf(former, log)), keys))) {
+        texts.push(`they begin with all that it saw of cluster ${former}`);
+        continue;
+      }
+      must(!demanded.includes(former) || acceptLost.includes(former), 'past_unproved', former);
+      const text = `the logs are not shown to begin with all that ${keys[0].name} saw of cluster ${former}`;
+      claims.warn('all logs', 'past_unproved', text);
+    }
+  }
+  must(isQuorum(signers, list), 'witnesses_missing', list.quorum);
+  return [texts.join('; ')];
+}
+
+// --- a whole bundle ---
+
 /**
  * `policy`: bytes of a policy from outside the bundle, without which nothing says whose books these are. `since`: older
  * checkpoints, bytes. `formerPolicy`: that of the cluster from whose backup this one was restored. `explain`: go on after a changed file, to tell what it changes.
+ * `strict`: fail if anything is unbound. `witnesses`: the auditor's list, and `witnessed` their files, all bytes. `acceptLost`: ids of former clusters.
  */
-export async function verifyBundle(
-  bundle,
-  { policy, formerPolicy, since = [], explain = false } = {},
-) {
+export async function verifyBundle(bundle, options = {}) {
+  const { policy, formerPolicy, since = [], explain = false, strict = false } = options;
   const claims = new Claims();
   const used = new Set();
   const read = (path, at, length) => {
     used.add(path);
     return bundle.read(path, at, length);
   };
-  const files = { sizes: bundle.sizes, read };
+  const files = { sizes: new Map(bundle.sizes), read };
+  const ignored = [...files.sizes.keys()].filter((path) => DESKTOP_FILE.test(path));
+  for (const path of ignored) files.sizes.delete(path);
+  if (ignored.length > 0)
+    claims.warn('bundle', 'file_ignored', `files of macOS or Windows were not checked: ${ignored.join(', ')}`);
   const end = () => {
     const holds = claims.all.every((claim) => claim.holds);
     return {
       verdict: !holds ? 'FAILED' : policy ? 'VERIFIED' : 'SELF-CONSISTENT',
       claims: claims.all,
+      warnings: claims.warnings,
     };
   };
   const isWhole = await claims.check('bundle', 'files', async () => {
@@ -1729,10 +2105,14 @@ export async function verifyBundle(
       );
       const cosigners = (await verifyCheckpoint(checkpoint, keys)).join(', ') || 'nobody else';
       const text = `${checkpoint.size} leaves, signed by the log and ${cosigners}`;
-      return [text, new LogFolder(files, folder, checkpoint)];
+      return [text, new LogFolder(files, folder, checkpoint, claims)];
     });
   const logs = new Map();
-  for (const folder of ['epochs', ...info.units.map(({ unit }) => `unit-${unit}`)]) {
+  const inScope = info.units.map(({ unit }) => `unit-${unit}`);
+  // From version 4 on the other units have folders too, which link their heads.
+  const paths = info.version >= 4 ? [...files.sizes.keys()].sort() : [];
+  const linked = paths.flatMap((path) => /^unit-[1-9]\d*(?=\/checkpoint$)/.exec(path) ?? []);
+  for (const folder of new Set(['epochs', ...inScope, ...linked])) {
     const log = await openLog(folder);
     if (log === undefined) return end();
     logs.set(folder, log);
@@ -1740,15 +2120,19 @@ export async function verifyBundle(
   const { size } = logs.get('epochs').checkpoint;
   const { kind, transfer } = info.scope;
   const hasPeriod = kind !== 'transfer' && kind !== 'consistency';
-  await claims.check('epochs', 'units', () => {
+  await claims.check('epochs', 'units', async () => {
     // These have no seals that would tell another one.
     const isWhole = info.fromEpoch === 0 && info.toEpoch === size;
     const isTimeless = info.units.every((unit) => unit.fromTime === '0' && unit.toTime === '0');
     must(hasPeriod || (isWhole && isTimeless), 'bundle_form', 'a period that nothing proves');
-    return checkBound(logs, size, kind === 'consistency');
+    const found = await checkBound(logs, kind === 'consistency' || info.version >= 4);
+    for (const epoch of info.since ?? []) await linkOlder(logs, epoch);
+    return found;
   });
   for (const bytes of since)
     await claims.check('older checkpoint', 'since', () => checkSince(logs, bytes, formerPolicy));
+  if (options.witnesses !== undefined)
+    await claims.check('all logs', 'witnesses', () => checkWitnesses(claims, logs, options));
   if (kind === 'transfer') {
     for (const { unit } of info.units) {
       const log = logs.get(`unit-${unit}`);
@@ -1759,17 +2143,22 @@ export async function verifyBundle(
   } else if (since.length === 0) {
     await claims.check('bundle', kind, () => must(false, 'since_needed'));
   }
+  if (['all', 'ledger', 'account'].includes(kind) && end().verdict !== 'FAILED') {
+    const units = inScope.map((folder) => logs.get(folder));
+    await claims.check('all units', 'ids', () => checkIds(claims, units));
+  }
   const noteLogs = new Map();
   for (const unit of info.notes ?? [])
     noteLogs.set(unit, await openLog(`notes-${unit}`, `unit-${unit}`));
-  if (info.version === 3 && end().verdict !== 'FAILED')
+  if (info.notes !== undefined && end().verdict !== 'FAILED')
     await claims.check('all units', 'notes', () => checkNotes(logs, noteLogs, info));
   if (end().verdict !== 'FAILED')
     await claims.check('bundle', 'contents', async () => {
       await checkUsed(files, used, logs);
-      return [
-        'all else was proved, but for README.txt, policy, verify.mjs and the names in bundle.json',
-      ];
+      const isBound = claims.warnings.every(({ code }) => code !== 'unbound');
+      must(isBound || !strict, 'unbound');
+      const rest = 'README.txt, policy, verify.mjs and the names, decimal places and date in bundle.json';
+      return [`all else was proved, but for ${isBound ? '' : 'what the warnings call unbound, '}${rest}`];
     });
   return end();
 }
@@ -1797,37 +2186,33 @@ async function droppedOf(bundle, lost, folder, explain) {
     }
   }
   const text = `the successor has the first ${kept} records of the period; the ${dropped} after them were dropped, ${transfers} of them transfers`;
-  return { text, details };
+  return { text, details, transfers };
 }
 
 /**
  * After a promotion. `bundle` is the successor's and `lost` the former cluster's, which is checked under `formerPolicy` with the
  * older checkpoints that are its own. Tells for each unit where the two logs part.
  */
-export async function verifyDropped(
-  bundle,
-  lost,
-  { policy, formerPolicy, since = [], explain = false },
-) {
+export async function verifyDropped(bundle, lost, options) {
+  const { formerPolicy, since = [], explain = false, strict } = options;
   const isFormer = (bytes) => {
     const { origin } = parseCheckpoint(utf8.encode(keptText(bytes)));
     return parsePolicy(formerPolicy).logs.some(({ name }) => name === origin);
   };
   const now = await verifyBundle(bundle, {
-    policy,
+    ...options,
     since: since.filter((one) => !isFormer(one)),
-    explain,
   });
   const former = await verifyBundle(lost, {
     policy: formerPolicy,
     since: since.filter(isFormer),
     explain,
+    strict,
   });
   const claims = new Claims();
-  claims.all.push(
-    ...now.claims,
-    ...former.claims.map((one) => ({ ...one, subject: `former ${one.subject}` })),
-  );
+  const asFormer = (one) => ({ ...one, subject: `former ${one.subject}` });
+  claims.all = [...now.claims, ...former.claims.map(asFormer)];
+  claims.warnings = [...now.warnings, ...former.warnings.map(asFormer)];
   const holds = () => claims.all.every((claim) => claim.holds);
   const units =
     holds() &&
@@ -1845,12 +2230,14 @@ export async function verifyDropped(
     }));
   for (const { unit } of units || []) {
     const found = await claims.check(`unit-${unit}`, 'dropped', async () => {
-      const { text, details } = await droppedOf(bundle, lost, `unit-${unit}`, explain);
+      const { text, details, transfers } = await droppedOf(bundle, lost, `unit-${unit}`, explain);
+      const warning = `${transfers} transfers that you may have seen no longer hold; --explain lists them`;
+      if (transfers > 0) claims.warn(`unit-${unit}`, 'dropped', warning);
       return [text, details];
     });
     if (found !== undefined) claims.all.at(-1).details = found;
   }
-  return { verdict: holds() ? 'VERIFIED' : 'FAILED', claims: claims.all };
+  return { verdict: holds() ? 'VERIFIED' : 'FAILED', claims: claims.all, warnings: claims.warnings };
 }
 
 // --- the command ---
@@ -1900,12 +2287,12 @@ async function mustLieOutside(folder, file) {
 }
 
 /** A policy, which is not that of some other bundle: the same people may have made both. */
-async function readPolicy(file) {
+async function readPolicy(file, parse = parsePolicy) {
   const { readFile, realpath, stat } = await import('node:fs/promises');
   const { dirname, join: pathOf } = await import('node:path');
   const bytes = await readFile(file);
   try {
-    parsePolicy(bytes);
+    parse(bytes);
   } catch (error) {
     throw new Error(`${file}: ${error.message}`);
   }
@@ -1937,9 +2324,13 @@ async function readSince(file, { policy, formerPolicy }) {
   return bytes;
 }
 
+const OPTIONS =
+  '--policy FILE, --since FILE, --strict, --witnesses FILE, --witnessed FILE, --former-policy FILE, --dropped FOLDER, --accept-lost CLUSTER, --explain and --json';
+
 async function parseArguments(args) {
+  const { readFile } = await import('node:fs/promises');
   const outside = [];
-  const options = { folder: undefined, policy: undefined, since: [], explain: false, json: false };
+  const options = { since: [], witnessed: [], acceptLost: [], explain: false, json: false };
   for (let i = 0; i < args.length; i += 1) {
     const next = () => {
       i += 1;
@@ -1949,7 +2340,14 @@ async function parseArguments(args) {
     };
     if (args[i] === '--explain') options.explain = true;
     else if (args[i] === '--json') options.json = true;
-    else if (args[i] === '--policy') options.policy = await readPolicy(next());
+    else if (args[i] === '--strict') options.strict = true;
+    else if (args[i] === '--witnesses') options.witnesses = await readPolicy(next(), parseWitnesses);
+    else if (args[i] === '--witnessed') options.witnessed.push(await readFile(next()));
+    else if (args[i] === '--accept-lost') {
+      i += 1;
+      if (!/^[0-9a-f]+$/.test(args[i] ?? '')) throw new Error("--accept-lost needs a cluster's id");
+      options.acceptLost.push(args[i]);
+    } else if (args[i] === '--policy') options.policy = await readPolicy(next());
     else if (args[i] === '--former-policy') options.formerPolicy = await readPolicy(next());
     else if (args[i] === '--since') options.since.push(next());
     else if (args[i] === '--dropped') options.dropped = next();
@@ -1959,10 +2357,12 @@ async function parseArguments(args) {
       options.folder = args[i];
     } else
       throw new Error(
-        `${args[i]} is not an option; the options are --policy FILE, --since FILE, --former-policy FILE, --dropped FOLDER, --explain and --json`,
+        `${args[i]} is not an option; the options are ${OPTIONS}`,
       );
   }
   options.folder ??= '.';
+  if ((options.witnesses === undefined) !== (options.witnessed.length === 0))
+    throw new Error("--witnesses, your own list, and --witnessed, the bank's files, need each other");
   for (const file of outside) await mustLieOutside(options.folder, file);
   const since = await Promise.all(options.since.map((file) => readSince(file, options)));
   if (options.dropped !== undefined) {
@@ -1990,12 +2390,12 @@ export async function main(
     refuse(error.message);
     return 2;
   }
-  const { verdict, claims } = await (options.lost === undefined
+  const { verdict, claims, warnings } = await (options.lost === undefined
     ? verifyBundle(options.files, options)
     : verifyDropped(options.files, options.lost, options));
   if (options.json) {
     const plain = (_, value) => (typeof value === 'bigint' ? String(value) : value);
-    for (const line of JSON.stringify({ verdict, claims }, plain, 2).split('\n')) print(line);
+    for (const line of JSON.stringify({ verdict, claims, warnings }, plain, 2).split('\n')) print(line);
   } else {
     for (const { holds, subject, claim, code, text, details } of claims) {
       print(
@@ -2005,6 +2405,7 @@ export async function main(
         for (const [name, value] of Object.entries(details ?? {}))
           print(`       ${name}: ${value}`);
     }
+    for (const { subject, code, text } of warnings) print(`WARN ${subject} [${code}]: ${text}`);
     print(verdict);
     if (verdict === 'SELF-CONSISTENT')
       print('Only a policy from outside the bundle tells whose books these are: --policy FILE');

@@ -34,7 +34,11 @@ type Reading = (request: Buffer) => (audit: Exporting, left: Left) => Promise<Be
 
 const readExport: Reading = (bytes) => {
   const request = requestOf(decodeRequest(ExportRequestSchema, bytes, NOTE_BYTES_MAX));
-  return (audit, left) => begin(audit, request, left);
+  return async (audit, left) => {
+    // An epoch must bind the latest erasures too. If none can be sealed, the verifier names those that are unbound.
+    if (request.notes === true && request.to !== null) await audit.seal(0).catch(() => 0);
+    return begin(audit, request, left);
+  };
 };
 
 const readBackup: Reading = (bytes) => {

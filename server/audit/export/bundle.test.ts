@@ -81,7 +81,7 @@ describe('a bundle', () => {
   ])('of ledger %i tells what is between units', async (ledger, text) => {
     const files = filesOf(logs, { scope: { kind: 'ledger', ledger } });
     const { claims } = await verifyBundle(inMemory(files), { policy });
-    expect(claims.at(-2)).toMatchObject({ claim: 'clearing', text: expect.stringMatching(text) });
+    expect(claims.at(-3)).toMatchObject({ claim: 'clearing', text: expect.stringMatching(text) });
   });
 
   it('of the largest ledgers and sums is verified, and tells which transfer was dated back', async () => {

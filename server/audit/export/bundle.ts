@@ -1,7 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { toBase64 } from '../../../ledger/audit/base64.ts';
 import { currencyCodeLines, Manifest } from '../../../ledger/audit/bundle/files.ts';
-import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
+import type {
+  BundlePart,
+  BundleRequest,
+  BundleScope,
+} from '../../../ledger/audit/bundle/request.ts';
 import type { SignerKey } from '../../../ledger/audit/key.ts';
 import { BUNDLE_README, VERIFIER } from '../../../package/files.ts';
 import { EvenkeelError } from '../../core/error.ts';
@@ -19,6 +23,8 @@ export interface ClusterLogs {
   readonly clusterId: string;
   /** The cluster was founded from a backup, so its logs begin with those of another one. */
   readonly isRestored: boolean;
+  /** Some servers have a release that can't answer the questions for a bundle of version 4. */
+  readonly isUpgrading?: boolean;
   readonly epochs: AuditStore;
   /** Gives the units that may have an account, in ascending order, or all units for null. */
   readonly unitsOf: (account: bigint | null) => readonly number[];
@@ -51,6 +57,8 @@ const VERSION = 1;
 const VERSION_MORE_CLEARING = 2;
 /** Older verifiers refuse this version, so only a request for notes gets it. */
 const VERSION_NOTES = 3;
+/** Only a bundle that needs more files to continue an older checkpoint gets this version. */
+const VERSION_LINKED = 4;
 
 /**
  * Yields the parts of a bundle's files, where those of one file come in order. It reads as it goes,
@@ -118,7 +126,10 @@ function* partsOf(
   if (fromEpoch > 0) yield entry('epoch-from', fromEpoch);
   if (hasCut) yield entry('epoch-to', toEpoch);
 
-  const units = [];
+  const continued = [...bound].filter((epoch) => epoch < epochs.size && logs.isUpgrading !== true);
+  const lastEpoch = hasCut ? toEpoch : epochs.size;
+  const linked = continued.filter((epoch) => needsSeal(scope, fromEpoch, lastEpoch, epoch));
+  const units: { unit: number; fromTime: string; toTime: string }[] = [];
   const notes = request.notes === true ? new NotesExport() : null;
   let version = VERSION;
   let base: Reach | null = null;
@@ -127,6 +138,7 @@ function* partsOf(
     const given = request.archived?.find((one) => one.unit === unit);
     const own = {
       since: since.get(`unit-${unit}`) ?? [],
+      ...(linked.length > 0 && { linked }),
       archived: given && {
         leaf: given.leaf,
         entry: toBase64(given.entry),
@@ -152,13 +164,29 @@ function* partsOf(
     const code = `${what}_not_found`;
     throw new EvenkeelError(code, `${code}: there was no such ${what} at epoch ${toEpoch}`);
   }
-  const lastEpoch = hasCut ? toEpoch : epochs.size;
-  const about = { scope, fromEpoch, toEpoch: lastEpoch, units };
-  if (notes === null) yield* aboutIt(logs, version, about);
-  else {
-    const noted = yield* notes.parts(logs, epochs.size);
-    yield* aboutIt(logs, VERSION_NOTES, { ...about, notes: noted });
+  // The new checkpoint takes the place of the older one, so it must continue that in every unit.
+  const others = logs.unitsOf(null).filter((unit) => !units.some((one) => one.unit === unit));
+  const isLinked = linked.length > 0 || (continued.length > 0 && others.length > 0);
+  for (const unit of isLinked ? others : []) {
+    const own = { scope: { kind: 'consistency' }, since: since.get(`unit-${unit}`) ?? [] } as const;
+    yield* logs.ask(unit, { kind: 'folder', ...question, ...own });
   }
+  const noted = notes === null ? undefined : yield* notes.parts(logs, epochs.size);
+  const about = { scope, fromEpoch, toEpoch: lastEpoch, units, notes: noted };
+  if (isLinked)
+    yield* aboutIt(logs, VERSION_LINKED, { ...about, since: continued.sort((a, b) => a - b) });
+  else yield* aboutIt(logs, notes === null ? version : VERSION_NOTES, about);
+}
+
+/** What follows an older epoch must be shown to be later than its seal, unless the period has that seal anyway. */
+function needsSeal(
+  { kind }: BundleScope,
+  fromEpoch: number,
+  toEpoch: number,
+  older: number,
+): boolean {
+  if (kind === 'consistency' || older === fromEpoch) return false;
+  return older < (kind === 'all' ? fromEpoch : toEpoch);
 }
 
 /** Yields bundle.json and the files that people read. */
@@ -166,12 +194,12 @@ function* aboutIt(logs: ClusterLogs, version: number, about: object): Generator<
   const { clusterId: cluster } = logs;
   // Verifiers refuse fields that their version lacks.
   const ledgers = logs.ledgers.map(({ ledger, currency, scale, currencyCode }) => {
-    return { ledger, currency, scale, ...(version === VERSION_NOTES && { currencyCode }) };
+    return { ledger, currency, scale, ...(version >= VERSION_NOTES && { currencyCode }) };
   });
   const info = { version, cluster, made: logs.made.toISOString(), ledgers, ...about };
   yield { path: 'bundle.json', bytes: Buffer.from(`${toJson(info, 2)}\n`) };
   yield { path: 'policy', bytes: Buffer.from(logs.policy) };
-  const codes = version === VERSION_NOTES ? '' : currencyCodeLines(logs.ledgers);
+  const codes = version >= VERSION_NOTES ? '' : currencyCodeLines(logs.ledgers);
   yield { path: 'README.txt', bytes: Buffer.from(readFileSync(BUNDLE_README, 'utf8') + codes) };
   yield { path: 'verify.mjs', bytes: readFileSync(VERIFIER) };
 }

@@ -9,7 +9,7 @@ import type { LogsPlace } from './open-logs.ts';
 
 /** A task is a bundle, a cut, all units' heads at an epoch, or another server's question for one of these. */
 export type ExportTask = { readonly place: LogsPlace; readonly self: number } & (
-  | { readonly request: BundleRequest; readonly sealed: number }
+  | { readonly request: BundleRequest; readonly sealed: number; readonly isUpgrading: boolean }
   | { readonly cut: CutTask }
   | { readonly headsAt: number }
   | { readonly unit: number; readonly question: Uint8Array }

@@ -1,5 +1,6 @@
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import type { BackupRequest } from '../../../ledger/backup/cut.ts';
+import { RuleVersion } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { Server } from '../../core/server/server.ts';
@@ -14,7 +15,7 @@ import type { Answers } from './questions.ts';
 export interface ExportsOptions {
   readonly config: ServerConfig;
   readonly place: LogsPlace;
-  readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health'>;
+  readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health' | 'version'>;
   readonly repairs: Repairs;
   readonly calls: {
     exportUnit(
@@ -71,7 +72,8 @@ export class Exports {
   /** Throws `not_keeper`. */
   export(request: BundleRequest): Pieces {
     this.#options.assertEpochs();
-    return this.#begin({ ...this.#own, request, sealed: this.#sealed });
+    const isUpgrading = !this.#options.core.version.supports(RuleVersion.linkedBundles);
+    return this.#begin({ ...this.#own, request, sealed: this.#sealed, isUpgrading });
   }
 
   /** Seals a new epoch, and exports its cut. Throws `backup_foreign`, `no_base`, and what `seal` does. */

@@ -39,6 +39,8 @@ const questionSchema = z.discriminatedUnion('kind', [
     toEpoch: count,
     bound: counts,
     since: texts,
+    // The folder must be linked to the seals of these older epochs.
+    linked: counts.optional(),
     archived: z.object({ leaf: count, entry: z.base64(), tile: z.base64() }).optional(),
   }),
   // Ids, keys and entries have one character for each byte.

@@ -52,7 +52,7 @@ const [first, second, third, fourth] = HONEST as [
 const REWRITTEN: Readonly<Record<string, readonly MadeUpTransfer[]>> = {
   dropped: [first, second, fourth],
   added: [...HONEST, transfer(14n, 1n, 3n, 9n)],
-  doubled: [first, second, second, third, fourth],
+  doubled: [first, second, { ...second, id: 15n }, third, fourth],
   moved: [first, third, second, fourth],
   edited: [first, { ...second, amount: 401n, moves: [0n, 401n] }, third, fourth],
 };

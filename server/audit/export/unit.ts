@@ -23,6 +23,8 @@ export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answeri
   const from = fromEpoch === 0 ? null : sealAt(store, fromEpoch);
   if (!hasAccount(logged, to, scope)) return null;
   const sizes = asked.bound.map((epoch) => sealAt(store, epoch).leaf + 1);
+  // The auditor's checkpoint binds no leaf after the last epoch, though the unit's may have more.
+  const bound = Math.max(...sizes);
   sizes.push(...asked.since.map((note) => sizeSince(store, asked.clusterId, note)));
   const base = store.base();
   for (const size of sizes) base?.assertProves(size);
@@ -31,8 +33,9 @@ export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answeri
   if (scope.kind === 'transfer') {
     const found = asked.archived
       ? checkedTransfer(logged, log.size, scope.transfer, asked.archived)
-      : findTransfer(logged, log.size, scope.transfer);
+      : findTransfer(logged, bound, scope.transfer);
     if (found === null || 'after' in found) return found;
+    if (found.leaf >= bound) return null;
     transfer = Buffer.from(found.entry).toString('latin1');
     yield log.entry('transfer-0', found.entry, found.leaf, found.tiles);
   }
@@ -40,8 +43,27 @@ export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answeri
   for (const one of sizes) yield* log.consistency(one);
   const hasCut = scope.kind !== 'transfer' && scope.kind !== 'consistency';
   if (hasCut) yield* exportUnit(logged, log, scope, from, to);
+  for (const epoch of asked.linked ?? []) {
+    const older = sealAt(store, epoch);
+    yield* seal(logged, log, `seal-${epoch}`, older);
+    if ((from?.leaf ?? -1) < older.leaf && older.leaf < to.leaf)
+      yield* statesWithin(logged, log, scope, epoch);
+  }
   const [fromTime, toTime] = hasCut ? [`${from?.timestamp ?? 0}`, `${to.timestamp}`] : ['0', '0'];
   return { fromTime, toTime, hasMoreClearing: hasMoreClearing(to, scope), transfer };
+}
+
+/** The postings of a part of the books must pass through the states that an older checkpoint binds. */
+function* statesWithin(
+  logged: LoggedUnit,
+  { folder }: LogFolder,
+  scope: BundleScope,
+  epoch: number,
+): Generator<BundlePart> {
+  if (scope.kind !== 'account' && scope.kind !== 'ledger') return;
+  const states = new SealStates(logged, sealAt(logged.store, epoch));
+  yield* exportStates(logged, states, scope, `${folder}/states-${epoch}`);
+  if (scope.kind === 'ledger') yield* exportTotals(states, scope, `${folder}/totals-${epoch}`);
 }
 
 /** Yields the files of one unit between two seals. `from` is null at the beginning of the books. */

@@ -171,6 +171,11 @@ export class MadeUpUnit implements UnitBooks {
     this.notes.erase(erasure, this.records.length);
   }
 
+  /** The record has the generation 1, but no key. */
+  rotateKeys(): void {
+    this.#add(RECORD_KIND.keys)[body] = 1;
+  }
+
   passDays(days: number): void {
     this.#clock += BigInt(days) * 86_400_000_000_000n;
   }
@@ -393,7 +398,7 @@ export function madeUpPolicy(keys: AuditKeys, units: number): string {
   return `${logs.join('')}${witnesses.join('')}group zones 2 ${zones.join(' ')}\nquorum zones\n`;
 }
 
-function cosignerKey(name: string) {
+export function cosignerKey(name: string) {
   return signerKey(`evenkeel/${CLUSTER}/${name}`, KEY_TYPE.cosignature, sha256(Buffer.from(name)));
 }
 

@@ -19,7 +19,7 @@ const NS = z
 
 /** The fields of bundle.json that reports need. docs/reference/audit-format.md describes all of them. */
 const FORM = z.object({
-  version: z.literal([1, 2, 3]),
+  version: z.literal([1, 2, 3, 4]),
   /** The name goes into texts in which the end of a line begins something else. */
   cluster: z.string().regex(/^[ -~]{1,200}$/),
   scope: z.object({ kind: z.string() }),
