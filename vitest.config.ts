@@ -18,7 +18,7 @@ const LONG = [
   'server/api/metrics/rules.test.ts',
   'server/books/{copy/crash,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
   'sim/scenarios/{copy-loss,log-damage,members,repair}.test.ts',
-  'server/audit/damage.test.ts',
+  'server/audit/{damage,export/dishonest-bank}.test.ts',
   'test/{backup,bank-salvage,salvage}.test.ts',
 ];
 
