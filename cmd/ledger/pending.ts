@@ -3,7 +3,9 @@ import {
   type EvenkeelClient,
   type Ledger,
   type PendingTransfer,
+  TransferFlag,
 } from '../../client/index.ts';
+import { grantedIn } from '../../tools/statements/readable.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseLedger } from '../../tools/terminal/parse.ts';
 import { accountIdOf, parseAccount } from './account-arg.ts';
@@ -13,6 +15,8 @@ import type { KindFlags } from './transfer-kind.ts';
 export interface FoundPending {
   readonly pending: PendingTransfer;
   readonly ledger: Ledger;
+  /** A look-up shows one transfer of an id. Sent without its accounts, a post is refused if there are two holds. */
+  readonly omitsAccounts?: boolean;
 }
 
 /**
@@ -43,5 +47,10 @@ async function lookUp(client: EvenkeelClient, id: bigint): Promise<FoundPending>
   if (pending === undefined) throw noTransfer(id);
   const ledger = (await client.ledgers()).find(({ number }) => number === pending.ledger);
   if (ledger === undefined) throw new FailedError(`there is no ledger ${pending.ledger}`);
-  return { pending, ledger };
+  const isHold = (pending.flags & TransferFlag.pending) !== 0;
+  return {
+    pending,
+    ledger,
+    omitsAccounts: isHold && (await grantedIn(client, 'writer', 0)) === 'all',
+  };
 }

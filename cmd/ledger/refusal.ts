@@ -59,6 +59,10 @@ const REASONS: Readonly<Partial<Record<TransferStatus, readonly [Subject, string
   pending_transfer_archived: ['pending', 'is archived, and is not pending any more'],
 };
 
+const AMBIGUOUS = [
+  'pending',
+  'is the id of several holds; choose one with --accounts and --ledger',
+] as const;
 const DEPOSIT_HINT =
   "it is a term deposit, which takes and pays nothing before its maturity, or a deposit that has ended; 'evenkeel deposit close' ends one early";
 export const PROOF_HINT =
@@ -67,7 +71,8 @@ export const PROOF_HINT =
 /** Gives the error for a transfer that the ledger has refused. */
 export function refusalOf(transfer: NewTransfer, status: TransferStatus): FailedError {
   const { id, debitAccountId, creditAccountId, pendingId } = transfer;
-  const [subject, reason] = REASONS[status] ?? ['transfer', null];
+  const isAmbiguous = status === 'debit_account_id_must_not_be_zero' && Boolean(pendingId);
+  const [subject, reason] = isAmbiguous ? AMBIGUOUS : (REASONS[status] ?? ['transfer', null]);
   const accountIds = {
     debit: [debitAccountId],
     credit: [creditAccountId],

@@ -167,7 +167,7 @@ async function book(
 async function resolve(
   client: EvenkeelClient,
   transferId: bigint,
-  { pending, ledger }: FoundPending,
+  { pending, ledger, omitsAccounts }: FoundPending,
   extras: Extras,
   options: Flags,
 ): Promise<void> {
@@ -178,7 +178,7 @@ async function resolve(
       : post(pending, { id: transferId, amount });
   // A wrong --ledger would give the amount another scale, so the server is to compare it.
   const claimed = options.ledger === undefined ? {} : { ledger: ledger.number };
-  await report(client, { ...transfer, ...extras, ...claimed }, ledger, options);
+  await report(client, { ...transfer, ...extras, ...claimed }, ledger, options, [], omitsAccounts);
 }
 
 export async function submit(
@@ -231,9 +231,16 @@ async function report(
   ledger: Ledger,
   options: Flags,
   [debitName, creditName]: readonly (string | undefined)[] = [],
+  omitsAccounts = false,
 ): Promise<void> {
   const readable = await readableIn(client, ledger.number);
-  const result = await submit(client, transfer, readable === 'all');
+  const sent = omitsAccounts ? { ...transfer, debitAccountId: 0n, creditAccountId: 0n } : transfer;
+  // Without accounts, the server gives balances only to a reader of all ledgers.
+  const result = await submit(
+    client,
+    sent,
+    (omitsAccounts ? await readableIn(client, 0) : readable) === 'all',
+  );
   const { status, timestamp, debitAccount, creditAccount } = result;
   const transferId = formatId(transfer.id);
   const amount = result.ok

@@ -2,11 +2,13 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { booksFile } from '../../server/books/file/connection.ts';
+import { type ReusedIds, reusedIds } from '../../server/books/verify/reused-ids.ts';
 import { verifyAll } from '../../server/books/verify/threads.ts';
 import { type Difference, type Verified, verifyBooks } from '../../server/books/verify/verify.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { formatId } from '../../tools/terminal/parse.ts';
 import { Progress, withProgress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { exitWith } from '../exit-with.ts';
@@ -22,6 +24,7 @@ const STEPS = {
   rows: 'transfer rows',
   balances: 'balances',
   tables: 'other tables',
+  ids: 'ids in several units',
 } as const;
 
 /** The books could not be read, so nothing is known about them. */
@@ -70,13 +73,32 @@ async function runAll(path: string, json: boolean): Promise<void> {
       : jsonOf(result),
   );
   const ok = units.every((unit) => unit.ok);
-  if (json) console.log(toJson({ ok, units }));
+  const sound = results.filter(
+    (one): one is Verified => 'difference' in one && one.difference === null,
+  );
+  const reused = await withProgress((progress) => {
+    progress.step(STEPS.ids);
+    return reusedIds(sound, (count) => progress.update(`${STEPS.ids}: ${count} rows`));
+  });
+  if (json) console.log(toJson({ ok, units, reusedIds: reused }));
   for (const result of json ? [] : results) {
     if (result instanceof EvenkeelError) console.error(result.message);
     else for (const line of linesOf(result)) console.log(line);
   }
+  if (!json) warnOf(reused);
   const differs = results.some((result) => 'difference' in result && result.difference !== null);
   if (!ok) process.exitCode = differs ? EXIT_FAILED : EXIT_UNREAD;
+}
+
+function warnOf({ count, ids }: ReusedIds): void {
+  for (const { id, units } of ids)
+    console.log(
+      `warning: id_reused: ${formatId(id)} is the id of different transfers in units ${units.join(' and ')}`,
+    );
+  if (count > 0)
+    console.log(
+      `Reused ids: ${count}. All their transfers are booked: reverse any that were not meant, and fix the program that sent them.`,
+    );
 }
 
 function booksIn(folder: string): string[] {

@@ -11,15 +11,24 @@ const WITHOUT_NAMES = new WeakSet<EvenkeelClient>();
  * Tells which accounts of a ledger, or of any, the caller may read. Finding out by trying would put a refusal
  * into the access log for each transfer of a mere writer.
  */
-export async function readableIn(
+export function readableIn(
   client: EvenkeelClient,
+  ledger: number | undefined,
+): Promise<'all' | 'some' | 'none'> {
+  return grantedIn(client, 'reader', ledger);
+}
+
+/** Tells the same for either role. Ledger 0 stands for all ledgers at once. */
+export async function grantedIn(
+  client: EvenkeelClient,
+  role: 'reader' | 'writer',
   ledger: number | undefined,
 ): Promise<'all' | 'some' | 'none'> {
   if (!IDENTITIES.has(client)) IDENTITIES.set(client, client.whoami());
   try {
     const { inForce, grants } = await IDENTITIES.get(client)!;
     const own = grants.filter(
-      (one) => one.role === 'reader' && [0, ledger ?? one.ledger].includes(one.ledger),
+      (one) => one.role === role && [0, ledger ?? one.ledger].includes(one.ledger),
     );
     if (!inForce || own.some(({ codes }) => codes.length === 0)) return 'all';
     return own.length === 0 ? 'none' : 'some';

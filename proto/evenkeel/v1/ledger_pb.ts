@@ -2470,7 +2470,7 @@ export const TransferStatus = {
   FLAGS_ARE_MUTUALLY_EXCLUSIVE: 7,
 
   /**
-   * `debit_account_id` is 0 or missing.
+   * `debit_account_id` is 0 or missing. A post or void needs it only if several holds have its `pending_id`.
    *
    * @generated from enum value: TRANSFER_STATUS_DEBIT_ACCOUNT_ID_MUST_NOT_BE_ZERO = 8;
    */

@@ -18,6 +18,7 @@ export interface Figures {
   /** The requests that the gateway holds, and their bytes. */
   readonly load: { readonly requests: number; readonly bytes: number };
   readonly requestEnds: RequestEnds;
+  readonly reusedIds: number;
   readonly logFlushes: number;
   readonly erasuresPending: number;
   /** Counts what was found corrupt since the start. */
@@ -151,6 +152,11 @@ export const METRICS = {
       [ends.sentAway, 'sent_away'],
       [ends.cancelled, 'cancelled'],
     ],
+  },
+  evenkeel_reused_ids_total: {
+    type: 'counter',
+    help: 'Times that a look-up has met different transfers with one id, in different units.',
+    samples: ({ reusedIds }) => [[reusedIds]],
   },
   evenkeel_gateway_requests: {
     type: 'gauge',

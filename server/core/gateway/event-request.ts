@@ -247,13 +247,16 @@ export class EventRequest implements RequestHandle {
     };
     this.#underWay += 1;
     const events = chains.flatMap(eventsOf);
-    nameAccounts(this.#context, this.#records, events, this.#attempts.searched, keep, (early) => {
+    const { searched } = this.#attempts;
+    nameAccounts(this.#context, this.#records, events, searched, keep, (early, ambiguous) => {
       if (this.#ended) return;
       for (const one of asked) this.#sent.delete(one);
-      const waits = new Set(early);
+      const [waits, refused] = [new Set(early), new Set(ambiguous)];
       const groups = new Map<number, Group>();
       for (const first of chains) {
-        if (eventsOf(first).some((event) => waits.has(event))) continue;
+        const member = eventsOf(first).findIndex((event) => refused.has(event));
+        if (member >= 0) this.#refuseAmbiguous(first, member);
+        if (member >= 0 || eventsOf(first).some((event) => waits.has(event))) continue;
         const found = this.#attempts.named(first);
         const unit = this.#routing.unitOf(first, this.#endOf(first), found);
         this.#join(groups, first, unit, this.#routing.isOverUnits);
@@ -269,11 +272,25 @@ export class EventRequest implements RequestHandle {
     const asked = findHomes(this.#context, this.#records, events, (homes) => {
       for (const sent of asked) this.#sent.delete(sent);
       const groups = new Map<number, Group>();
-      for (const [i, event] of events.entries()) this.#join(groups, event, homes[i]!, false);
+      for (const [i, { unit, holds }] of homes.entries()) {
+        if (holds.length > 1) this.#refuseAmbiguous(events[i]!, 0);
+        else this.#join(groups, events[i]!, unit, false);
+      }
       this.#sendAll(groups);
       this.#partEnded();
     });
     for (const sent of asked) this.#sent.add(sent);
+  }
+
+  /** Only the caller knows which of several holds it means. No unit sees the chain, so its ids stay free. */
+  #refuseAmbiguous(first: number, member: number): void {
+    const count = this.#endOf(first) - first;
+    const results = new Uint32Array(count * this.#stride);
+    const { debit_account_id_must_not_be_zero: refusal, linked_event_failed: linked } =
+      TransferStatus;
+    for (let i = 0; i < count; i += 1)
+      results[i * this.#stride + ResultWord.status] = i === member ? refusal : linked;
+    this.#keepResults(first, count, results, 0);
   }
 
   #fail(error: EvenkeelError): void {

@@ -1,61 +1,94 @@
-import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
+import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import { equal, isZero } from '../../../ledger/u128.ts';
 import { RequestKind } from '../peers/messages.ts';
-import type { SentRequest } from '../peers/router.ts';
 import { LOCATED_ARCHIVED, LOCATED_BURNT } from '../reads/look-ups.ts';
+import { concat } from '../words.ts';
+import type { RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
+import { findSides, homesOf, type Side } from './lookups.ts';
 
 const UNIT = 0xffff;
+
+/** What the units know about one post or void. */
+export interface Home {
+  readonly unit: number;
+  /** The event's own id is burnt in these units. */
+  readonly burntIn: readonly number[];
+  readonly isPendingKnown: boolean;
+  /** If different transfers have the pending id, these are the holds among them that the event may mean. */
+  readonly holds: readonly Side[];
+}
 
 /**
  * Finds the home units of posts and voids that don't name their debit account. The home is the unit
  * that knows the event's own id, or else the one that knows its pending transfer. All units must
- * answer, because any of them may be the one that knows. `done` gets a unit for each event, the
- * units in which its own id is burnt, and whether any unit knows the pending transfer.
+ * answer, because any of them may be the one that knows.
  */
 export function findHomes(
   context: GatewayContext,
   records: Uint32Array,
   events: readonly number[],
-  done: (
-    units: readonly number[],
-    burntIn: (i: number) => readonly number[],
-    isPendingKnown: (i: number) => boolean,
-  ) => void,
-): SentRequest[] {
+  done: (homes: readonly Home[]) => void,
+): RequestHandle[] {
   const own = new Located(events.length);
   const pending = new Located(events.length);
   const units = context.units();
   let waiting = 2 * units.length;
-  const ask = (unit: number, word: number, located: Located): SentRequest => {
-    const ids = new Uint32Array(events.length * 4);
-    for (const [i, event] of events.entries()) {
-      const at = event * RECORD_WORDS + word;
-      ids.set(records.subarray(at, at + 4), i * 4);
-    }
-    return context.router.request(unit, RequestKind.locateTransfers, ids, (_outcome, answer) => {
+  let lookUp: RequestHandle | undefined;
+  const idsAt = (word: number): Uint32Array =>
+    concat(events.map((event) => records.subarray(event * RECORD_WORDS + word).subarray(0, 4)));
+  const homeOf = (i: number, sides: readonly Side[] = []): Home => {
+    const holds = holdsAmong(homesOf(sides), records, events[i]! * RECORD_WORDS, own.unitOf(i));
+    // If no unit knows either id, every unit gives the same answer. Older rules burn the event's id
+    // only in the unit that is asked, so it must always be the same.
+    const unit = own.unitOf(i) || holds[0]?.unit || pending.unitOf(i) || units[0]!;
+    return { unit, burntIn: own.burntIn(i), isPendingKnown: pending.isKnown(i), holds };
+  };
+  const ask = (unit: number, word: number, located: Located): RequestHandle =>
+    context.router.request(unit, RequestKind.locateTransfers, idsAt(word), (_outcome, answer) => {
       located.add(answer);
       waiting -= 1;
       if (waiting > 0) return;
-      // If no unit knows either id, every unit gives the same answer. Older rules burn the event's id
-      // only in the unit that is asked, so it must always be the same.
-      const homes = events.map((_, i) => own.unitOf(i) || pending.unitOf(i) || units[0]!);
-      done(
-        homes,
-        (i) => own.burntIn(i),
-        (i) => pending.isKnown(i),
+      if (!pending.isDisputed) return done(events.map((_, i) => homeOf(i)));
+      lookUp = findSides(context, idsAt(TransferWord.pendingId), events.length, (all) =>
+        done(all.map((sides, i) => homeOf(i, sides))),
       );
     });
-  };
-  return units.flatMap((unit) => [
+  const asked = units.flatMap((unit) => [
     ask(unit, TransferWord.id, own),
     ask(unit, TransferWord.pendingId, pending),
   ]);
+  return [...asked, { cancel: () => lookUp?.cancel() }];
+}
+
+/**
+ * A hold that has ended counts too, or a second post of it would charge the other one's payer. An
+ * event that `ownUnit` knows already is a repeat, and means the hold there.
+ */
+function holdsAmong(
+  homes: readonly Side[],
+  records: Uint32Array,
+  at: number,
+  ownUnit: number,
+): Side[] {
+  const fits = (row: Uint32Array, word: number): boolean =>
+    isZero(records, at + word) || equal(records, at + word, row, word);
+  const holds = homes.filter(
+    ({ row }) =>
+      (row[TransferWord.codeAndFlags]! & (TransferFlag.pending << 16)) !== 0 &&
+      fits(row, TransferWord.debitAccountId) &&
+      fits(row, TransferWord.creditAccountId),
+  );
+  const repeated = holds.filter(({ unit }) => unit === ownUnit);
+  return repeated.length > 0 ? repeated : holds;
 }
 
 /** Collects what the units have said about some ids. */
 class Located {
   readonly #words: Uint32Array;
   readonly #burntIn = new Map<number, number[]>();
+  /** Units have named different homes for some id: it is reused, or its transfer is under way. */
+  isDisputed = false;
 
   constructor(count: number) {
     this.#words = new Uint32Array(count);
@@ -66,6 +99,7 @@ class Located {
     for (const [i, word] of answer.entries()) {
       const known = this.#words[i]!;
       if ((word & LOCATED_BURNT) !== 0) this.#burntIn.set(i, [...this.burntIn(i), word & UNIT]);
+      this.isDisputed ||= this.isKnown(i) && word !== 0 && word < LOCATED_BURNT && word !== known;
       const isBetter = word < LOCATED_BURNT || (known & LOCATED_BURNT && word & LOCATED_ARCHIVED);
       if (known === 0 || (word !== 0 && isBetter)) this.#words[i] = word;
     }

@@ -207,6 +207,8 @@ export function findSides(
       waiting -= 1;
       if (waiting > 0) return;
       const all = sidesIn(units, answers, ids, count);
+      for (const sides of all)
+        if (sides.length > 1 && homesOf(sides).length > 1) context.countReusedId?.();
       done(
         all.map((sides) => sides.filter(({ row }) => legOf(row) !== ARCHIVED_LEG)),
         all.map((sides) => sides.filter(({ row }) => legOf(row) === ARCHIVED_LEG)),
@@ -235,6 +237,11 @@ function sidesIn(
     }
   });
   return sides;
+}
+
+/** Gives one side for each transfer with the id. */
+export function homesOf(sides: readonly Side[]): Side[] {
+  return sides.filter(({ row }) => legOf(row) <= Leg.home);
 }
 
 /**

@@ -23,7 +23,8 @@ const { debitAccountId, creditAccountId, id, pendingId } = TransferWord;
  *
  * `events` holds whole chains in ascending order. `keep` gets each request that is sent. `done` may
  * be called at once. It gets the events whose pending transfers are still on their way, which must
- * be tried again, since nobody knows yet what becomes of those.
+ * be tried again, since nobody knows yet what becomes of those. It also gets those that could mean
+ * several holds.
  */
 export function nameAccounts(
   context: GatewayContext,
@@ -31,15 +32,15 @@ export function nameAccounts(
   events: readonly number[],
   searched: ReadonlySet<number> | null,
   keep: (asked: RequestHandle) => void,
-  done: (early: readonly number[]) => void,
+  done: (early: readonly number[], ambiguous: readonly number[]) => void,
 ): void {
   nameByChains(records, events);
   const unnamed = events.filter((event) => isUnnamed(records, event * RECORD_WORDS));
   if (unnamed.length === 0) {
-    done([]);
+    done([], []);
     return;
   }
-  const asked = findHomes(context, records, unnamed, (_units, burntIn, isPendingKnown) => {
+  const asked = findHomes(context, records, unnamed, (homes) => {
     const ids = new Uint32Array(unnamed.length * 4);
     unnamed.forEach((event, i) => {
       copy(records, event * RECORD_WORDS + pendingId, ids, i * 4);
@@ -48,21 +49,26 @@ export function nameAccounts(
       const early: number[] = [];
       let from = 0;
       for (const [i, event] of unnamed.entries()) {
-        const burnt = searched?.has(event) === true ? [] : burntIn(i);
+        const { burntIn, isPendingKnown, holds } = homes[i]!;
+        const burnt = searched?.has(event) === true ? [] : burntIn;
         if (from === rows.length || !sameId(rows, from, ids, i * 4)) {
-          if (burnt.length === 0 && isPendingKnown(i)) early.push(event);
+          if (burnt.length === 0 && isPendingKnown) early.push(event);
           continue;
         }
-        const units = [debitHome(rows, from), creditHome(rows, from)].map((at) =>
-          context.unitOf(rows, at),
+        const hold = holds[0]?.row ?? rows.subarray(from);
+        const units = [debitHome(hold, 0), creditHome(hold, 0)].map((at) =>
+          context.unitOf(hold, at),
         );
         const isKnown = burnt.length === 0 || burnt.some((unit) => units.includes(unit));
-        if (isKnown) name(records, event, rows, from);
+        if (isKnown && holds.length < 2) name(records, event, hold, 0);
         from += TRANSFER_ROW_WORDS;
       }
       // A member may name one as its pending transfer that has got its accounts only now.
       nameByChains(records, events);
-      done(early);
+      done(
+        early,
+        unnamed.filter((_, i) => homes[i]!.holds.length > 1),
+      );
     };
     const lookUp = (then: GatewayDone) =>
       keep(new TransferLookup(context, ids, unnamed.length, then));

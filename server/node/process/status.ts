@@ -60,6 +60,7 @@ export function figuresOf(
     peers: health.peers,
     load,
     requestEnds,
+    reusedIds: core.reusedIds,
     logFlushes,
     erasuresPending,
     corruptions: {
