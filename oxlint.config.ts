@@ -36,6 +36,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/terminal': ['server/core', 'client', 'proto'],
   'tools/backup': ['package', ...SERVER],
   'tools/feed': ['tools/backup', 'server/system', 'server/core', 'client', 'proto'],
+  'tools/witness': ['tools/terminal', 'server/system', 'ledger'],
   'tools/promote': ['tools/terminal', 'package', 'proto', ...SERVER],
   'tools/migrate': ['tools/terminal', 'bank', 'client'],
   'tools/salvage': ['tools/promote', 'tools/terminal', ...SERVER, 'client', 'bank'],

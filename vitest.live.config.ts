@@ -13,6 +13,7 @@ const SUITES = {
     '{catch-up,certificates,founders,machines,members,moving-over,older-log,releases,repairs,rooms,runbook,skipped-release,unit-commands,upgrade}',
   cities: '{arbiter*,city-*,promote*,salvage,superseded,way-back}',
   years: '{archive*,backup,bases,growth,*keepers}',
+  witness: 'witness',
   feeds: 'feed-*',
   browser: '{console*,drill-report}',
   languages: '{openapi,other-languages,python-client}',

@@ -212,3 +212,18 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The target of feed {{ $labels.feed }} is {{ $value | humanizeDuration }} behind the ledger"
+      - alert: EvenkeelWitnessRefused
+        # `audit witness` serves these metrics. Scrape it as you do feeds.
+        expr: evenkeel_witness_refused == 1
+        labels: { severity: page }
+        annotations:
+          summary: "The witness {{ $labels.witness }} refuses to cosign the audit logs"
+      - alert: EvenkeelWitnessOverdue
+        # The ranges keep this alert up for a week after the job itself has stopped.
+        expr: >
+          time() - max by (job, cluster, witness) (last_over_time(evenkeel_witness_cosigned_timestamp_seconds[7d]))
+          > 3 * max by (job, cluster, witness) (last_over_time(evenkeel_witness_interval_seconds[7d]))
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The witness {{ $labels.witness }} has cosigned nothing for three intervals"

@@ -5,6 +5,7 @@ import { register as prove } from './prove.ts';
 import { register as reports } from './reports.ts';
 import { register as rotateKeys } from './rotate-keys.ts';
 import { register as verify } from './verify.ts';
+import { register as witness } from './witness/witness.ts';
 
 /** Adds `audit` and its subcommands. */
 export function register(program: Command): void {
@@ -13,6 +14,7 @@ export function register(program: Command): void {
   prove(audit);
   verify(audit);
   policy(audit);
+  witness(audit);
   reports(audit);
   rotateKeys(audit);
 }

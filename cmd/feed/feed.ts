@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { FEED_NAME_CHARS_MAX } from '../../server/core/limits.ts';
 import { FeedError } from '../../tools/feed/error.ts';
 import { EXIT_MISUSE, MisuseError } from '../../tools/terminal/exit.ts';
+import { checkListen } from '../../tools/terminal/parse.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { exitWith } from '../exit-with.ts';
 import { afterOf } from '../ledger/watch.ts';
@@ -22,7 +23,6 @@ const LINGER_MS = 2_000;
 
 /** Such a name can stand as it is in the name of a schema, a topic and a file. */
 const NAME = /^[a-z][a-z0-9_]{0,39}$/;
-const PORT_MAX = 65_535;
 /** A target keeps its beginning for good, so a mistyped year would leave it empty, with no lag. */
 const AHEAD_DAYS_MAX = 31;
 const MS_PER_DAY = 86_400_000;
@@ -98,8 +98,7 @@ function checkFlags({ name, from, metricsListen }: Flags): { readonly after: big
       `--name takes a small letter, then up to 39 small letters, digits and _, got '${name}'`,
     );
   }
-  if (metricsListen !== undefined && !(Number(/^.+:(\d+)$/.exec(metricsListen)?.[1]) <= PORT_MAX))
-    throw new MisuseError(`--metrics-listen takes host:port, got '${metricsListen}'`);
+  checkListen('--metrics-listen', metricsListen);
   const after = afterOf(from === 'now' ? undefined : (from ?? '0'));
   if (after / 1_000_000n > Date.now() + AHEAD_DAYS_MAX * MS_PER_DAY)
     throw new MisuseError(`--from may lie up to ${AHEAD_DAYS_MAX} days ahead, got '${from}'`);

@@ -129,6 +129,12 @@ export const RECORDS: Readonly<Record<string, HelpText>> = {
     'Print the policy: the public keys whose signatures make the audit log valid. Auditors keep it apart from the bundles that they verify with it.',
     'audit policy > policy.txt',
   ],
+  'audit witness': [
+    'have an outside witness cosign the logs',
+    'Have a witness that the bank does not run cosign the audit logs, by the C2SP tlog-witness protocol. It refuses a second history, so all auditors who trust it see the same books. No booking waits for it.',
+    'audit witness https://witness.example.com --every 10m',
+    'audit witness https://witness.example.com --bundle books -o seen.json',
+  ],
   'audit hledger': [
     'convert a bundle to an hledger journal',
     'Write a bundle as a journal with balance assertions, so that hledger can check the sums independently.',

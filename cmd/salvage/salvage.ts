@@ -175,7 +175,12 @@ async function exportLost(
 ): Promise<void> {
   const secretFile = flags.secret ?? formerSecretOf(flags.report);
   const paths = folders.map(({ path }) => path);
-  const lost = new LostBundle(paths, report, secretFile, flags.since.map(readCheckpoint));
+  const lost = new LostBundle(
+    paths,
+    report,
+    secretFile,
+    flags.since.map((file) => readCheckpoint(file)),
+  );
   async function* pieces(signal: AbortSignal) {
     for (const piece of lost.pieces()) {
       yield piece;

@@ -1,14 +1,16 @@
-// Generates docs/reference/metrics.md from the definitions of the servers' and the feeds' metrics.
+// Generates docs/reference/metrics.md from the definitions of the servers' and the jobs' metrics.
+
 import { METRICS } from '../../server/api/metrics/metrics.ts';
 import { metricsOf } from '../../tools/feed/metrics.ts';
+import { witnessMetrics } from '../../tools/witness/metrics.ts';
 import { table } from './markdown.ts';
 
 export async function metricsPage(): Promise<string> {
-  return `<!-- Generated from server/api/metrics/metrics.ts and tools/feed/metrics.ts. To update: npx vitest run test/docs/metrics-page.test.ts -u -->
+  return `<!-- Generated from server/api/metrics/metrics.ts and tools/*/metrics.ts. To update: npx vitest run test/docs/metrics-page.test.ts -u -->
 
 # Metrics
 
-This page lists every metric that servers and feeds offer to Prometheus.
+This page lists every metric that servers and jobs offer to Prometheus.
 [Monitoring](../operate/monitor.md#prometheus) explains how to scrape them, and has the alerts.
 
 ## Servers
@@ -24,6 +26,12 @@ A [feed](../operate/feeds.md) serves these at the address given with \`--metrics
 \`feed\` is its name.
 
 ${tableOf(await feedRows())}
+
+## Witnesses
+
+The job for a [witness](../operate/witnesses.md) serves these in the same way. The label \`witness\` is its URL.
+
+${tableOf(rowsIn((await witnessMetrics({ url: 'example', everyMs: 0, cosignedMs: 0, isRefused: false })).body))}
 `;
 }
 
@@ -51,6 +59,10 @@ async function feedRows(): Promise<Row[]> {
     waitingEvents: 0,
     units: [{ unit: 1, events: 0, lagMs: 0 }],
   });
+  return rowsIn(body);
+}
+
+function rowsIn(body: string): Row[] {
   const metrics = body.matchAll(/^# HELP (\w+) (.*)\n# TYPE \1 (\w+)\n(.*)$/gm);
   return [...metrics].map(([, name, help, type, sample]) => ({
     name: name!,

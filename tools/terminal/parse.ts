@@ -55,6 +55,13 @@ export function parseDuration(what: string, text: string): number {
   return ms;
 }
 
+const PORT_MAX = 65_535;
+
+export function checkListen(what: string, text: string | undefined): void {
+  if (text !== undefined && !(Number(/^.+:(\d+)$/.exec(text)?.[1]) <= PORT_MAX))
+    throw new MisuseError(`${what} takes host:port, got '${text}'`);
+}
+
 /** A command may read the same flag several times, and gives each warning once. */
 const WARNED = new Set<string>();
 

@@ -28,7 +28,7 @@ const EPOCH = /^\d{1,7}$/;
  * Everything that was answered until now is sealed and signed first, which takes a while after a
  * rush.
  */
-const WAIT_SECONDS = 60;
+export const WAIT_SECONDS = 60;
 const MEGABYTE = 1e6;
 
 export interface ExportFlags extends ConnectionFlags {
@@ -103,7 +103,7 @@ export async function makeBundle(
   scopeOf: (source: ExportSource) => BundleScope | Promise<BundleScope>,
 ): Promise<void> {
   const source = flags.data === undefined ? runningCluster(flags) : stoppedCluster(flags.data);
-  const since = flags.since.map(readCheckpoint);
+  const since = flags.since.map((file) => readCheckpoint(file));
   const scope = await scopeOf(source);
   const days = flags.data === undefined ? await businessPeriod(scope, flags) : {};
   const request = { scope, ...period, ...days, since, notes: flags.notes === true };
@@ -138,8 +138,8 @@ function fromEpochOf(bundle: string): number {
 }
 
 /** Mail and editors may have changed the space around the text. */
-export function readCheckpoint(file: string): string {
-  return misuseOnError(`--since ${file}`, () => {
+export function readCheckpoint(file: string, flag = '--since'): string {
+  return misuseOnError(`${flag} ${file}`, () => {
     const note = `${readTextFile(file)
       .replace(/[ \t]+$/gm, '')
       .trim()}\n`;

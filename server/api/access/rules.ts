@@ -97,7 +97,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     survive: ['operator'],
     probeArbiter: ['server'],
     archive: ['administrator'],
-    reportFeed: ['reader'],
+    reportFeed: ['reader', 'auditor'],
     relayEvents: ['server'],
     listOpenCrossings: ['operator'],
     getTrialBalance: ['operator', 'auditor', 'writer'],

@@ -127,6 +127,8 @@ function linesOf(command: Command, path: readonly string[]): [name: string, args
   const name = path.join(' ');
   // This one asks servers only for what a bundle lacks, and there is no bundle here.
   if (name === 'audit camt053') return below;
+  // This one needs a witness. It asks servers as `audit prove consistency` does.
+  if (name === 'audit witness') return below;
   const own = ARGUMENTS[name]?.split(' ') ?? [
     ...command.registeredArguments
       .filter(({ required }) => required)

@@ -1,0 +1,102 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { serveEndpoint } from '../../../server/api/metrics/endpoint.ts';
+import { FEED_NAME_CHARS_MAX } from '../../../server/core/limits.ts';
+import { withProgress } from '../../../tools/terminal/progress.ts';
+import { type WitnessStatus, witnessMetrics } from '../../../tools/witness/metrics.ts';
+import { isRefusal, type Witness } from '../../../tools/witness/protocol.ts';
+import { type Round, witnessOnce } from '../../../tools/witness/round.ts';
+import { StateFile } from '../../../tools/witness/state.ts';
+import { startingOver } from '../../cluster/audit-pieces.ts';
+import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';
+import { errorJson, errorText } from '../../exit-with.ts';
+import { type ExportSource, runningCluster } from '../export/exported-from.ts';
+
+/** Takes a running cluster's checkpoints to one witness. */
+export class Job {
+  readonly #witness: Witness;
+  readonly #file: StateFile;
+  readonly #flags: ConnectionFlags;
+  readonly #source: ExportSource;
+
+  constructor(witness: Witness, folder: string, flags: ConnectionFlags) {
+    this.#witness = witness;
+    this.#flags = flags;
+    this.#source = runningCluster(flags);
+    this.#file = new StateFile(folder, witness.url);
+  }
+
+  /** Seals all that is booked, and has it cosigned. */
+  once(bundled?: string): Promise<Round> {
+    const { url, signal } = this.#witness;
+    const beganNs = BigInt(Date.now()) * 1_000_000n;
+    let to: { epoch: number } | null = null;
+    const exported = async (since: readonly string[]): Promise<Map<string, string>> => {
+      const files = new Map<string, Buffer>();
+      const request = { scope: { kind: 'consistency' }, from: null, to, since } as const;
+      for await (const { path, bytes } of this.#source.pieces(request, signal))
+        files.set(path, Buffer.concat([files.get(path) ?? Buffer.alloc(0), bytes]));
+      // One seal is enough for a round.
+      to = { epoch: JSON.parse(`${files.get('bundle.json')}`).toEpoch };
+      return new Map(Array.from(files, ([path, bytes]) => [path, `${bytes}`]));
+    };
+    const consistency = (since: readonly string[]): Promise<Map<string, string>> =>
+      withProgress((progress) => startingOver(progress, () => exported(since)));
+    return withClient(this.#flags, async (client) => {
+      const { clusterId } = await client.topology({ signal });
+      const round = await witnessOnce(
+        this.#witness,
+        this.#file,
+        { clusterId, consistency },
+        bundled,
+      );
+      // The next proofs need hashes that archiving deletes, so no horizon may pass this round.
+      await client
+        .reportFeed(`witness@${url}`.slice(0, FEED_NAME_CHARS_MAX), beganNs, { signal })
+        .catch(({ message }: Error) =>
+          console.error(`warning: archiving may delete hashes that this witness needs: ${message}`),
+        );
+      return round;
+    });
+  }
+
+  print({ epoch, notContinued }: Round): void {
+    const { url } = this.#witness;
+    for (const cluster of notContinued)
+      console.error(
+        `warning: the logs can't be shown to begin with all that the witness saw of cluster ${cluster}; tell auditors what was lost`,
+      );
+    const text = `${url} has cosigned all logs up to epoch ${epoch}`;
+    console.log(this.#flags.json ? JSON.stringify({ witness: url, epoch, notContinued }) : text);
+  }
+
+  /** Goes on until it is interrupted. */
+  async repeat(everyMs: number, metricsListen: string | undefined): Promise<void> {
+    const { url, signal } = this.#witness;
+    const { cosignedMs } = this.#file.read();
+    const status: WitnessStatus = { url, everyMs, cosignedMs, isRefused: false };
+    const endpoint = metricsListen === undefined ? null : await serve(metricsListen, status);
+    while (!signal.aborted) {
+      const next = sleep(everyMs, null, { signal }).catch(() => {});
+      try {
+        this.print(await this.once());
+        Object.assign(status, { cosignedMs: Date.now(), isRefused: false });
+      } catch (error) {
+        status.isRefused ||= isRefusal(error);
+        if (!signal.aborted) console.error(this.#flags.json ? errorJson(error) : errorText(error));
+      }
+      await next;
+    }
+    endpoint?.close();
+  }
+}
+
+function serve(address: string, status: WitnessStatus): Promise<{ close(): void }> {
+  return serveEndpoint(address, null, {
+    whyNotReady: () => (status.isRefused ? 'the witness has refused' : null),
+    scrape: async () => {
+      const { body, contentType } = await witnessMetrics(status);
+      return { status: 200, body, headers: { 'content-type': contentType } };
+    },
+    onDefect: (error) => console.error(error),
+  });
+}

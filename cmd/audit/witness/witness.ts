@@ -1,0 +1,99 @@
+import { basename, dirname, join, resolve, sep } from 'node:path';
+import { type Command, Option } from 'commander';
+import { parseKey } from '../../../ledger/audit/bundle/verify.mjs';
+import { KEY_TYPE, parseVerifierKey, type VerifierKey } from '../../../ledger/audit/key.ts';
+import { writeWhole } from '../../../server/system/files/whole-file.ts';
+import { MisuseError, misuseOnError } from '../../../tools/terminal/exit.ts';
+import { interruptible } from '../../../tools/terminal/interrupt.ts';
+import { checkListen, parseDuration } from '../../../tools/terminal/parse.ts';
+import { type ConnectionFlags, withConnection } from '../../cluster/connect.ts';
+import { readCheckpoint, WAIT_SECONDS } from '../export/export-flags.ts';
+
+interface Flags extends ConnectionFlags {
+  readonly state: string;
+  readonly key?: string;
+  readonly every?: string;
+  readonly metricsListen?: string;
+  readonly bundle?: string;
+  readonly output?: string;
+}
+
+const EVERY_MS_MIN = 1_000;
+const EVERY_MS_MAX = 86_400_000;
+
+export function register(audit: Command): void {
+  const command = audit
+    .command('witness <url>')
+    .option('--state <dir>', 'where to keep what witnesses have seen', 'witness-state')
+    .option('--key <key>', "the witness's verifier key, to check its cosignatures")
+    .option('--every <time>', 'repeat at this interval, from 1s to 24h, also after failures')
+    .option(
+      '--metrics-listen <host:port>',
+      'with --every: serve metrics for Prometheus at /metrics',
+    )
+    .addOption(
+      new Option(
+        '--bundle <folder>',
+        'prove to auditors that the witness has seen this bundle',
+      ).conflicts('every'),
+    )
+    .option('-o, --output <file>', 'with --bundle: the file for that proof');
+  withConnection(command, WAIT_SECONDS).action(run);
+}
+
+async function run(address: string, flags: Flags): Promise<void> {
+  const { output, metricsListen } = flags;
+  const [url, key, everyMs, bundled] = [
+    urlOf(address),
+    keyOf(flags),
+    intervalOf(flags),
+    bundledOf(flags),
+  ];
+  const { Job } = await import('./job.ts');
+  await interruptible(async (signal) => {
+    const job = new Job({ url, key, signal, timeoutMs: flags.wait.ms }, flags.state, flags);
+    if (everyMs !== null) return job.repeat(everyMs, metricsListen);
+    const round = await job.once(bundled);
+    if (output !== undefined)
+      writeWhole(dirname(output), basename(output), { version: 1, logs: round.logs });
+    job.print(round);
+  });
+}
+
+/** The URL is printed and becomes a label, so it must hold no password. */
+function urlOf(address: string): string {
+  const url = URL.parse(address);
+  if (url === null || !/^https?:$/.test(url.protocol) || url.href !== url.origin + url.pathname)
+    throw new MisuseError(
+      'a witness has a URL such as https://witness.example.com, without a user or a query',
+    );
+  return url.href.replace(/(\/add-checkpoint)?\/*$/, '');
+}
+
+function keyOf({ key }: Flags): VerifierKey | null {
+  if (key === undefined) return null;
+  return misuseOnError('--key', () => {
+    if (parseKey(key).type === KEY_TYPE.cosignature) return parseVerifierKey(key);
+    throw new Error("this is a log's key, and not a witness's");
+  });
+}
+
+function intervalOf({ every, metricsListen }: Flags): number | null {
+  checkListen('--metrics-listen', metricsListen);
+  if (every === undefined) {
+    if (metricsListen !== undefined) throw new MisuseError('--metrics-listen needs --every');
+    return null;
+  }
+  const ms = parseDuration('--every', every);
+  if (ms >= EVERY_MS_MIN && ms <= EVERY_MS_MAX) return ms;
+  throw new MisuseError(`--every takes 1s to 24h, got '${every}'`);
+}
+
+function bundledOf({ bundle, output }: Flags): string | undefined {
+  if (bundle === undefined && output === undefined) return undefined;
+  if (bundle === undefined || output === undefined)
+    throw new MisuseError('--bundle and --output need each other');
+  if ((resolve(output) + sep).startsWith(resolve(bundle) + sep))
+    throw new MisuseError('--output must lie outside the bundle, which takes no further files');
+  return readCheckpoint(join(bundle, 'epochs', 'checkpoint'), '--bundle');
+}

@@ -1,0 +1,182 @@
+/**
+ * A round has one witness cosign the newest checkpoint of every log. The log of epochs alone would not do: a witness
+ * does not read its entries, so two of them could name different pasts of a unit.
+ *
+ * Checkpoints and proofs come from an ordinary bundle of the scope `consistency`, so no server knows of witnesses,
+ * or ever waits for one.
+ */
+import {
+  parseCheckpoint,
+  type SignedCheckpoint,
+  verifyConsistency,
+} from '../../ledger/audit/bundle/verify.mjs';
+import { formatCheckpoint } from '../../ledger/audit/checkpoint.ts';
+import { formatNote } from '../../ledger/audit/note.ts';
+import { FailedError } from '../terminal/exit.ts';
+import { addCheckpoint, forked, isRefusal, type Witness } from './protocol.ts';
+import type { StateFile, WitnessState } from './state.ts';
+
+/** The first attempt may only learn the witness's sizes, and another job may overtake the second. */
+const ATTEMPTS_MAX = 3;
+
+export interface Logs {
+  readonly clusterId: string;
+  /** Exports a bundle of the scope `consistency`, and gives its files by path. */
+  consistency(since: readonly string[]): Promise<ReadonlyMap<string, string>>;
+}
+
+/** An item of the file for auditors, which docs/reference/audit-format.md specifies. */
+export interface WitnessedLog {
+  readonly checkpoint: string;
+  /** The consistency proofs that lead to it, by their older sizes. */
+  readonly proofs: Readonly<Record<number, readonly string[]>>;
+}
+
+export interface Round {
+  /** The witness has cosigned the logs up to this epoch. */
+  readonly epoch: number;
+  readonly logs: readonly WitnessedLog[];
+  /** The logs can't be shown to begin with all that the witness saw of these former clusters. */
+  readonly notContinued: readonly string[];
+}
+
+const headOf = (note: string): SignedCheckpoint => parseCheckpoint(Buffer.from(note));
+const clusterOf = (note: string): string => note.split('/')[1]!;
+
+/** `bundled` is the epochs' checkpoint of a bundle, which the proofs are to cover too. */
+export async function witnessOnce(
+  witness: Witness,
+  file: StateFile,
+  logs: Logs,
+  bundled?: string,
+): Promise<Round> {
+  const unlock = file.lock(witness.timeoutMs);
+  try {
+    const state = file.read();
+    for (const [origin, note] of Object.entries(state.offered))
+      if ((await cosignAgain(witness, note)) !== null) state.cosigned[origin] = note;
+    const formers = Map.groupBy(Object.values(state.cosigned), clusterOf);
+    // Former clusters matter to their successor's first round, and to auditors.
+    if (formers.delete(logs.clusterId) && bundled === undefined) formers.clear();
+    const since = bundled === undefined ? [] : [bundled];
+    if (bundled !== undefined) await assertOwn(logs, bundled);
+    const notContinued = new Set<string>();
+    for (const [cluster, notes] of formers) {
+      if ((await linked(logs, notes)) === null) notContinued.add(cluster);
+      else since.push(...notes);
+    }
+    const own = await cosignNewest(witness, logs, since, state, () => file.write(state));
+    // A later cosignature shows auditors that the witness has seen no more of a former log.
+    const ended: WitnessedLog[] = [];
+    for (const note of [...formers.values()].flat()) {
+      const checkpoint = await cosignAgain(witness, note);
+      if (checkpoint === null) notContinued.add(clusterOf(note));
+      ended.push({ checkpoint: checkpoint ?? note, proofs: {} });
+    }
+    return {
+      epoch: headOf(own[0]!.checkpoint).size,
+      logs: [...own, ...ended],
+      notContinued: [...notContinued],
+    };
+  } finally {
+    unlock();
+  }
+}
+
+async function cosignNewest(
+  witness: Witness,
+  logs: Logs,
+  since: readonly string[],
+  state: WitnessState,
+  save: () => void,
+): Promise<WitnessedLog[]> {
+  const known = Object.values(state.cosigned).filter((note) => clusterOf(note) === logs.clusterId);
+  const sizes = new Map(known.map(headOf).map(({ origin, size }) => [origin, size]));
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const older = [...sizes].filter(([, size]) => size > 0).map(sizeAsCheckpoint);
+    const newest = await logs.consistency([...since, ...older]).then(logsIn, (error: Error) => {
+      const [, log] = /no checkpoint of (\S+) covers/.exec(error.message) ?? [];
+      throw log === undefined
+        ? error
+        : forked(`evenkeel/${logs.clusterId}/${log}`, 'more leaves than there are');
+    });
+    state.offered = Object.fromEntries(
+      newest.map(({ checkpoint }) => [headOf(checkpoint).origin, checkpoint]),
+    );
+    save();
+    const cosigned: WitnessedLog[] = [];
+    for (const { checkpoint, proofs } of newest) {
+      const { origin, size } = headOf(checkpoint);
+      const old = sizes.get(origin) ?? 0;
+      const answer = await addCheckpoint(witness, checkpoint, old, proofs[old]);
+      sizes.set(origin, typeof answer === 'number' ? answer : size);
+      if (typeof answer === 'number') continue;
+      state.cosigned[origin] = checkpoint;
+      cosigned.push({ checkpoint: answer, proofs });
+    }
+    if (cosigned.length < newest.length) continue;
+    Object.assign(state, { offered: {}, cosignedMs: Date.now() });
+    save();
+    return cosigned;
+  }
+  throw new FailedError(`${witness.url} answered 409 with another size ${ATTEMPTS_MAX} times`, {
+    code: 'witness_refused',
+    hint: 'run one job for each witness, and give all commands for it the same --state',
+  });
+}
+
+/** Gives null unless this is the newest checkpoint that the witness knows of its log. */
+async function cosignAgain(witness: Witness, note: string): Promise<string | null> {
+  try {
+    const answer = await addCheckpoint(witness, note, headOf(note).size);
+    return typeof answer === 'string' ? answer : null;
+  } catch (error) {
+    if (isRefusal(error)) return null;
+    throw error;
+  }
+}
+
+/** A witness tells only its size, and that is all that an export reads of a checkpoint of its own cluster. */
+function sizeAsCheckpoint([origin, size]: [string, number]): string {
+  const text = formatCheckpoint({ origin, size, root: new Uint8Array(32) });
+  return formatNote({
+    text,
+    signatures: [{ name: origin, keyId: 0, signature: new Uint8Array(64) }],
+  });
+}
+
+/** Gives null if the servers have no proofs from these checkpoints. */
+function linked(logs: Logs, since: readonly string[]): Promise<WitnessedLog[] | null> {
+  return logs.consistency(since).then(logsIn, (error: Error) => {
+    if (/\b(log_unknown|archived|no_checkpoint): /.test(error.message)) return null;
+    throw error;
+  });
+}
+
+async function assertOwn(logs: Logs, bundled: string): Promise<void> {
+  const [epochs] = (clusterOf(bundled) === logs.clusterId && (await linked(logs, [bundled]))) || [];
+  const foreign = new FailedError("the bundle is not of this cluster's history", {
+    code: 'log_foreign',
+    hint: 'export it again from these servers',
+  });
+  if (epochs === undefined) throw foreign;
+  const [old, now] = [headOf(bundled), headOf(epochs.checkpoint)];
+  const proof = (epochs.proofs[old.size] ?? []).map((hash) => Buffer.from(hash, 'base64'));
+  try {
+    verifyConsistency(old.size, now.size, old.root, now.root, proof);
+  } catch {
+    throw foreign;
+  }
+}
+
+/** The log of epochs comes first, as in the bundle. */
+function logsIn(files: ReadonlyMap<string, string>): WitnessedLog[] {
+  const logs = new Map<string, { checkpoint: string; proofs: Record<number, string[]> }>();
+  for (const [path, text] of files) {
+    const [folder = '', name = ''] = path.split('/');
+    const [, size] = /^consistency-(\d+)$/.exec(name) ?? [];
+    if (name === 'checkpoint') logs.set(folder, { checkpoint: text, proofs: {} });
+    else if (size !== undefined) logs.get(folder)!.proofs[Number(size)] = text.trim().split('\n');
+  }
+  return [...logs.values()];
+}
