@@ -9,6 +9,8 @@ import { SteppedDisk } from '../testing/stepped-disk.ts';
 import { Random } from '../world/random.ts';
 
 const SEEDS = process.env.EVENKEEL_EXHAUSTIVE === undefined ? 40 : 600;
+/** With these seeds the power cut tears a slot of the votes file between its votes and `reached`. */
+const TORN_VOTES = [292, 294];
 const OPTIONS = { segmentBytes: RECORDS_OFFSET + 4 * 4096, cacheBytes: 0, hasPeers: true };
 
 /** The power has gone after some flushes, or within the last. */
@@ -45,7 +47,7 @@ it.each(DAMAGES)(
   (how) => {
     const forgotten: string[] = [];
     let cases = 0;
-    for (let seed = 0; seed < SEEDS; seed += 1) {
+    for (const seed of new Set([...Array(SEEDS).keys(), ...TORN_VOTES])) {
       const run = crashedLog(seed);
       const random = new Random(seed, how);
       const counts = run.written.map((_, i) => i + 1).filter((count) => count >= run.durable);

@@ -90,7 +90,9 @@ export class Votes {
     this.#sequences = slots.map((slot) => slot?.sequence ?? NO_SLOT);
     const newest = slots[this.#byAge().at(-1)!];
     this.found = newest?.votes ?? null;
-    this.reached = newest?.reached ?? LOG_START;
+    // A power cut may tear a slot just behind its votes.
+    const places = this.#byAge().map((slot) => slots[slot]?.reached ?? LOG_START);
+    this.reached = places.findLast(({ segment }) => segment > 0) ?? LOG_START;
   }
 
   /** The oldest slot comes first. */
