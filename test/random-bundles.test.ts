@@ -41,12 +41,13 @@ it.each(Array.from({ length: WORLDS }, (_, i) => firstSeed + i))(
       const notes = !scope.kind.endsWith('balance') && random.below(2) === 0;
       const files = inMemory(filesOf(logs, { scope, ...period, since, notes }));
       const kept = since.slice(random.below(2)).map((note) => Buffer.from(note));
-      const { verdict, claims } = await verifyBundle(files, {
+      const { verdict, claims, warnings } = await verifyBundle(files, {
         policy,
         since: kept,
         strict: true,
         explain: true,
       });
+      expect(warnings.filter(({ code }) => code !== 'beyond_period')).toEqual([]);
       const failed = claims.filter(({ holds }) => !holds);
       expect({ scope, ...period, failed, verdict }).toMatchObject({
         failed: [],

@@ -48,9 +48,7 @@ async function lookUp(client: EvenkeelClient, id: bigint): Promise<FoundPending>
   const ledger = (await client.ledgers()).find(({ number }) => number === pending.ledger);
   if (ledger === undefined) throw new FailedError(`there is no ledger ${pending.ledger}`);
   const isHold = (pending.flags & TransferFlag.pending) !== 0;
-  return {
-    pending,
-    ledger,
-    omitsAccounts: isHold && (await grantedIn(client, 'writer', 0)) === 'all',
-  };
+  // The server needs the accounts to check a limited grant, also that for the balances.
+  const grants = [await grantedIn(client, 'writer', 0), await grantedIn(client, 'reader', 0)];
+  return { pending, ledger, omitsAccounts: isHold && grants.every((one) => one === 'all') };
 }

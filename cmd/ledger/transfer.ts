@@ -235,12 +235,7 @@ async function report(
 ): Promise<void> {
   const readable = await readableIn(client, ledger.number);
   const sent = omitsAccounts ? { ...transfer, debitAccountId: 0n, creditAccountId: 0n } : transfer;
-  // Without accounts, the server gives balances only to a reader of all ledgers.
-  const result = await submit(
-    client,
-    sent,
-    (omitsAccounts ? await readableIn(client, 0) : readable) === 'all',
-  );
+  const result = await submit(client, sent, readable === 'all');
   const { status, timestamp, debitAccount, creditAccount } = result;
   const transferId = formatId(transfer.id);
   const amount = result.ok

@@ -62,8 +62,9 @@ export async function witnessOnce(
     if (bundled !== undefined) await assertOwn(logs, bundled);
     const notContinued = new Set<string>();
     for (const [cluster, notes] of formers) {
-      if ((await linked(logs, notes)) === null) notContinued.add(cluster);
-      else since.push(...notes);
+      const heads = notes.map(headOf).map(({ origin, size, root }) => unsigned(origin, size, root));
+      if ((await linked(logs, heads)) === null) notContinued.add(cluster);
+      else since.push(...heads);
     }
     const own = await cosignNewest(witness, logs, since, state, () => file.write(state));
     // A later cosignature shows auditors that the witness has seen no more of a former log.
@@ -93,7 +94,7 @@ async function cosignNewest(
   const known = Object.values(state.cosigned).filter((note) => clusterOf(note) === logs.clusterId);
   const sizes = new Map(known.map(headOf).map(({ origin, size }) => [origin, size]));
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    const older = [...sizes].filter(([, size]) => size > 0).map(sizeAsCheckpoint);
+    const older = [...sizes].filter(([, size]) => size > 0).map((head) => unsigned(...head));
     const newest = await logs.consistency([...since, ...older]).then(logsIn, (error: Error) => {
       const [, log] = /no checkpoint of (\S+) covers/.exec(error.message) ?? [];
       throw log === undefined
@@ -136,13 +137,10 @@ async function cosignAgain(witness: Witness, note: string): Promise<string | nul
   }
 }
 
-/** A witness tells only its size, and that is all that an export reads of a checkpoint of its own cluster. */
-function sizeAsCheckpoint([origin, size]: [string, number]): string {
-  const text = formatCheckpoint({ origin, size, root: new Uint8Array(32) });
-  return formatNote({
-    text,
-    signatures: [{ name: origin, keyId: 0, signature: new Uint8Array(64) }],
-  });
+/** An export reads no signature, and of its own cluster's checkpoints only the size, which is all that a witness tells. */
+function unsigned(origin: string, size: number, root: Uint8Array = new Uint8Array(32)): string {
+  const signatures = [{ name: 'none', keyId: 0, signature: new Uint8Array(1) }];
+  return formatNote({ text: formatCheckpoint({ origin, size, root }), signatures });
 }
 
 /** Gives null if the servers have no proofs from these checkpoints. */

@@ -1129,6 +1129,12 @@ class LogFolder {
     return this.files.sizes.has(`${this.folder}/${name}`);
   }
 
+  /** Says that a leaf is new since an older checkpoint, if it is. */
+  after(what, leaf) {
+    const older = this.older.findLast(({ size }) => size <= leaf);
+    return older === undefined ? '' : `${what} after epoch ${older.epoch}`;
+  }
+
   /** The seals of the older epochs that end at or before `leaf`. Warns of each that is missing. */
   sealsBefore(leaf) {
     const older = this.older.filter(({ size }) => size <= leaf);
@@ -1554,7 +1560,10 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
       const sealTo = await readSeal(log, 'seal-to', to, toEpoch, toTime);
       const range = { unit, slots, from, to, sealFrom, sealTo };
       for (const older of log.older) if (older.size === from.size) older.seal = sealFrom;
-      return checkUnit(log, scope, { ...range, stops: await checkOlderSeals(log, scope, range) });
+      const stops = await checkOlderSeals(log, scope, range);
+      const [text, found] = await checkUnit(log, scope, { ...range, stops });
+      // The bank chooses a seal's time, so a new seal could look like the one that the auditor knows.
+      return [text + log.after('; begins', from.size - 1) + log.after('; sealed', to.size - 1), found];
     });
     contents.push(content);
   }
@@ -1600,8 +1609,7 @@ async function checkTransfer(log, id) {
     [BOTH, HOME, FAR].includes(entry[AT.leg]);
   must(isIt && String(big(entry, AT.id, 4)) === id, 'record_foreign', log.folder);
   for (const { seal } of log.sealsBefore(index)) mustFollowSeal(entry, seal);
-  const older = log.older.findLast(({ size }) => size <= index);
-  return [`${transferText(entry)}; leaf ${index}${older ? `, after epoch ${older.epoch}` : ''}`];
+  return [`${transferText(entry)}; leaf ${index}${log.after(',', index)}`];
 }
 
 // --- ids that are used twice ---
@@ -1616,14 +1624,16 @@ async function eachRecord(log, look) {
 }
 
 /**
- * Yields [key, places] for each key that occurs more than once. `eachKey(look)` calls `look(bytes, place)` for at most about `count`
+ * Yields [key, places] for each key that occurs more than once, or as often as `isWanted` says. `eachKey(look)` calls `look(bytes, place)` for at most about `count`
  * keys, and is called once or twice for each pass.
  */
-export async function* repeatedKeys(count, eachKey) {
+export async function* repeatedKeys(count, eachKey, isWanted = (times) => times > 1) {
+  // The bank must not know which keys have the same hash.
+  const seeds = [0, 1].map(() => Math.floor(Math.random() * 2 ** 32));
   const passes = Math.ceil(count / HASHES_AT_ONCE);
   const eachHash = (pass, look) =>
     eachKey((key, place) => {
-      let [high, low] = [0, 1];
+      let [high, low] = seeds;
       for (let at = 0; at < key.length; at += 4) {
         high = mix(high ^ u32(key, at));
         low = mix(low + high);
@@ -1634,7 +1644,12 @@ export async function* repeatedKeys(count, eachKey) {
     const hashes = [];
     await eachHash(pass, (hash) => hashes.push(hash));
     const sorted = new Float64Array(hashes).sort();
-    const suspects = new Set(sorted.filter((hash, i) => hash === sorted[i - 1]));
+    const suspects = new Set();
+    for (let [first, end] = [0, 1]; end <= sorted.length; end += 1) {
+      if (sorted[end] === sorted[first]) continue;
+      if (isWanted(end - first)) suspects.add(sorted[first]);
+      first = end;
+    }
     if (suspects.size === 0) continue;
     const found = new Map();
     await eachHash(pass, (hash, key, place) => {
@@ -1642,26 +1657,53 @@ export async function* repeatedKeys(count, eachKey) {
       if (!found.has(keyOf(key))) found.set(keyOf(key), []);
       found.get(keyOf(key)).push(place);
     });
-    yield* [...found].filter(([, places]) => places.length > 1);
+    yield* [...found].filter(([, places]) => isWanted(places.length));
   }
+}
+
+/** Gives [id, folder] of each far leg whose id, accounts and amount no home leg has. Honest ones were under way at an end of the period. */
+async function loneFarLegs(logs, count) {
+  // A far leg counts double, so that only one of each makes three.
+  const eachLeg = async (look) => {
+    for (const log of logs)
+      await eachRecord(log, (entry) => {
+        const leg = entry[AT.kind] === KIND.transfer ? entry[AT.leg] : BOTH;
+        if (leg === HOME || leg === FAR) look(entry.subarray(AT.id, AT.pendingId), null);
+        if (leg === FAR) look(entry.subarray(AT.id, AT.pendingId), log.folder);
+      });
+  };
+  const legs = [];
+  for await (const [key, places] of repeatedKeys(2 * count, eachLeg, (times) => times !== 3)) {
+    const id = Uint8Array.from(key.slice(0, 16), (char) => char.charCodeAt(0));
+    for (const folder of places) if (folder !== null) legs.push([id, folder]);
+  }
+  return legs;
 }
 
 /** Units that share no account each book a transfer whose id a program has reused. Within one unit no honest server does. */
 async function checkIds(claims, logs) {
-  const bytes = logs.reduce((sum, { files, folder }) => sum + files.sizes.get(`${folder}/records.bin`), 0);
+  const sizes = logs.map(({ files, folder }) => files.sizes.get(`${folder}/records.bin`));
+  const count = sizes.reduce((sum, size) => sum + size) / ENTRY_BYTES;
+  const lone = logs.length > 1 ? await loneFarLegs(logs, count) : [];
+  // A transfer between units counts where its debit account is, if the records have that leg.
   const eachKey = async (look) => {
+    for (const [id, folder] of lone) look(id, { folder, isFar: true });
     for (const log of logs)
       await eachRecord(log, (entry) => {
-        // A transfer between units counts where its debit account is. A note's key has a timestamp too.
-        const isTransfer = entry[AT.kind] === KIND.transfer && entry[AT.leg] <= HOME;
-        if (isTransfer || entry[AT.kind] === KIND.note)
-          look(entry.subarray(AT.id, AT.id + (isTransfer ? 16 : 24)), log.folder);
+        const [kind, leg] = [entry[AT.kind], entry[AT.leg]];
+        const place = { folder: log.folder, isFar: leg === FAR };
+        if (kind === KIND.note) look(entry.subarray(AT.id, NOTE.timestamp + 8), place);
+        if (kind === KIND.transfer && leg <= (logs.length > 1 ? HOME : FAR))
+          look(entry.subarray(AT.id, AT.id + 16), place);
       });
   };
   let [repeated, reused] = [0, 0];
-  for await (const [key, folders] of repeatedKeys(bytes / ENTRY_BYTES, eachKey)) {
+  for await (const [key, places] of repeatedKeys(count, eachKey)) {
     const isNote = key.length > 16;
-    must(isNote || new Set(folders).size === folders.length, 'transfer_twice', idText(key));
+    const folders = places.map(({ folder }) => folder);
+    // A unit does not look at the id of a post or void whose far leg it books.
+    const homes = folders.filter((_, i) => !places[i].isFar);
+    must(isNote || new Set(homes).size === homes.length, 'transfer_twice', idText(key));
     repeated += 1;
     if (!isNote) reused += 1;
     if (repeated > IDS_NAMED_MAX) continue;
@@ -1672,7 +1714,7 @@ async function checkIds(claims, logs) {
   }
   if (repeated > IDS_NAMED_MAX)
     claims.warn('all units', 'id_reused', `${repeated - IDS_NAMED_MAX} more are not named`);
-  return [`no unit has an id twice in these records, and ${reused} are used in several units`];
+  return [`${reused} ids in these records belong to more than one transfer`];
 }
 
 // --- the notes of transfers, in bundles from version 3 on ---
@@ -2004,10 +2046,12 @@ function mustExtend(seen, { size, root }) {
 function continues(seen, former, keys) {
   if (former === undefined) return false;
   if (!keys.every((key) => former.times.get(key) >= seen.times.get(key))) return false;
-  if (former.size === seen.size) return isSame(former.root, seen.root);
-  if (seen.proofs[former.size] === undefined) return false;
-  mustExtend(seen, former);
-  return true;
+  try {
+    mustExtend(seen, former);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /**
@@ -2140,6 +2184,8 @@ export async function verifyBundle(bundle, options = {}) {
     }
   } else if (hasPeriod) {
     await checkUnits(claims, logs, info);
+    const rest = `the checkpoint also covers the epochs up to ${size}, whose records you have not seen and which could contradict these`;
+    if (kind === 'all' && info.toEpoch < size) claims.warn('epochs', 'beyond_period', rest);
   } else if (since.length === 0) {
     await claims.check('bundle', kind, () => must(false, 'since_needed'));
   }

@@ -32,8 +32,11 @@ type Left = Promise<'left'>;
 /** Reads a request, and gives what begins its stream. */
 type Reading = (request: Buffer) => (audit: Exporting, left: Left) => Promise<Begun>;
 
+/** A witness's job names a checkpoint of about 130 bytes for each log, also of former clusters. */
+const EXPORT_BYTES_MAX = 512 << 10;
+
 const readExport: Reading = (bytes) => {
-  const request = requestOf(decodeRequest(ExportRequestSchema, bytes, NOTE_BYTES_MAX));
+  const request = requestOf(decodeRequest(ExportRequestSchema, bytes, EXPORT_BYTES_MAX));
   return async (audit, left) => {
     // An epoch must bind the latest erasures too. If none can be sealed, the verifier names those that are unbound.
     if (request.notes === true && request.to !== null) await audit.seal(0).catch(() => 0);

@@ -1,4 +1,5 @@
 // Single tricks of a bank that has all keys. dishonest-bank.test.ts combines such tricks at random.
+
 import { describe, expect, it } from 'vitest';
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import {
@@ -15,8 +16,9 @@ import {
   signerKey,
 } from '../../../ledger/audit/key.ts';
 import { formatNote, parseNote } from '../../../ledger/audit/note.ts';
+import { Leg } from '../../../ledger/layout.ts';
 import { type Claimed, ForgedLog, forge, POLICY } from '../testing/forger.ts';
-import { madeUpLogs } from '../testing/made-up-logs.ts';
+import { clearingId, MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
 import { type Files, signedAgain } from '../testing/tampering.ts';
 import { History, type Payment } from '../testing/two-histories.ts';
@@ -106,7 +108,9 @@ describe("beyond the bundle's last epoch", () => {
 
   it('no earlier epoch may have leaves', async () => {
     const shrunk = claimedOf(honest, [1, 2, 1]);
-    expect(await outcome(forged(honest.bundle({ to: { epoch: 2 } }), shrunk))).toBe('log_shrank');
+    expect(await outcome(forged(honest.bundle({ to: { epoch: 2 } }), shrunk))).toBe(
+      'log_shrank beyond_period',
+    );
     expect(
       await outcome(forged(honest.bundle({ scope: { kind: 'consistency' } }), shrunk), { since }),
     ).toBe('log_shrank');
@@ -155,6 +159,41 @@ it.each([
   expect(await outcome(honest.bundle(request, { older: 2, isUpgrading: true }), { since })).toBe(
     expected,
   );
+});
+
+it('all books of an earlier period warn that their checkpoint covers more', async () => {
+  expect(await outcome(honest.bundle({ to: { epoch: 2 } }))).toBe('VERIFIED beyond_period');
+});
+
+it.each([
+  [2, /unit$/],
+  [3, /; sealed after epoch 2$/],
+])('a balance at epoch %i says whether it is new, whatever its time', async (epoch, text) => {
+  const files = honest.bundle(
+    { scope: { kind: 'balance', account: 1n }, to: { epoch } },
+    { older: 2 },
+  )!;
+  const { claims } = await verifyBundle(inMemory(files), { policy: POLICY, since });
+  expect(claims.at(-2)!.text).toMatch(text);
+});
+
+it.each([
+  [555n, 'VERIFIED'],
+  [10n, 'VERIFIED id_reused'],
+  [20n, 'VERIFIED id_reused'],
+])('the far leg of transfer 555 with the id %i gives %s', async (id, expected) => {
+  const slots = slotsOf(8n, 9n);
+  const [home, far] = [new MadeUpUnit(1, slots), new MadeUpUnit(2, slots)];
+  for (const account of [1n, 2n, clearingId(1, 2)]) home.account(account);
+  for (const account of [8n, 9n, clearingId(1, 1)]) far.account(account);
+  const sent = { id: 555n, debit: 1n, credit: 9n, amount: 1n, moves: [0n, 1n] } as const;
+  home.transfer({ ...sent, id: 10n, credit: 2n });
+  far.transfer({ ...sent, id: 20n, debit: 8n });
+  home.transfer({ ...sent, leg: Leg.hold, otherUnit: 2, moves: [1n, 0n] });
+  home.transfer({ ...sent, leg: Leg.home, otherUnit: 2, moves: [-1n, 1n] });
+  far.transfer({ ...sent, id, leg: Leg.far, otherUnit: 1 });
+  for (const unit of [home, far]) unit.seal(1);
+  expect(await outcome(filesOf(madeUpLogs([home, far], 1), {}))).toBe(expected);
 });
 
 it('an id that two units have booked is named', async () => {
