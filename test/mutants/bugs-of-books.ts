@@ -43,5 +43,6 @@ export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
     find: 'row && this.#isRow(row, words, at)',
     replace: 'true',
     plans: 'disks',
+    firstSeed: 30,
   },
 ];
