@@ -18,6 +18,7 @@ async function ask(
   answer: (response: ServerResponse) => void,
   key: VerifierKey | null = null,
   timeoutMs = 60_000,
+  oldSize = 5,
 ) {
   const server = createServer((_, response) => answer(response)).listen(0, '127.0.0.1');
   onTestFinished(() => server.close().closeAllConnections());
@@ -26,7 +27,7 @@ async function ask(
   return addCheckpoint(
     { url, key, timeoutMs, signal: new AbortController().signal },
     CHECKPOINT,
-    5,
+    oldSize,
   ).catch(({ facts }) => {
     expect(facts.hint).toBeTruthy();
     return facts.code;
@@ -63,4 +64,10 @@ it("checks cosignatures if it has the witness's key", async () => {
   expect(await ask((response) => response.end(COSIGNATURE), KEY)).toBe(CHECKPOINT + COSIGNATURE);
   for (const line of [signatureLine(cosign('other\n', KEY, 1)), `— v ${base64(76)}\n`])
     expect(await ask((response) => response.end(line), KEY)).toBe('witness_bad_answer');
+});
+
+it.each([409, 422])('takes %i for no fork from a witness that has seen nothing', async (status) => {
+  expect(await ask((response) => response.writeHead(status).end('0\n'), null, 60_000, 0)).toBe(
+    'witness_refused',
+  );
 });

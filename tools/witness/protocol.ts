@@ -49,9 +49,9 @@ export async function addCheckpoint(
   const answer = `${witness.url} answered ${status} ${JSON.stringify(text.trim().slice(0, 100))} for ${origin}`;
   if (status === 200) return cosigned(witness, checkpoint, text, answer);
   const size = status === 409 && /^\d{1,15}\n?$/.test(text) ? Number(text) : null;
-  if (status === 422 || size === oldSize)
-    throw forked(origin, `another history (it answered ${status})`);
-  if (size !== null) return size;
+  if ((status === 422 || size === oldSize) && oldSize > 0)
+    throw forked(origin, `other first ${oldSize} leaves (${witness.url} answered ${status})`);
+  if (size !== null && size !== oldSize) return size;
   if (status === 403 || status === 404) {
     const hint =
       "check the URL, and give the witness's operator the 'log' lines of 'evenkeel audit policy', which change with a key rotation, a restore or a promotion";

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serveEndpoint } from '../../../server/api/metrics/endpoint.ts';
 import { FEED_NAME_CHARS_MAX } from '../../../server/core/limits.ts';
+import { misuseOnError } from '../../../tools/terminal/exit.ts';
 import { withProgress } from '../../../tools/terminal/progress.ts';
 import { type WitnessStatus, witnessMetrics } from '../../../tools/witness/metrics.ts';
 import { isRefusal, type Witness } from '../../../tools/witness/protocol.ts';
@@ -22,7 +23,7 @@ export class Job {
     this.#witness = witness;
     this.#flags = flags;
     this.#source = runningCluster(flags);
-    this.#file = new StateFile(folder, witness.url);
+    this.#file = misuseOnError(`--state ${folder}`, () => new StateFile(folder, witness.url));
   }
 
   /** Seals all that is booked, and has it cosigned. */

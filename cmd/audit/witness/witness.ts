@@ -1,3 +1,4 @@
+import { accessSync, constants, statSync } from 'node:fs';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { type Command, Option } from 'commander';
 import { parseKey } from '../../../ledger/audit/bundle/verify.mjs';
@@ -95,5 +96,10 @@ function bundledOf({ bundle, output }: Flags): string | undefined {
     throw new MisuseError('--bundle and --output need each other');
   if ((resolve(output) + sep).startsWith(resolve(bundle) + sep))
     throw new MisuseError('--output must lie outside the bundle, which takes no further files');
+  misuseOnError(`--output ${output}`, () => {
+    accessSync(dirname(output), constants.W_OK);
+    if (statSync(output, { throwIfNoEntry: false })?.isFile() === false)
+      throw new Error('it is not a file');
+  });
   return readCheckpoint(join(bundle, 'epochs', 'checkpoint'), '--bundle');
 }

@@ -498,7 +498,8 @@ export function parsePolicy(bytes) {
     const key = parseKey(text);
     const known = keys.size;
     // Whoever had one key under two names would count as two.
-    must(key.type === type && keys.add(hex(key.publicKey)).size > known, 'policy_form', key.name);
+    must(keys.add(hex(key.publicKey)).size > known, 'policy_form', `the key of ${key.name} stands twice`);
+    must(key.type === type, 'policy_form', `the key of ${key.name} is of the wrong kind`);
     return key;
   };
   const read = (word, name, [first, ...members]) => {
@@ -1609,7 +1610,9 @@ async function checkTransfer(log, id) {
     [BOTH, HOME, FAR].includes(entry[AT.leg]);
   must(isIt && String(big(entry, AT.id, 4)) === id, 'record_foreign', log.folder);
   for (const { seal } of log.sealsBefore(index)) mustFollowSeal(entry, seal);
-  return [`${transferText(entry)}; leaf ${index}${log.after(',', index)}`];
+  const text = `${transferText(entry)}; leaf ${index}${log.after(',', index)}`;
+  // Both legs of one transfer have the same accounts and amount.
+  return [text, keyOf(entry.subarray(AT.id, AT.pendingId))];
 }
 
 // --- ids that are used twice ---
@@ -2033,9 +2036,9 @@ async function readWitnessed(bytes, keys) {
   return seen;
 }
 
-function mustExtend(seen, { size, root }) {
+function mustExtend(seen, { size, root }, file = 'the file') {
   const proof = size === seen.size ? [] : seen.proofs[size];
-  must(proof !== undefined, 'unwitnessed', `${seen.origin}, ${size} leaves`);
+  must(proof !== undefined, 'unwitnessed', `${file} has no proof from ${size} leaves of ${seen.origin}`);
   verifyConsistency(size, seen.size, root, seen.root, parseHashes(proof));
 }
 
@@ -2067,12 +2070,13 @@ async function checkWitnesses(claims, logs, { witnesses, witnessed = [], formerP
   const formerLogs = formerPolicy === undefined ? [] : parsePolicy(formerPolicy).logs;
   const demanded = [...list.logs, ...formerLogs].map(({ name }) => clusterOf(name));
   const [signers, texts] = [new Set(), []];
-  for (const bytes of witnessed) {
-    const all = await readWitnessed(bytes, [...list.witnesses.values()]);
+  for (const [i, bytes] of witnessed.entries()) {
+    const file = `file ${i + 1} of --witnessed`;
+    const all = await readWitnessed(bytes, [...list.witnesses.values()]).catch(({ message }) => must(false, 'unwitnessed', `${file}: ${message}`));
     const own = heads.map((head, log) => {
       const seen = all.get(originOf(cluster, log));
-      must(seen !== undefined, 'unwitnessed', originOf(cluster, log));
-      mustExtend(seen, head);
+      must(seen !== undefined, 'unwitnessed', `${file} lacks ${originOf(cluster, log)}`);
+      mustExtend(seen, head, file);
       return seen;
     });
     const keys = [...own[0].times.keys()].filter((key) => own.every(({ times }) => times.has(key)));
@@ -2092,7 +2096,8 @@ async function checkWitnesses(claims, logs, { witnesses, witnessed = [], formerP
       claims.warn('all logs', 'past_unproved', text);
     }
   }
-  must(isQuorum(signers, list), 'witnesses_missing', list.quorum);
+  const missing = [...list.witnesses].filter(([, key]) => !signers.has(key)).map(([name]) => name);
+  must(isQuorum(signers, list), 'witnesses_missing', `nothing from ${missing.join(', ')}`);
   return [texts.join('; ')];
 }
 
@@ -2178,10 +2183,11 @@ export async function verifyBundle(bundle, options = {}) {
   if (options.witnesses !== undefined)
     await claims.check('all logs', 'witnesses', () => checkWitnesses(claims, logs, options));
   if (kind === 'transfer') {
-    for (const { unit } of info.units) {
-      const log = logs.get(`unit-${unit}`);
-      await claims.check(log.folder, kind, () => checkTransfer(log, transfer));
-    }
+    const found = new Set();
+    for (const folder of inScope)
+      found.add(await claims.check(folder, kind, () => checkTransfer(logs.get(folder), transfer)));
+    found.delete(undefined);
+    if (found.size > 1) claims.warn('all units', 'id_reused', `${found.size} different transfers have this id`);
   } else if (hasPeriod) {
     await checkUnits(claims, logs, info);
     const rest = `the checkpoint also covers the epochs up to ${size}, whose records you have not seen and which could contradict these`;
@@ -2332,9 +2338,17 @@ async function mustLieOutside(folder, file) {
   );
 }
 
+/** Some of Node's errors name no file. */
+async function readFile(file) {
+  const fs = await import('node:fs/promises');
+  return fs.readFile(file).catch((error) => {
+    throw error.code === 'EISDIR' ? new Error(`${file} is a folder, and a file is needed`) : error;
+  });
+}
+
 /** A policy, which is not that of some other bundle: the same people may have made both. */
 async function readPolicy(file, parse = parsePolicy) {
-  const { readFile, realpath, stat } = await import('node:fs/promises');
+  const { realpath, stat } = await import('node:fs/promises');
   const { dirname, join: pathOf } = await import('node:path');
   const bytes = await readFile(file);
   try {
@@ -2354,7 +2368,6 @@ async function readPolicy(file, parse = parsePolicy) {
 
 /** An older checkpoint that makes sense by itself: what is wrong with the auditor's own copy says nothing of the bank. */
 async function readSince(file, { policy, formerPolicy }) {
-  const { readFile } = await import('node:fs/promises');
   const bytes = await readFile(file);
   try {
     const { origin, note } = parseCheckpoint(utf8.encode(keptText(bytes)));
@@ -2374,7 +2387,6 @@ const OPTIONS =
   '--policy FILE, --since FILE, --strict, --witnesses FILE, --witnessed FILE, --former-policy FILE, --dropped FOLDER, --accept-lost CLUSTER, --explain and --json';
 
 async function parseArguments(args) {
-  const { readFile } = await import('node:fs/promises');
   const outside = [];
   const options = { since: [], witnessed: [], acceptLost: [], explain: false, json: false };
   for (let i = 0; i < args.length; i += 1) {

@@ -196,6 +196,16 @@ it.each([
   expect(await outcome(filesOf(madeUpLogs([home, far], 1), {}))).toBe(expected);
 });
 
+it('the proof of an id tells two transfers from two legs', async () => {
+  const twice = new History([PAID, { ...PAID, unit: 1, debit: 8n, credit: 9n, text: null }]);
+  expect(await outcome(twice.bundle(TRANSFER))).toBe('VERIFIED id_reused');
+  expect(
+    await outcome(
+      filesOf(madeUpLogs(smallBank(), 2), { scope: { kind: 'transfer', transfer: 50n } }),
+    ),
+  ).toBe('VERIFIED');
+});
+
 it('an id that two units have booked is named', async () => {
   const files = new History([PAID, { ...PAID, unit: 1, debit: 8n, credit: 9n, text: null }]).bundle(
     {},
