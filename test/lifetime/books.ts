@@ -1,7 +1,7 @@
 // The steps by which operators keep the books, as bank.md, notes.md, backup.md and archive.md give them.
 import { deepStrictEqual, ok } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { copyFileSync, existsSync } from 'node:fs';
 import { formatDay } from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
 import { filesWith } from '../live/support/erased.ts';
@@ -111,6 +111,8 @@ export async function backUp(life: Life): Promise<string> {
   await office.type(`${backup} ${recipient}`, { as: 'backup' });
   cuts.push(model.day);
   await office.type(`${backup} --verify ${identity}`);
+  // A later policy may lack the servers that have signed this cut.
+  copyFileSync(life.office.path('policy.txt'), life.office.path('backup-policy.txt'));
   return placeOf(life);
 }
 

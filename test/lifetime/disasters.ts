@@ -1,6 +1,6 @@
 // The steps after which another cluster keeps the books, as city-loss.md and backup.md give them.
 import { ok } from 'node:assert/strict';
-import { copyFileSync, cpSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backUp, keysOf, placeOf } from './books.ts';
@@ -131,7 +131,7 @@ export async function restore(life: Life): Promise<string> {
   office.machines = ['hz1', 'hz2', 'sh1'].map((zone) => buy(life, zone));
   office.folder = `retail-${life.clusters + 1}`;
   const into = office.path(STORE, office.folder);
-  const options = `--policy policy.txt --into ${into} ${keysOf(life).identity}`;
+  const options = `--policy backup-policy.txt --into ${into} ${keysOf(life).identity}`;
   const before = () => rmSync(into, { recursive: true, force: true });
   await office.type(`restore ${placeOf(life)} ${options} ${layoutOf(life)}`, { before });
   cpSync(into, office.path(office.folder), { recursive: true });
@@ -160,11 +160,10 @@ async function succeed(life: Life): Promise<void> {
   const former = placeOf(life);
   Object.assign(life, { clusters: life.clusters + 1, cuts: [], hasSucceeded: true });
   await setArbiter(life);
-  copyFileSync(office.path('policy.txt'), office.path('former-policy.txt'));
   await savePolicy(life);
   if (horizon !== null) {
     const { recipient, identity } = keysOf(life);
-    const base = `--copy-base ${former} --from ${horizon.epoch} --policy former-policy.txt`;
+    const base = `--copy-base ${former} --from ${horizon.epoch} --policy backup-policy.txt`;
     await office.type(`backup ${placeOf(life)} ${base} ${recipient} ${identity}`, { as: 'backup' });
   }
   await backUp(life);
