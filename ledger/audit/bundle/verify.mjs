@@ -498,7 +498,11 @@ export function parsePolicy(bytes) {
     const key = parseKey(text);
     const known = keys.size;
     // Whoever had one key under two names would count as two.
-    must(keys.add(hex(key.publicKey)).size > known, 'policy_form', `the key of ${key.name} stands twice`);
+    must(
+      keys.add(hex(key.publicKey)).size > known,
+      'policy_form',
+      `the key of ${key.name} stands twice`,
+    );
     must(key.type === type, 'policy_form', `the key of ${key.name} is of the wrong kind`);
     return key;
   };
@@ -1064,12 +1068,15 @@ function hasOnlyKnownFields(text, info) {
     return { ledger, currency, scale, currencyCode: version >= 3 ? currencyCode : undefined };
   });
   const units = info.units.map(({ unit, fromTime, toTime }) => ({ unit, fromTime, toTime }));
-  const values = [about, scope, notes ?? [], since ?? [], ...ledgers, ...units].flatMap(Object.values);
+  const values = [about, scope, notes ?? [], since ?? [], ...ledgers, ...units].flatMap(
+    Object.values,
+  );
   const withoutSpaces = text.replace(/("(?:[^"\\]|\\.)*")|\s+/g, '$1');
   // In this order: what is nested deeply takes minutes to write.
   return (
     values.every((value) => typeof value !== 'object') &&
-    withoutSpaces.length === JSON.stringify({ ...about, scope, ledgers, units, notes, since }).length &&
+    withoutSpaces.length ===
+      JSON.stringify({ ...about, scope, ledgers, units, notes, since }).length &&
     withoutSpaces === JSON.stringify(info)
   );
 }
@@ -1089,7 +1096,8 @@ function parseInfo(bytes) {
   // 2: a unit has more than one clearing account for another one, which verifiers that know 1 alone take for wrong.
   // 3: the bundle has the notes of its transfers, in a folder for each of the units in `notes`.
   // 4: it has all that links it to the older epochs in `since`, and may have notes.
-  const ascends = (list) => list?.every((n, i) => Number.isSafeInteger(n) && n > (list[i - 1] ?? 0));
+  const ascends = (list) =>
+    list?.every((n, i) => Number.isSafeInteger(n) && n > (list[i - 1] ?? 0));
   const hasNotes =
     ['all', 'ledger', 'account', 'transfer'].includes(info.scope.kind) && ascends(info.notes);
   const isKnown =
@@ -1403,7 +1411,9 @@ async function checkOlderSeals(log, { kind, ledger }, { from, to, sealFrom, seal
   mustAscend(sealFrom, sealTo);
   const stops = [];
   // All records of a period include its seals, which the replay checks.
-  for (const { epoch, size, seal } of log.sealsBefore(kind === 'all' ? from.size - 1 : to.size - 1)) {
+  for (const { epoch, size, seal } of log.sealsBefore(
+    kind === 'all' ? from.size - 1 : to.size - 1,
+  )) {
     mustAscend(seal, size <= from.size ? sealFrom : sealTo);
     if (size <= from.size || (kind !== 'account' && kind !== 'ledger')) continue;
     const accounts = await log.accounts(`states-${epoch}`, seal);
@@ -1441,7 +1451,9 @@ async function checkUnit(log, { kind, ledger, account }, range) {
     must(states.length === 1 && String(idOf(states[0])) === account, 'account_foreign', account);
     const then = timeText(sealTo.timestamp);
     if (kind === 'balance')
-      return [`${accountText(states[0])} at ${then}: ${balancesOf(states[0])}; ${numberText(log, first)}`];
+      return [
+        `${accountText(states[0])} at ${then}: ${balancesOf(states[0])}; ${numberText(log, first)}`,
+      ];
   }
   if (account === undefined) mustLiveIn(range.unit, states, range.slots);
   const replay = new Replay(
@@ -1457,7 +1469,10 @@ async function checkUnit(log, { kind, ledger, account }, range) {
     const totals = await checkLedger(log, ledger, sealed, sealTo);
     return [`ledger ${ledger}: ${found}; debits are credits`, totals];
   }
-  if (kind === 'account') return [`${found}; ${accountText(states[0])}: ${balancesOf(states[0])}; ${numberText(log, first)}`];
+  if (kind === 'account')
+    return [
+      `${found}; ${accountText(states[0])}: ${balancesOf(states[0])}; ${numberText(log, first)}`,
+    ];
   return [`${found}; debits are credits`, replay.content];
 }
 
@@ -1564,7 +1579,10 @@ async function checkUnits(claims, logs, { scope, units, fromEpoch, toEpoch }) {
       const stops = await checkOlderSeals(log, scope, range);
       const [text, found] = await checkUnit(log, scope, { ...range, stops });
       // The bank chooses a seal's time, so a new seal could look like the one that the auditor knows.
-      return [text + log.after('; begins', from.size - 1) + log.after('; sealed', to.size - 1), found];
+      return [
+        text + log.after('; begins', from.size - 1) + log.after('; sealed', to.size - 1),
+        found,
+      ];
     });
     contents.push(content);
   }
@@ -1711,7 +1729,10 @@ async function checkIds(claims, logs) {
     if (!isNote) reused += 1;
     if (repeated > IDS_NAMED_MAX) continue;
     const [code, text] = isNote
-      ? ['note_twice', `has ${folders.length} notes, which is right only for an import that was refused and sent again`]
+      ? [
+          'note_twice',
+          `has ${folders.length} notes, which is right only for an import that was refused and sent again`,
+        ]
       : ['id_reused', `is the id of different transfers in ${folders.join(' and ')}`];
     claims.warn('all units', code, `${idText(key)} ${text}`);
   }
@@ -1863,7 +1884,11 @@ class Deadlines {
   }
 
   mustMeet(key, unit, leaf) {
-    must(leaf < (this.#epochs.get(key)?.heads[unit - 1].size ?? Infinity), 'note_late', idText(key));
+    must(
+      leaf < (this.#epochs.get(key)?.heads[unit - 1].size ?? Infinity),
+      'note_late',
+      idText(key),
+    );
   }
 }
 
@@ -1887,7 +1912,10 @@ async function checkNotes(logs, noteLogs, { scope, units, fromEpoch, toEpoch }) 
     };
     let leaf = from[unit - 1]?.size ?? 0;
     if (scope.kind === 'transfer') add(await log.proof('transfer-0'));
-    else await eachRecord(log, (entry) => add({ entry, index: scope.kind === 'all' ? leaf++ : undefined }));
+    else
+      await eachRecord(log, (entry) =>
+        add({ entry, index: scope.kind === 'all' ? leaf++ : undefined }),
+      );
   }
   const heads = await lastHeads(logs);
   const ends = scope.kind === 'transfer' ? heads : await readCut(epochs, 'epoch-to', toEpoch);
@@ -1978,7 +2006,9 @@ async function linkOlder(logs, epoch) {
     if (log.older.some((one) => one.epoch === epoch)) return;
     await log.holdsHead(head);
     const name = `seal-${epoch}`;
-    const seal = log.has(`${name}.tlog-proof`) ? await readSeal(log, name, head, epoch, null) : null;
+    const seal = log.has(`${name}.tlog-proof`)
+      ? await readSeal(log, name, head, epoch, null)
+      : null;
     log.older.push({ epoch, heads, size: head.size, seal });
     log.older.sort((a, b) => a.epoch - b.epoch);
   }
@@ -2028,7 +2058,9 @@ async function readWitnessed(bytes, keys) {
     const { origin, size, root, note } = parseCheckpoint(utf8.encode(checkpoint));
     const times = new Map();
     for (const key of await signersOf(note, keys)) {
-      const { signature } = note.signatures.find(({ name, id }) => name === key.name && id === key.id);
+      const { signature } = note.signatures.find(
+        ({ name, id }) => name === key.name && id === key.id,
+      );
       times.set(key, secondsOf(signature));
     }
     seen.set(origin, { origin, size, root, proofs, times });
@@ -2038,7 +2070,11 @@ async function readWitnessed(bytes, keys) {
 
 function mustExtend(seen, { size, root }, file = 'the file') {
   const proof = size === seen.size ? [] : seen.proofs[size];
-  must(proof !== undefined, 'unwitnessed', `${file} has no proof from ${size} leaves of ${seen.origin}`);
+  must(
+    proof !== undefined,
+    'unwitnessed',
+    `${file} has no proof from ${size} leaves of ${seen.origin}`,
+  );
   verifyConsistency(size, seen.size, root, seen.root, parseHashes(proof));
 }
 
@@ -2061,7 +2097,11 @@ function continues(seen, former, keys) {
  * A quorum of the auditor's witnesses has cosigned logs that begin with all that the bundle's checkpoint binds. The log of epochs
  * alone is not enough: a witness does not read its entries, so two of them could name different pasts of a unit.
  */
-async function checkWitnesses(claims, logs, { witnesses, witnessed = [], formerPolicy, acceptLost = [] }) {
+async function checkWitnesses(
+  claims,
+  logs,
+  { witnesses, witnessed = [], formerPolicy, acceptLost = [] },
+) {
   const list = parseWitnesses(witnesses);
   const { checkpoint } = logs.get('epochs');
   const cluster = clusterOf(checkpoint.origin);
@@ -2072,7 +2112,9 @@ async function checkWitnesses(claims, logs, { witnesses, witnessed = [], formerP
   const [signers, texts] = [new Set(), []];
   for (const [i, bytes] of witnessed.entries()) {
     const file = `file ${i + 1} of --witnessed`;
-    const all = await readWitnessed(bytes, [...list.witnesses.values()]).catch(({ message }) => must(false, 'unwitnessed', `${file}: ${message}`));
+    const all = await readWitnessed(bytes, [...list.witnesses.values()]).catch(({ message }) =>
+      must(false, 'unwitnessed', `${file}: ${message}`),
+    );
     const own = heads.map((head, log) => {
       const seen = all.get(originOf(cluster, log));
       must(seen !== undefined, 'unwitnessed', `${file} lacks ${originOf(cluster, log)}`);
@@ -2083,7 +2125,9 @@ async function checkWitnesses(claims, logs, { witnesses, witnessed = [], formerP
     if (keys.length === 0) continue;
     for (const key of keys) {
       signers.add(key);
-      texts.push(`${key.name} saw these logs at ${timeText(own[0].times.get(key) * 1_000_000_000n)}`);
+      texts.push(
+        `${key.name} saw these logs at ${timeText(own[0].times.get(key) * 1_000_000_000n)}`,
+      );
     }
     for (const former of new Set([...demanded, ...Array.from(all.keys(), clusterOf)])) {
       if (former === undefined || former === cluster) continue;
@@ -2120,7 +2164,11 @@ export async function verifyBundle(bundle, options = {}) {
   const ignored = [...files.sizes.keys()].filter((path) => DESKTOP_FILE.test(path));
   for (const path of ignored) files.sizes.delete(path);
   if (ignored.length > 0)
-    claims.warn('bundle', 'file_ignored', `files of macOS or Windows were not checked: ${ignored.join(', ')}`);
+    claims.warn(
+      'bundle',
+      'file_ignored',
+      `files of macOS or Windows were not checked: ${ignored.join(', ')}`,
+    );
   const end = () => {
     const holds = claims.all.every((claim) => claim.holds);
     return {
@@ -2187,7 +2235,8 @@ export async function verifyBundle(bundle, options = {}) {
     for (const folder of inScope)
       found.add(await claims.check(folder, kind, () => checkTransfer(logs.get(folder), transfer)));
     found.delete(undefined);
-    if (found.size > 1) claims.warn('all units', 'id_reused', `${found.size} different transfers have this id`);
+    if (found.size > 1)
+      claims.warn('all units', 'id_reused', `${found.size} different transfers have this id`);
   } else if (hasPeriod) {
     await checkUnits(claims, logs, info);
     const rest = `the checkpoint also covers the epochs up to ${size}, whose records you have not seen and which could contradict these`;
@@ -2209,8 +2258,11 @@ export async function verifyBundle(bundle, options = {}) {
       await checkUsed(files, used, logs);
       const isBound = claims.warnings.every(({ code }) => code !== 'unbound');
       must(isBound || !strict, 'unbound');
-      const rest = 'README.txt, policy, verify.mjs and the names, decimal places and date in bundle.json';
-      return [`all else was proved, but for ${isBound ? '' : 'what the warnings call unbound, '}${rest}`];
+      const rest =
+        'README.txt, policy, verify.mjs and the names, decimal places and date in bundle.json';
+      return [
+        `all else was proved, but for ${isBound ? '' : 'what the warnings call unbound, '}${rest}`,
+      ];
     });
   return end();
 }
@@ -2289,7 +2341,11 @@ export async function verifyDropped(bundle, lost, options) {
     });
     if (found !== undefined) claims.all.at(-1).details = found;
   }
-  return { verdict: holds() ? 'VERIFIED' : 'FAILED', claims: claims.all, warnings: claims.warnings };
+  return {
+    verdict: holds() ? 'VERIFIED' : 'FAILED',
+    claims: claims.all,
+    warnings: claims.warnings,
+  };
 }
 
 // --- the command ---
@@ -2399,7 +2455,8 @@ async function parseArguments(args) {
     if (args[i] === '--explain') options.explain = true;
     else if (args[i] === '--json') options.json = true;
     else if (args[i] === '--strict') options.strict = true;
-    else if (args[i] === '--witnesses') options.witnesses = await readPolicy(next(), parseWitnesses);
+    else if (args[i] === '--witnesses')
+      options.witnesses = await readPolicy(next(), parseWitnesses);
     else if (args[i] === '--witnessed') options.witnessed.push(await readFile(next()));
     else if (args[i] === '--accept-lost') {
       i += 1;
@@ -2413,14 +2470,13 @@ async function parseArguments(args) {
       // It would seem to have been checked too.
       if (options.folder !== undefined) throw new Error(`${args[i]}: one folder at a time`);
       options.folder = args[i];
-    } else
-      throw new Error(
-        `${args[i]} is not an option; the options are ${OPTIONS}`,
-      );
+    } else throw new Error(`${args[i]} is not an option; the options are ${OPTIONS}`);
   }
   options.folder ??= '.';
   if ((options.witnesses === undefined) !== (options.witnessed.length === 0))
-    throw new Error("--witnesses, your own list, and --witnessed, the bank's files, need each other");
+    throw new Error(
+      "--witnesses, your own list, and --witnessed, the bank's files, need each other",
+    );
   for (const file of outside) await mustLieOutside(options.folder, file);
   const since = await Promise.all(options.since.map((file) => readSince(file, options)));
   if (options.dropped !== undefined) {
@@ -2453,7 +2509,8 @@ export async function main(
     : verifyDropped(options.files, options.lost, options));
   if (options.json) {
     const plain = (_, value) => (typeof value === 'bigint' ? String(value) : value);
-    for (const line of JSON.stringify({ verdict, claims, warnings }, plain, 2).split('\n')) print(line);
+    for (const line of JSON.stringify({ verdict, claims, warnings }, plain, 2).split('\n'))
+      print(line);
   } else {
     for (const { holds, subject, claim, code, text, details } of claims) {
       print(

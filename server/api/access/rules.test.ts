@@ -78,7 +78,7 @@ const TABLE = `
   Cluster/ProbeArbiter         .      .     .      .      .        .       .             x      .      .
   Cluster/RelayEvents          .      .     .      .      .        .       .             x      .      .
   Cluster/Archive              .      .     .      .      .        .       x             .      .      .
-  Cluster/ReportFeed           .      .     x      .      .        .       .             .      .      .
+  Cluster/ReportFeed           .      .     x      .      .        x       .             .      .      .
   Cluster/ListOpenCrossings    .      .     .      .      x        .       .             .      .      .
   Cluster/GetTrialBalance      .      .     .      x      x        x       .             .      .      .
   Audit/GetCheckpoint          .      .     .      .      .        x       .             x      .      .

@@ -140,9 +140,9 @@ it('the alarms that operators are given ask for metrics and labels that there ar
   const file = new URL('../../../docs/prometheus-rules.yml', import.meta.url);
   const rules = readFileSync(file, 'utf8').matchAll(/^ +expr: (.*)$/gm);
   const known = await samples();
-  // The feed is no server, and has metrics of its own.
+  // The jobs for feeds and witnesses have metrics of their own.
   const asked = [...rules].flatMap(([, expression]) => [
-    ...expression!.matchAll(/evenkeel_(?!feed_)\w+(?:\{.*?\})?/g),
+    ...expression!.matchAll(/evenkeel_(?!feed_|witness_)\w+(?:\{.*?\})?/g),
   ]);
   expect(asked.length).toBeGreaterThan(8);
   for (const [series] of asked) {
