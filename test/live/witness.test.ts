@@ -1,5 +1,5 @@
 import { appendFileSync, cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -116,14 +116,15 @@ test(
 test('the job goes on after a kill, a silent witness and a key rotation', BUDGET, async () => {
   const { at, start, run, witness, register, cosign } = await openBank();
   let victim: Command | null = null;
-  const relay = createServer(async (request, response) => {
+  const pass = async (request: IncomingMessage, response: ServerResponse) => {
     const answer = await fetch(witness.url + request.url, {
       method: 'POST',
       body: await text(request),
     });
     if (answer.ok) victim?.signal('SIGKILL');
     response.writeHead(answer.status).end(await answer.text());
-  }).listen(0, '127.0.0.1');
+  };
+  const relay = createServer((...both) => void pass(...both)).listen(0, '127.0.0.1');
   onTestFinished(() => void relay.close());
   await until('the relay', 10_000, () => relay.listening);
   const relayed = `audit witness http://127.0.0.1:${(relay.address() as AddressInfo).port}`;

@@ -37,8 +37,8 @@ export class Job {
       for await (const { path, bytes } of this.#source.pieces(request, signal))
         files.set(path, Buffer.concat([files.get(path) ?? Buffer.alloc(0), bytes]));
       // One seal is enough for a round.
-      to = { epoch: JSON.parse(`${files.get('bundle.json')}`).toEpoch };
-      return new Map(Array.from(files, ([path, bytes]) => [path, `${bytes}`]));
+      to = { epoch: JSON.parse(files.get('bundle.json')!.toString()).toEpoch };
+      return new Map(Array.from(files, ([path, bytes]) => [path, bytes.toString()]));
     };
     const consistency = (since: readonly string[]): Promise<Map<string, string>> =>
       withProgress((progress) => startingOver(progress, () => exported(since)));

@@ -2207,7 +2207,7 @@ export async function verifyBundle(bundle, options = {}) {
   const logs = new Map();
   const inScope = info.units.map(({ unit }) => `unit-${unit}`);
   // From version 4 on the other units have folders too, which link their heads.
-  const paths = info.version >= 4 ? [...files.sizes.keys()].sort() : [];
+  const paths = info.version >= 4 ? [...files.sizes.keys()] : [];
   const linked = paths.flatMap((path) => /^unit-[1-9]\d*(?=\/checkpoint$)/.exec(path) ?? []);
   for (const folder of new Set(['epochs', ...inScope, ...linked])) {
     const log = await openLog(folder);

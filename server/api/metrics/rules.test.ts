@@ -60,30 +60,6 @@ const NEW_COPY = {
 };
 
 const SCENES: Readonly<Record<string, readonly Scene[]>> = {
-  EvenkeelWitnessRefused: [
-    {
-      what: 'one of two witnesses refuses',
-      series: {
-        'evenkeel_witness_refused{witness="v"}': '0',
-        'evenkeel_witness_refused{witness="w"}': '1',
-      },
-      sounds: [[{ witness: 'w', ...PAGE }, 'The witness w refuses to cosign the audit logs']],
-    },
-  ],
-  EvenkeelWitnessOverdue: [
-    { what: 'a cosignature two intervals ago', interval: '60', end: '', isOverdue: false },
-    { what: 'none for more than three', interval: '10', end: '', isOverdue: true },
-    { what: 'a job that has stopped', interval: '10', end: ' stale _', isOverdue: true },
-  ].map(({ what, interval, end, isOverdue }) => ({
-    what,
-    series: {
-      'evenkeel_witness_cosigned_timestamp_seconds{witness="w"}': `1${end}`,
-      'evenkeel_witness_interval_seconds{witness="w"}': `${interval}${end}`,
-    },
-    sounds: isOverdue
-      ? [[{ witness: 'w', ...TICKET }, 'The witness w has cosigned nothing for three intervals']]
-      : [],
-  })),
   EvenkeelAllServersDown: [
     {
       what: 'all servers down',
@@ -626,6 +602,30 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelWitnessRefused: [
+    {
+      what: 'one of two witnesses refuses',
+      series: {
+        'evenkeel_witness_refused{witness="v"}': '0',
+        'evenkeel_witness_refused{witness="w"}': '1',
+      },
+      sounds: [[{ witness: 'w', ...PAGE }, 'The witness w refuses to cosign the audit logs']],
+    },
+  ],
+  EvenkeelWitnessOverdue: [
+    { what: 'a cosignature two intervals ago', interval: '60', end: '', isOverdue: false },
+    { what: 'none for more than three', interval: '10', end: '', isOverdue: true },
+    { what: 'a job that has stopped', interval: '10', end: ' stale _', isOverdue: true },
+  ].map(({ what, interval, end, isOverdue }) => ({
+    what,
+    series: {
+      'evenkeel_witness_cosigned_timestamp_seconds{witness="w"}': `1${end}`,
+      'evenkeel_witness_interval_seconds{witness="w"}': `${interval}${end}`,
+    },
+    sounds: isOverdue
+      ? [[{ witness: 'w', ...TICKET }, 'The witness w has cosigned nothing for three intervals']]
+      : [],
+  })),
 };
 
 /** The time of promtool begins at 0. */

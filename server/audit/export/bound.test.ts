@@ -282,7 +282,7 @@ describe('witnesses', () => {
         by(listOf('all'), seen(whole, a), seen(whole, a), seen(whole, stranger)),
       ),
     ).toBe('witnesses_missing');
-    expect(await outcome(bundle, by(`${POLICY}`, seen(whole, a)))).toBe('policy_form');
+    expect(await outcome(bundle, by(POLICY.toString(), seen(whole, a)))).toBe('policy_form');
   });
 
   it('must have seen the units too, since one log of epochs can name two pasts', async () => {

@@ -27,7 +27,7 @@ const DAY_NS = 86_400_000_000_000n;
 /** Reads a bundle as a user would: what it says of transfers, of each account's days, of balances and of notes. */
 function factsOf(files: Files): Map<string, string> {
   const facts = new Map<string, string>();
-  const { fromEpoch, toEpoch } = JSON.parse(`${files.get('bundle.json')}`);
+  const { fromEpoch, toEpoch } = JSON.parse(files.get('bundle.json')!.toString());
   const [id, debit, credit, amount] = [32, 48, 64, 80].map(
     (at) => (entry: Buffer) => entry.readBigUInt64LE(at),
   );

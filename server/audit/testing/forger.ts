@@ -42,7 +42,7 @@ export function rowsOf(bytes: Buffer, length: number): Buffer[] {
 }
 
 export function entryIn(proof: Buffer): Buffer {
-  return Buffer.from(/^extra (.*)$/m.exec(`${proof}`)![1]!, 'base64');
+  return Buffer.from(/^extra (.*)$/m.exec(proof.toString())![1]!, 'base64');
 }
 
 /** Any entries as log `number`, which is 0 for the epochs, under a checkpoint that the policy accepts. */
@@ -105,7 +105,7 @@ export interface Claimed {
 export function forge(content: Files, { units, epochs }: Claimed, generation = 0): Files {
   const files = new Map([...content].filter(([path]) => !/^epochs|consistency-/.test(path)));
   const put = (path: string, bytes: string | Buffer) => files.set(path, Buffer.from(bytes));
-  const info = JSON.parse(`${content.get('bundle.json')}`);
+  const info = JSON.parse(content.get('bundle.json')!.toString());
   if (info.scope.kind === 'transfer' || info.scope.kind === 'consistency')
     info.toEpoch = epochs.length;
   const epochOf = (name: string): number =>
