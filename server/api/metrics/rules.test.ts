@@ -603,6 +603,7 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     },
   ],
   EvenkeelWitnessRefused: [
+    { what: 'no refusal', series: { 'evenkeel_witness_refused{witness="w"}': '0' }, sounds: [] },
     {
       what: 'one of two witnesses refuses',
       series: {
