@@ -312,18 +312,20 @@ it.each(['an instalment loan', 'a credit line'])('reverses recoveries on %s', as
   expect(await bank.wrong()).toEqual([]);
 });
 
-it('keeps books that release 0.3.0 can serve until the last server is upgraded', async () => {
+it('revises the schedules of books from release 0.3.0 only for an order that needs it', async () => {
   const bank = await bankWith();
-  const topology = await client.topology();
-  const mixed = vi.spyOn(client, 'topology').mockResolvedValue({ ...topology, clusterVersion: 24 });
-  const payEarly = async () => {
-    const loan = await bank.lend({ method: 'equal-principal' });
-    const { principal, interest } = (await readSchedule(loan)).instalments[0]!;
-    await repay(loan, { id: id(), amount: principal + interest, paysIn: true });
-    return bank.institution.version;
-  };
-  expect(await payEarly().finally(() => mixed.mockRestore())).toBe(1);
-  expect(await payEarly()).toBe(2);
+  const { diary } = bank.institution;
+  const enter = diary.enter.bind(diary);
+  const earlier = vi
+    .spyOn(diary, 'enter')
+    .mockImplementation(async (day, name, ...rest) =>
+      name === 'version 2' ? 'exists' : enter(day, name, ...rest),
+    );
+  const loan = await bank.lend({ method: 'equal-principal' }).finally(() => earlier.mockRestore());
+  expect(bank.institution.version).toBe(1);
+  const { principal, interest } = (await readSchedule(loan)).instalments[0]!;
+  await repay(loan, { id: id(), amount: principal + interest, paysIn: true });
+  expect(bank.institution.version).toBe(2);
 });
 
 it('pays nothing in with a backdated draw', async () => {

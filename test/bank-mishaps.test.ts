@@ -237,21 +237,18 @@ it('an order books its version under the next id where one was burnt', async () 
   expect((await nextVersion(loan)).number).toBe(1);
 });
 
-it.each([
-  ['invalid_argument', 'release_too_old'],
-  ['unavailable', 'unavailable'],
-] as const)('a unit that answers %s gets no ledger and no closed day', async (code, outcome) => {
+it('opens no ledger and closes no day while a unit does not answer', async () => {
   const { institution, file, close } = await newBank();
   const accountPage = client.accountPage.bind(client);
   const failing = vi
     .spyOn(client, 'accountPage')
     .mockImplementation((query) =>
-      query?.unit === 2 ? Promise.reject(new ClientError(code, 'no')) : accountPage(query),
+      query?.unit === 2 ? Promise.reject(new ClientError('unavailable', 'no')) : accountPage(query),
     );
   const other = parseCharter({ ...file, name: 'other', ledger: 9_999 });
   const outcomes = [await refusal(close(0)), await refusal(openInstitution(client, other))];
   failing.mockRestore();
-  expect(outcomes).toEqual([outcome, outcome]);
+  expect(outcomes).toEqual(['unavailable', 'unavailable']);
   expect(await institution.today()).toBe(FIRST);
   expect((await client.ledgers()).map(({ number }) => number)).not.toContain(9_999);
 });

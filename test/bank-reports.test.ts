@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { balanceEntry, closedEntry, cutEntry } from '../bank/diary/entries.ts';
 import {
   balanceSheet,
@@ -10,7 +10,7 @@ import {
   profitAndLoss,
   type ReportSection,
 } from '../bank/index.ts';
-import { accountId, ClientError, currencyOf, id } from '../client/index.ts';
+import { accountId, currencyOf, id } from '../client/index.ts';
 import { FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();
@@ -42,15 +42,6 @@ it('gives institutions one currency, once', async () => {
     expect(own.map(currencyOf)).toEqual(['CNY', 'CNY']);
     expect(ledgers[0]).not.toHaveProperty('currencyCode');
   }
-});
-
-it('opens nothing if a server is too old for the chart', async () => {
-  const { file } = await newBank();
-  const charter = parseCharter({ ...file, name: 'too-early', ledger: 9_999, chart: CHART });
-  const tooOld = new ClientError('failed_precondition', 'release_too_old: reference');
-  vi.spyOn(client, 'transferPage').mockRejectedValueOnce(tooOld);
-  await expect(openInstitution(client, charter)).rejects.toThrow('chart: a server is of an older');
-  expect((await client.ledgers()).map(({ number }) => number)).not.toContain(9_999);
 });
 
 it('corrects a chart, and refuses one that is wrong', async () => {

@@ -19,10 +19,3 @@ export function isOfOneInstitution(error: unknown): error is Error {
   if (!(error instanceof ClientError)) return error instanceof Error;
   return !SHARED_FAULTS.includes(error.code);
 }
-
-/** True if a request may have been refused because a server does not know one of its fields. */
-export function isOfOlderServer(error: unknown): boolean {
-  return (
-    error instanceof ClientError && ['invalid_argument', 'failed_precondition'].includes(error.code)
-  );
-}

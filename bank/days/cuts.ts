@@ -5,7 +5,7 @@ import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { ClosingBalance, Cut } from '../diary/entries.ts';
 import { isRehearsed, lastMomentOf } from '../institution/calendar.ts';
-import { assertClusterFits, type Institution } from '../institution/institution.ts';
+import { assertUnitsAnswer, type Institution } from '../institution/institution.ts';
 
 // A trial balance seals all units, so nothing more can be booked before its cut. A day that ended
 // earlier is cut at its midnight, and its balances are those of the trial balance less what the
@@ -49,7 +49,7 @@ export async function sealUnits(
   client: EvenkeelClient = institutions[0]!.client,
 ): Promise<TrialBalance> {
   const { ledger, units } = institutions[0]!;
-  await assertClusterFits(client, units);
+  await assertUnitsAnswer(client, units);
   const balance = await client.trialBalance(
     0,
     institutions.length === 1 ? { ledger: ledger.number } : {},
@@ -58,11 +58,6 @@ export async function sealUnits(
     throw new BankError(
       'refused',
       `the books do not balance, so no day is closed: ${balance.wrong[0]}`,
-    );
-  if (balance.cuts.length < units.length)
-    throw new BankError(
-      'release_too_old',
-      'a server is too old to keep business days; upgrade all of them first',
     );
   return balance;
 }

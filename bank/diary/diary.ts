@@ -12,7 +12,6 @@ import { hasOwnId, OwnCode, ownAccountId, TransferCode } from '../basics/chart.t
 import { type Day, formatDay } from '../basics/dates.ts';
 import { type Booked, type Books, bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
-import { isOfOlderServer } from '../basics/own-fault.ts';
 import {
   balancesOf,
   type ClosingBalance,
@@ -53,19 +52,6 @@ export function diaryUnitOf(units: Topology['units']): number {
   return unitOfAccount(units, ownAccountId(1, OwnCode.diary));
 }
 
-/** Reads from the diary's unit alone. A server of an earlier release can only ask all units. */
-async function readFrom(
-  unit: number,
-  read: (where: { readonly unit?: number }) => AsyncIterable<Transfer>,
-): Promise<Transfer[]> {
-  try {
-    return await Array.fromAsync(read({ unit }));
-  } catch (error) {
-    if (!isOfOlderServer(error)) throw error;
-    return Array.fromAsync(read({}));
-  }
-}
-
 /** Gives a page's entries in the order of booking. */
 export async function readPage(
   client: EvenkeelClient,
@@ -75,7 +61,7 @@ export async function readPage(
 ): Promise<Transfer[]> {
   const query = { ledger, userData64: pageKey(ledger, page) };
   const read = (more: TransferQuery) =>
-    readFrom(unit, (where) => client.queryTransfers({ ...query, ...more, ...where }));
+    Array.fromAsync(client.queryTransfers({ ...query, ...more, unit }));
   // Up to the horizon a search must name a code that is kept.
   const around = async (horizon: bigint): Promise<Transfer[]> => {
     try {
@@ -182,8 +168,8 @@ export class Diary {
   }
 
   #entries(query: AccountTransfersQuery & { readonly limit?: number }): Promise<Transfer[]> {
-    return readFrom(this.#unit, (where) =>
-      this.#books.client.statement(this.accountId, { ...query, ...where, side: 'debits' }),
+    return Array.fromAsync(
+      this.#books.client.statement(this.accountId, { ...query, unit: this.#unit, side: 'debits' }),
     );
   }
 

@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { formatId, type NewTransfer } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { BankError } from '../basics/error.ts';
-import { tooOldFor } from '../basics/too-old.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
 import { needVersion2, reviseSchedules } from '../institution/version.ts';
 import { claimIn, createMemoAccounts, writtenOff } from '../loans/claim.ts';
@@ -36,8 +35,8 @@ export interface StepOrder {
   readonly graceMs?: number;
   /** A loan that is written off takes only such orders. */
   readonly mayFollowWriteOff?: boolean;
-  /** Programs of release 0.3.0 would misread the order. This field of it is named if they still run. */
-  readonly newField?: string | undefined;
+  /** Programs of release 0.3.0 would overlook the order. */
+  readonly needsVersion2?: boolean;
   /** The course stands at today. */
   readonly decide: (reading: Reading, course: Course) => NewStep | BankError;
   /** Gives the order's own transfers, which come before those that settle the loan, and after them. */
@@ -79,17 +78,18 @@ export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Re
       if (await isCurrent(reading)) throw chain;
       return null;
     }
-    if (order.newField !== undefined && institution.version < 2) {
-      await needVersion2(institution, order.newField);
+    if (order.needsVersion2 && institution.version < 2) {
+      await needVersion2(institution);
       return null;
     }
-    if (needsRevision(reading, chain.step) && (await reviseSchedules(institution))) return null;
+    if (needsRevision(reading, chain.step)) {
+      await reviseSchedules(institution);
+      return null;
+    }
     await createMemoAccounts(loan, chain.transfers, reading.accounts);
     const transfers = withNote(loan, chain.transfers, note, chain.step.day);
     const { version } = reading.history;
-    const results = await sendAsVersion(loan, version, transfers, chain.mark).catch(
-      tooOldFor('note'),
-    );
+    const results = await sendAsVersion(loan, version, transfers, chain.mark);
     if (results === null) return null;
     const { status, timestamp } = results[0]!;
     if (isTaken(status)) return again();

@@ -146,7 +146,7 @@ export class LoanImport {
     const institution = this.#institution;
     const stale = staleDay(institution, (await institution.present()).today, 'an import', 0);
     if (stale !== null) throw stale;
-    await needVersion2(institution, 'loan');
+    await needVersion2(institution);
     await createCoded(institution, [['migration', this.#code]]);
     const [present, accounts] = await Promise.all([institution.present(), this.#accountsOf(loans)]);
     const booked: boolean[] = [];

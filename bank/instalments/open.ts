@@ -55,7 +55,7 @@ export async function openInstalmentLoan(
       'bad_input',
       `start: lies in the past; take ${formatDay(today)} or a later day`,
     );
-  if (asked.firstDue !== undefined) await needVersion2(institution, 'first-due');
+  if (asked.firstDue !== undefined) await needVersion2(institution);
   const instalments = timingIn(agreement, fixedRate !== undefined);
   const pricing = { product, margin: fixedRate ?? asked.margin ?? 0, dueDate: 0, instalments };
   const assertSame = async (loan: Loan) => {

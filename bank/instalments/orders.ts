@@ -123,8 +123,8 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
   ];
   const graceMs = day === undefined ? GRACE_MS : 0;
   const mayFollowWriteOff = day === undefined;
-  const newField = lowersInstalment ? 'lower-instalment' : undefined;
-  return { what, head, note, graceMs, mayFollowWriteOff, newField, decide, before };
+  const needsVersion2 = lowersInstalment === true;
+  return { what, head, note, graceMs, mayFollowWriteOff, needsVersion2, decide, before };
 }
 
 /** A collection can be reversed too, by the id that the loan's standing lists. */

@@ -80,7 +80,7 @@ export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms):
     }
   };
   const head = recordOf(loan, TransferCode.change, id, userDataOfChange(terms, from ?? 0));
-  return { what: 'the change', head, note, graceMs: 0, newField: 'terms', decide };
+  return { what: 'the change', head, note, graceMs: 0, needsVersion2: true, decide };
 }
 
 export async function waiveStep(
@@ -98,7 +98,7 @@ export async function waiveStep(
     head,
     note,
     graceMs: 0,
-    newField: debt,
+    needsVersion2: true,
     decide,
   });
   const { amount } = (await readHistory(loan)).steps.find((step) => step.id === id)!;
@@ -120,7 +120,7 @@ export function cancelStep(loan: Loan, { id, note }: Omit<Undoing, 'orderId'>): 
     what: 'the cancellation',
     head,
     note,
-    newField: 'loan',
+    needsVersion2: true,
     decide,
     before: lapseOf,
   });
@@ -168,7 +168,7 @@ export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing):
     note,
     graceMs: 0,
     mayFollowWriteOff: true,
-    newField: 'order',
+    needsVersion2: true,
     decide,
     after,
   });

@@ -1,4 +1,4 @@
-import type { EvenkeelClient, Transfer } from '../../client/index.ts';
+import type { Transfer } from '../../client/index.ts';
 import {
   BorrowerCode,
   LaterBorrowerCode,
@@ -8,7 +8,6 @@ import {
   TransferCode,
 } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
-import { isTooOld, tooOldFor } from '../basics/too-old.ts';
 import { type Entry, pageKey } from '../diary/entries.ts';
 import { CODE_ROLES, type CodeRole, codesIn } from '../interest/deposit-product.ts';
 import type { Terms } from '../interest/terms.ts';
@@ -108,13 +107,6 @@ export function assertClass(role: CodeRole, charted: ChartCode | undefined): voi
   throw new BankError('bad_input', `codes.${role}: ${charted.code} ${why}; take another code`);
 }
 
-/** Rejects with `release_too_old` unless the cluster keeps notes, which a search for a reference needs too. */
-export async function assertKeepsCharts(client: EvenkeelClient): Promise<void> {
-  await client
-    .transferPage({ reference: 'the chart', reversed: true, limit: 1 })
-    .catch(tooOldFor('chart'));
-}
-
 /** Enters the codes that are new or differ, all or none, and gives their number. */
 export async function enterChart(
   institution: Institution,
@@ -129,9 +121,11 @@ export async function enterChart(
       (one) => chart.get(one.code)?.name !== one.name || chart.get(one.code)?.class !== one.class,
     );
     if (changed.length === 0) return entered;
-    const booked = await institution.diary
-      .enter(0, `the chart after ${entries.length}`, changed.map(chartEntry))
-      .catch(tooOldFor('chart'));
+    const booked = await institution.diary.enter(
+      0,
+      `the chart after ${entries.length}`,
+      changed.map(chartEntry),
+    );
     if (booked === 'created') return changed.length;
     // The client's own retry finds them too.
     if (booked === 'exists') entered = changed.length;
@@ -157,13 +151,7 @@ async function entriesOf(institution: Institution): Promise<Transfer[]> {
     userData64: pageKey(ledger.number, CHART_PAGE),
     notes: true,
   });
-  try {
-    return (await Array.fromAsync(rows)).filter((row) => row.debitAccountId === diary.accountId);
-  } catch (error) {
-    // There are no entries while a server is too old for notes.
-    if (isTooOld(error)) return [];
-    throw error;
-  }
+  return (await Array.fromAsync(rows)).filter((row) => row.debitAccountId === diary.accountId);
 }
 
 /** The newest entry of a code holds. */

@@ -19,7 +19,6 @@ import {
 } from '../basics/chart.ts';
 import { type Day, dateIn, formatDay, isTimeZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { isOfOlderServer } from '../basics/own-fault.ts';
 import { unitsOf } from '../basics/units.ts';
 import { Diary, diaryUnitOf, readPage } from '../diary/diary.ts';
 import { BOOKS_VERSION, openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
@@ -286,21 +285,10 @@ export class Institution {
   }
 }
 
-/**
- * Rejects with `release_too_old` unless all servers can read a unit's accounts as of a cut, and with
- * the client's error if a unit doesn't answer.
- */
-export async function assertClusterFits(
+/** Rejects with the client's error if a unit doesn't answer. */
+export async function assertUnitsAnswer(
   client: EvenkeelClient,
   units: readonly number[],
 ): Promise<void> {
-  try {
-    await Promise.all(units.map((unit) => client.accountPage({ unit, at: 1n, limit: 1 })));
-  } catch (error) {
-    if (!isOfOlderServer(error)) throw error;
-    throw new BankError(
-      'release_too_old',
-      'a server is too old to keep business days; upgrade all of them first',
-    );
-  }
+  await Promise.all(units.map((unit) => client.accountPage({ unit, at: 1n, limit: 1 })));
 }

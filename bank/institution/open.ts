@@ -1,17 +1,16 @@
 import type { EvenkeelClient } from '../../client/index.ts';
 import { type Day, formatDay, isAmbiguousZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { tooOldFor } from '../basics/too-old.ts';
 import { unitsOf } from '../basics/units.ts';
 import { backdatedEntry, openingEntry, termsEntries, timeZoneEntries } from '../diary/entries.ts';
 import type { EnteredTerms, SetUp } from '../diary/set-up.ts';
 import { assertFits, codesIn } from '../interest/deposit-product.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { assertClasses, assertKeepsCharts, enterChart } from './chart.ts';
+import { assertClasses, enterChart } from './chart.ts';
 import type { Charter } from './charter.ts';
-import { assertClusterFits, Institution } from './institution.ts';
+import { assertUnitsAnswer, Institution } from './institution.ts';
 import { enterOpening } from './own-accounts.ts';
-import { assertUpgraded, createCoded, enterVersion2, reviseSchedules } from './version.ts';
+import { createCoded, enterVersion2, reviseSchedules } from './version.ts';
 
 export interface Opened {
   readonly institution: Institution;
@@ -46,7 +45,7 @@ export async function openInstitution(
 ): Promise<Opened> {
   const { ledger, timeZone } = charter;
   const units = await unitsOf(client);
-  await assertClusterFits(
+  await assertUnitsAnswer(
     client,
     units.map(({ id }) => id),
   );
@@ -60,10 +59,7 @@ export async function openInstitution(
         `timeZone: ${timeZone} may stand for several zones; write a name such as Asia/Shanghai or Europe/London`,
       );
   }
-  if (charter.terms.some(({ deposit }) => deposit)) await assertUpgraded(client, 'terms.kind');
-  if (charter.terms.some(({ late }) => late)) await assertUpgraded(client, 'terms');
-  if (charter.chart?.length) await assertKeepsCharts(client);
-  await client.createLedger(ledger).catch(tooOldFor('currency'));
+  await client.createLedger(ledger);
   let institution = await Institution.find(client, ledger, units);
   let isNew = false;
   if (institution === null) {
@@ -126,10 +122,9 @@ async function addTerms(
     const { added, unlistedTerms } = termsToAdd(setUp, asked, today, backdates);
     if (added.length === 0) return { addedTerms: entered, lateTerms: [], unlistedTerms };
     const codes = codesIn(added);
-    if (codes.length > 0) await enterVersion2(institution, 'terms.kind');
     const isBackdated = ({ from }: Terms) => from < today;
-    if (added.some((one) => one.late || isBackdated(one)))
-      await enterVersion2(institution, 'terms');
+    if (codes.length > 0 || added.some((one) => one.late || isBackdated(one)))
+      await enterVersion2(institution);
     await createCoded(
       institution,
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),

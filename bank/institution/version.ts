@@ -1,13 +1,9 @@
 import { hash } from 'node:crypto';
-import { AccountFlag, type EvenkeelClient } from '../../client/index.ts';
+import { AccountFlag } from '../../client/index.ts';
 import { BorrowerCode, borrowerAccountId, LaterOwnCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
-import { BankError } from '../basics/error.ts';
 import { GUARD_PRODUCT, guardEntry, noticeEntries, versionEntry } from '../diary/entries.ts';
 import type { Institution } from './institution.ts';
-
-/** The cluster does not have this version while a server of release 0.3.0 is left. */
-const REVISED_CLUSTER_VERSION = 25;
 
 /** Must precede an institution's first loan with a number. */
 export async function allowNumberedLoans(institution: Institution): Promise<void> {
@@ -48,41 +44,24 @@ async function enterVersion1(institution: Institution): Promise<void> {
  * Lets schedules follow the revised rules from the open day on, so that all that is charged stays. This
  * stops programs of release 0.3.0, which would charge otherwise. So an institution that has numbered
  * loans from that release gets here only with new terms, or an order to which the rules matter.
- *
- * During a rolling upgrade it does nothing and gives false, because older servers must go on serving.
  */
-export async function reviseSchedules(institution: Institution): Promise<boolean> {
-  const { clusterVersion = 0 } = await institution.client.topology();
-  if (clusterVersion < REVISED_CLUSTER_VERSION) return false;
+export async function reviseSchedules(institution: Institution): Promise<void> {
   const { today } = await institution.present();
   await institution.diary.enter(0, 'version 2', [versionEntry(2, today)]);
   await institution.present();
-  return true;
 }
 
-/**
- * Must precede what programs of release 0.3.0 would overlook, and so get wrong. Throws `release_too_old`
- * during a rolling upgrade, and changes nothing then. `field` names what needs the version.
- */
-export async function needVersion2(institution: Institution, field: string): Promise<void> {
-  await enterVersion2(institution, field);
+/** Must precede what programs of release 0.3.0 would overlook, and so get wrong. */
+export async function needVersion2(institution: Institution): Promise<void> {
+  await enterVersion2(institution);
   await institution.fixFirstDay();
 }
 
 /** Works as `needVersion2` for terms, under which the first day can still be corrected. */
-export async function enterVersion2(institution: Institution, field: string): Promise<void> {
+export async function enterVersion2(institution: Institution): Promise<void> {
   if (institution.version >= 2) return;
-  await assertUpgraded(institution.client, field);
   await enterVersion1(institution);
   await reviseSchedules(institution);
-}
-
-export async function assertUpgraded(client: EvenkeelClient, field: string): Promise<void> {
-  if (((await client.topology()).clusterVersion ?? 0) >= REVISED_CLUSTER_VERSION) return;
-  throw new BankError(
-    'release_too_old',
-    `${field}: a server is too old for this, or does not answer; upgrade all of them first`,
-  );
 }
 
 /** Creates the institution's accounts with these purposes and codes, unless they are there. */

@@ -2,7 +2,6 @@ import { chain, type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { tooOldFor } from '../basics/too-old.ts';
 import { businessDay, dayOfBooking } from '../institution/calendar.ts';
 import { writtenOff } from './claim.ts';
 import { type Credit, creditAfter, readCredit } from './credit.ts';
@@ -76,9 +75,7 @@ async function send(
   const transfers = hasContent(note)
     ? withNote(loan, plain, note, businessDay(institution, (await institution.present()).today))
     : plain;
-  const results = await institution.client
-    .createTransfers(chain(transfers))
-    .catch(tooOldFor('note'));
+  const results = await institution.client.createTransfers(chain(transfers));
   const { status, timestamp } = results[0]!;
   if (isTaken(status)) return bookedBefore(loan, plain[0]!, note);
   return isWithinLimits(what, id, results) ? { isNew: true, timestamp, transfers } : null;

@@ -3,7 +3,6 @@ import { blockOn } from '../basics/blocked.ts';
 import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { tooOldFor } from '../basics/too-old.ts';
 import { businessDay, GRACE_MS, staleDay } from '../institution/calendar.ts';
 import type { Present } from '../institution/institution.ts';
 import { correctedOn } from '../interest/accrual.ts';
@@ -156,7 +155,7 @@ async function send(
   const transfers = withNote(loan, plain, note, valueDay);
   // At the head of the chain, somebody else's charge would be taken for the whole chain.
   const all = transfers.toSpliced(1, 0, ...charging);
-  const results = await sendAsVersion(loan, version, all).catch(tooOldFor('note'));
+  const results = await sendAsVersion(loan, version, all);
   if (results === null) return null;
   const { status, timestamp } = results[0]!;
   if (isTaken(status)) return bookedBefore(loan, head, note);

@@ -59,7 +59,7 @@ export async function waiveOnLine(
   const sequel = async ({ owed }: Basis) => {
     const amount = amountToWaive(loan, waiver, owed[debt]);
     if (amount instanceof BankError) return amount;
-    await needVersion2(institution, debt);
+    await needVersion2(institution);
     return [{ ...waivedTransfer(loan, debt, amount), userData128: id }];
   };
   const offer = { what: 'the waiver', head: headOfWaiver(loan, waiver), note, sequel };

@@ -60,7 +60,7 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
   const sequel = async ({ credit, today, terms, unchargedParts }: Basis) => {
     const refusal = await refusalToUndo(loan, credit.claim);
     if (refusal !== null) return refusal;
-    await needVersion2(institution, 'loan');
+    await needVersion2(institution);
     const losses = await Promise.all(DEBTS.map((debt) => lossOf(loan, debt)));
     const { amount: principal, timestamp } = losses.at(-1)!;
     const countsFrom = (day: Day, amount: bigint) => ({

@@ -12,7 +12,6 @@ import {
 } from '../basics/chart.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { BankError, refused } from '../basics/error.ts';
-import { tooOldFor } from '../basics/too-old.ts';
 import { claimId, claimsInForce, keyOf, type NamedAccount } from './claims.ts';
 import { assertNoMistypedIban } from './mistyped.ts';
 import { parseName } from './name.ts';
@@ -27,8 +26,7 @@ export interface Claim {
 
 /**
  * Gives an account a name for good, which no other account of its ledger can have. `isNew` is false
- * if it had the name before. Rejects with `bad_input`, `account_unknown`, `name_taken` or
- * `release_too_old`.
+ * if it had the name before. Rejects with `bad_input`, `account_unknown` or `name_taken`.
  */
 export async function claimName(
   client: EvenkeelClient,
@@ -62,9 +60,7 @@ export async function claimName(
     };
     // If the first id is taken and no claim has it, a stranger has.
     for (const transferId of [claimId(ledger, key), id()]) {
-      const result = await client
-        .transfer({ ...transfer, id: transferId })
-        .catch(tooOldFor('name'));
+      const result = await client.transfer({ ...transfer, id: transferId });
       held = await holder();
       isNew = result.status === 'created' && held?.id === transferId;
       if (held !== undefined) break;

@@ -10,7 +10,6 @@ import {
 import { hasOwnId, NameCode, TransferCode } from '../basics/chart.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { inParallel } from '../basics/in-parallel.ts';
-import { isTooOld } from '../basics/too-old.ts';
 import { unitsOf } from '../basics/units.ts';
 import { diaryUnitOf } from '../diary/diary.ts';
 import { parseName } from './name.ts';
@@ -169,10 +168,5 @@ async function* rowsOf(
   options: CallOptions,
 ): AsyncGenerator<Transfer> {
   const unit = diaryUnitOf(await unitsOf(client, options));
-  try {
-    yield* client.queryTransfers({ ...query, unit, code: TransferCode.name }, options);
-  } catch (error) {
-    // There are no claims while a server is too old for notes.
-    if (!isTooOld(error)) throw error;
-  }
+  yield* client.queryTransfers({ ...query, unit, code: TransferCode.name }, options);
 }

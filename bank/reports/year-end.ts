@@ -69,7 +69,7 @@ export async function closeYear(
       ([own, balance]) =>
         balance !== 0n && ['income', 'expense'].includes(chart.get(own)?.class ?? ''),
     );
-    await needVersion2(institution, 'year');
+    await needVersion2(institution);
     await createCoded(institution, [
       ['retained', code],
       ...results.map(([own]) => ['result', own] as const),

@@ -141,7 +141,6 @@ async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<v
     const account = await accountOf(client, accountId);
     const ledgers = await client.ledgers();
     const rows = [['block', 'stops', 'since', 'until', 'reference', 'reason']];
-    // A cluster that is too old for the query has no blocked accounts.
     const found = isBlocked(account)
       ? client.statement(accountId, { blocks: true, notes: true })
       : [];

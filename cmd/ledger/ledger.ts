@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { tooOldFor } from '../../bank/basics/too-old.ts';
 import { currencyOf, type EvenkeelClient, type Ledger } from '../../client/index.ts';
 import { isoScale } from '../../proto/iso-4217.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
@@ -70,7 +69,7 @@ export function definitionOf(
 }
 
 async function add(client: EvenkeelClient, ledger: Ledger, flags: AddFlags): Promise<void> {
-  const { existed } = await client.createLedger(ledger).catch(tooOldFor('--currency'));
+  const { existed } = await client.createLedger(ledger);
   const status = existed ? 'exists' : 'created';
   if (flags.json)
     console.log(toJson({ ...ledger, existed, ledger: ledger.number, status, ok: true }));

@@ -1,4 +1,3 @@
-import { isTooOld } from '../../bank/basics/too-old.ts';
 import {
   ArchivedError,
   type EvenkeelClient,
@@ -46,12 +45,7 @@ async function lookUp(client: EvenkeelClient, id: bigint): Promise<Transfer> {
   });
   if (found === undefined) throw noTransfer(id);
   if ((found.flags & TransferFlag.noted) === 0 && found.pendingId === 0n) return found;
-  try {
-    return (await client.lookupTransfers([id], { notes: true }))[0] ?? found;
-  } catch (error) {
-    if (isTooOld(error)) return found;
-    throw error;
-  }
+  return (await client.lookupTransfers([id], { notes: true }))[0] ?? found;
 }
 
 function noteFields(note: Note): string[][] {

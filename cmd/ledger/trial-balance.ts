@@ -36,7 +36,9 @@ async function print(client: EvenkeelClient, flags: Flags): Promise<void> {
   const epoch = flags.at === undefined ? undefined : parseWhole('--at', flags.at, EPOCH_MAX, 1);
   const ledgers = await client.ledgers();
   const only = flags.ledger === undefined ? null : parseLedger(ledgers, flags.ledger);
-  const whole = await take(client, epoch, only).catch(tellEpoch);
+  const whole = await client
+    .trialBalance(epoch, only === null ? {} : { ledger: only.number })
+    .catch(tellEpoch);
   const wanted = whole.ledgers.filter(({ ledger }) => only === null || ledger === only.number);
   const balance = { ...whole, ledgers: wanted, ok: whole.wrong.length === 0 };
   const charts = await chartsOf(client, ledgers, wanted);
@@ -52,21 +54,6 @@ async function print(client: EvenkeelClient, flags: Flags): Promise<void> {
   if (!balance.ok) {
     const text = ['the books do not balance:', ...whole.wrong].join('\n  ');
     throw new FailedError(text, { code: 'books_unbalanced' });
-  }
-}
-
-/** A server of 0.1.0 refuses to pick a ledger, so it is asked for all of them. */
-async function take(
-  client: EvenkeelClient,
-  epoch: number | undefined,
-  only: Ledger | null,
-): Promise<TrialBalance> {
-  if (only === null) return client.trialBalance(epoch);
-  try {
-    return await client.trialBalance(epoch, { ledger: only.number });
-  } catch (error) {
-    if (!(error instanceof ClientError) || error.code !== 'invalid_argument') throw error;
-    return client.trialBalance(epoch);
   }
 }
 

@@ -1,6 +1,5 @@
 import { hasBankId } from '../../bank/basics/chart.ts';
 import { DAY_MS } from '../../bank/basics/dates.ts';
-import { isOfOlderServer } from '../../bank/basics/own-fault.ts';
 import { diaryUnitOf } from '../../bank/diary/diary.ts';
 import { pageKey, SET_UP_PAGE } from '../../bank/diary/entries.ts';
 import { BankError, type Day, formatDay, Institution, parseDay } from '../../bank/index.ts';
@@ -59,11 +58,7 @@ export async function calendarOf(
   return ifReadable(client, ledger.number, what, async (timeoutMs) => {
     // This read fails quickly if the unit of the control records is down.
     const probe = { unit: diaryUnitOf(units), userData64: pageKey(ledger.number, SET_UP_PAGE) };
-    await client
-      .transferPage({ ...probe, reversed: true, limit: 1 }, { timeoutMs })
-      .catch((error: unknown) => {
-        if (!isOfOlderServer(error)) throw error;
-      });
+    await client.transferPage({ ...probe, reversed: true, limit: 1 }, { timeoutMs });
     return read().catch((error: unknown) => {
       if (!(error instanceof BankError)) throw error;
       console.error(`warning: dates are in UTC, since ${error.message}`);

@@ -3,7 +3,6 @@ import { type BookedTransfer, ClientError, TransferFlag } from '../../client/ind
 import { withNotes } from './noted-rows.ts';
 
 const DOWN = new ClientError('unavailable', 'unit 2 has no leader');
-const OLD = new ClientError('invalid_argument', 'unknown field 22');
 
 async function* rowsWith(flags: readonly number[], error?: Error): AsyncGenerator<BookedTransfer> {
   if (error !== undefined) throw error;
@@ -23,7 +22,6 @@ async function listed(flags: readonly number[], error: Error) {
 it.each([
   ['plain transfers while a unit is down', 0, DOWN, 0],
   ['posts while a unit is down', TransferFlag.postPendingTransfer, DOWN, 1],
-  ['posts at an older server', TransferFlag.postPendingTransfer, OLD, 0],
 ])('lists %s', async (_, flags, error, warnings) => {
   expect(await listed(Array<number>(600).fill(flags), error)).toEqual({ rows: 600, warnings });
 });

@@ -1,4 +1,3 @@
-import { isTooOld } from '../../bank/basics/too-old.ts';
 import { inChunks } from '../../bank/statements/chunks.ts';
 import {
   type BookedTransfer,
@@ -37,10 +36,7 @@ export async function* withNotes<Row extends BookedTransfer>(
       } catch (error) {
         if (isNeeded || !(error instanceof ClientError)) throw error;
         asksForHolds = false;
-        if (!isTooOld(error))
-          console.error(
-            "warning: not all units answer, so posts and voids lack their holds' notes",
-          );
+        console.error("warning: not all units answer, so posts and voids lack their holds' notes");
       }
     }
     for (const row of chunk) {
