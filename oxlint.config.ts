@@ -34,6 +34,9 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   bank: ['client'],
   sim: ['server/books', 'server/core', 'consensus', 'ledger', 'proto'],
   'tools/terminal': ['server/core', 'client', 'proto'],
+  'tools/cluster': ['server/system', 'server/core', 'client'],
+  'tools/local': ['server/audit', 'server/system', 'server/core'],
+  'tools/audit': ['tools/cluster', 'tools/local', 'tools/terminal', ...STORAGE, 'client'],
   'tools/backup': ['package', ...SERVER],
   'tools/feed': ['tools/backup', 'server/system', 'server/core', 'client', 'proto'],
   'tools/witness': ['tools/terminal', 'server/system', 'ledger'],
@@ -46,23 +49,41 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/init': ['tools/terminal', ...SERVER, 'client', 'package'],
   'tools/statements': ['tools/audit-reports', 'tools/terminal', 'ledger', 'client', 'bank'],
   'tools/swarm': ['tools/terminal', 'sim', 'package'],
-  live: ['tools/terminal', 'tools/migrate', 'sim', ...SERVER, 'client'],
-  bench: ['live', 'tools/feed', 'sim', ...SERVER, 'client', 'bank', 'package'],
-  cmd: [
-    'bench',
-    'live',
-    'tools',
+  live: [
+    'tools/audit',
+    'tools/cluster',
+    'tools/local',
+    'tools/terminal',
+    'tools/migrate',
     'sim',
     ...SERVER,
-    'server/console',
+    'client',
+  ],
+  bench: [
+    'live',
+    'tools/cluster',
+    'tools/local',
+    'tools/feed',
+    'sim',
+    ...SERVER,
     'client',
     'bank',
     'package',
-    'proto',
   ],
+  cmd: ['tools', 'sim', ...SERVER, 'server/console', 'client', 'bank', 'package', 'proto'],
   docs: ['client'],
   scripts: [],
 };
+
+/** These commands start or found clusters on this machine. No others may import `live` and `bench`. */
+export const LOCAL_COMMANDS: readonly string[] = [
+  'cmd/backup/local-founding.ts',
+  'cmd/bank/demo.ts',
+  'cmd/bench/',
+  'cmd/demo/',
+  'cmd/drill/',
+  'cmd/servers/up.ts',
+];
 
 /** Parts without clock, randomness, I/O and promises, with the packages that each may use. */
 export const PURE: Readonly<Record<string, readonly string[]>> = {

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EvenkeelClient } from '../client/index.ts';
-import { certsFolderOf } from '../live/cluster/certificates.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { tlsFilesIn } from '../server/system/tls/names.ts';
+import { certsFolderOf } from '../tools/local/certificates.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
 import { loadFully, openLoad } from './runner/load.ts';
 import { withSmallClient } from './runner/small-client.ts';

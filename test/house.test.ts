@@ -116,6 +116,8 @@ describe('imports of other parts', () => {
     ['server/core/unit/a.ts', "import '../../node/x.ts';"],
     ['tools/backup/a.ts', "const { x } = await import('../feed/x.ts');"],
     ['tools/init/a.ts', "import { x } from '../../live/x.ts';"],
+    ['cmd/cluster/a.ts', "import { x } from '../../live/x.ts';"],
+    ['cmd/bank/a.ts', "import { x } from '../../bench/x.ts';"],
   ])('are refused in %s', (path, text) => {
     expect(breaches({ [path]: text })).toEqual([expect.stringContaining('may not import')]);
   });

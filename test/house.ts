@@ -4,7 +4,7 @@
 import { posix } from 'node:path';
 import { type Node, type SourceFile, SyntaxKind } from 'typescript/unstable/ast';
 import * as is from 'typescript/unstable/ast/is';
-import { MAY_IMPORT, PURE } from '../oxlint.config.ts';
+import { LOCAL_COMMANDS, MAY_IMPORT, PURE } from '../oxlint.config.ts';
 import { lineAt, parse, type Sources } from './sources.ts';
 
 /** In these parts no room may import one that, by way of others or not, imports it. */
@@ -12,6 +12,7 @@ const ONE_WAY = ['ledger', 'server', 'bank', 'cmd', 'tools'];
 
 /** These tests start a server, or find free ports as local clusters do. */
 const MAY_IMPORT_IN_TESTS: Readonly<Record<string, readonly string[]>> = {
+  cmd: ['live'],
   'server/api': ['live', 'server/node'],
   'server/audit': ['live'],
   'server/books': ['server/node'],
@@ -76,6 +77,7 @@ function closedImports(path: string, text: string): string[] {
   const listed = MAY_IMPORT[part];
   if (listed === undefined) return [];
   const open = [part, ...listed, ...((isForTests(path) && MAY_IMPORT_IN_TESTS[part]) || [])];
+  if (LOCAL_COMMANDS.some((start) => path.startsWith(start))) open.push('live', 'bench');
   const imports = /(?:^(?:import|export|\}) (?:.*from )?|\bimport\()'(\.[^']+)'/gm;
   return [...text.matchAll(imports)]
     .map(([, specifier]) => posix.join(posix.dirname(path), specifier!))

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { Checks, named } from '../../live/checks/told-checks.ts';
-import { isSettled, registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
 import { Views } from '../../live/checks/views.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
 import { FURTHER_ZONES } from '../../live/cluster/joiner-plan.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import type { LocalServer } from '../../live/cluster/local-server.ts';
 import { until } from '../../live/until.ts';
+import { isSettled, registryViewOf, unitPlaces } from '../../tools/cluster/unit-places.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
 import { RoomsAccounts } from './accounts.ts';
 import { SteadyLoad } from './load.ts';

@@ -1,4 +1,4 @@
-import { SUPERVISOR } from '../../live/cluster/certificates.ts';
+import { SUPERVISOR } from '../../tools/local/certificates.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 
 /** The files of others lie in the same folder. */

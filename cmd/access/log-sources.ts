@@ -1,7 +1,7 @@
-import { UserCalls } from '../../live/cluster/user-calls.ts';
 import { visible } from '../../server/api/access-log/format.ts';
 import { folderSource, type Source, serverSource } from '../../server/api/access-log/source.ts';
 import { identityOf } from '../../server/system/files/data-folder.ts';
+import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { askAll } from '../cluster/ask-servers.ts';

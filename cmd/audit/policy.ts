@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
-import { policyOf } from '../../live/audit/policy-file.ts';
-import { UserCalls } from '../../live/cluster/user-calls.ts';
 import { AuditCalls } from '../../server/audit/calls.ts';
+import { policyOf } from '../../tools/audit/policy-file.ts';
+import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';

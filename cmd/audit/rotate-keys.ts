@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { UserCalls } from '../../live/cluster/user-calls.ts';
 import { AuditCalls } from '../../server/audit/calls.ts';
+import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { askAll, viewsOf } from '../cluster/ask-servers.ts';

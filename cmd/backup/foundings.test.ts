@@ -8,7 +8,8 @@ import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { registryEntries } from '../../tools/backup/restore/registry.ts';
 import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
-import { localFounding, machinesFounding } from './foundings.ts';
+import { machinesFounding } from './foundings.ts';
+import { localFounding } from './local-founding.ts';
 
 const FOLDERS = { configDir: '/etc/evenkeel', dataDir: '/var/lib/evenkeel' };
 const TWO_CITIES = ['rome/a=10.9.0.1:8401', 'rome/b=10.9.0.2', 'oslo/c=10.9.0.3'];

@@ -1,6 +1,4 @@
 import { join } from 'node:path';
-import { clusterIn, writeCluster } from '../../live/cluster/cluster-folder.ts';
-import { planCluster, ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { CutAbout } from '../../server/audit/export/cut-about.ts';
 import type { CutSettings } from '../../server/audit/export/cut-settings.ts';
 import { newClusterId } from '../../server/system/files/data-folder.ts';
@@ -9,7 +7,6 @@ import {
   administratorsOf,
   type Carried,
   carrySettings,
-  carryToLocal,
   type Dropped,
 } from '../../tools/backup/restore/settings.ts';
 import { CLIENT_FILE, serversIn, writeClusterFiles } from '../../tools/init/cluster-files.ts';
@@ -24,28 +21,6 @@ export interface DescribedFounding extends Founding {
   readonly dropped: readonly Dropped[];
   /** These facts go into the line of JSON. */
   readonly facts: object;
-}
-
-/** Founds three zones on this machine, in a folder for `evenkeel up`. */
-export function localFounding(
-  root: string,
-  { units, registry }: CutAbout,
-  settings: CutSettings | null,
-): DescribedFounding {
-  const zones = ZONES.map(({ name }) => name);
-  const cluster = { ...clusterIn(root, units.length, zones), ledgers: ledgersOf(registry) };
-  return {
-    clusterId: cluster.clusterId,
-    servers: zones.length,
-    ...carryToLocal(ZONES, settings, registry),
-    async write(secret) {
-      writeCluster(root, cluster, secret);
-      const plans = await planCluster({ dataDir: root, units: units.length, zones: 3 });
-      return plans.map(({ config }) => ({ config, dataFolder: config.dataDir }));
-    },
-    nextSteps: `Run it on this machine, where no rights are in force: evenkeel up --data ${root} --units ${units.length}`,
-    facts: {},
-  };
 }
 
 /** Founds a cluster of machines: each gets the files that `init` writes, and a data folder. */
@@ -117,7 +92,7 @@ function issuedAgain(settings: CutSettings | null): string[] {
 }
 
 /** A configuration has no currency codes. The restored registry keeps them. */
-function ledgersOf({
+export function ledgersOf({
   ledgers,
 }: CutAbout['registry']): { ledger: number; currency: string; scale: number }[] {
   return ledgers.map(({ ledger, currency, scale }) => ({ ledger, currency, scale }));

@@ -23,7 +23,7 @@ import {
   policyOption,
   withTo,
 } from './backup-flags.ts';
-import { localFounding, machinesFounding } from './foundings.ts';
+import { machinesFounding } from './foundings.ts';
 import { identitiesIn, identityOption } from './key-flags.ts';
 
 const NO_POLICY =
@@ -81,7 +81,7 @@ async function run(place: string, flags: Flags): Promise<void> {
       const settings = await chain.settings();
       const founding =
         layout === null
-          ? localFounding(into, about, settings)
+          ? (await import('./local-founding.ts')).localFounding(into, about, settings)
           : machinesFounding(into, about, settings, layout);
       // These come before the books, which may take hours: a flag could avoid some.
       for (const { what, text } of founding.dropped)

@@ -1,6 +1,6 @@
 import type { ArbiterStatus, Topology } from '../../client/index.ts';
-import { registryViewOf } from '../../live/checks/unit-places.ts';
 import { shortLine } from '../../server/system/text/plain-text.ts';
+import { registryViewOf } from '../../tools/cluster/unit-places.ts';
 
 const PROBLEM_CHARS_MAX = 500;
 

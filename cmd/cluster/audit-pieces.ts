@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { GrpcStatus, unavailable } from '../../client/connection/call-end.ts';
 import type { BundlePart } from '../../ledger/audit/bundle/request.ts';
-import { CallError, UserCalls } from '../../live/cluster/user-calls.ts';
 import { AuditCalls, atKeeper } from '../../server/audit/calls.ts';
+import { CallError, UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import type { Progress } from '../../tools/terminal/progress.ts';
 import { type ConnectionFlags, withClient } from './connect.ts';

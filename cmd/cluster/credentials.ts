@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { ClientTls } from '../../client/connection/tls.ts';
-import type { UserCredentials } from '../../live/cluster/user-calls.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
+import type { UserCredentials } from '../../tools/cluster/user-calls.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { type ClientFile, readClientFile } from './client-file.ts';
 

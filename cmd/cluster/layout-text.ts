@@ -1,5 +1,5 @@
 import type { Survives, Topology } from '../../client/index.ts';
-import { registryViewOf, type UnitPlace, unitPlaces } from '../../live/checks/unit-places.ts';
+import { registryViewOf, type UnitPlace, unitPlaces } from '../../tools/cluster/unit-places.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { type ArbiterReport, arbiterReport, arbiterText, arbiterWarnings } from './arbiter-text.ts';
 

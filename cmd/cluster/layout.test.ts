@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Placement, Topology } from '../../client/index.ts';
-import { unitPlaces } from '../../live/checks/unit-places.ts';
+import { unitPlaces } from '../../tools/cluster/unit-places.ts';
 import { isHealthy } from '../../tools/health/health.ts';
 import { layoutReport } from './layout-text.ts';
 import { movesLeft } from './unit-moves.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
-import { registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
+import { registryViewOf, unitPlaces } from '../../tools/cluster/unit-places.ts';
 import { topologiesOf } from '../../tools/health/answers.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { asList } from '../options/list.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology, TopologyUnit } from '../../client/index.ts';
-import { copiesOf, unitPlaces } from '../../live/checks/unit-places.ts';
+import { copiesOf, unitPlaces } from '../../tools/cluster/unit-places.ts';
 import { topologiesOf } from '../../tools/health/answers.ts';
 import { ageText, table, toJson } from '../../tools/terminal/show.ts';
 import type { ListFlags } from '../options/list.ts';

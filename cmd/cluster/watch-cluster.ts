@@ -5,7 +5,7 @@ import {
   registryViewOf,
   type UnitPlace,
   unitPlaces,
-} from '../../live/checks/unit-places.ts';
+} from '../../tools/cluster/unit-places.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { type ChangeFlags, timeoutMs } from './change.ts';

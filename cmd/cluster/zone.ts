@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient, ZoneSettings } from '../../client/index.ts';
-import { registryViewOf, unitPlaces } from '../../live/checks/unit-places.ts';
 import { LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
+import { registryViewOf, unitPlaces } from '../../tools/cluster/unit-places.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';

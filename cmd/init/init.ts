@@ -2,8 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
-import { certsFolderOf } from '../../live/cluster/certificates.ts';
-import { CLUSTER_FILE } from '../../live/cluster/cluster-folder.ts';
 import { newClusterId } from '../../server/system/files/data-folder.ts';
 import {
   CERTS_FOLDER,
@@ -19,6 +17,8 @@ import { modelIn } from '../../tools/init/model.ts';
 import { survivalText } from '../../tools/init/survival.ts';
 import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from '../../tools/init/systemd-unit.ts';
 import { tokenFilesOf } from '../../tools/init/tokens.ts';
+import { certsFolderOf } from '../../tools/local/certificates.ts';
+import { CLUSTER_FILE } from '../../tools/local/cluster-folder.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
-import { certsFolderOf } from '../../live/cluster/certificates.ts';
 import { consoleUrlOf, httpUrlOf } from '../../live/cluster/cluster-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
 import { writeWhole } from '../../server/system/files/whole-file.ts';
 import { tlsFilesIn } from '../../server/system/tls/names.ts';
+import { certsFolderOf } from '../../tools/local/certificates.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';

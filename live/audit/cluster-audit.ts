@@ -1,7 +1,7 @@
 import { unwatchFile, watchFile } from 'node:fs';
 import type { AuditCalls } from '../../server/audit/calls.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
-import { writePolicy } from './policy-file.ts';
+import { writePolicy } from '../../tools/audit/policy-file.ts';
 import { sealEverywhere } from './seal-everywhere.ts';
 
 /**

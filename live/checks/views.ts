@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientOptions, EvenkeelClient, Topology, TopologyUnit } from '../../client/index.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
+import { copiesOf } from '../../tools/cluster/unit-places.ts';
 import { loneClientsOf } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import type { LocalServer } from '../cluster/local-server.ts';
-import { copiesOf } from './unit-places.ts';
 
 const LEVEL_MS_MAX = 60_000;
 const POLL_MS = 25;

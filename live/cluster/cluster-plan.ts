@@ -7,7 +7,7 @@ import { clusterIdOf, openDataFolder } from '../../server/system/files/data-fold
 import { assertNotPromoted } from '../../server/system/files/promoted-folder.ts';
 import { cityLinks, type LinkRule, REMOTE_DELAY_MS } from '../../server/system/net/emulation.ts';
 import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
-import { certsFolderOf, SUPERVISOR, writeCertificates } from './certificates.ts';
+import { certsFolderOf, SUPERVISOR, writeCertificates } from '../../tools/local/certificates.ts';
 import {
   clusterIn,
   configFileOf,
@@ -15,7 +15,7 @@ import {
   serverFolderOf,
   writeCluster,
   writeConfig,
-} from './cluster-folder.ts';
+} from '../../tools/local/cluster-folder.ts';
 import { excludePorts, freePorts, isFree } from './free-ports.ts';
 
 /**

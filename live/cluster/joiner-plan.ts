@@ -3,8 +3,8 @@ import type { NewZone } from '../../client/index.ts';
 import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
-import { certsFolderOf, writeCertificates } from './certificates.ts';
-import { serverFolderOf, writeConfig } from './cluster-folder.ts';
+import { certsFolderOf, writeCertificates } from '../../tools/local/certificates.ts';
+import { serverFolderOf, writeConfig } from '../../tools/local/cluster-folder.ts';
 import { linksOf, type ServerPlan } from './cluster-plan.ts';
 import { freePorts } from './free-ports.ts';
 

@@ -10,8 +10,9 @@ import type { ControlStatus } from '../../server/node/process/control.ts';
 import { assertNotRestoring } from '../../server/system/files/restoring.ts';
 import { isSilent, type LinkRule, linkOf } from '../../server/system/net/emulation.ts';
 import { tlsFilesIn } from '../../server/system/tls/names.ts';
+import { UserCalls } from '../../tools/cluster/user-calls.ts';
+import { certsFolderOf, SUPERVISOR } from '../../tools/local/certificates.ts';
 import { ClusterAudit } from '../audit/cluster-audit.ts';
-import { certsFolderOf, SUPERVISOR } from './certificates.ts';
 import {
   checkPorts,
   type LocalClusterPlanOptions,
@@ -20,7 +21,6 @@ import {
 } from './cluster-plan.ts';
 import { planJoiners } from './joiner-plan.ts';
 import { LocalServer, type LocalServerEvents } from './local-server.ts';
-import { UserCalls } from './user-calls.ts';
 
 export interface LocalClusterOptions extends LocalClusterPlanOptions {
   /**

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import type { Promised } from '../../sim/load/succession.ts';
 import type { Promote } from '../../sim/plan/faults.ts';
 import { cityOf } from '../../sim/world/topologies.ts';
-import { configFileOf } from '../cluster/cluster-folder.ts';
+import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import type { LocalServer } from '../cluster/local-server.ts';
 import { ownEnvironment } from '../cluster/supervised-child.ts';

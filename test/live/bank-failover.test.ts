@@ -2,7 +2,6 @@ import { credentials } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { EvenkeelClient, id } from '../../client/index.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
-import { certsFolderOf } from '../../live/cluster/certificates.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { Bank, BankStatus } from '../../proto/evenkeel/v1/bank_pb.ts';
@@ -10,6 +9,7 @@ import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
 import { TestUser } from '../../server/api/access/testing/user.ts';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { tlsFilesIn } from '../../server/system/tls/names.ts';
+import { certsFolderOf } from '../../tools/local/certificates.ts';
 import { newBank, TERMS } from '../bank-setup.ts';
 import { tempFolder } from './support/defer.ts';
 

@@ -2,11 +2,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { EvenkeelClient } from '../../client/index.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
-import { certsFolderOf } from '../../live/cluster/certificates.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
 import { tlsFilesIn } from '../../server/system/tls/names.ts';
+import { certsFolderOf } from '../../tools/local/certificates.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { accountId, id } from '../../client/index.ts';
-import { configFileOf, placesOf } from '../../live/cluster/cluster-folder.ts';
+import { configFileOf, placesOf } from '../../tools/local/cluster-folder.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';

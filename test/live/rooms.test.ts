@@ -6,13 +6,13 @@ import { accountId } from '../../client/index.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
 import { Checks } from '../../live/checks/told-checks.ts';
-import { unitPlaces } from '../../live/checks/unit-places.ts';
 import { Views } from '../../live/checks/views.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
 import { FURTHER_ZONES } from '../../live/cluster/joiner-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
+import { unitPlaces } from '../../tools/cluster/unit-places.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 

@@ -10,8 +10,8 @@ import {
   liftOf,
   type NewTransfer,
 } from '../../client/index.ts';
-import { configFileOf } from '../../live/cluster/cluster-folder.ts';
 import { until } from '../../live/until.ts';
+import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { configFileOf } from '../../live/cluster/cluster-folder.ts';
 import { until } from '../../live/until.ts';
+import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';

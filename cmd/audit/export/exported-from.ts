@@ -1,11 +1,11 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Ledger } from '../../../client/index.ts';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
-import { openStoppedCluster } from '../../../live/audit/stopped-cluster.ts';
-import { unsealedText } from '../../../live/audit/unsealed.ts';
 import { exportBundle } from '../../../server/audit/export/bundle.ts';
 import type { OpenLogs } from '../../../server/audit/export/open-logs.ts';
 import { inPieces } from '../../../server/audit/export/pieces.ts';
+import { openStoppedCluster } from '../../../tools/audit/stopped-cluster.ts';
+import { unsealedText } from '../../../tools/audit/unsealed.ts';
 import { MisuseError } from '../../../tools/terminal/exit.ts';
 import { auditPieces } from '../../cluster/audit-pieces.ts';
 import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';

@@ -4,8 +4,8 @@ import { GrpcStatus } from '../../client/connection/call-end.ts';
 import { cosignerName } from '../../server/audit/signing/keys.ts';
 import type { ServerKeys } from '../../server/audit/signing/signatures.ts';
 import { writeWholeText } from '../../server/system/files/whole-file.ts';
-import { FailedError } from '../../tools/terminal/exit.ts';
 import type { CallError } from '../cluster/user-calls.ts';
+import { FailedError } from '../terminal/exit.ts';
 
 const WITNESS = /^witness ([^/\s]+)\/(\S+) (\S+)$/gm;
 const HEAD = `# Whose signatures make a checkpoint of this cluster's audit log valid: that of the log, and those of servers in two zones.

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { type OpenLogs, openLogs } from '../../server/audit/export/open-logs.ts';
 import { EPOCHS_LOG, storeFile } from '../../server/audit/log/store.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import { placesOf } from '../cluster/cluster-folder.ts';
+import { placesOf } from '../local/cluster-folder.ts';
 
 /** Opens the audit logs that a cluster on this machine has left in its folder. */
 export function openStoppedCluster(folder: string): OpenLogs {

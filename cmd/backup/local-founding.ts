@@ -1,0 +1,28 @@
+import { planCluster, ZONES } from '../../live/cluster/cluster-plan.ts';
+import type { CutAbout } from '../../server/audit/export/cut-about.ts';
+import type { CutSettings } from '../../server/audit/export/cut-settings.ts';
+import { carryToLocal } from '../../tools/backup/restore/settings.ts';
+import { clusterIn, writeCluster } from '../../tools/local/cluster-folder.ts';
+import { type DescribedFounding, ledgersOf } from './foundings.ts';
+
+/** Founds three zones on this machine, in a folder for `evenkeel up`. */
+export function localFounding(
+  root: string,
+  { units, registry }: CutAbout,
+  settings: CutSettings | null,
+): DescribedFounding {
+  const zones = ZONES.map(({ name }) => name);
+  const cluster = { ...clusterIn(root, units.length, zones), ledgers: ledgersOf(registry) };
+  return {
+    clusterId: cluster.clusterId,
+    servers: zones.length,
+    ...carryToLocal(ZONES, settings, registry),
+    async write(secret) {
+      writeCluster(root, cluster, secret);
+      const plans = await planCluster({ dataDir: root, units: units.length, zones: 3 });
+      return plans.map(({ config }) => ({ config, dataFolder: config.dataDir }));
+    },
+    nextSteps: `Run it on this machine, where no rights are in force: evenkeel up --data ${root} --units ${units.length}`,
+    facts: {},
+  };
+}
