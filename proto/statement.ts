@@ -1,24 +1,9 @@
 // The command, camt.053 and the console share these rules for the accounts on a statement.
 
-/** Spread accounts have this party. The other numbers repeat bank/basics/chart.ts for the console. */
-const SPREAD_PARTY = 2n ** 64n - 2n;
-const [BANK_MARK, SPARE_MARK] = [0xba4bn, 0xba4cn];
-const [CASH, CURRENT, DEPOSIT] = [1010, 2010, 9100];
-/** A borrower's party has accounts with these codes, of which only the current account and deposits are theirs. */
-const BORROWER_CODES: readonly number[] = [
-  CURRENT,
-  1110,
-  1120,
-  1130,
-  9010,
-  9011,
-  9030,
-  9040,
-  1129,
-  9031,
-  DEPOSIT,
-  9101,
-];
+import { BorrowerCode, IdEnd, OwnCode } from './bank/codes.ts';
+import { bankCodeOf, SPREAD_PARTY } from './bank/ids.ts';
+
+const [CASH, CURRENT, DEPOSIT]: number[] = [OwnCode.cash, BorrowerCode.current, IdEnd.deposit];
 /** The id of every limit account ends with these 32 bits. Books rest on both numbers. */
 const LIMIT_MARK = 0xba4d_0001n;
 const LIMIT_HASH = 0x9e37_79b9_7f4a_7c15n;
@@ -34,18 +19,6 @@ export function limitAccountId(accountId: bigint): bigint {
 
 export function isLimitId(id: bigint): boolean {
   return BigInt.asUintN(32, id) === LIMIT_MARK;
-}
-
-/** Gives the code of an account that the institution of this ledger has made, and else null. */
-export function bankCodeOf(id: bigint, ledger: number): number | null {
-  const [mark, code] = [BigInt.asUintN(16, id >> 16n), Number(BigInt.asUintN(16, id))];
-  if (mark === BANK_MARK) return BigInt.asUintN(32, id >> 32n) === BigInt(ledger) ? code : null;
-  const isKnown = id >> 64n === SPREAD_PARTY || BORROWER_CODES.includes(code);
-  return mark === SPARE_MARK && isKnown ? code : null;
-}
-
-export function isDepositId(id: bigint): boolean {
-  return BigInt.asUintN(32, id) === ((SPARE_MARK << 16n) | BigInt(DEPOSIT));
 }
 
 /** True if the id alone shows that the account is the bank's: a spread one, a loan's, or a limit. */

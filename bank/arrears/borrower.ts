@@ -1,11 +1,10 @@
 import { formatId } from '../../client/index.ts';
-import { numberedId } from '../basics/chart.ts';
+import { LOAN_NUMBER_MAX, numberedId } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import { termsOn } from '../interest/terms.ts';
 import { claimIn } from '../loans/claim.ts';
-import { LOAN_NUMBER_MAX } from '../loans/contract.ts';
 import { Loan } from '../loans/loan.ts';
 import { pastDueOf } from './past-due.ts';
 

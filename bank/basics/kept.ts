@@ -1,4 +1,4 @@
-import { BorrowerCode, MARK, NUMBERED_CODES, OwnCode, SPARE_MARK, TransferCode } from './chart.ts';
+import { BorrowerCode, lowestWordsOf, NUMBERED_CODES, OwnCode, TransferCode } from './chart.ts';
 
 // The bank works a loan out from its rows, however old, so archiving leaves these on the servers.
 // Ordinary payments on current accounts and on cash are not among them.
@@ -23,9 +23,9 @@ const ORDER_CODES: readonly Range[] = [0, NUMBERED_CODES].flatMap((offset): Rang
 ]);
 
 function rulesFor([first, last]: Range, [codeFrom, codeTo]: Range): KeptRows[] {
-  return [MARK, SPARE_MARK].map((mark) => {
-    const start = Number(mark << 16n);
-    return { accountFrom: start + first, accountTo: start + last, codeFrom, codeTo };
+  const lasts = lowestWordsOf(last);
+  return lowestWordsOf(first).map((accountFrom, i) => {
+    return { accountFrom, accountTo: lasts[i]!, codeFrom, codeTo };
   });
 }
 

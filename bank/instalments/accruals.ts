@@ -2,9 +2,8 @@
 // no income, a step says so by a transfer of 0, and the loan gets a balance on its account `ownTerms`. By
 // that the day's work finds it: the totals then read those transfers, and the loan is looked at each day.
 import { type AccountTransfer, id, type NewTransfer } from '../../client/index.ts';
-import { TransferCode } from '../basics/chart.ts';
+import { isBanksTransfer, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { isWithinBank } from '../basics/order-members.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import type { Loan } from '../loans/loan.ts';
 import { recordOf } from '../loans/order.ts';
@@ -25,7 +24,7 @@ export function accrualTransfer(loan: Loan, rate: number | null): NewTransfer {
 /** `rows` are those of the account for undrawn credit. */
 export function accrualsIn(rows: readonly AccountTransfer[]): Accrual[] {
   return rows
-    .filter((row) => row.code === TransferCode.accrual && isWithinBank(row))
+    .filter((row) => row.code === TransferCode.accrual && isBanksTransfer(row))
     .map(({ timestamp, userData64 }) => ({
       timestamp,
       rate: userData64 === 0n ? null : Number(userData64) - 1,

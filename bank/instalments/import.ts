@@ -3,7 +3,14 @@
 // and the number, so an import that broke off is simply repeated.
 import { hash } from 'node:crypto';
 import { type Account, chain, formatId, type NewAccount } from '../../client/index.ts';
-import { BorrowerCode, numberedId, OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
+import {
+  BorrowerCode,
+  LOAN_NUMBER_MAX,
+  numberedId,
+  OwnCode,
+  siblingId,
+  TransferCode,
+} from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { derivedId } from '../basics/derived-id.ts';
@@ -18,7 +25,6 @@ import { costOfDays, type Pricing, UNIT_PARTS } from '../interest/accrual.ts';
 import { dueDay } from '../interest/periods.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
 import { missingMemoAccounts } from '../loans/claim.ts';
-import { LOAN_NUMBER_MAX } from '../loans/contract.ts';
 import { assertAmount, assertNumber, Loan } from '../loans/loan.ts';
 import { ownAccountsOf, termsToOpenWith } from '../loans/open.ts';
 import { recordOf } from '../loans/order.ts';

@@ -27,8 +27,6 @@ export interface Contract extends Pricing {
 
 export type UserData = Pick<Account, 'userData32' | 'userData64' | 'userData128'>;
 
-export const LOAN_NUMBER_MAX = 999;
-
 /** `isOnFormerFirstDay` says that the loan was opened on a former first day when that day came. */
 const FIRST_FIELDS = { firstDay: 32, dueDate: 8, isOnFormerFirstDay: 1 } as const;
 const LATER_SHIFT = 41n;

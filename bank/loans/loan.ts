@@ -15,6 +15,7 @@ import {
   debitBalance,
   hasBankId,
   LaterBorrowerCode,
+  LOAN_NUMBER_MAX,
   numberedId,
   siblingId,
   TransferCode,
@@ -27,13 +28,7 @@ import type { Institution } from '../institution/institution.ts';
 import type { Movement } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
 import type { Bearer } from './charged.ts';
-import {
-  type Contract,
-  contractIn,
-  LOAN_NUMBER_MAX,
-  type UserData,
-  userDataOfContract,
-} from './contract.ts';
+import { type Contract, contractIn, type UserData, userDataOfContract } from './contract.ts';
 
 export interface LoanBalances extends Readonly<Record<Debt, bigint>> {
   readonly current: bigint;

@@ -8,11 +8,10 @@ import {
   type Transfer,
   TransferFlag,
 } from '../../client/index.ts';
-import { TransferCode } from '../basics/chart.ts';
+import { orderIdOf, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
-import { orderIdOf } from '../basics/order-members.ts';
 import { assertAmount, type Loan } from './loan.ts';
 
 // An order is one chain in the loan's unit. Its first transfer, the head, has the caller's id and

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { TransferFlag } from '../../client/index.ts';
 import {
   BorrowerCode,
   borrowerAccountId,
@@ -18,6 +19,7 @@ const PAYMENT: Booking = {
   amount: 5n,
   ledger: 1,
   code: TransferCode.payment,
+  flags: 0,
   userData32: 0,
   userData64: 0n,
   userData128: 0n,
@@ -47,6 +49,8 @@ it('names a loan that has a number, and the day from which its payment counts', 
   const ofLine = {
     ...late,
     code: TransferCode.backdatedRepayment + NUMBERED_CODES,
+    flags: TransferFlag.linked,
+    userData128: late.amount,
     debitAccountId: ownAccountId(1, OwnCode.cash),
     creditAccountId: account('current'),
   };

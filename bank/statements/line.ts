@@ -1,20 +1,21 @@
 import { limitAccountId, type Transfer } from '../../client/index.ts';
 import {
   BorrowerCode,
+  endOf,
   hasBankId,
   hasIdEnd,
   hasOwnId,
   IdEnd,
+  isBanksTransfer,
   LaterBorrowerCode,
   LaterOwnCode,
+  LOAN_NUMBER_MAX,
   NUMBERED_CODES,
   OwnCode,
   TransferCode,
 } from '../basics/chart.ts';
 import { DAY_MS, type Day, formatDay } from '../basics/dates.ts';
-import { isWithinBank } from '../basics/order-members.ts';
 import { MS_NS } from '../institution/calendar.ts';
-import { LOAN_NUMBER_MAX } from '../loans/contract.ts';
 
 // Statements for customers and camt.053 take their words and dates from here.
 
@@ -26,6 +27,7 @@ export type Booking = Pick<
   | 'amount'
   | 'ledger'
   | 'code'
+  | 'flags'
   | 'userData32'
   | 'userData64'
   | 'userData128'
@@ -122,10 +124,10 @@ export function wordsOf(booking: Booking): string | null {
 }
 
 /** Says what the bank has booked for a deposit. Gives null for any other transfer. */
-export function depositWordsOf({ code, debitAccountId, creditAccountId }: Booking): string | null {
+export function depositWordsOf(booking: Booking): string | null {
+  const { code, debitAccountId, creditAccountId } = booking;
   const [words, end, isDebit] = DEPOSIT_WORDS[code] ?? [];
-  const isOwn =
-    words !== undefined && isWithinBank({ code, debitAccountId, creditAccountId, userData128: 0n });
+  const isOwn = words !== undefined && isBanksTransfer(booking);
   return isOwn && hasIdEnd(isDebit ? debitAccountId : creditAccountId, end!) ? words : null;
 }
 
@@ -150,8 +152,9 @@ function plainWordsOf(booking: Booking): string | null {
 /** Gives the code of the account that tells what one of the bank's bookings is, and else null. */
 export function bankAccountOf(booking: Booking): number | null {
   const { ledger, debitAccountId, creditAccountId } = booking;
+  if (!isBanksTransfer(booking)) return null;
   for (const id of [debitAccountId, creditAccountId]) {
-    const account = Number(BigInt.asUintN(16, id));
+    const account = endOf(id);
     const words = WORDS[plainCodeOf(booking)]?.[account];
     if (words !== undefined && hasBankId(id, ledger, account)) return account;
   }
@@ -165,7 +168,7 @@ export function bankAccountOf(booking: Booking): number | null {
 export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day): string | null {
   const { code, ledger, debitAccountId, creditAccountId, userData32, note } = booking;
   if (note?.valueDay) return note.valueDay;
-  const account = BACKDATED[plainCodeOf(booking)];
+  const account = isBanksTransfer(booking) ? BACKDATED[plainCodeOf(booking)] : undefined;
   const passes = (id: bigint) => account !== undefined && hasOwnId(id, ledger, account);
   const isOfStep =
     userData32 > 0 &&

@@ -39,6 +39,7 @@ function booking(
     amount: 5n,
     ledger: 1,
     code,
+    flags: 0,
     ...userData,
     timestamp: 1n,
     note,
@@ -112,12 +113,19 @@ it.each([
   ['LDAS CSLN FEES reversal', booking(loan('feesDue'), CURRENT, TransferCode.returned)],
   [
     'LDAS CSLN OTHR reversal',
-    booking(ownAccountId(1, LaterOwnCode.recoveries), CURRENT, TransferCode.returned),
+    {
+      ...booking(ownAccountId(1, LaterOwnCode.recoveries), CURRENT, TransferCode.returned),
+      userData128: 8n,
+    },
   ],
   ['LDAS CSLN CAJT', booking(CORRECTIONS, CURRENT, TransferCode.correction)],
   ['LDAS CSLN DAJT', booking(CURRENT, CORRECTIONS, TransferCode.correction)],
   ['PMNT RCDT OTHR', booking(CASH, CURRENT, TransferCode.paidIn)],
-  ['PMNT RCDT RRTN reversal', booking(CURRENT, CASH, TransferCode.returned)],
+  [
+    'PMNT RCDT RRTN reversal',
+    { ...booking(CURRENT, CASH, TransferCode.returned), userData128: 8n },
+  ],
+  ['PMNT ICDT OTHR', booking(CURRENT, CASH, TransferCode.returned)],
   ['PMNT ICDT OTHR', booking(CURRENT, NOSTRO, TransferCode.returned)],
 ])('has the transaction code %s', (expected, one) => {
   const code = transactionCodeOf(one, one.creditAccountId === CURRENT, false);

@@ -1,6 +1,5 @@
-import { BorrowerCode, hasBankId } from '../../bank/basics/chart.ts';
+import { BorrowerCode, hasBankId, LOAN_NUMBER_MAX } from '../../bank/basics/chart.ts';
 import { BankError, type Institution, Loan, loansOf } from '../../bank/index.ts';
-import { LOAN_NUMBER_MAX } from '../../bank/loans/contract.ts';
 import { formatId } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';

@@ -1,5 +1,5 @@
 import { type NewTransfer, TransferFlag, type TransferStatus } from '../../client/index.ts';
-import { isDepositId } from '../../proto/statement.ts';
+import { isDepositId } from '../../proto/bank/ids.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { timeText } from '../../tools/terminal/show.ts';

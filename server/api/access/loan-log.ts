@@ -1,12 +1,14 @@
 // What the access log says of a lender's decisions. Draws, repayments and fees are payments, and are
 // left out like all others. No line has an amount or a note: its id leads to them in the books.
 import { type DescMethod, fromBinary, toJson } from '@bufbuild/protobuf';
-import { MARK, NUMBERED_CODES, SPARE_MARK, TransferCode } from '../../../bank/basics/chart.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
-import { toBigInt } from '../../../ledger/u128.ts';
+import { NUMBERED_CODES, TransferCode } from '../../../proto/bank/codes.ts';
+import { endOf, isMarked, SPREAD_PARTY } from '../../../proto/bank/ids.ts';
+import { isBanksTransfer } from '../../../proto/bank/transfers.ts';
 import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import type { Scope } from '../../core/access/scope.ts';
 import { invalid } from '../../core/codec/reader.ts';
+import { transferFieldsAt } from '../../core/gateway/bank-rights.ts';
 
 const ORDER = ['ledger', 'borrower', 'loan', 'id'];
 /** These calls of the service Bank are logged, each with these fields of its request. */
@@ -54,7 +56,6 @@ const WITH_DAY = new Map<number, string>([
   [TransferCode.limit, 'backdate a draw'],
   [TransferCode.instalmentRepayment, 'backdate a repayment'],
 ]);
-const MARKS = [MARK, SPARE_MARK].map(Number);
 
 /** Describes a call of the service Bank, or gives null if it is not logged. */
 export function detailOfBankCall(method: DescMethod, request: Buffer): string | null {
@@ -77,32 +78,28 @@ export function detailOfBankCall(method: DescMethod, request: Buffer): string | 
   return JSON.stringify(Object.fromEntries(shown));
 }
 
-/**
- * Describes a transfer that books such a decision, or gives null. The bank's accounts are known by
- * their ids, whose lowest word is a mark and the account's code.
- */
+/** Describes a transfer that books such a decision, or gives null. */
 export function detailOfLoanTransfer(
   records: Uint32Array,
   at: number,
   writes: Scope,
 ): string | null {
-  const { id, debitAccountId, creditAccountId, codeAndFlags, userData32, timeout } = TransferWord;
-  const debit = records[at + debitAccountId]!;
-  if (!MARKS.includes(debit >>> 16) || !MARKS.includes(records[at + creditAccountId]! >>> 16))
-    return null;
-  const [code, flags] = [records[at + codeAndFlags]! & 0xffff, records[at + codeAndFlags]! >>> 16];
+  const { debitAccountId: debit, creditAccountId: credit, codeAndFlags } = TransferWord;
+  if (!isMarked(records[at + debit]!) || !isMarked(records[at + credit]!)) return null;
+  const code = records[at + codeAndFlags]! & 0xffff;
   const what =
     DECISIONS.get(code) ??
     DECISIONS.get(code - NUMBERED_CODES) ??
-    (records[at + userData32] === 0 ? undefined : WITH_DAY.get(code));
+    (records[at + TransferWord.userData32] === 0 ? undefined : WITH_DAY.get(code));
+  if (what === undefined) return null;
+  const transfer = transferFieldsAt(records, at);
+  const { id, ledger, flags, debitAccountId, creditAccountId } = transfer;
   // The library asks whether an id is taken by a transfer that the ledger never books.
-  const isProbe = records[at + timeout] !== 0 && (flags & TransferFlag.pending) === 0;
-  const ledger = records[at + TransferWord.ledger]!;
-  if (what === undefined || isProbe || !writes.has(ledger, debit & 0xffff)) return null;
-  const isOnLoan = code !== TransferCode.terms && code !== TransferCode.closed;
-  const partyAt = (word: number) => toBigInt(records, at + word) >> 64n;
+  const isProbe = records[at + TransferWord.timeout] !== 0 && (flags & TransferFlag.pending) === 0;
+  if (isProbe || !isBanksTransfer(transfer) || !writes.has(ledger, endOf(debitAccountId)))
+    return null;
   // The institution's own accounts have the highest parties.
-  const [a, b] = [partyAt(debitAccountId), partyAt(creditAccountId)];
-  const borrower = isOnLoan ? `, borrower ${a < b ? a : b}` : '';
-  return `${what} by transfer ${toBigInt(records, at + id)}: ledger ${ledger}${borrower}`;
+  const party = (debitAccountId < creditAccountId ? debitAccountId : creditAccountId) >> 64n;
+  const borrower = party === SPREAD_PARTY ? '' : `, borrower ${party}`;
+  return `${what} by transfer ${id}: ledger ${ledger}${borrower}`;
 }

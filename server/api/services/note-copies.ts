@@ -1,11 +1,12 @@
-import { isWithinBank, type OrderTransfer, orderIdOf } from '../../../bank/basics/order-members.ts';
 import { u128Words } from '../../../ledger/books/settle-cut.ts';
 import { EVENTS_PER_REQUEST_MAX, TransferWord } from '../../../ledger/layout.ts';
 import { resolves } from '../../../ledger/leg.ts';
 import { isNoted } from '../../../ledger/note.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
+import { isBanksTransfer, mayBeginOrder, orderIdOf } from '../../../proto/bank/transfers.ts';
 import { rowsOf } from '../../core/codec/read-responses.ts';
 import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
+import { transferFieldsAt as fieldsOf } from '../../core/gateway/bank-rights.ts';
 import { READ_ROWS_MAX } from '../../core/limits.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
 import type { TransferQuery } from '../../core/reads/query.ts';
@@ -45,10 +46,11 @@ export async function findNoteCopies(
     const row = rows.get(id);
     if (row !== undefined && resolves(row) && !isNoted(row, 0))
       return { ids: [id, toBigInt(row, TransferWord.pendingId)], isArchived: false };
-    if (row === undefined || !isWithinBank(fieldsOf(row))) return { ids: [id], isArchived: false };
+    if (row === undefined || !isBanksTransfer(fieldsOf(row)))
+      return { ids: [id], isArchived: false };
     const orderId = orderIdOf(fieldsOf(row)) ?? id;
     const [head] = orderId === id ? [row] : await lookUp([orderId]);
-    if (head === undefined || !isWithinBank(fieldsOf(head)))
+    if (head === undefined || !mayBeginOrder(fieldsOf(head)))
       return { ids: [id], isArchived: false };
     const members = await membersOf(gateway, head, left);
     if (orderId !== id && !members.ids.includes(id)) return { ids: [id], isArchived: false };
@@ -82,7 +84,7 @@ async function membersOf(
       );
       const noted = rowsOf(words)
         .filter((row) => isNoted(row, 0))
-        .map(fieldsOf);
+        .map((row) => fieldsOf(row));
       ids.push(...noted.filter((one) => orderIdOf(one) === id).map((one) => one.id));
       pageToken = next;
     } while (pageToken.length > 0);
@@ -92,16 +94,6 @@ async function membersOf(
     if (!(error instanceof ArchivedError)) throw error;
     return read(true);
   });
-}
-
-function fieldsOf(row: Uint32Array): OrderTransfer & { readonly id: bigint } {
-  return {
-    id: toBigInt(row, TransferWord.id),
-    debitAccountId: toBigInt(row, TransferWord.debitAccountId),
-    creditAccountId: toBigInt(row, TransferWord.creditAccountId),
-    code: row[TransferWord.codeAndFlags]! & 0xffff,
-    userData128: toBigInt(row, TransferWord.userData128),
-  };
 }
 
 export function idWordsOf(ids: readonly bigint[]): Uint32Array {

@@ -1,4 +1,5 @@
 import { h } from 'preact';
+import { BorrowerCode } from '../../../proto/bank/codes.ts';
 import {
   Bank,
   BankStatus,
@@ -6,7 +7,7 @@ import {
   type LoanInfo,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { borrowerLink, borrowerOf, CURRENT_CODE, loanLink } from '../books/borrower-ids.ts';
+import { borrowerLink, borrowerOf, loanLink } from '../books/borrower-ids.ts';
 import { Names } from '../books/names.ts';
 import { pages } from '../books/pages.ts';
 import { postedOf } from '../books/records.ts';
@@ -53,7 +54,7 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
         read: async (page, signal) => {
           const query = {
             ifLedger: { case: 'ledger', value: ledger },
-            ifCode: { case: 'code', value: CURRENT_CODE },
+            ifCode: { case: 'code', value: BorrowerCode.current },
             reversed: true,
           } as const;
           const answer = await consoles.call(

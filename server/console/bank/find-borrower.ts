@@ -1,6 +1,6 @@
 import { h } from 'preact';
+import { customerOfId } from '../../../proto/bank/ids.ts';
 import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import { borrowerOfId } from '../books/borrower-ids.ts';
 import { accountsNamed, couldBeName, idOrNull, Rivals } from '../books/names.ts';
 import { askBank, isRefused } from '../cluster/bank.ts';
 import type { Markup } from '../parts/html.ts';
@@ -28,7 +28,7 @@ function OfBorrower<Value>({ institution, text, read, show }: Props<Value>): Mar
     return { borrower, value: await read(borrower, signal) };
   });
   return shown(loaded, ({ borrower, value }) => [
-    h(Rivals, { session, text, ledger, isShown: (id) => borrowerOfId(id, ledger) === borrower }),
+    h(Rivals, { session, text, ledger, isShown: (id) => customerOfId(id, ledger) === borrower }),
     show(borrower, value),
   ]);
 }
@@ -55,7 +55,7 @@ async function find(
     }
   }
   const [named = 0n] = await accountsNamed(session, text, signal, ledger);
-  const borrower = borrowerOfId(named, ledger);
+  const borrower = customerOfId(named, ledger);
   if (borrower === null) throw new RangeError('No customer has this number or name.');
   return borrower;
 }

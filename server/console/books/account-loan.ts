@@ -1,19 +1,13 @@
 import { h } from 'preact';
+import { BorrowerCode } from '../../../proto/bank/codes.ts';
+import { isDepositId } from '../../../proto/bank/ids.ts';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { isDepositId } from '../../../proto/statement.ts';
 import { readsAllCodes } from '../cluster/bank.ts';
 import type { Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { bytesOf, numberOf } from '../text/u128.ts';
-import {
-  borrowerLink,
-  borrowerOf,
-  CURRENT_CODE,
-  loanLink,
-  loanNumberOf,
-  principalIdOf,
-} from './borrower-ids.ts';
+import { borrowerLink, borrowerOf, loanLink, loanNumberOf, principalIdOf } from './borrower-ids.ts';
 
 interface Props {
   readonly session: Session;
@@ -27,7 +21,7 @@ export function loanFacts(session: Session, account: Account): [string, Markup][
   if (borrower === null) return [];
   // A principal that is hidden from the viewer would be taken for loan 0.
   const hasLoan =
-    account.code !== CURRENT_CODE &&
+    account.code !== BorrowerCode.current &&
     !isDepositId(numberOf(account.id)) &&
     readsAllCodes(session.viewer, account.ledger);
   return [

@@ -1,14 +1,10 @@
 import { h } from 'preact';
+import { IdEnd } from '../../../proto/bank/codes.ts';
+import { bankCodeOf, isDepositId } from '../../../proto/bank/ids.ts';
 import { BLOCK_ACCOUNT_MARK } from '../../../proto/block.ts';
 import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import type { AccountTransfer } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import {
-  bankCodeOf,
-  isBanksOwn,
-  isDepositId,
-  isLimitId,
-  roleOfParty,
-} from '../../../proto/statement.ts';
+import { isBanksOwn, isLimitId, roleOfParty } from '../../../proto/statement.ts';
 import { askBank, readsAllCodes } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
@@ -19,14 +15,14 @@ import { idText, numberOf } from '../text/u128.ts';
 /** So many accounts' names are asked for at a time. */
 const NAMES_AT_ONCE = 100;
 const NAMES_MS_MAX = 3_000;
-/** The ids of these accounts do not end with their codes (bank/basics/chart.ts). */
+/** The ids of these accounts do not end with their codes. */
 const WORDS_BY_ID_END: Readonly<Record<number, string>> = {
-  9101: 'Interest on a deposit',
-  9110: 'Accrued interest payable',
-  9111: 'Interest expense',
-  9112: 'Withholding tax',
-  9113: 'Result of a year',
-  9114: 'Retained earnings',
+  [IdEnd.interest]: 'Interest on a deposit',
+  [IdEnd.accrued]: 'Accrued interest payable',
+  [IdEnd.expense]: 'Interest expense',
+  [IdEnd.tax]: 'Withholding tax',
+  [IdEnd.result]: 'Result of a year',
+  [IdEnd.retained]: 'Retained earnings',
 };
 
 /** The IBANs and account numbers of some accounts, by their ids. */

@@ -1,4 +1,6 @@
 import { h } from 'preact';
+import { BorrowerCode } from '../../../proto/bank/codes.ts';
+import { borrowerAccountId } from '../../../proto/bank/ids.ts';
 import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { askBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
@@ -8,7 +10,7 @@ import { goTo, heading, idLink, section } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { bytesOf, numberOf, parseNumber } from '../text/u128.ts';
 import { readAccount } from './account.ts';
-import { borrowerLink, borrowerOf, usualCurrentId } from './borrower-ids.ts';
+import { borrowerLink, borrowerOf } from './borrower-ids.ts';
 import { ledgerField, transferPages } from './lists.ts';
 import { accountsNamed, couldBeName, idOrNull } from './names.ts';
 import { booksHidden, scopeNote } from './records.ts';
@@ -115,7 +117,8 @@ async function accountsOf(
   if (number === null || couldBeName(text))
     ids.push(...(await accountsNamed(session, text, signal)));
   const isParty = number !== null && number > 0n && number < 2n ** 64n - 2n;
-  if (isParty) ids.push(...ledgers.map((ledger) => usualCurrentId(ledger, number)));
+  if (isParty)
+    ids.push(...ledgers.map((ledger) => borrowerAccountId(ledger, number, BorrowerCode.current)));
   const lookUp = async (some: readonly bigint[]) => {
     const request = { ids: [...new Set(some)].slice(0, IDS_MAX).map(bytesOf) };
     const { accounts } =

@@ -1,3 +1,4 @@
+import { isBanksTransfer } from '../../../proto/bank/transfers.ts';
 import { blockedSidesOf, sidesText } from '../../../proto/block.ts';
 import {
   type Account,
@@ -6,7 +7,6 @@ import {
   type Transfer,
   TransferFlag,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { bankCodeOf } from '../../../proto/statement.ts';
 import { CallError } from '../cluster/consoles.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { badge, moment, type Tone } from '../parts/pieces.ts';
@@ -52,16 +52,15 @@ export function outcomeOf({ flags, pendingState }: Transfer): Markup {
 }
 
 /** The bank keeps its own state in transfers of 0 between its accounts. */
-export function isControlRecord({
-  amount,
-  ledger,
-  debitAccountId,
-  creditAccountId,
-}: Transfer): boolean {
-  return (
-    numberOf(amount) === 0n &&
-    [debitAccountId, creditAccountId].every((id) => bankCodeOf(numberOf(id), ledger) !== null)
-  );
+export function isControlRecord(transfer: Transfer): boolean {
+  const fields = {
+    ...transfer,
+    debitAccountId: numberOf(transfer.debitAccountId),
+    creditAccountId: numberOf(transfer.creditAccountId),
+    amount: numberOf(transfer.amount),
+    userData128: numberOf(transfer.userData128),
+  };
+  return fields.amount === 0n && blockedSidesOf(fields.flags) === null && isBanksTransfer(fields);
 }
 
 /** A pending transfer and its void leave the posted balances as they are. */

@@ -6,7 +6,7 @@ import type { EvenkeelClient } from '../../../client/index.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { isLimitId, limitAccountId } from '../../../proto/statement.ts';
-import { u128At } from '../../../server/books/verify/words.ts';
+import { transferFieldsAt } from '../../../server/core/gateway/bank-rights.ts';
 import { accountsOf } from '../bundle/accounts.ts';
 import type { Bundle } from '../bundle/bundle.ts';
 import { BundleNotes } from '../bundle/notes.ts';
@@ -53,10 +53,9 @@ export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecor
     legs += 1;
     if (legs % LEGS_AT_ONCE === 0) await pause(legs);
     const { words, body } = leg;
-    const codeAndFlags = words[body + TransferWord.codeAndFlags]!;
-    const code = codeAndFlags & 0xffff;
+    const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
     if (code !== TransferCode.name && !DAY_CODES.includes(code)) continue;
-    const row = { ...bookingOf(leg, notes), flags: codeAndFlags >>> 16 };
+    const row = bookingOf(leg, notes);
     if (code !== TransferCode.name) days.add(row);
     else if (isClaim(row)) {
       // The oldest claim of a name holds. One with another id may have come second to an earlier period's.
@@ -118,15 +117,7 @@ export function bookingOf(leg: UnitTransfers, notes: BundleNotes): Booking {
   const { words, body } = leg;
   const note = notes.of(leg);
   return {
-    id: u128At(words, body + TransferWord.id),
-    debitAccountId: u128At(words, body + TransferWord.debitAccountId),
-    creditAccountId: u128At(words, body + TransferWord.creditAccountId),
-    amount: u128At(words, body + TransferWord.amount),
-    ledger: words[body + TransferWord.ledger]!,
-    code: words[body + TransferWord.codeAndFlags]! & 0xffff,
-    userData32: words[body + TransferWord.userData32]!,
-    userData64: readU64(words, body + TransferWord.userData64),
-    userData128: u128At(words, body + TransferWord.userData128),
+    ...transferFieldsAt(words, body),
     timestamp: readU64(words, body + TransferWord.timestamp),
     ...(note !== null && { note }),
   };

@@ -29,6 +29,7 @@ it('escapes XML, and writes no IBAN with wrong check digits', () => {
       amount: 1n,
       ledger: 1,
       code: 1,
+      flags: 0,
       userData32: 0,
       userData64: 0n,
       userData128: 0n,

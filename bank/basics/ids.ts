@@ -1,0 +1,1 @@
+export { isBanksTransfer } from './chart.ts';
