@@ -165,6 +165,7 @@ describe('responses that protobufjs encodes', () => {
       ],
       ruleVersion: 3,
       clusterVersion: 2,
+      timeMs: 2 ** 41,
       copies: 3,
       keepers: [1, 3],
       roomBytes: 2 ** 39,

@@ -300,6 +300,8 @@ export interface Topology {
   readonly ruleVersion: number;
   /** The highest cluster version that all servers are known to support. Servers up to 0.3.0 give 0. */
   readonly clusterVersion?: number;
+  /** The cluster's time, in milliseconds since 1970. Servers up to 0.4.0 give 0. */
+  readonly timeMs?: number;
   /** The answering server's audit logs that are lagging or have failed. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
   /** The horizon, and this server's progress. Absent from older releases. */

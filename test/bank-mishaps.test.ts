@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { derivedId } from '../bank/basics/derived-id.ts';
 import { closedEntry, cutEntry, termsEntry } from '../bank/diary/entries.ts';
 import {
@@ -362,6 +362,9 @@ it('opens no loan if memory runs out after its first account, and opens it when 
 
 it('loads an institution without the list of all ledgers', async () => {
   const { institution } = await newBank();
+  // The cluster's clock is read once a minute, which is not what this counts.
+  const clock = vi.spyOn(institution.clock, 'read').mockResolvedValue(0);
+  onTestFinished(() => clock.mockRestore());
   const spies = [vi.spyOn(client, 'topology'), vi.spyOn(client, 'ledgers')];
   expect((await Institution.load(client, institution.ledger)).units).toEqual([1, 2]);
   expect(spies.flatMap(({ mock }) => mock.calls)).toEqual([]);

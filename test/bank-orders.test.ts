@@ -361,11 +361,14 @@ describe('a repayment', () => {
   /** Counts the client's requests of both kinds: single calls, and transfers on its stream. */
   async function callsOf(act: () => Promise<unknown>): Promise<number> {
     const spies = [vi.spyOn(Calls.prototype, 'ask'), vi.spyOn(Submitter.prototype, 'submit')];
+    // The minute after which the cluster's clock is read again may end at any time.
+    const clockReads = vi.spyOn(client, 'topology');
     try {
       await act();
-      return spies.reduce((sum, { mock }) => sum + mock.calls.length, 0);
+      const all = spies.reduce((sum, { mock }) => sum + mock.calls.length, 0);
+      return all - clockReads.mock.calls.length;
     } finally {
-      for (const spy of spies) spy.mockRestore();
+      for (const spy of [...spies, clockReads]) spy.mockRestore();
     }
   }
 

@@ -411,7 +411,7 @@ describe('a runner of several institutions', () => {
     await cards.createAccounts(
       ids.map((id) => ({ id, ledger: EUR, code: 1, flags: AccountFlag.spread })),
     );
-    await cards.transfer(transferOf(EUR, diary, workedEntry(0)));
+    await cards.transfer(transferOf(EUR, diary, workedEntry(0), id()));
     expect(await runOn(operator, [EUR, ledgers])).toContain('EUR has control records');
     expect(await isDone(institution)).toBe(true);
   });

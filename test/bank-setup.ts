@@ -58,7 +58,7 @@ export async function newBank(client: EvenkeelClient, ledger: number, fields: ob
   };
   const { institution } = await openInstitution(client, parseCharter(file));
   const close = (day: number, withMissed = true) =>
-    closeDay([institution], { day: FIRST + day, withMissed, nowMs: Date.UTC(2100, 0) });
+    closeDay([institution], { day: FIRST + day, withMissed });
   const work = (by = institution) => Array.fromAsync(workDays(by));
   const lend = async (amount: bigint, unit = 1, dueDate = 6, limit = 5_000_00n) => {
     const party = await client.partyIn(unit);

@@ -11,6 +11,7 @@ import {
   openInstitution,
   openLoan,
   parseCharter,
+  parseDay,
   repay,
   standingOf,
   TransferCode,
@@ -237,9 +238,14 @@ describe('a loan', () => {
 // The figures are those of example 17.3 of the LOAN procedure in the SAS/ETS User's Guide.
 it('a published loan costs 183,650.70 in 184 payments', async () => {
   const terms = { ...TERMS, rate: '8.25%', dayCount: '30E/360', rounding: 'nearest' };
-  const { close, lend } = await newBank([terms]);
+  // All its days must be past.
+  const firstDay = '2004-01-01';
+  const { close, lend } = await newBank([{ ...terms, from: firstDay }], { firstDay });
   const loan = await lend(240_000_00n, 1, 1, 240_000_00n);
-  const dueDays = daysFrom(1, 31 * 190).filter((day) => partsOf(FIRST + day).date === 1);
+  const first = parseDay('day', firstDay) - FIRST;
+  const dueDays = daysFrom(first + 1, first + 31 * 190).filter(
+    (day) => partsOf(FIRST + day).date === 1,
+  );
   const paid = { payments: 0, interest: 0n, principal: 0n };
   while (paid.principal < 240_000_00n) {
     await close(dueDays[paid.payments]! - 1);

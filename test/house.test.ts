@@ -127,6 +127,15 @@ describe('imports of other parts', () => {
   });
 });
 
+it.each([
+  'const day = dateIn(zone, Date.now());',
+  'const made = new Date().toISOString();',
+  "import {\n  chain,\n  id as newId,\n} from '../../client/index.ts';",
+])("keeps the caller's clock out of the bank: %s", (text) => {
+  expect(breaches({ 'bank/loans/a.ts': text })).toEqual([expect.stringContaining('clock')]);
+  expect(breaches({ 'bank/loans/a.test.ts': text, 'cmd/ledger/a.ts': text })).toEqual([]);
+});
+
 describe('rooms', () => {
   const lower = { 'ledger/ids/a.ts': "import { x } from '../layout.ts';" };
   const upper = { 'ledger/state/a.ts': "import {\n  x,\n} from '../ids/a.ts';" };

@@ -25,6 +25,11 @@ const MAY_IMPORT_IN_TESTS: Readonly<Record<string, readonly string[]>> = {
 const SIM_MAY_NOT_HAVE = /raft|machine|replica|ledger/i;
 const SIM_MUST_RUN = 'server/core/server/server.ts';
 
+/** These go by the cluster's clock, which `BANK_CLOCK` reads. The ids of `id()` have the caller's time. */
+const ON_CLUSTER_TIME = ['bank/', 'cmd/bank/', 'server/api/bank/', 'tools/statements/'];
+const BANK_CLOCK = 'bank/basics/clock.ts';
+const OWN_CLOCK = /\bDate\.now\b|\bDate\(\)|\bTemporal\.Now\b|^import \{[^}]*[ {]id\b[^}]*\}/m;
+
 const LEAKS: readonly (readonly [what: string, pattern: RegExp])[] = [
   [
     'a registry host',
@@ -45,6 +50,7 @@ export function breaches(sources: Sources): string[] {
     ...parted.flatMap((path) => closedImports(path, sources[path]!)),
     ...[...parse(pureSources)].flatMap(([path, file]) => moduleStates(path, file)),
     ...ONE_WAY.flatMap((part) => circles(part, sources)),
+    ...paths.flatMap((path) => ownClock(path, sources[path]!)),
     ...badSimulator(sources),
   ];
 }
@@ -83,6 +89,14 @@ function closedImports(path: string, text: string): string[] {
     .map(([, specifier]) => posix.join(posix.dirname(path), specifier!))
     .filter((target) => partOf(target) && !open.some((one) => target.startsWith(`${one}/`)))
     .map((target) => `${path}: ${part} may not import ${target}; see MAY_IMPORT`);
+}
+
+function ownClock(path: string, text: string): string[] {
+  const isBound = ON_CLUSTER_TIME.some((start) => path.startsWith(start)) && !isForTests(path);
+  const match = isBound && path !== BANK_CLOCK ? OWN_CLOCK.exec(text) : null;
+  return match === null
+    ? []
+    : [`${path}:${lineAt(text, match.index)}: goes by this machine's clock; use ${BANK_CLOCK}`];
 }
 
 /** Rooms of the part that import each other in a circle. */

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { ArchivedError, type TrialBalance } from '../../client/index.ts';
 import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
@@ -20,8 +21,8 @@ export interface Closing {
   readonly day: Day;
   /** Dates before the day that are not closed are closed too. */
   readonly withMissed: boolean;
-  /** This clock says which dates may be closed. Where a day ends, the units' clocks decide. */
-  readonly nowMs: number;
+  /** The cluster's clock says which dates may be closed. This time counts only if it is earlier. */
+  readonly nowMs?: number | undefined;
 }
 
 export interface Closed {
@@ -89,7 +90,12 @@ async function closeDate(
     else closed.push({ institution, closed: await institution.diary.closed(day), isNew: false });
   });
   const balance = await sealFor(due, refuse);
-  if (balance !== null) closed.push(...(await closeDates(due, balance, refuse, tell)));
+  if (balance !== null) {
+    const begun = await forEach(due, refuse, async ({ institution, first }) => {
+      if (day > sealedDate(institution, balance)) throw inFuture(institution, day, first);
+    });
+    closed.push(...(await closeDates(begun, balance, refuse, tell)));
+  }
   const byInstitution = new Map(closed.map((one) => [one.institution, one]));
   return institutions.flatMap((institution) => byInstitution.get(institution) ?? []);
 }
@@ -97,10 +103,11 @@ async function closeDate(
 /**
  * Closes every date that has ended in its institution's zone, and gives the last of each. If there is
  * none, it only reads. An institution whose dates are refused does not hold up the others.
+ * `nowMs` is as in `Closing`.
  */
 export async function closeEndedDays(
   institutions: readonly Institution[],
-  nowMs: number,
+  nowMs?: number,
   tell?: Tell,
 ): Promise<Closings> {
   const due: Dates[] = [];
@@ -109,22 +116,33 @@ export async function closeEndedDays(
   const all = institutions.map((institution) => ({ institution }));
   await forEach(all, refuse, async ({ institution }) => {
     const first = await institution.today();
-    const last = dateIn(institution.timeZone, nowMs) - 1;
+    const last = dateNow(institution, nowMs) - 1;
     if (last < first) return;
     await assertNext(institution, first, { day: last, withMissed: true, nowMs });
     due.push({ institution, first, last });
   });
   const balance = await sealFor(due, refuse);
   if (balance === null) return { closed: [], refusals };
-  // This machine's clock may be ahead of a unit's, in which the date has yet to end.
-  const sealedMs = Math.min(...balance.cuts.map(({ timestamp }) => Number(timestamp / MS_NS)));
   const ended = due
-    .map((one) => ({
-      ...one,
-      last: Math.min(one.last, dateIn(one.institution.timeZone, sealedMs) - 1),
-    }))
+    .map((one) => ({ ...one, last: Math.min(one.last, sealedDate(one.institution, balance) - 1) }))
     .filter(({ first, last }) => last >= first);
   return { closed: await closeDates(ended, balance, refuse, tell), refusals };
+}
+
+function dateNow({ clock, timeZone }: Institution, nowMs = Number.POSITIVE_INFINITY): Day {
+  return dateIn(timeZone, Math.min(nowMs, clock.nowMs()));
+}
+
+/** Gives the date that all units have reached. Any other clock may be ahead of theirs. */
+function sealedDate({ timeZone }: Institution, { cuts }: TrialBalance): Day {
+  return dateIn(timeZone, Math.min(...cuts.map(({ timestamp }) => Number(timestamp / MS_NS))));
+}
+
+function inFuture({ ledger, timeZone }: Institution, day: Day, open: Day): BankError {
+  return new BankError(
+    'day_in_future',
+    `day: ${formatDay(day)} has not begun in ${timeZone}; the next to close is ${formatDay(open)} for ${ledger.currency}`,
+  );
 }
 
 function noteIn(refusals: Closings['refusals']): Refuse {
@@ -157,14 +175,10 @@ async function assertNext(
   open: Day,
   { day, withMissed, nowMs }: Closing,
 ): Promise<void> {
-  const { client, ledger, timeZone, firstDay } = institution;
+  const { client, ledger, firstDay } = institution;
   const [asked, next] = [formatDay(day), `${formatDay(open)} for ${ledger.currency}`];
-  const date = dateIn(timeZone, nowMs);
-  if (day > date)
-    throw new BankError(
-      'day_in_future',
-      `day: ${asked} has not begun in ${timeZone}; the next to close is ${next}`,
-    );
+  const date = dateNow(institution, nowMs);
+  if (day > date) throw inFuture(institution, day, open);
   if (day < Math.max(firstDay, open - 1) || day > open + (withMissed ? MISSED_DATES_MAX : 0)) {
     const between = withMissed
       ? `, or a date up to ${MISSED_DATES_MAX} days later with --with-missed`
@@ -207,7 +221,8 @@ async function closeDates(
   refuse: Refuse,
   tell: Tell | undefined,
 ): Promise<Closed[]> {
-  const fixed = await forEach(due, refuse, async ({ institution, first }) => {
+  const fixed = await forEach(due, refuse, async ({ institution, first, last }) => {
+    assert(first <= last && last <= sealedDate(institution, balance), 'a date has not begun');
     assertShown(institution, balance);
     await institution.fixOpening(first);
   });

@@ -8,7 +8,6 @@ import {
   type Account,
   AccountFlag,
   formatId,
-  id,
   type NewAccount,
   type NewTransfer,
 } from '../../client/index.ts';
@@ -151,7 +150,7 @@ export class Deposit {
   transfer(code: number, debit: bigint, credit: bigint, amount: bigint): NewTransfer {
     const [debitAccountId, creditAccountId] = amount < 0n ? [credit, debit] : [debit, credit];
     return {
-      id: id(),
+      id: this.institution.clock.newId(),
       debitAccountId,
       creditAccountId,
       amount: amount < 0n ? -amount : amount,

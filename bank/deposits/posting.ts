@@ -1,7 +1,6 @@
 import {
   AMOUNT_ALL,
   formatAmount,
-  id,
   type NewTransfer,
   TransferFlag,
   voidOf,
@@ -107,8 +106,8 @@ export function lockOf(deposit: Deposit): NewTransfer {
   return { ...hold, flags: pending | balancingDebit | closingDebit };
 }
 
-export function unlockOf({ lock }: Reading): NewTransfer[] {
-  return lock === null ? [] : [voidOf(lock, { id: id() })];
+export function unlockOf({ deposit, lock }: Reading): NewTransfer[] {
+  return lock === null ? [] : [voidOf(lock, { id: deposit.institution.clock.newId() })];
 }
 
 /** Takes all that is available to the current account. */

@@ -9,6 +9,7 @@ import {
   unitOfAccount,
 } from '../../client/index.ts';
 import { hasOwnId, OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
+import { ClusterClock } from '../basics/clock.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { type Booked, type Books, bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
@@ -110,7 +111,10 @@ export class Diary {
     transfers: readonly NewTransfer[] = [],
   ): Promise<Booked> {
     const { accountId: account } = this;
-    const [first, ...others] = entries.map((entry) => transferOf(this.#ledger, account, entry));
+    const clock = ClusterClock.of(this.#books.client);
+    const [first, ...others] = entries.map((entry) =>
+      transferOf(this.#ledger, account, entry, clock.newId()),
+    );
     const once = { day, name: `${name} of ledger ${this.#ledger}`, account };
     return bookOnce(this.#books, once, first!, [...others, ...transfers]);
   }

@@ -1,4 +1,4 @@
-import { id, type NewTransfer, type Note, type Transfer } from '../../client/index.ts';
+import type { NewTransfer, Note, Transfer } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
 import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
@@ -53,10 +53,15 @@ export function pageKey(ledger: number, page: Day): bigint {
   return (BigInt(ledger) << 32n) | BigInt(page);
 }
 
-export function transferOf(ledger: number, diary: bigint, { page, ...entry }: Entry): NewTransfer {
+export function transferOf(
+  ledger: number,
+  diary: bigint,
+  { page, ...entry }: Entry,
+  id: bigint,
+): NewTransfer {
   return {
     ...entry,
-    id: id(),
+    id,
     debitAccountId: diary,
     creditAccountId: siblingId(diary, OwnCode.diaryContra),
     amount: 0n,

@@ -1,7 +1,7 @@
 // The daily totals know a loan by its contract alone. Where its rate is another one, or its interest is
 // no income, a step says so by a transfer of 0, and the loan gets a balance on its account `ownTerms`. By
 // that the day's work finds it: the totals then read those transfers, and the loan is looked at each day.
-import { type AccountTransfer, id, type NewTransfer } from '../../client/index.ts';
+import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
 import { isBanksTransfer, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Pricing } from '../interest/accrual.ts';
@@ -16,7 +16,7 @@ export interface Accrual {
 
 export function accrualTransfer(loan: Loan, rate: number | null): NewTransfer {
   return {
-    ...recordOf(loan, TransferCode.accrual, id(), 0n),
+    ...recordOf(loan, TransferCode.accrual, loan.institution.clock.newId(), 0n),
     userData64: BigInt((rate ?? -1) + 1),
   };
 }

@@ -1,6 +1,7 @@
 // Random lives of loans, on books that are only sums. `.ci/long loans` runs 10,000.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { id } from '../../client/id.ts';
 import type { Account, NewTransfer } from '../../client/index.ts';
 import { OwnCode, TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
@@ -26,6 +27,7 @@ const institution = {
   firstDay: START,
   formerFirstDays: [],
   amountText: String,
+  clock: { newId: id },
 } as unknown as Institution;
 
 class Books {

@@ -4,7 +4,7 @@
  * whole history, and schedule/ works out the rest. A step's chain takes the books from the course
  * before it to the course after it (settle.ts).
  */
-import { type AccountTransfer, type NewTransfer, id as newId } from '../../client/index.ts';
+import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
@@ -133,7 +133,15 @@ export function rowsOfImport(loan: Loan, imported: Imported): NewTransfer[] {
   return IMPORT_DETAILS.flatMap((name, userData32) =>
     imported[name] === 0n
       ? []
-      : { ...recordOf(loan, TransferCode.importDetail, newId(), imported[name]), userData32 },
+      : {
+          ...recordOf(
+            loan,
+            TransferCode.importDetail,
+            loan.institution.clock.newId(),
+            imported[name],
+          ),
+          userData32,
+        },
   );
 }
 

@@ -51,8 +51,13 @@ export function overdueDays(calendar: Calendar, open: Day, nowMs: number): numbe
 }
 
 /** Gives the business day of what is booked at this time, while `open` is the open day. */
-export function businessDay(calendar: Calendar, open: Day, nowMs = Date.now()): Day {
+export function businessDayAt(calendar: Calendar, open: Day, nowMs: number): Day {
   return open + overdueDays(calendar, open, nowMs);
+}
+
+/** Gives the business day of what is booked now, by the cluster's clock. */
+export function businessDay(institution: Institution, open: Day): Day {
+  return businessDayAt(institution, open, institution.clock.nowMs());
 }
 
 /**
@@ -67,19 +72,19 @@ export async function dayOfBooking(
 ): Promise<Day> {
   const open = today ?? (await institution.present()).today;
   const day = await institution.diary.dayOf(unit, timestamp, institution.firstDay, open);
-  return day < open ? day : businessDay(institution, open, Number(timestamp / MS_NS));
+  return day < open ? day : businessDayAt(institution, open, Number(timestamp / MS_NS));
 }
 
 /** Gives `day_stale` if the open day ended more than `graceMs` ago. */
 export function staleDay(
-  calendar: Calendar,
+  institution: Institution,
   open: Day,
   what: string,
   graceMs: number,
 ): BankError | null {
-  if (overdueDays(calendar, open, Date.now() - graceMs) === 0) return null;
+  if (overdueDays(institution, open, institution.clock.nowMs() - graceMs) === 0) return null;
   return new BankError(
     'day_stale',
-    `${formatDay(open)} has ended in ${calendar.timeZone} and is not closed, so ${what} would leave out its interest; run 'evenkeel day close', and ask again`,
+    `${formatDay(open)} has ended in ${institution.timeZone} and is not closed, so ${what} would leave out its interest; run 'evenkeel day close', and ask again`,
   );
 }

@@ -17,6 +17,7 @@ import {
   spareAccountId,
   TransferCode,
 } from '../basics/chart.ts';
+import { ClusterClock } from '../basics/clock.ts';
 import { type Day, dateIn, formatDay, isTimeZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { unitsOf } from '../basics/units.ts';
@@ -43,6 +44,8 @@ export class Institution {
   readonly client: EvenkeelClient;
   readonly ledger: Ledger;
   readonly diary: Diary;
+  /** `find`, `today` and `present` keep it fresh. */
+  readonly clock: ClusterClock;
   /** This is the random id of an entry of the opening, which only readers of the ledger see. */
   readonly secret: bigint;
   readonly #units: Topology['units'];
@@ -64,6 +67,7 @@ export class Institution {
     units: Topology['units'],
   ): Promise<Institution | null> {
     const page = await readPage(client, diaryUnitOf(units), ledger.number, SET_UP_PAGE);
+    await ClusterClock.of(client).read();
     if (page.length === 0) return null;
     const has = (code: number) => page.some((entry) => entry.code === code);
     if (has(TransferCode.opening) && has(TransferCode.timeZone))
@@ -91,6 +95,7 @@ export class Institution {
   ) {
     this.client = client;
     this.ledger = ledger;
+    this.clock = ClusterClock.of(client);
     this.secret = setUp.find(({ code }) => code === TransferCode.timeZone)!.id;
     this.diary = new Diary(this, ledger.number, setUp[0]!.debitAccountId, units);
     this.#units = units;
@@ -164,6 +169,7 @@ export class Institution {
 
   async today(): Promise<Day> {
     const closed = await this.diary.newest(TransferCode.closed);
+    await this.clock.read();
     if (this.#lastClosed === null && !this.#setUp.isFixed) await this.readSetUp();
     if (closed === null) return this.firstDay;
     this.#lastClosed = Math.max(closed, this.#lastClosed ?? closed);
@@ -209,6 +215,7 @@ export class Institution {
    */
   async present(_options: { readonly isFresh?: boolean } = {}): Promise<Present> {
     await this.#follow();
+    await this.clock.read();
     this.#assertKnown();
     const { closed } = this.#followed!;
     const [today, setUp] = [closed === null ? this.firstDay : closed + 1, this.#setUp];

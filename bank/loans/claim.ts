@@ -5,7 +5,6 @@ import {
   formatId,
   type NewAccount,
   type NewTransfer,
-  id as newId,
   TransferFlag,
   voidOf,
 } from '../../client/index.ts';
@@ -40,7 +39,7 @@ export async function reopeningOfClaim(loan: Loan): Promise<NewTransfer[]> {
   const rows = await rowsOfClaim(loan);
   return rows
     .filter((row) => row.pendingState === 'pending')
-    .map((hold) => voidOf(hold, { id: newId() }));
+    .map((hold) => voidOf(hold, { id: loan.institution.clock.newId() }));
 }
 
 /** Gives the reason why a write-off can't be undone, if there is one. */

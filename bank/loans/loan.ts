@@ -4,7 +4,6 @@ import {
   type AccountTransfer,
   chain,
   formatId,
-  id,
   isChainDone,
   type NewTransfer,
   TransferFlag,
@@ -159,7 +158,7 @@ export class Loan {
     const ledger = this.institution.ledger.number;
     const isShared = this.number > 0 && [debit, credit].includes(this.account('current'));
     return {
-      id: id(),
+      id: this.institution.clock.newId(),
       debitAccountId,
       creditAccountId,
       amount: amount < 0n ? -amount : amount,

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { AccountFlag, type EvenkeelClient, formatId, id } from '../../client/index.ts';
+import { AccountFlag, type EvenkeelClient, formatId } from '../../client/index.ts';
 import {
   BorrowerCode,
   borrowerAccountId,
@@ -10,6 +10,7 @@ import {
   spareAccountId,
   TransferCode,
 } from '../basics/chart.ts';
+import { ClusterClock } from '../basics/clock.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { BankError, refused } from '../basics/error.ts';
 import { claimId, claimsInForce, keyOf, type NamedAccount } from './claims.ts';
@@ -58,8 +59,10 @@ export async function claimName(
       userData128: accountId,
       note: { text: name },
     };
+    const clock = ClusterClock.of(client);
+    await clock.read();
     // If the first id is taken and no claim has it, a stranger has.
-    for (const transferId of [claimId(ledger, key), id()]) {
+    for (const transferId of [claimId(ledger, key), clock.newId()]) {
       const result = await client.transfer({ ...transfer, id: transferId });
       held = await holder();
       isNew = result.status === 'created' && held?.id === transferId;

@@ -2,7 +2,7 @@
 // retained earnings in `userData128`, and then a transfer for each code of income or expense, with that
 // code in `userData32`. Those go from accounts of the bank's own, so no other account is touched, and
 // the code's sum begins the year at 0. Reports know the chain, and leave it out of profit and loss.
-import { id, type NewTransfer } from '../../client/index.ts';
+import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
@@ -124,7 +124,7 @@ function transferOf(
   if (balance < 0n) accounts.reverse();
   const ledger = institution.ledger.number;
   return {
-    id: id(),
+    id: institution.clock.newId(),
     debitAccountId: accounts[0]!,
     creditAccountId: accounts[1]!,
     amount: balance < 0n ? -balance : balance,

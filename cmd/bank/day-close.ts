@@ -29,10 +29,10 @@ export async function closeDays(
   const tell = (events: number) => {
     if (events >= MANY_EVENTS) progress.update(`closing: ${events} events since midnight are read`);
   };
-  const [withMissed, nowMs] = [flags.withMissed === true, Date.now()];
+  const withMissed = flags.withMissed === true;
   const { closed, refusals } = await (day === undefined
-    ? closeEndedDays(all, nowMs, tell)
-    : closeDayOfEach(all, { day, withMissed, nowMs }, tell));
+    ? closeEndedDays(all, undefined, tell)
+    : closeDayOfEach(all, { day, withMissed }, tell));
   const byInstitution = new Map(closed.map((one) => [one.institution, one]));
   for (const institution of all) {
     const [done, refusal] = [byInstitution.get(institution), refusals.get(institution)];

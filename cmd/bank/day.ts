@@ -146,7 +146,7 @@ async function statusOf(institution: Institution) {
     today: formatDay(open),
     lastClosed: open > firstDay ? formatDay(open - 1) : null,
     unworkedDays: open - unworked,
-    overdueDays: overdueDays(institution, open, Date.now()),
+    overdueDays: overdueDays(institution, open, institution.clock.nowMs()),
   };
 }
 

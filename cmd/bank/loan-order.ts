@@ -8,7 +8,7 @@ import {
   type OrderNote,
   type Receipt,
 } from '../../bank/index.ts';
-import { ClientError, id } from '../../client/index.ts';
+import { ClientError } from '../../client/index.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
@@ -90,10 +90,11 @@ export function book(
   flags: OrderFlags,
   booking: Booking,
 ): Promise<void> {
-  const orderId = flags.id === undefined ? id() : parseId('--id', flags.id);
+  const givenId = flags.id === undefined ? undefined : parseId('--id', flags.id);
   const note = noteOf(flags);
   return withLoan(borrower, flags, async (loan) => {
     const { institution, party } = loan;
+    const orderId = givenId ?? institution.clock.newId();
     const failed = (error: unknown): never => {
       // Reads follow the booking, so any failure of the client may come after it.
       if (!(error instanceof ClientError)) throw error;

@@ -208,7 +208,8 @@ describe('a loan', () => {
     await lender.call(method.repay, order('1000'));
     const calls: string[] = [];
     intercept((call, pass) => {
-      calls.push(call.method);
+      // The minute after which the cluster's clock is read again may end at any time.
+      if (call.method !== 'Cluster/GetTopology') calls.push(call.method);
       return pass();
     });
     for (const paidInterest of ['0', '98']) {

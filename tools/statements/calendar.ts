@@ -1,4 +1,5 @@
 import { hasBankId } from '../../bank/basics/chart.ts';
+import { ClusterClock } from '../../bank/basics/clock.ts';
 import { DAY_MS } from '../../bank/basics/dates.ts';
 import { diaryUnitOf } from '../../bank/diary/diary.ts';
 import { pageKey, SET_UP_PAGE } from '../../bank/diary/entries.ts';
@@ -105,7 +106,7 @@ export async function periodOf(
   if (day !== undefined)
     throw new BankError('institution_unknown', `--day: ledger ${account.ledger} is no institution`);
   const times = timesOf({ ...(from !== undefined && { from }), ...(to !== undefined && { to }) });
-  const now = BigInt(Date.now()) * MS_NS;
+  const now = BigInt(await ClusterClock.of(client).read()) * MS_NS;
   const end = times.to !== undefined && times.to < now ? times.to : now;
   const begin = times.from ?? (account.timestamp < end ? account.timestamp : end);
   if (isByDays && begin > end)

@@ -1,3 +1,4 @@
+import { ClusterClock } from '../../bank/basics/clock.ts';
 import { dateIn, formatDay } from '../../bank/basics/dates.ts';
 import { AccountNames } from '../../bank/statements/names.ts';
 import { balanceOf, otherOf, seenBy } from '../../bank/statements/rows.ts';
@@ -67,7 +68,7 @@ export async function printCamt053(
   const { from, to } = period;
   // The same period with the same bookings has the same ids, so that an importer sees a duplicate.
   const subject = `${account.id} ${account.timestamp} ${from} ${to} ${sums.join(' ')}`;
-  const made = new Date().toISOString();
+  const made = new Date(await ClusterClock.of(client).read()).toISOString();
   const writer = new StatementWriter(ledger, currency, names);
   const id = identification(`statement ${subject}`);
   const zone = calendar === null || calendar === 'utc' ? 'UTC' : calendar.institution.timeZone;

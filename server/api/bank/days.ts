@@ -160,7 +160,7 @@ export const DAY_CALLS = {
     const institution = await context.institution();
     // A retry may come after later days were closed too.
     const wasClosed = day < (await institution.today()) && day >= institution.firstDay;
-    const closing = { day, withMissed, nowMs: Date.now() };
+    const closing = { day, withMissed };
     const isNew = !wasClosed && (await closeDay([institution], closing).catch(reworded))[0]!.isNew;
     const closed = await institution.diary.closed(day);
     return {
@@ -306,7 +306,7 @@ async function institutionMessage(institution: Institution, ledger: Ledger) {
     timeZone: institution.timeZone,
     firstDay: formatDay(institution.firstDay),
     openDay: formatDay(open),
-    overdueDays: overdueDays(institution, open, Date.now()),
+    overdueDays: overdueDays(institution, open, institution.clock.nowMs()),
     unworkedDays: Math.max(0, open - unworked),
   };
 }

@@ -92,6 +92,7 @@ export function topologyView(
     registryLeaderServerId: core.registry.group.leader,
     ailment: ailment ?? '',
     clockErrorMs: BigInt(Math.round(clockErrorMs)),
+    timeMs: clusterTimeMs(core, config.units, clockErrorMs),
     // Another server may have the address of a removed one by now.
     refusedPeers: refusedPeers.filter(({ serverId }) => servers.some(({ id }) => id === serverId)),
     recoveries: core.recovering.map(recoveryView),
@@ -107,6 +108,15 @@ export function topologyView(
       unsignedMs: BigInt(unsignedMs),
     })),
   });
+}
+
+/** This server's clock alone does not decide. Timestamps never go back, so the time is not before them. */
+function clusterTimeMs(core: Server, units: number, clockErrorMs: number): bigint {
+  const bookedMs = Array.from({ length: units }, (_, i) => core.unit(i + 1)).flatMap((unit) =>
+    unit === undefined ? [] : Number(unit.machine.lastTimestamp / 1_000_000n),
+  );
+  const reachedMs = bookedMs.length === 0 ? 0 : Math.min(...bookedMs);
+  return BigInt(Math.max(Math.round(Date.now() - clockErrorMs), reachedMs));
 }
 
 function recoveryView({ unit, raft }: Group): MessageInitShape<typeof RecoverySchema> {

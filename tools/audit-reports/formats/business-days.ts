@@ -1,7 +1,7 @@
 import { hasOwnId, OwnCode, TransferCode } from '../../../bank/basics/chart.ts';
 import { DAY_MS, type Day, dateIn } from '../../../bank/basics/dates.ts';
 import { timeZoneOf } from '../../../bank/diary/entries.ts';
-import { businessDay, lastMomentOf, MS_NS } from '../../../bank/institution/calendar.ts';
+import { businessDayAt, lastMomentOf, MS_NS } from '../../../bank/institution/calendar.ts';
 import type { Transfer } from '../../../client/index.ts';
 
 export type ControlRecord = Pick<
@@ -90,7 +90,7 @@ function openDayOf(diary: Diary, booked: bigint): Day | null {
   if (diary.calendar === undefined) diary.calendar = calendarOf(diary);
   if (diary.calendar === null) return null;
   const open = lastClosed === null ? firstDay : lastClosed + 1;
-  return businessDay({ ...diary.calendar, firstDay }, open, Number(booked / MS_NS));
+  return businessDayAt({ ...diary.calendar, firstDay }, open, Number(booked / MS_NS));
 }
 
 function calendarOf({ firstDay, timeZone: records }: Diary): Exclude<Diary['calendar'], undefined> {

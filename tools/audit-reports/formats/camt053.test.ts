@@ -11,7 +11,7 @@ import {
   timeZoneEntries,
   transferOf,
 } from '../../../bank/diary/entries.ts';
-import { limitAccountId } from '../../../client/index.ts';
+import { id, limitAccountId } from '../../../client/index.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { openBundle } from '../bundle/bundle.ts';
 import { BundleFixture } from '../testing/bundle-fixture.ts';
@@ -120,7 +120,7 @@ describe('a bundle as camt.053', () => {
     const diary = { debit: own('diary'), credit: own('diaryContra') };
     const first = parseDay('day', '2025-03-01');
     const enter = (entry: Parameters<typeof transferOf>[2]) =>
-      books.transfer({ ...transferOf(1, 0n, entry), ...diary });
+      books.transfer({ ...transferOf(1, 0n, entry, id()), ...diary });
     const book = (debit = other, code = 7) =>
       books.transfer({ id: 9n, debit, credit: current, amount: 1n, code, userData32: first + 1 });
     enter(openingEntry(first, false));
@@ -151,7 +151,7 @@ describe('a bundle as camt.053', () => {
     const diary = { debit: own('diary'), credit: own('diaryContra') };
     const day = parseDay('day', '2026-01-02');
     for (const entry of [openingEntry(day - 1, false), ...timeZoneEntries('+08:00')])
-      books.transfer({ ...transferOf(1, 0n, entry), ...diary });
+      books.transfer({ ...transferOf(1, 0n, entry, id()), ...diary });
     const book = (time: string, debit: typeof shop, credit: typeof shop, amount: bigint) => {
       books.time = BigInt(Date.parse(`2026-01-${time}+08:00`)) * 1_000_000n;
       books.transfer({ id: amount, debit, credit, amount });
