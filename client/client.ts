@@ -700,6 +700,17 @@ export class EvenkeelClient {
   }
 
   /**
+   * Reserves a ledger for the bank, so that only lenders book on the bank's own accounts while rights
+   * are in force. `undo` opens them to all writers again.
+   */
+  reserveLedger(
+    change: { readonly ledger: number; readonly undo?: boolean },
+    options: CallOptions = {},
+  ): Promise<{ readonly changed: boolean }> {
+    return this.#changeRights(Access.method.reserveLedger, change, options);
+  }
+
+  /**
    * Starts enforcing grants, which cannot be undone. `keepLocal` grants all roles to `local`. With
    * `fourEyes` a second person must approve every grant and revoke, and changes of servers, of
    * audit keys, of where units live and of what commits survive. Rejects with `failed_precondition`

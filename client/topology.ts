@@ -30,9 +30,9 @@ function forecastOf(forecast: Forecast): Forecast {
   };
 }
 
-/** A ledger without a currency code lacks the field. */
-export function ledgerOf({ currencyCode, ...ledger }: Ledger): Ledger {
-  return currencyCode ? { ...ledger, currencyCode } : ledger;
+/** A ledger without a currency code lacks that field, and one that is not reserved lacks `isReserved`. */
+export function ledgerOf({ currencyCode, isReserved, ...ledger }: Ledger): Ledger {
+  return { ...ledger, ...(currencyCode && { currencyCode }), ...(isReserved && { isReserved }) };
 }
 
 function ruleOf(survives: Survives) {

@@ -202,6 +202,8 @@ export interface Ledger {
    * ledger that exists. `currencyOf` falls back on the name.
    */
   readonly currencyCode?: string | undefined;
+  /** True if `reserveLedger` has reserved it for the bank. `createLedger` ignores this. */
+  readonly isReserved?: boolean | undefined;
 }
 
 export interface Topology {
@@ -325,6 +327,8 @@ export interface Topology {
         readonly inForce: boolean;
         /** Problems that an operator must fix. */
         readonly troubles: readonly string[];
+        /** Any writer can book on the bank's accounts in these institutions' ledgers. */
+        readonly unprotectedLedgers?: readonly number[];
       }
     | undefined;
   /** The certificate that the answering server uses. A server without TLS has none. */

@@ -161,6 +161,8 @@ export const RuleVersion = {
   comparedReplicas: 26,
   /** Replicas give what links a bundle to an older checkpoint. No rule of the ledger changes. */
   linkedBundles: 26,
+  /** The registry can reserve a ledger for the bank. No rule of the ledger changes. */
+  reservedLedgers: 26,
   /** This release can apply no newer rules. */
   last: 26,
 } as const;

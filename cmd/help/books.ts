@@ -14,6 +14,12 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'ledger add 9001 POINTS --scale 0',
     'ledger add 7001 minibank --currency CNY',
   ],
+  'ledger reserve': [
+    'let only the bank book on its own accounts',
+    "Reserve an institution's ledger for the bank. While rights are in force, other writers can then pay on current accounts and savings, but can't book on loans or control records, or close or unlock a deposit. Staff need the role lender, and the runner needs it beside reader and writer.",
+    'ledger reserve minibank',
+    'ledger reserve minibank --undo',
+  ],
   'ledger list': [
     'list all ledgers',
     'List all ledgers with their number, currency and decimal places.',

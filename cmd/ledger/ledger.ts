@@ -3,14 +3,19 @@ import { currencyOf, type EvenkeelClient, type Ledger } from '../../client/index
 import { isoScale } from '../../proto/iso-4217.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
+import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
+import { report } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 
 interface AddFlags extends ConnectionFlags {
   readonly scale?: string;
   readonly currency?: string;
+}
+
+interface ReserveFlags extends ConnectionFlags {
+  readonly undo?: true;
 }
 
 export function register(program: Command): void {
@@ -27,6 +32,13 @@ export function register(program: Command): void {
     const definition = definitionOf(number, code, flags.scale, flags.currency);
     return withClient(flags, (client) => add(client, definition, flags));
   });
+  withConnection(
+    ledger
+      .command('reserve <ledger>')
+      .option('--undo', "let all writers book on the bank's accounts again"),
+  ).action((text: string, flags: ReserveFlags) =>
+    withClient(flags, (client) => reserve(client, text, flags)),
+  );
   withConnection(asList(ledger.command('list'))).action((flags: ConnectionFlags) =>
     withClient(flags, (client) => list(client, flags)),
   );
@@ -79,6 +91,22 @@ async function add(client: EvenkeelClient, ledger: Ledger, flags: AddFlags): Pro
     );
 }
 
+async function reserve(client: EvenkeelClient, text: string, flags: ReserveFlags): Promise<void> {
+  const { number: ledger, currency } = parseLedger(await client.ledgers(), text);
+  const isReserved = flags.undo !== true;
+  const { changed } = await client.reserveLedger({ ledger, undo: !isReserved });
+  const state = `${isReserved ? 'reserved for the bank' : 'not reserved'}${changed ? '' : ', as before'}`;
+  report(
+    flags,
+    { ledger, isReserved, changed, ok: true },
+    `ledger ${ledger} ${currency}: ${state}`,
+  );
+  if (isReserved && !(await client.whoami()).inForce)
+    console.error(
+      "warning: this has no effect until 'evenkeel access enable' puts rights in force",
+    );
+}
+
 async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
   const ledgers = await client.ledgers();
   if (flags.json) {
@@ -90,8 +118,10 @@ async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<voi
     one.currency,
     `${one.scale}`,
     currencyOf(one),
+    one.isReserved ? 'yes' : 'no',
   ]);
-  const columns = ledgers.some((one) => currencyOf(one) !== one.currency) ? 4 : 3;
-  const header = ['number', 'currency', 'scale', 'amounts in'];
+  const hasCurrencies = ledgers.some((one) => currencyOf(one) !== one.currency);
+  const columns = ledgers.some((one) => one.isReserved) ? 5 : hasCurrencies ? 4 : 3;
+  const header = ['number', 'currency', 'scale', 'amounts in', 'reserved'];
   console.log(table([header, ...rows].map((row) => row.slice(0, columns))));
 }

@@ -15,7 +15,9 @@ export const BackupFormat = {
   horizon: 3,
   /** The cluster has grants of the role `overdrawer`. */
   overdrawer: 4,
-  last: 4,
+  /** The cluster has ledgers that are reserved for the bank. */
+  reserved: 5,
+  last: 5,
 } as const;
 
 /** The backup so far is of this cluster, and ends with this epoch; with 0 there is none yet. */

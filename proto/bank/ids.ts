@@ -109,7 +109,12 @@ export function isDepositId(id: bigint): boolean {
 }
 
 export function isReservedId(id: bigint): boolean {
-  return isMarked(lowestWordOf(id)) && RESERVED_ENDS.has(endOf(id));
+  return isReservedWord(lowestWordOf(id));
+}
+
+/** Tells the same by an id's lowest 32 bits. */
+export function isReservedWord(word: number): boolean {
+  return isMarked(word) && RESERVED_ENDS.has(word & 0xffff);
 }
 
 /** Gives the last 16 bits of an id, which are the code in most of the bank's ids. */

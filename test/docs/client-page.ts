@@ -25,7 +25,16 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
   ],
   'Connecting and closing': ['connect', 'callsUnderWay', 'close', '[Symbol.asyncDispose]'],
   Ledgers: ['createLedger', 'ledgers', 'trialBalance', 'resolveName'],
-  'Names and rights': ['whoami', 'grants', 'grant', 'revoke', 'enableRights', 'approve', 'reject'],
+  'Names and rights': [
+    'whoami',
+    'grants',
+    'grant',
+    'revoke',
+    'reserveLedger',
+    'enableRights',
+    'approve',
+    'reject',
+  ],
   'The cluster': [
     'topology',
     'openCrossings',

@@ -7,7 +7,7 @@ import { conversionFinding } from './conversion.ts';
 import { checkCredentials } from './credentials.ts';
 import { diskFindings, restoredFindings } from './disk.ts';
 import { encryptionFinding } from './encryption.ts';
-import { exposureFindings, settingFindings } from './exposure.ts';
+import { bankFindings, exposureFindings, settingFindings } from './exposure.ts';
 import { fileFindings } from './files.ts';
 import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
 import { forecastFindings } from './forecast.ts';
@@ -59,6 +59,7 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
     ...(forecast ? forecastFindings(forecast) : [ok('disk_growth', unknown)]),
     ...(await portFindings(config, own!)),
     ...exposureFindings(config, visits),
+    ...bankFindings(config, visits),
     ...serverFindings(config, keys, own!, others),
     ...versionFindings(config, visits),
     ...clockFindings(config, visits),

@@ -14,6 +14,9 @@ const WARNINGS: Readonly<Record<string, readonly [Check, hint: string]>> = {
   zones: ['configuration', 'use a cluster of three zones in production'],
 };
 
+/** A finding names so many institutions. */
+const NAMED_MAX = 10;
+
 function warnings(config: ServerConfig, wanted: Check): Finding[] {
   return warningsOf(config).flatMap((text) => {
     const [check, hint] = WARNINGS[text.split(':')[0]!] ?? [
@@ -63,4 +66,19 @@ export function exposureFindings(config: ServerConfig, visits: readonly Visit[])
       ? 'only this machine reaches the server'
       : `others reach ${open.join(', ')}; all but probes need TLS and a name`;
   return orOk(findings, 'exposure', text);
+}
+
+/** Warns of institutions in which any writer can change loans, deposits and business days. */
+export function bankFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
+  const views = answersOf(config, visits).map(({ topology }) => topology);
+  const open = new Set(views.flatMap(({ access }) => access?.unprotectedLedgers ?? []));
+  if (open.size === 0) return [];
+  const names = views[0]!.ledgers
+    .filter(({ number }) => open.has(number))
+    .map(({ currency }) => currency);
+  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+  const text = `any writer can book on the bank's own accounts in ${names.slice(0, NAMED_MAX).join(', ')}${more}`;
+  const enable = views[0]!.access?.inForce ? '' : 'put rights in force, and ';
+  const hint = `${enable}run 'evenkeel ledger reserve' for each (docs/operate/security.md#reserved-ledgers)`;
+  return [warn('bank', text, hint)];
 }

@@ -14,6 +14,7 @@ export type Check =
   | 'open_files'
   | 'ports'
   | 'exposure'
+  | 'bank'
   | 'servers'
   | 'versions'
   | 'clocks';

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/access.proto.
  */
 export const file_evenkeel_v1_access: GenFile = /*@__PURE__*/
-  fileDesc("ChhldmVua2VlbC92MS9hY2Nlc3MucHJvdG8SC2V2ZW5rZWVsLnYxIigKCUNvZGVSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNIqYBCgVHcmFudBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg4KBmxlZGdlchgDIAEoDRIlCgVjb2RlcxgEIAMoCzIWLmV2ZW5rZWVsLnYxLkNvZGVSYW5nZRIcChR0cmFuc2ZlcnNfcGVyX3NlY29uZBgFIAEoDRITCgtjb25uZWN0aW9ucxgGIAEoDSIPCg1XaG9BbUlSZXF1ZXN0IlQKDldob0FtSVJlc3BvbnNlEgwKBG5hbWUYASABKAkSEAoIaW5fZm9yY2UYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQiEwoRTGlzdEdyYW50c1JlcXVlc3QiyAEKEkxpc3RHcmFudHNSZXNwb25zZRIQCghpbl9mb3JjZRgBIAEoCBIRCglmb3VyX2V5ZXMYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQSIQoZY29uZmlndXJlZF9hZG1pbmlzdHJhdG9ycxgEIAMoCRIsCgd3YWl0aW5nGAUgAygLMhsuZXZlbmtlZWwudjEuV2FpdGluZ1JlcXVlc3QSGAoQZm91cl9leWVzX3N0cmljdBgGIAEoCCJbCg5XYWl0aW5nUmVxdWVzdBIOCgZudW1iZXIYASABKA0SDAoEdGV4dBgCIAEoCRIQCghhc2tlZF9ieRgDIAEoCRIZChFleHBpcmVzX3RpbWVzdGFtcBgEIAEoBiKyAQoQR3JhbnRSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0SJQoFY29kZXMYBCADKAsyFi5ldmVua2VlbC52MS5Db2RlUmFuZ2USHAoUdHJhbnNmZXJzX3Blcl9zZWNvbmQYBSABKA0SEwoLY29ubmVjdGlvbnMYBiABKA0iJAoRR3JhbnRSb2xlUmVzcG9uc2USDwoHY2hhbmdlZBgBIAEoCCJZChFSZXZva2VSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0iJQoSUmV2b2tlUm9sZVJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiPAoTRW5hYmxlUmlnaHRzUmVxdWVzdBISCgprZWVwX2xvY2FsGAEgASgIEhEKCWZvdXJfZXllcxgCIAEoCCInChRFbmFibGVSaWdodHNSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIIiAKDkFwcHJvdmVSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDSJMCg9BcHByb3ZlUmVzcG9uc2USDAoEdGV4dBgBIAEoCRIrCgZjaGFuZ2UYAiABKAsyGy5ldmVua2VlbC52MS5BcHByb3ZlZENoYW5nZSKOAQoOQXBwcm92ZWRDaGFuZ2USFwoPYWRkZWRfc2VydmVyX2lkGAEgASgNEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDRIkCgVtb3ZlcxgDIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRHb2FsEg8KB2tlZXBlcnMYBCADKA0SEAoIc3Vydml2ZXMYBSABKAkiMgoIVW5pdEdvYWwSDwoHdW5pdF9pZBgBIAEoDRIVCg10b19zZXJ2ZXJfaWRzGAIgAygNIh8KDVJlamVjdFJlcXVlc3QSDgoGbnVtYmVyGAEgASgNIh4KDlJlamVjdFJlc3BvbnNlEgwKBHRleHQYASABKAkiFQoTR2V0UmVhZGluZXNzUmVxdWVzdCJrChRHZXRSZWFkaW5lc3NSZXNwb25zZRIRCglzZXJ2ZXJfaWQYASABKA0SKAogc3BlYWtzX3BsYWludGV4dF9iZXlvbmRfbG9vcGJhY2sYAiABKAgSFgoOYWRtaW5pc3RyYXRvcnMYAyADKAkq+wEKCkFjY2Vzc1JvbGUSGwoXQUNDRVNTX1JPTEVfVU5TUEVDSUZJRUQQABIWChJBQ0NFU1NfUk9MRV9SRUFERVIQARIWChJBQ0NFU1NfUk9MRV9XUklURVIQAhIYChRBQ0NFU1NfUk9MRV9PUEVSQVRPUhADEhcKE0FDQ0VTU19ST0xFX0FVRElUT1IQBBIdChlBQ0NFU1NfUk9MRV9BRE1JTklTVFJBVE9SEAUSFgoSQUNDRVNTX1JPTEVfTEVOREVSEAYSGgoWQUNDRVNTX1JPTEVfQ09NUExJQU5DRRAHEhoKFkFDQ0VTU19ST0xFX09WRVJEUkFXRVIQCDLoBAoGQWNjZXNzEkEKBldob0FtSRIaLmV2ZW5rZWVsLnYxLldob0FtSVJlcXVlc3QaGy5ldmVua2VlbC52MS5XaG9BbUlSZXNwb25zZRJNCgpMaXN0R3JhbnRzEh4uZXZlbmtlZWwudjEuTGlzdEdyYW50c1JlcXVlc3QaHy5ldmVua2VlbC52MS5MaXN0R3JhbnRzUmVzcG9uc2USSgoJR3JhbnRSb2xlEh0uZXZlbmtlZWwudjEuR3JhbnRSb2xlUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkdyYW50Um9sZVJlc3BvbnNlEk0KClJldm9rZVJvbGUSHi5ldmVua2VlbC52MS5SZXZva2VSb2xlUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJldm9rZVJvbGVSZXNwb25zZRJTCgxFbmFibGVSaWdodHMSIC5ldmVua2VlbC52MS5FbmFibGVSaWdodHNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuRW5hYmxlUmlnaHRzUmVzcG9uc2USRAoHQXBwcm92ZRIbLmV2ZW5rZWVsLnYxLkFwcHJvdmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuQXBwcm92ZVJlc3BvbnNlEkEKBlJlamVjdBIaLmV2ZW5rZWVsLnYxLlJlamVjdFJlcXVlc3QaGy5ldmVua2VlbC52MS5SZWplY3RSZXNwb25zZRJTCgxHZXRSZWFkaW5lc3MSIC5ldmVua2VlbC52MS5HZXRSZWFkaW5lc3NSZXF1ZXN0GiEuZXZlbmtlZWwudjEuR2V0UmVhZGluZXNzUmVzcG9uc2VCNAoLZXZlbmtlZWwudjFCC0FjY2Vzc1Byb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
+  fileDesc("ChhldmVua2VlbC92MS9hY2Nlc3MucHJvdG8SC2V2ZW5rZWVsLnYxIigKCUNvZGVSYW5nZRINCgVmaXJzdBgBIAEoDRIMCgRsYXN0GAIgASgNIqYBCgVHcmFudBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg4KBmxlZGdlchgDIAEoDRIlCgVjb2RlcxgEIAMoCzIWLmV2ZW5rZWVsLnYxLkNvZGVSYW5nZRIcChR0cmFuc2ZlcnNfcGVyX3NlY29uZBgFIAEoDRITCgtjb25uZWN0aW9ucxgGIAEoDSIPCg1XaG9BbUlSZXF1ZXN0IlQKDldob0FtSVJlc3BvbnNlEgwKBG5hbWUYASABKAkSEAoIaW5fZm9yY2UYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQiEwoRTGlzdEdyYW50c1JlcXVlc3QiyAEKEkxpc3RHcmFudHNSZXNwb25zZRIQCghpbl9mb3JjZRgBIAEoCBIRCglmb3VyX2V5ZXMYAiABKAgSIgoGZ3JhbnRzGAMgAygLMhIuZXZlbmtlZWwudjEuR3JhbnQSIQoZY29uZmlndXJlZF9hZG1pbmlzdHJhdG9ycxgEIAMoCRIsCgd3YWl0aW5nGAUgAygLMhsuZXZlbmtlZWwudjEuV2FpdGluZ1JlcXVlc3QSGAoQZm91cl9leWVzX3N0cmljdBgGIAEoCCJbCg5XYWl0aW5nUmVxdWVzdBIOCgZudW1iZXIYASABKA0SDAoEdGV4dBgCIAEoCRIQCghhc2tlZF9ieRgDIAEoCRIZChFleHBpcmVzX3RpbWVzdGFtcBgEIAEoBiKyAQoQR3JhbnRSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0SJQoFY29kZXMYBCADKAsyFi5ldmVua2VlbC52MS5Db2RlUmFuZ2USHAoUdHJhbnNmZXJzX3Blcl9zZWNvbmQYBSABKA0SEwoLY29ubmVjdGlvbnMYBiABKA0iJAoRR3JhbnRSb2xlUmVzcG9uc2USDwoHY2hhbmdlZBgBIAEoCCJZChFSZXZva2VSb2xlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiUKBHJvbGUYAiABKA4yFy5ldmVua2VlbC52MS5BY2Nlc3NSb2xlEg8KB2xlZGdlcnMYAyADKA0iJQoSUmV2b2tlUm9sZVJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiNAoUUmVzZXJ2ZUxlZGdlclJlcXVlc3QSDgoGbGVkZ2VyGAEgASgNEgwKBHVuZG8YAiABKAgiKAoVUmVzZXJ2ZUxlZGdlclJlc3BvbnNlEg8KB2NoYW5nZWQYASABKAgiPAoTRW5hYmxlUmlnaHRzUmVxdWVzdBISCgprZWVwX2xvY2FsGAEgASgIEhEKCWZvdXJfZXllcxgCIAEoCCInChRFbmFibGVSaWdodHNSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIIiAKDkFwcHJvdmVSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDSJMCg9BcHByb3ZlUmVzcG9uc2USDAoEdGV4dBgBIAEoCRIrCgZjaGFuZ2UYAiABKAsyGy5ldmVua2VlbC52MS5BcHByb3ZlZENoYW5nZSKOAQoOQXBwcm92ZWRDaGFuZ2USFwoPYWRkZWRfc2VydmVyX2lkGAEgASgNEhoKEnJlbW92ZWRfc2VydmVyX2lkcxgCIAMoDRIkCgVtb3ZlcxgDIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRHb2FsEg8KB2tlZXBlcnMYBCADKA0SEAoIc3Vydml2ZXMYBSABKAkiMgoIVW5pdEdvYWwSDwoHdW5pdF9pZBgBIAEoDRIVCg10b19zZXJ2ZXJfaWRzGAIgAygNIh8KDVJlamVjdFJlcXVlc3QSDgoGbnVtYmVyGAEgASgNIh4KDlJlamVjdFJlc3BvbnNlEgwKBHRleHQYASABKAkiFQoTR2V0UmVhZGluZXNzUmVxdWVzdCJrChRHZXRSZWFkaW5lc3NSZXNwb25zZRIRCglzZXJ2ZXJfaWQYASABKA0SKAogc3BlYWtzX3BsYWludGV4dF9iZXlvbmRfbG9vcGJhY2sYAiABKAgSFgoOYWRtaW5pc3RyYXRvcnMYAyADKAkq+wEKCkFjY2Vzc1JvbGUSGwoXQUNDRVNTX1JPTEVfVU5TUEVDSUZJRUQQABIWChJBQ0NFU1NfUk9MRV9SRUFERVIQARIWChJBQ0NFU1NfUk9MRV9XUklURVIQAhIYChRBQ0NFU1NfUk9MRV9PUEVSQVRPUhADEhcKE0FDQ0VTU19ST0xFX0FVRElUT1IQBBIdChlBQ0NFU1NfUk9MRV9BRE1JTklTVFJBVE9SEAUSFgoSQUNDRVNTX1JPTEVfTEVOREVSEAYSGgoWQUNDRVNTX1JPTEVfQ09NUExJQU5DRRAHEhoKFkFDQ0VTU19ST0xFX09WRVJEUkFXRVIQCDLABQoGQWNjZXNzEkEKBldob0FtSRIaLmV2ZW5rZWVsLnYxLldob0FtSVJlcXVlc3QaGy5ldmVua2VlbC52MS5XaG9BbUlSZXNwb25zZRJNCgpMaXN0R3JhbnRzEh4uZXZlbmtlZWwudjEuTGlzdEdyYW50c1JlcXVlc3QaHy5ldmVua2VlbC52MS5MaXN0R3JhbnRzUmVzcG9uc2USSgoJR3JhbnRSb2xlEh0uZXZlbmtlZWwudjEuR3JhbnRSb2xlUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkdyYW50Um9sZVJlc3BvbnNlEk0KClJldm9rZVJvbGUSHi5ldmVua2VlbC52MS5SZXZva2VSb2xlUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJldm9rZVJvbGVSZXNwb25zZRJWCg1SZXNlcnZlTGVkZ2VyEiEuZXZlbmtlZWwudjEuUmVzZXJ2ZUxlZGdlclJlcXVlc3QaIi5ldmVua2VlbC52MS5SZXNlcnZlTGVkZ2VyUmVzcG9uc2USUwoMRW5hYmxlUmlnaHRzEiAuZXZlbmtlZWwudjEuRW5hYmxlUmlnaHRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkVuYWJsZVJpZ2h0c1Jlc3BvbnNlEkQKB0FwcHJvdmUSGy5ldmVua2VlbC52MS5BcHByb3ZlUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFwcHJvdmVSZXNwb25zZRJBCgZSZWplY3QSGi5ldmVua2VlbC52MS5SZWplY3RSZXF1ZXN0GhsuZXZlbmtlZWwudjEuUmVqZWN0UmVzcG9uc2USUwoMR2V0UmVhZGluZXNzEiAuZXZlbmtlZWwudjEuR2V0UmVhZGluZXNzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkdldFJlYWRpbmVzc1Jlc3BvbnNlQjQKC2V2ZW5rZWVsLnYxQgtBY2Nlc3NQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
 
 /**
  * Codes of accounts, 1 .. 65535. The range includes both.
@@ -343,6 +343,49 @@ export const RevokeRoleResponseSchema: GenMessage<RevokeRoleResponse> = /*@__PUR
   messageDesc(file_evenkeel_v1_access, 10);
 
 /**
+ * @generated from message evenkeel.v1.ReserveLedgerRequest
+ */
+export type ReserveLedgerRequest = Message<"evenkeel.v1.ReserveLedgerRequest"> & {
+  /**
+   * @generated from field: uint32 ledger = 1;
+   */
+  ledger: number;
+
+  /**
+   * Let all writers book on the bank's accounts again.
+   *
+   * @generated from field: bool undo = 2;
+   */
+  undo: boolean;
+};
+
+/**
+ * Describes the message evenkeel.v1.ReserveLedgerRequest.
+ * Use `create(ReserveLedgerRequestSchema)` to create a new message.
+ */
+export const ReserveLedgerRequestSchema: GenMessage<ReserveLedgerRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access, 11);
+
+/**
+ * @generated from message evenkeel.v1.ReserveLedgerResponse
+ */
+export type ReserveLedgerResponse = Message<"evenkeel.v1.ReserveLedgerResponse"> & {
+  /**
+   * False if the ledger was already as asked.
+   *
+   * @generated from field: bool changed = 1;
+   */
+  changed: boolean;
+};
+
+/**
+ * Describes the message evenkeel.v1.ReserveLedgerResponse.
+ * Use `create(ReserveLedgerResponseSchema)` to create a new message.
+ */
+export const ReserveLedgerResponseSchema: GenMessage<ReserveLedgerResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access, 12);
+
+/**
  * @generated from message evenkeel.v1.EnableRightsRequest
  */
 export type EnableRightsRequest = Message<"evenkeel.v1.EnableRightsRequest"> & {
@@ -367,7 +410,7 @@ export type EnableRightsRequest = Message<"evenkeel.v1.EnableRightsRequest"> & {
  * Use `create(EnableRightsRequestSchema)` to create a new message.
  */
 export const EnableRightsRequestSchema: GenMessage<EnableRightsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 11);
+  messageDesc(file_evenkeel_v1_access, 13);
 
 /**
  * @generated from message evenkeel.v1.EnableRightsResponse
@@ -386,7 +429,7 @@ export type EnableRightsResponse = Message<"evenkeel.v1.EnableRightsResponse"> &
  * Use `create(EnableRightsResponseSchema)` to create a new message.
  */
 export const EnableRightsResponseSchema: GenMessage<EnableRightsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 12);
+  messageDesc(file_evenkeel_v1_access, 14);
 
 /**
  * @generated from message evenkeel.v1.ApproveRequest
@@ -403,7 +446,7 @@ export type ApproveRequest = Message<"evenkeel.v1.ApproveRequest"> & {
  * Use `create(ApproveRequestSchema)` to create a new message.
  */
 export const ApproveRequestSchema: GenMessage<ApproveRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 13);
+  messageDesc(file_evenkeel_v1_access, 15);
 
 /**
  * @generated from message evenkeel.v1.ApproveResponse
@@ -429,7 +472,7 @@ export type ApproveResponse = Message<"evenkeel.v1.ApproveResponse"> & {
  * Use `create(ApproveResponseSchema)` to create a new message.
  */
 export const ApproveResponseSchema: GenMessage<ApproveResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 14);
+  messageDesc(file_evenkeel_v1_access, 16);
 
 /**
  * At most one of the fields is set.
@@ -474,7 +517,7 @@ export type ApprovedChange = Message<"evenkeel.v1.ApprovedChange"> & {
  * Use `create(ApprovedChangeSchema)` to create a new message.
  */
 export const ApprovedChangeSchema: GenMessage<ApprovedChange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 15);
+  messageDesc(file_evenkeel_v1_access, 17);
 
 /**
  * @generated from message evenkeel.v1.UnitGoal
@@ -496,7 +539,7 @@ export type UnitGoal = Message<"evenkeel.v1.UnitGoal"> & {
  * Use `create(UnitGoalSchema)` to create a new message.
  */
 export const UnitGoalSchema: GenMessage<UnitGoal> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 16);
+  messageDesc(file_evenkeel_v1_access, 18);
 
 /**
  * @generated from message evenkeel.v1.RejectRequest
@@ -513,7 +556,7 @@ export type RejectRequest = Message<"evenkeel.v1.RejectRequest"> & {
  * Use `create(RejectRequestSchema)` to create a new message.
  */
 export const RejectRequestSchema: GenMessage<RejectRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 17);
+  messageDesc(file_evenkeel_v1_access, 19);
 
 /**
  * @generated from message evenkeel.v1.RejectResponse
@@ -532,7 +575,7 @@ export type RejectResponse = Message<"evenkeel.v1.RejectResponse"> & {
  * Use `create(RejectResponseSchema)` to create a new message.
  */
 export const RejectResponseSchema: GenMessage<RejectResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 18);
+  messageDesc(file_evenkeel_v1_access, 20);
 
 /**
  * @generated from message evenkeel.v1.GetReadinessRequest
@@ -545,7 +588,7 @@ export type GetReadinessRequest = Message<"evenkeel.v1.GetReadinessRequest"> & {
  * Use `create(GetReadinessRequestSchema)` to create a new message.
  */
 export const GetReadinessRequestSchema: GenMessage<GetReadinessRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 19);
+  messageDesc(file_evenkeel_v1_access, 21);
 
 /**
  * @generated from message evenkeel.v1.GetReadinessResponse
@@ -574,7 +617,7 @@ export type GetReadinessResponse = Message<"evenkeel.v1.GetReadinessResponse"> &
  * Use `create(GetReadinessResponseSchema)` to create a new message.
  */
 export const GetReadinessResponseSchema: GenMessage<GetReadinessResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access, 20);
+  messageDesc(file_evenkeel_v1_access, 22);
 
 /**
  * @generated from enum evenkeel.v1.AccessRole
@@ -621,7 +664,8 @@ export const AccessRole = {
   ADMINISTRATOR: 5,
 
   /**
-   * Makes the calls of the service Bank, and creates no account or transfer of its own.
+   * Makes the calls of the service Bank. It creates no account or transfer of its own, but lets a writer
+   * book on the bank's accounts in a reserved ledger.
    *
    * @generated from enum value: ACCESS_ROLE_LENDER = 6;
    */
@@ -723,6 +767,19 @@ export const Access: GenService<{
     methodKind: "unary";
     input: typeof RevokeRoleRequestSchema;
     output: typeof RevokeRoleResponseSchema;
+  },
+  /**
+   * Reserves a ledger for the bank, or opens it again. While rights are in force, only the service Bank, and
+   * writers that are also lenders there, can then create the bank's accounts, book on those that hold its
+   * state, or close and unlock deposits. The calls of Bank that book need the role lender there. Fails with
+   * FAILED_PRECONDITION (`release_too_old`) before cluster version 26.
+   *
+   * @generated from rpc evenkeel.v1.Access.ReserveLedger
+   */
+  reserveLedger: {
+    methodKind: "unary";
+    input: typeof ReserveLedgerRequestSchema;
+    output: typeof ReserveLedgerResponseSchema;
   },
   /**
    * Starts enforcing grants. This cannot be undone. Fails with FAILED_PRECONDITION while a server does not

@@ -17,6 +17,7 @@ export class Authority {
   readonly #registry: Registry;
   #isKnown: boolean;
   #grants: readonly Grant[] | null = null;
+  #reserved: AccessState['reserved'];
   #byName = new Map<string, Rights>();
 
   constructor(registry: Registry, administrators: readonly string[], hasTls: boolean) {
@@ -52,11 +53,12 @@ export class Authority {
 
   /** Gives what is granted, whether or not rights are in force. */
   rightsOf(name: string): Rights {
-    const { grants } = this.state;
-    if (grants !== this.#grants) {
-      this.#grants = grants;
+    const { grants, reserved } = this.state;
+    if (grants !== this.#grants || reserved !== this.#reserved) {
+      [this.#grants, this.#reserved] = [grants, reserved];
+      const ledgers = new Set(reserved);
       const byName = Map.groupBy([...grants, ...this.#configuredGrants()], (one) => one.name);
-      this.#byName = new Map([...byName].map(([holder, own]) => [holder, rightsOf(own)]));
+      this.#byName = new Map([...byName].map(([holder, own]) => [holder, rightsOf(own, ledgers)]));
     }
     return this.#byName.get(name) ?? NO_RIGHTS;
   }

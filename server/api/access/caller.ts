@@ -1,6 +1,6 @@
 import { isOfFirstForms, LOCAL, type Role } from '../../core/access/grant.ts';
-import { ALL_RIGHTS, NO_RIGHTS, type Rights } from '../../core/access/rights.ts';
-import type { IsInside, Scope } from '../../core/access/scope.ts';
+import { ALL_RIGHTS, mayBeBarred, NO_RIGHTS, type Rights } from '../../core/access/rights.ts';
+import type { IsInside } from '../../core/access/scope.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { LedgerGateway } from '../../core/gateway/api.ts';
 import { ScopedGateway } from '../../core/gateway/scoped-gateway.ts';
@@ -63,14 +63,9 @@ export class Caller {
     return this.#deps.peersMaySpeakPlaintext;
   }
 
-  /** True if the caller had the role `compliance` when it was judged last. */
-  get mayBlock(): boolean {
-    return this.#rights.roles.has('compliance');
-  }
-
-  /** The caller might book on these accounts when it was judged last. */
-  get writes(): Scope {
-    return this.#rights.writes;
+  /** The caller had these rights when it was judged last. */
+  get lastRights(): Rights {
+    return this.#rights;
   }
 
   /** Throws if the caller is refused by now. It is cheap enough for each message of a stream. */
@@ -88,7 +83,10 @@ export class Caller {
     const isFree = [rights.reads, rights.writes, rights.complies, rights.overdraws].every(
       ({ isAll }) => isAll,
     );
-    this.#gateway = isFree ? gateway : new ScopedGateway(gateway, isInside, this.name, rights);
+    this.#gateway =
+      isFree && !mayBeBarred(rights)
+        ? gateway
+        : new ScopedGateway(gateway, isInside, this.name, rights);
     return this.#gateway;
   }
 

@@ -6,7 +6,7 @@ import { NUMBERED_CODES, TransferCode } from '../../../proto/bank/codes.ts';
 import { endOf, isMarked, SPREAD_PARTY } from '../../../proto/bank/ids.ts';
 import { isBanksTransfer } from '../../../proto/bank/transfers.ts';
 import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import type { Scope } from '../../core/access/scope.ts';
+import { isBarred, type Rights } from '../../core/access/rights.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { transferFieldsAt } from '../../core/gateway/bank-rights.ts';
 
@@ -82,7 +82,7 @@ export function detailOfBankCall(method: DescMethod, request: Buffer): string | 
 export function detailOfLoanTransfer(
   records: Uint32Array,
   at: number,
-  writes: Scope,
+  rights: Rights,
 ): string | null {
   const { debitAccountId: debit, creditAccountId: credit, codeAndFlags } = TransferWord;
   if (!isMarked(records[at + debit]!) || !isMarked(records[at + credit]!)) return null;
@@ -96,8 +96,8 @@ export function detailOfLoanTransfer(
   const { id, ledger, flags, debitAccountId, creditAccountId } = transfer;
   // The library asks whether an id is taken by a transfer that the ledger never books.
   const isProbe = records[at + TransferWord.timeout] !== 0 && (flags & TransferFlag.pending) === 0;
-  if (isProbe || !isBanksTransfer(transfer) || !writes.has(ledger, endOf(debitAccountId)))
-    return null;
+  const mayBook = rights.writes.has(ledger, endOf(debitAccountId)) && !isBarred(rights, ledger);
+  if (isProbe || !mayBook || !isBanksTransfer(transfer)) return null;
   // The institution's own accounts have the highest parties.
   const party = (debitAccountId < creditAccountId ? debitAccountId : creditAccountId) >> 64n;
   const borrower = party === SPREAD_PARTY ? '' : `, borrower ${party}`;

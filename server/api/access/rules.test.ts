@@ -46,7 +46,7 @@ const TABLE = `
   Bank/UndoOrder               .      .     .      x      .        .       .             .      x      .
   Bank/ImportLoan              .      .     .      x      .        .       .             .      x      .
   Bank/WorkDays                .      .     .      x      .        .       .             .      x      .
-  Bank/OpenInstitution         .      .     .      x      .        .       .             .      .      .
+  Bank/OpenInstitution         .      .     .      x      .        .       .             .      x      .
   Bank/CloseDay                .      .     .      x      .        .       .             .      x      .
   Bank/ClaimName               .      .     .      x      .        .       .             .      x      .
   Bank/GetLoan                 .      .     x      .      .        .       .             .      x      .
@@ -95,6 +95,7 @@ const TABLE = `
   Access/ListGrants            .      .     .      .      x        x       x             .      .      x
   Access/GrantRole             .      .     .      .      .        .       x             .      .      .
   Access/RevokeRole            .      .     .      .      .        .       x             .      .      .
+  Access/ReserveLedger         .      .     .      .      .        .       x             .      .      .
   Access/EnableRights          .      .     .      .      .        .       x             .      .      .
   Access/Approve               .      .     .      .      x        .       x             .      .      x
   Access/Reject                .      .     .      .      x        .       x             .      .      x

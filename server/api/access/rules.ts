@@ -41,6 +41,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     eraseNotes: ['compliance'],
   }),
   // A reader or writer must have all codes of the ledger, and a writer must be its reader too.
+  // In a reserved ledger only a lender may make the calls that book.
   ...rows(Bank, {
     openAccount: ['lender', 'writer'],
     openDeposit: ['lender', 'writer'],
@@ -60,7 +61,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     undoOrder: ['lender', 'writer'],
     importLoan: ['lender', 'writer'],
     // It needs the role operator too.
-    openInstitution: ['writer'],
+    openInstitution: ['lender', 'writer'],
     closeDay: ['lender', 'writer'],
     workDays: ['lender', 'writer'],
     claimName: ['lender', 'writer'],
@@ -119,6 +120,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     listGrants: ['operator', 'auditor', 'administrator', 'compliance'],
     grantRole: ['administrator'],
     revokeRole: ['administrator'],
+    reserveLedger: ['administrator'],
     enableRights: ['administrator'],
     approve: ['operator', 'administrator', 'compliance'],
     reject: ['operator', 'administrator', 'compliance'],

@@ -26,12 +26,13 @@ export function withDecisionsLogged(
   done: GatewayDone,
   create: (done: GatewayDone) => RequestHandle,
 ): RequestHandle {
-  const { mayBlock, writes } = caller;
+  const rights = caller.lastRights;
+  const mayBlock = rights.roles.has('compliance');
   const events: number[] = [];
   const details: string[] = [];
   for (let i = 0, at = 0; i < count; i += 1, at += RECORD_WORDS) {
     const isBlock = mayBlock && isBlocking(records, at);
-    const detail = isBlock ? detailOf(records, at) : detailOfLoanTransfer(records, at, writes);
+    const detail = isBlock ? detailOf(records, at) : detailOfLoanTransfer(records, at, rights);
     if (detail === null) continue;
     events.push(i);
     details.push(detail);

@@ -77,6 +77,10 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
         changed: await administration.changeRights(caller, { change: 'revoke', ...held }, left),
       };
     }),
+    ReserveLedger: answer(method.reserveLedger, async ({ ledger, undo }, caller, left) => {
+      const change = { change: 'reserve', ledgers: [ledger], undo } as const;
+      return { changed: await administration.changeRights(caller, change, left) };
+    }),
     EnableRights: answer(method.enableRights, async ({ keepLocal, fourEyes }, caller, left) => ({
       changed: await administration.changeRights(
         caller,

@@ -1,11 +1,17 @@
 import { ALL_LEDGERS, type Role, unlimitedGrant } from '../../core/access/grant.ts';
-import { ALL_RIGHTS, holdsWhole, type Rights, rightsOf } from '../../core/access/rights.ts';
+import {
+  ALL_RIGHTS,
+  holdsWhole,
+  isBarred,
+  type Rights,
+  rightsOf,
+} from '../../core/access/rights.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import { Caller, type CallerDeps } from '../access/caller.ts';
 import { refusal } from '../access/refusals.ts';
 import type { Rule } from '../access/rules.ts';
 
-/** Only this call may create a ledger, and no lender may make it. */
+/** Only this call may create a ledger, so it needs the role operator too. */
 export const OPENING = 'Bank/OpenInstitution';
 
 /**
@@ -48,15 +54,21 @@ export class BankAgent extends Caller {
     if (own === this.#checked) return this.#rights;
     const closed = this.ledgers.find((one) => !mayUse(own, one, this.rule));
     if (closed !== undefined)
-      throw this.#denied(closed === ALL_LEDGERS ? 'all ledgers' : `ledger ${closed}`);
+      throw this.#denied(
+        closed === ALL_LEDGERS ? 'all ledgers' : `ledger ${closed}`,
+        isWrite(this.rule) && own.reserved.has(closed),
+      );
     this.#checked = own;
     return this.#rights;
   }
 
-  #denied(where: string): EvenkeelError {
+  #denied(where: string, isReserved = false): EvenkeelError {
     const others = isWrite(this.rule) ? 'reader and writer' : 'reader';
-    const role = this.rule.call === OPENING ? 'operator, and' : 'lender there, or';
-    const text = `${this.name} may not call ${this.rule.call} in ${where}: ask an administrator for the role ${role} for ${others} in all codes`;
+    const roles = isReserved
+      ? 'lender there, since it is reserved'
+      : `lender there, or for ${others} in all codes`;
+    const operator = this.rule.call === OPENING ? 'operator, and for ' : '';
+    const text = `${this.name} may not call ${this.rule.call} in ${where}: ask an administrator for the role ${operator}${roles}`;
     return refusal('permission_denied', text);
   }
 }
@@ -84,8 +96,7 @@ export function isWrite({ who }: Rule): boolean {
 /** Any answer of the bank may rest on accounts of every code, so a grant for some gives nothing. */
 function mayUse(rights: Rights, ledger: number, rule: Rule): boolean {
   const holds = (role: Role) => holdsWhole(rights, role, ledger);
-  if (rule.call === OPENING)
-    return rights.roles.has('operator') && holds('reader') && holds('writer');
+  if (rule.call === OPENING && !rights.roles.has('operator')) return false;
   if (holds('lender') || (rule.who.includes('compliance') && holds('compliance'))) return true;
-  return holds('reader') && (!isWrite(rule) || holds('writer'));
+  return holds('reader') && (!isWrite(rule) || (holds('writer') && !isBarred(rights, ledger)));
 }

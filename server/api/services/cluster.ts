@@ -1,8 +1,9 @@
-import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
-import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import { Cluster, type LedgerInfoSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { CROSSINGS_LISTED_MAX, SERVERS_MAX } from '../../core/limits.ts';
+import type { AccessState } from '../../core/registry/access-state.ts';
 import type { ClusterChange } from '../../core/registry/cluster-change.ts';
 import type { LedgerDefinition } from '../../core/topology.ts';
 import { asyncHandlers, methodHandler } from './method-handler.ts';
@@ -26,6 +27,7 @@ export function clusterHandlers(deps: ServiceDeps) {
       await changeCluster(deps, asked, left);
       return {};
     });
+  const infoOf = (ledger: LedgerDefinition) => ledgerInfoOf(ledger, access.authority.state);
   return {
     GetTopology: methodHandler(method.getTopology, onDefect, (_, reply) => {
       reply(null, topology);
@@ -95,6 +97,9 @@ export function changeCluster(
   });
 }
 
-function infoOf({ ledger, currencyCode = '', ...rest }: LedgerDefinition) {
-  return { number: ledger, currencyCode, ...rest };
+export function ledgerInfoOf(
+  { ledger, currencyCode = '', ...rest }: LedgerDefinition,
+  { reserved = [] }: AccessState,
+): MessageInitShape<typeof LedgerInfoSchema> {
+  return { number: ledger, currencyCode, isReserved: reserved.includes(ledger), ...rest };
 }

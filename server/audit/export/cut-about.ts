@@ -54,6 +54,7 @@ export const cutAboutSchema = z.strictObject({
     BackupFormat.notes,
     BackupFormat.horizon,
     BackupFormat.overdrawer,
+    BackupFormat.reserved,
   ]),
   cluster: z.string(),
   /** The cut before this one has this epoch; 0 if there is none. */
@@ -76,6 +77,7 @@ export const cutAboutSchema = z.strictObject({
     ),
     fourEyes: z.boolean(),
     grants: list(grantSchema),
+    reserved: list(count).optional(),
     horizon: horizonSchema.optional(),
   }),
 });

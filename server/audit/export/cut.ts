@@ -81,6 +81,7 @@ function formatOf(
   units: readonly { hasNotes: boolean }[],
   { registry }: CutTask,
 ): CutAbout['format'] {
+  if (registry.reserved !== undefined) return BackupFormat.reserved;
   if (registry.grants.some(({ role }) => role === 'overdrawer')) return BackupFormat.overdrawer;
   if (registry.horizon !== undefined) return BackupFormat.horizon;
   const isNewer =

@@ -95,13 +95,14 @@ export class Exports {
     }
     assertEpochs();
     const { fourEyes, grants } = registry.access;
+    const reserved = registry.access.reserved?.length ? registry.access.reserved : undefined;
     const { ledgers } = registry.topology!;
     const horizon = registry.horizon ?? undefined;
     if (horizon !== undefined && fromEpoch < horizon.epoch) {
       const text = `no_base: the cluster has archived its records up to epoch ${horizon.epoch}, and this place lacks them; begin a new place with the base from the backup that has it: evenkeel backup NEW --copy-base OLD --from ${horizon.epoch}`;
       throw new EvenkeelError('no_base', text);
     }
-    const cut = { fromEpoch, epoch, registry: { ledgers, fourEyes, grants, horizon } };
+    const cut = { fromEpoch, epoch, registry: { ledgers, fourEyes, grants, reserved, horizon } };
     const settings = withSettings
       ? cutSettingsOf(config, registry.topology!, registry.access, Date.now())
       : undefined;

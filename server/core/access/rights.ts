@@ -13,14 +13,20 @@ export interface Rights {
   readonly complies: Scope;
   /** A writer may debit these accounts past their limit. */
   readonly overdraws: Scope;
+  /** Only a lender books on the bank's accounts in these ledgers. */
+  readonly reserved: ReadonlySet<number>;
   /** The lowest limit of all grants counts; 0 is no limit. */
   readonly transfersPerSecond: number;
   readonly connections: number;
 }
 
-export function rightsOf(grants: readonly Grant[]): Rights {
+export function rightsOf(
+  grants: readonly Grant[],
+  reserved: ReadonlySet<number> = new Set(),
+): Rights {
   return {
     grants,
+    reserved,
     roles: new Set(grants.map(({ role }) => role)),
     reads: Scope.of(grants.filter(({ role }) => role === 'reader')),
     writes: Scope.of(grants.filter(({ role }) => role === 'writer')),
@@ -44,6 +50,16 @@ export function holdsWhole({ grants }: Rights, role: Role, ledger: number): bool
       grant.codes.length === 0 &&
       [ledger, ALL_LEDGERS].includes(grant.ledger),
   );
+}
+
+/** True if the ledger is reserved for the bank, and these rights are not those of a lender there. */
+export function isBarred({ reserved, lends }: Rights, ledger: number): boolean {
+  return reserved.has(ledger) && !lends.touches(ledger);
+}
+
+/** False if no ledger can be barred, so that no transfer has to be looked at. */
+export function mayBeBarred({ reserved, lends }: Rights): boolean {
+  return reserved.size > 0 && !lends.isAll;
 }
 
 function lowest(limits: readonly number[]): number {

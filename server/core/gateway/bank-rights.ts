@@ -1,7 +1,68 @@
-import { TransferWord } from '../../../ledger/layout.ts';
+// In a reserved ledger, only a lender creates the bank's accounts and books the bank's transfers.
+
+import { isBlocking } from '../../../ledger/block.ts';
+import { isUnnamed } from '../../../ledger/doubt.ts';
+import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
-import type { TransferFields } from '../../../proto/bank/transfers.ts';
+import {
+  bankCodeOf,
+  isDepositId,
+  isMarked,
+  isReservedId,
+  isReservedWord,
+} from '../../../proto/bank/ids.ts';
+import {
+  hasOpenForm,
+  isBanksTransfer,
+  type TransferFields,
+} from '../../../proto/bank/transfers.ts';
+import { isBarred, type Rights } from '../access/rights.ts';
+
+const { closingDebit, closingCredit, postPendingTransfer, voidPendingTransfer } = TransferFlag;
+
+/** True if the account record has an id that the bank would make, in a ledger that is barred. */
+export function isBarredAccount(rights: Rights, records: Uint32Array, at: number): boolean {
+  const ledger = records[at + AccountWord.ledger]!;
+  if (!isBarred(rights, ledger)) return false;
+  const id = toBigInt(records, at + AccountWord.id);
+  return isReservedId(id) || bankCodeOf(id, ledger) !== null;
+}
+
+/**
+ * True if the transfer or row is the bank's, or closes a deposit, in a ledger that is barred. Blocks
+ * have a role of their own. A customer's payment is told from these by a few of its words.
+ */
+export function isBarredTransfer(rights: Rights, records: Uint32Array, at: number): boolean {
+  const codeAndFlags = records[at + TransferWord.codeAndFlags]!;
+  const flags = codeAndFlags >>> 16;
+  const isInDoubt =
+    isReservedWord(records[at + TransferWord.debitAccountId]!) ||
+    isReservedWord(records[at + TransferWord.creditAccountId]!) ||
+    (flags & (closingDebit | closingCredit)) !== 0 ||
+    (isMarked(records[at + TransferWord.debitAccountId]!) && hasOpenForm(codeAndFlags & 0xffff));
+  if (!isInDoubt || isBlocking(records, at)) return false;
+  const transfer = transferFieldsAt(records, at);
+  const closesDeposit =
+    ((flags & closingDebit) !== 0 && isDepositId(transfer.debitAccountId)) ||
+    ((flags & closingCredit) !== 0 && isDepositId(transfer.creditAccountId));
+  return isBarred(rights, transfer.ledger) && (closesDeposit || isBanksTransfer(transfer));
+}
+
+/** Gives the posts and voids that leave out so much that only their holds can be judged. */
+export function eventsToLookUp(records: Uint32Array, count: number): number[] {
+  const events: number[] = [];
+  for (let event = 0, at = 0; event < count; event += 1, at += RECORD_WORDS) {
+    const flags = records[at + TransferWord.codeAndFlags]! >>> 16;
+    if ((flags & (postPendingTransfer | voidPendingTransfer)) === 0) continue;
+    const lacksLedger =
+      records[at + TransferWord.ledger] === 0 &&
+      (isReservedWord(records[at + TransferWord.debitAccountId]!) ||
+        isReservedWord(records[at + TransferWord.creditAccountId]!));
+    if (lacksLedger || isUnnamed(records, at)) events.push(event);
+  }
+  return events;
+}
 
 /** Reads the transfer or row that begins at `at`. */
 export function transferFieldsAt(

@@ -6,8 +6,9 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { isZero } from '../../../ledger/u128.ts';
-import type { Rights } from '../access/rights.ts';
+import { mayBeBarred, type Rights } from '../access/rights.ts';
 import type { IsInside, Scope } from '../access/scope.ts';
+import { sameId } from '../books/row.ts';
 import { EvenkeelError } from '../error.ts';
 import { SCOPED_PAGES_MAX } from '../limits.ts';
 import { ArchivedError } from '../reads/archived.ts';
@@ -19,6 +20,7 @@ import type {
 } from '../reads/query.ts';
 import { concat } from '../words.ts';
 import type { GatewayDone, LedgerGateway, PageDone, RequestHandle, StatementsDone } from './api.ts';
+import { eventsToLookUp, isBarredAccount, isBarredTransfer } from './bank-rights.ts';
 import {
   firstWithoutRole,
   isBlockAccountId,
@@ -38,6 +40,7 @@ const NO_TOKEN = new Uint8Array(0);
  * lies outside. Neither tells an account outside from one that doesn't exist.
  *
  * The role `compliance` sets and lifts blocks, and sees accounts and their blocks (block-rights.ts).
+ * In a reserved ledger, the bank's accounts need the role `lender` too (bank-rights.ts).
  *
  * A request that needs no unit for its refusal has its `done` called at once.
  */
@@ -57,6 +60,14 @@ export class ScopedGateway implements LedgerGateway {
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle {
     const { writes } = this.#rights;
     const ids = Array.from({ length: count }, (_, event) => event * RECORD_WORDS + AccountWord.id);
+    const barred = ids.findIndex((at) =>
+      isBarredAccount(this.#rights, records, at - AccountWord.id),
+    );
+    if (barred >= 0)
+      return refused(
+        done,
+        this.#barred(`accounts[${barred}].id`, 'create an account with an id of the bank'),
+      );
     const elsewhere = writes.isAll
       ? []
       : ids.filter((at) => this.#isInside(writes, records, at) === undefined);
@@ -90,8 +101,11 @@ export class ScopedGateway implements LedgerGateway {
     const lacking = firstWithoutRole(this.#rights, records, count);
     if (lacking !== null)
       return refused(done, this.#denied(`transfers[${lacking.event}].flags`, lacking.what));
-    const create = () =>
+    const book = () =>
       this.#gateway.createTransfers(records, count, balances, done, isBundle, messages);
+    const create = mayBeBarred(this.#rights)
+      ? () => this.#unlessBarred(records, count, done, book)
+      : book;
     if (this.#firstOutside(records, count, balances, this.#isInside) < 0) return create();
     const search = this.#search(done);
     search.find(records, sidesOf(count, RECORD_WORDS), () => {
@@ -100,6 +114,40 @@ export class ScopedGateway implements LedgerGateway {
       else done(this.#sideDenied(records, at, search.isInside), NO_WORDS);
     });
     return search;
+  }
+
+  /** A hold that no unit has yet is none of the bank's, whose holds have ids that nobody can guess. */
+  #unlessBarred(
+    records: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    book: () => RequestHandle,
+  ): RequestHandle {
+    const refuse = (event: number) =>
+      refused(
+        done,
+        this.#barred(
+          `transfers[${event}]`,
+          "book on the bank's own accounts, close a deposit, or copy the form of the bank's transfers",
+        ),
+      );
+    for (let event = 0; event < count; event += 1)
+      if (isBarredTransfer(this.#rights, records, event * RECORD_WORDS)) return refuse(event);
+    const events = eventsToLookUp(records, count);
+    if (events.length === 0) return book();
+    const search = this.#search(done);
+    const placeOf = (event: number) => event * RECORD_WORDS + TransferWord.pendingId;
+    const ids = concat(events.map((event) => records.subarray(placeOf(event), placeOf(event) + 4)));
+    const found: GatewayDone = (error, rows) => {
+      // The bank's holds are never archived.
+      if (error !== null && !(error instanceof ArchivedError)) return done(error, NO_WORDS);
+      const holds = rowsWhere(rows, TRANSFER_ROW_WORDS, (at) =>
+        isBarredTransfer(this.#rights, rows, at),
+      );
+      if (holds.length === 0) search.add(book());
+      else refuse(events.find((event) => sameId(holds, 0, records, placeOf(event)))!);
+    };
+    return search.add(this.#gateway.lookupTransfers(ids, events.length, found));
   }
 
   lookupAccounts(
@@ -285,6 +333,10 @@ export class ScopedGateway implements LedgerGateway {
     else if (side === 'debit' && this.#overdrawsOutside(records, record, isInside))
       verb = 'overdraw';
     return this.#denied(field, `may not ${verb} this account, or there is none`);
+  }
+
+  #barred(field: string, what: string): EvenkeelError {
+    return this.#denied(field, `may not ${what} in a reserved ledger without the role lender`);
   }
 
   #denied(field: string, what: string): EvenkeelError {

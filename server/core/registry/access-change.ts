@@ -10,6 +10,8 @@ export type RightsChange =
   | ({ readonly change: 'grant' } & Grants)
   /** Without ledgers all grants of the role go. */
   | ({ readonly change: 'revoke' } & Pick<Grants, 'name' | 'role' | 'ledgers'>)
+  /** Reserves the bank's accounts in these ledgers for the bank, or with `undo` opens them again. */
+  | { readonly change: 'reserve'; readonly ledgers: readonly number[]; readonly undo: boolean }
   /** Neither rights nor four eyes can be switched off again. */
   | {
       readonly change: 'enable';
@@ -79,6 +81,11 @@ export function accessRequestProblem({ id, by, atMs, change }: AccessRequest): s
       return holderProblem(change);
     case 'enable':
       return null;
+    case 'reserve':
+      return change.ledgers.length > 0 &&
+        change.ledgers.every((one) => Number.isInteger(one) && one > 0)
+        ? null
+        : "ledger: missing; give the number of the institution's ledger";
     case 'ask':
       return operationProblem(change.operation);
     case 'approve':
@@ -103,7 +110,7 @@ function operationProblem(operation: Operation): string | null {
 }
 
 export function isOperation(asked: RightsChange | Operation): asked is Operation {
-  return !['grant', 'revoke', 'enable'].includes(asked.change);
+  return !['grant', 'revoke', 'reserve', 'enable'].includes(asked.change);
 }
 
 export function isLayoutOperation(asked: { readonly change: string }): asked is LayoutOperation {
@@ -131,6 +138,8 @@ export function describe(asked: RightsChange | Operation): string {
       return `revoke ${asked.role} from ${asked.name}${ledgersText(asked)}`;
     case 'enable':
       return 'grant all roles to local';
+    case 'reserve':
+      return `${asked.undo ? 'let all writers' : 'let only the bank'} book on the bank's accounts in ledger ${asked.ledgers.join(', ')}`;
     case 'addServer':
       return `add server ${JSON.stringify(asked.server)}`;
     case 'removeServers':

@@ -34,6 +34,8 @@ export interface AccessState {
    */
   readonly isStrict: boolean;
   readonly grants: readonly Grant[];
+  /** Only the bank books on its accounts in these ledgers. A state that never had one lacks the field. */
+  readonly reserved?: readonly number[];
   readonly approvals: readonly Approval[];
   readonly lastNumber: number;
   /** The newest requests have their outcomes here, for when one of them comes again. */
@@ -129,11 +131,12 @@ function decide(state: AccessState, request: AccessRequest): AccessStep {
 
 /** Four eyes that are not strict yet cover only these changes of rights. */
 function isWeighty(change: RightsChange): boolean {
-  return change.change === 'enable' || ['operator', 'administrator'].includes(change.role);
+  return !('role' in change) || ['operator', 'administrator'].includes(change.role);
 }
 
 function changeRights(state: AccessState, change: RightsChange): AccessStep {
   if (change.change === 'revoke') return revoke(state, change);
+  if (change.change === 'reserve') return reserve(state, change);
   if (change.change === 'enable') {
     const enabled = { ...state, isInForce: true, fourEyes: state.fourEyes || change.fourEyes };
     const roles = change.withOverdrawer
@@ -188,6 +191,14 @@ function revoke(state: AccessState, change: RightsChange & { change: 'revoke' })
     ({ askedBy, asked, isDone }) => isDone || askedBy !== name || roleFor(asked) !== role,
   );
   return done({ ...state, grants, approvals }, true);
+}
+
+function reserve(state: AccessState, change: RightsChange & { change: 'reserve' }): AccessStep {
+  const before = state.reserved ?? [];
+  const others = before.filter((ledger) => !change.ledgers.includes(ledger));
+  const reserved = change.undo ? others : [...others, ...new Set(change.ledgers)];
+  if (reserved.length === before.length) return done(state, false);
+  return done({ ...state, reserved: reserved.sort((a, b) => a - b) }, true);
 }
 
 /** Whoever asks for the same again, as after a lost answer, gets the same number. */

@@ -1,6 +1,9 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { votersOf } from '../../../consensus/membership.ts';
 import type { RaftStatus } from '../../../consensus/raft.ts';
+import { u128Words } from '../../../ledger/books/settle-cut.ts';
+import { OwnCode } from '../../../proto/bank/codes.ts';
+import { ownAccountId } from '../../../proto/bank/ids.ts';
 import {
   type GetTopologyResponse,
   GetTopologyResponseSchema,
@@ -10,8 +13,10 @@ import {
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Access } from '../../api/access/access.ts';
 import { consoleAddressOf } from '../../api/console/addresses.ts';
+import { ledgerInfoOf } from '../../api/services/cluster.ts';
 import { arbiterStatusOf } from '../../arbiter/host.ts';
 import type { AuditTrouble } from '../../audit/troubles.ts';
+import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import type { CopyProgress } from '../../core/catch-up/incoming-copy.ts';
 import type { Release } from '../../core/release.ts';
 import type { Group } from '../../core/replication/group.ts';
@@ -48,6 +53,7 @@ export function topologyView(
   const slots = slotOwners === null ? null : slotRanges(slotOwners);
   const consoleAddress = consoleAddressOf(config);
   const promotion = promotionView(core);
+  const rights = access.authority.state;
   return create(GetTopologyResponseSchema, {
     clusterId: config.clusterId,
     protocolVersion: protocol.max,
@@ -64,11 +70,7 @@ export function topologyView(
       certNames: servers.map(certNameOf),
       removedServerIds: [...(topology?.removed ?? [])],
     },
-    ledgers: (topology?.ledgers ?? []).map(({ ledger, currencyCode = '', ...rest }) => ({
-      number: ledger,
-      currencyCode,
-      ...rest,
-    })),
+    ledgers: (topology?.ledgers ?? []).map((ledger) => ledgerInfoOf(ledger, rights)),
     units: Array.from({ length: config.units }, (_, i) => {
       const id = i + 1;
       const unit = core.unit(id);
@@ -99,7 +101,11 @@ export function topologyView(
     ruleVersion,
     clusterVersion: core.version.current,
     tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs), chain: [...tls.chain] },
-    access: { inForce: access.authority.state.isInForce, troubles: access.troubles() },
+    access: {
+      inForce: rights.isInForce,
+      troubles: access.troubles(),
+      unprotectedLedgers: unprotectedLedgers(core),
+    },
     ...(promotion && { promotion }),
     program: { version: VERSION },
     ...(consoleAddress !== null && { console: { address: consoleAddress } }),
@@ -117,6 +123,15 @@ function clusterTimeMs(core: Server, units: number, clockErrorMs: number): bigin
   );
   const reachedMs = bookedMs.length === 0 ? 0 : Math.min(...bookedMs);
   return BigInt(Math.max(Math.round(Date.now() - clockErrorMs), reachedMs));
+}
+
+/** An institution is known here by the account of its control records. */
+function unprotectedLedgers({ registry, isInside }: Server): number[] {
+  const reserved = new Set(registry.access.isInForce ? registry.access.reserved : []);
+  return (registry.topology?.ledgers ?? []).flatMap(({ ledger }) => {
+    const id = Uint32Array.from(u128Words(ownAccountId(ledger, OwnCode.diary)));
+    return !reserved.has(ledger) && isInside(ALL_RIGHTS.reads, id, 0) === true ? [ledger] : [];
+  });
 }
 
 function recoveryView({ unit, raft }: Group): MessageInitShape<typeof RecoverySchema> {

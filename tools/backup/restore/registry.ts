@@ -7,7 +7,7 @@ import type { ServerConfig } from '../../../server/system/config/config.ts';
 
 /**
  * Gives the entries with which the registry of a restored cluster begins: zones and servers are the
- * new ones, and ledgers and grants those of the cut. Rights are in force if the new configuration
+ * new ones, and ledgers, their reservations and grants those of the cut. Rights are in force if the new configuration
  * names administrators, and units spread over more servers than copies, as in any new cluster.
  */
 export function registryEntries(
@@ -20,6 +20,8 @@ export function registryEntries(
   const changes = registry.grants.map(({ ledger, ...grant }): RightsChange => {
     return { change: 'grant', ...grant, ledgers: ledger === ALL_LEDGERS ? [] : [ledger] };
   });
+  if (registry.reserved)
+    changes.push({ change: 'reserve', ledgers: registry.reserved, undo: false });
   // This comes last, or the grants before it would wait for a second person.
   if (hasRights && registry.fourEyes) {
     changes.push({ change: 'enable', keepLocal: false, fourEyes: true });
