@@ -179,6 +179,20 @@ test('a damaged page is found or changes no answer, and no commit hides it', () 
   );
 });
 
+test('the check finds a wrong key in an inner page, which a scan passes and a search does not', () => {
+  const [{ bytes }, file] = [fullBooks(1), newFile()];
+  restore(file, bytes);
+  const database = new Sqlite(file);
+  const inner = "SELECT pgoffset FROM dbstat WHERE name = 'transfer_row' AND pagetype = 'internal'";
+  const page = database.prepare(inner).pluck().get() as number;
+  database.close();
+  // The first cell has the number of a page, and then a key of nine bytes.
+  const lowestByte = page + bytes.readUInt16BE(page + 12) + 4 + 8;
+  bytes[lowestByte]! -= 1;
+  restore(file, bytes);
+  expect(() => [...checkBooks(file, 4_096)]).toThrow(/transfer_row.*is missing/);
+});
+
 test('a conversion finds a damaged page, or that changes no answer', () => {
   const file = oldBooks('16-pruned');
   const [bytes, older, other] = [file, oldBooks('16-pruning'), oldBooks('16')].map((one) =>

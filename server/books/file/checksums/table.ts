@@ -124,6 +124,27 @@ export class Table {
   }
 
   /**
+   * Reads all rows, and yields between two transactions. It also searches for each by its key: a scan
+   * does not read the keys in SQLite's inner pages, and one wrong key there hides rows from a search.
+   */
+  *check(): Generator<void> {
+    const { of, where = 'TRUE' } = this.#layout;
+    const search = this.#prepare(
+      `SELECT 1 FROM ${of ? `${of} INDEXED BY ` : ''}${this.#name} WHERE ${where} AND ${this.#keyIs('=')}`,
+    ).pluck();
+    const pages: Generator<Value[][], void> = this.pages();
+    const checkPage = (): boolean => {
+      const { done, value: rows } = pages.next();
+      if (done) return false;
+      for (const row of rows)
+        if (search.get(row.slice(0, this.#widths.length)) === undefined)
+          throw this.#wrongRow(this.#keyOf(row), 0);
+      return true;
+    };
+    while (this.#connection.atomically(checkPage)) yield;
+  }
+
+  /**
    * Reads a table whose value is one blob of words, and joins these, which takes a quarter of the time
    * of `rows`. `wordsAt` gives the length of the value at a place.
    */

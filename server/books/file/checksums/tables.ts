@@ -85,7 +85,7 @@ export class Tables {
 
   /** Reads all rows of all tables and indexes, and yields between two transactions. */
   *check(): Generator<void> {
-    for (const name of TABLE_NAMES) for (const _ of this.get(name).pages()) yield;
+    for (const name of TABLE_NAMES) yield* this.get(name).check();
   }
 
   #openRoot(): void {
