@@ -1,8 +1,12 @@
-import type { AccountTransfer } from '../../client/index.ts';
+import assert from 'node:assert/strict';
+import { type AccountTransfer, TransferFlag } from '../../client/index.ts';
 import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
+import { isDerivedFrom } from '../basics/derived-id.ts';
 import type { LoanEvent } from '../interest/as-if.ts';
-import { isCorrection, type Loan, movementOf } from './loan.ts';
+import { DEBTS, type Debt } from '../interest/terms.ts';
+import { isCharge } from './charged.ts';
+import { ACCOUNT_OF_DEBT, isCorrection, type Loan } from './loan.ts';
 
 export interface Deed extends LoanEvent {
   /** Another program has changed the principal, and not the credit that is left. */
@@ -23,70 +27,98 @@ const OFFERS: readonly number[] = [
  */
 export async function deedsOf(loan: Loan, today: Day): Promise<Deed[]> {
   const { client, diary } = loan.institution;
-  const read = (account: 'principal' | 'feesDue' | 'interestDue' | 'current', code?: number) =>
+  const read = (account: Parameters<Loan['account']>[0], code?: number) =>
     Array.fromAsync(client.statement(loan.account(account), code === undefined ? {} : { code }));
-  const { fee, reversal, waived, repriced } = TransferCode;
-  const isServiced = loan.institution.version >= 2;
-  const [reversals, ...others] = await Promise.all([
-    read('current', reversal + offsetOf(loan)),
-    read('principal'),
-    read('feesDue', fee),
-    ...(isServiced
-      ? [read('feesDue', waived), read('interestDue', waived), read('interestDue', repriced)]
-      : []),
-    ...OFFERS.map((code) => read('current', code + offsetOf(loan))),
+  const [onCurrent, onDebts] = await Promise.all([
+    Promise.all(
+      [...OFFERS, TransferCode.reversal].map((code) => read('current', code + offsetOf(loan))),
+    ),
+    Promise.all(DEBTS.map((debt) => read(ACCOUNT_OF_DEBT[debt]))),
   ]);
-  const reversed = new Set(
-    reversals
-      .filter((row) => row.debitAccountId === loan.institution.own('cash') && row.amount === 0n)
-      .map(({ userData128 }) => userData128),
-  );
+  // The marks are read last, so that no head lacks its own.
+  const marks = await read('undrawn', TransferCode.turn);
+  const starts = new Set(marks.filter((row) => isMark(loan, row)).map((row) => row.timestamp - 1n));
+  const heads = onCurrent.flat().filter(({ timestamp }) => starts.has(timestamp));
+  const orders = new Set(heads.map(({ id }) => id));
+  const reversals = heads.filter(({ code }) => code === TransferCode.reversal + offsetOf(loan));
+  const reversed = new Set(reversals.map(({ userData128 }) => userData128));
+  const rows = [
+    ...heads.filter(({ id }) => !reversed.has(id)).map((row) => ({ row, debt: null })),
+    ...DEBTS.flatMap((debt, i) =>
+      onDebts[i]!.filter((row) => !isWorkedOut(loan, row, orders)).map((row) => ({ row, debt })),
+    ),
+  ].sort((a, b) => Number(a.row.bookedTimestamp - b.row.bookedTimestamp));
   const deeds: Deed[] = [];
-  for (const row of others.flat().sort((a, b) => Number(a.bookedTimestamp - b.bookedTimestamp))) {
+  for (const { row, debt } of rows) {
     const day = await diary.dayOf(loan.unit, row.bookedTimestamp, loan.contract.firstDay, today);
-    const deed = deedOf(loan, row, day);
-    if (deed !== null && !(deed.kind === 'repayment' && reversed.has(row.id))) deeds.push(deed);
+    const deed = debt === null ? offerIn(loan, row, day) : changeIn(loan, debt, row, day);
+    if (deed !== null) deeds.push(deed);
   }
   return deeds;
 }
 
-/** Other programs may use the bank's codes, so the accounts of a transfer must fit too. */
-export function deedOf(loan: Loan, row: AccountTransfer, day: Day): Deed | null {
-  const { code, debitAccountId, creditAccountId, amount, userData32, userData128 } = row;
-  if ([debitAccountId, creditAccountId].includes(loan.account('principal'))) {
-    // Payments and corrections follow from the offers below.
-    const isPayment = code === TransferCode.payment && debitAccountId === loan.account('current');
-    // A line takes corrections only once its write-off is undone.
-    const isLoss =
-      code === TransferCode.loss &&
-      [debitAccountId, creditAccountId].includes(loan.institution.own('losses'));
-    if (isPayment || isLoss || isCorrection(loan, row)) return null;
-    const isForeign = code !== TransferCode.draw || creditAccountId !== loan.account('current');
-    return { day, kind: 'draw', amount: movementOf(loan, row, day).amount, isForeign };
+/**
+ * An order on a credit line begins between cash and the current account, where any program may book the
+ * same. Only the bank's own is followed at once by the mark of the loan's version.
+ */
+export async function isHead(loan: Loan, { timestamp }: AccountTransfer): Promise<boolean> {
+  const query = { code: TransferCode.turn, from: timestamp + 1n, to: timestamp + 1n };
+  const { client } = loan.institution;
+  const { transfers } = await client.accountTransfers(loan.account('undrawn'), query);
+  return transfers.some((row) => isMark(loan, row));
+}
+
+function isMark(loan: Loan, { id }: AccountTransfer): boolean {
+  return isDerivedFrom(id, loan.openedOn);
+}
+
+/** True for the bank's rows on a debt that the course works out by itself, from the offers with these ids. */
+function isWorkedOut(loan: Loan, row: AccountTransfer, orders: ReadonlySet<bigint>): boolean {
+  const { code, debitAccountId, creditAccountId, flags, userData128 } = row;
+  const passes = (name: 'losses' | 'accrued') =>
+    [debitAccountId, creditAccountId].includes(loan.institution.own(name));
+  if (code === TransferCode.payment && debitAccountId === loan.account('current')) {
+    // A refund pays the interest that is due.
+    const isRefund =
+      (flags & TransferFlag.balancingCredit) !== 0 &&
+      creditAccountId === loan.account('interestDue');
+    return isRefund || orders.has(userData128);
   }
-  if (code === TransferCode.fee)
-    return debitAccountId === loan.account('feesDue') ? { day, kind: 'fee', amount } : null;
-  if (code === TransferCode.waived)
-    return {
-      day,
-      kind: creditAccountId === loan.account('feesDue') ? 'fee' : 'interest',
-      amount: -amount,
-    };
-  if (code === TransferCode.repriced)
-    return { day, kind: 'interest', amount: BigInt.asIntN(128, userData128) };
-  const kind = code - offsetOf(loan);
-  const isOffer =
-    OFFERS.includes(kind) &&
-    (loan.number === 0 || row.userData64 === BigInt(loan.number)) &&
-    debitAccountId === loan.institution.own('cash') &&
-    (amount === 0n || amount === userData128);
-  if (!isOffer) return null;
+  // A line takes corrections only once its write-off is undone.
+  if (code === TransferCode.loss) return passes('losses');
+  const isAtOnce = code === TransferCode.backdatedCharge && passes('accrued');
+  return isAtOnce || isCharge(row) || isCorrection(loan, row);
+}
+
+/** Draws, fees, waivers and all that other programs post change one debt by their amount. */
+function changeIn(loan: Loan, debt: Debt, row: AccountTransfer, day: Day): Deed | null {
+  const { code, debitAccountId, creditAccountId, flags, userData128 } = row;
+  if ((flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) !== 0) return null;
+  const amount = debitAccountId === loan.account(ACCOUNT_OF_DEBT[debt]) ? row.amount : -row.amount;
+  if (debt === 'fees') return { day, kind: 'fee', amount };
+  if (debt === 'principal') {
+    const isForeign = code !== TransferCode.draw || creditAccountId !== loan.account('current');
+    return { day, kind: 'draw', amount, isForeign };
+  }
+  const isRepricing =
+    code === TransferCode.repriced && creditAccountId === loan.institution.own('interestIncome');
+  return { day, kind: 'interest', amount: isRepricing ? BigInt.asIntN(128, userData128) : amount };
+}
+
+/** `row` is the head of an order. Gives null for a reversal. */
+export function offerIn(loan: Loan, row: AccountTransfer, day: Day): Deed | null {
+  const kind = row.code - offsetOf(loan);
+  if (!OFFERS.includes(kind)) return null;
+  assert(
+    row.amount === 0n || row.amount === row.userData128,
+    'all of an offer is paid in, or none',
+  );
   // The day that a correction names may be a first day that was corrected since.
-  const named = Math.min(Math.max(userData32, loan.contract.firstDay), day);
+  const named = Math.min(Math.max(row.userData32, loan.contract.firstDay), day);
   return {
     day: kind === TransferCode.repayment ? day : named,
     kind: kind === TransferCode.backdatedDraw ? 'draw' : 'repayment',
-    amount: userData128,
+    amount: row.userData128,
     orderId: row.id,
   };
 }

@@ -6,7 +6,7 @@ import { dayOfBooking } from '../institution/calendar.ts';
 import { courseOf } from '../interest/as-if.ts';
 import { recoveredAt, transfersOfBounce } from './claim.ts';
 import { readCredit } from './credit.ts';
-import { type Deed, deedOf, deedsOf, offsetOf } from './deeds.ts';
+import { type Deed, deedsOf, isHead, offerIn, offsetOf } from './deeds.ts';
 import { differenceOf } from './difference.ts';
 import type { Loan } from './loan.ts';
 import { type Basis, bookOffer, numbered } from './offer.ts';
@@ -63,8 +63,8 @@ async function findRepayment(
   for (const code of [TransferCode.repayment, TransferCode.backdatedRepayment]) {
     const query = { reversed: true, side: 'credits', code: code + offsetOf(loan) } as const;
     const row = await findRow(institution.client, loan.account('current'), query, isMeant);
-    if (row === undefined) continue;
-    const deed = deedOf(loan, row, await dayOfBooking(institution, unit, row.timestamp));
+    if (row === undefined || !(await isHead(loan, row))) continue;
+    const deed = offerIn(loan, row, await dayOfBooking(institution, unit, row.timestamp));
     if (deed?.kind === 'repayment')
       return { ...deed, paidIn: row.amount, timestamp: row.timestamp };
   }
