@@ -24,6 +24,7 @@ export { checkDay, type DayCheck } from './days/check.ts';
 export { type Closed, closeDay, closeEndedDays } from './days/close.ts';
 export { DEFAULT_RATES, type Rates, WorkPace } from './days/pace.ts';
 export { type Repriced, repriceLoans } from './days/repricing.ts';
+export type { NamedStrays } from './days/strays.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
 export { closeDeposit } from './deposits/close.ts';
 export { Deposit } from './deposits/deposit.ts';

@@ -412,6 +412,12 @@ describe('a runner of several institutions', () => {
       ids.map((id) => ({ id, ledger: EUR, code: 1, flags: AccountFlag.spread })),
     );
     await cards.transfer(transferOf(EUR, diary, workedEntry(0), id()));
+    const [eur, { units }] = [
+      { number: EUR, currency: 'EUR', scale: 2 },
+      await operator.topology(),
+    ];
+    expect(await Institution.find(operator, eur, units)).toBeNull();
+    await cards.transfer(transferOf(EUR, diary, workedEntry(0), derivedId(0, 'the work', 0)));
     expect(await runOn(operator, [EUR, ledgers])).toContain('EUR has control records');
     expect(await isDone(institution)).toBe(true);
   });

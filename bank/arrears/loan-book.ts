@@ -3,10 +3,11 @@ import { BorrowerCode, debitBalance, LaterBorrowerCode, siblingId } from '../bas
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { accountPages } from '../days/accounts-at.ts';
+import { type NamedStrays, Strays } from '../days/strays.ts';
 import type { Institution } from '../institution/institution.ts';
 import { isClaim } from '../loans/claim.ts';
 import { Loan } from '../loans/loan.ts';
-import { pastDueOf } from './past-due.ts';
+import { type PastDue, pastDueOf } from './past-due.ts';
 
 /** The loans that are `fromDays` to `toDays` past due. The last band has no end. */
 export interface Band {
@@ -24,6 +25,8 @@ export interface LoanBook {
   readonly bands: readonly Band[];
   /** These are off the balance sheet. `claims` is what has not been recovered. */
   readonly writtenOff: { readonly loans: number; readonly claims: bigint };
+  /** These accounts were left out, since they are no loans or can't be worked out. */
+  readonly strays?: NamedStrays;
 }
 
 const BANDS_FROM = [0, 1, 31, 61, 91, 181];
@@ -43,6 +46,7 @@ export async function loanBook(
     return { fromDays, toDays, loans: 0, principal: 0n, due: 0n };
   });
   const writtenOff = { loans: 0, claims: 0n };
+  const strays = new Strays(institution, present);
   let seen = 0;
   await inParallel(institution.units, UNITS_AT_ONCE, async (unit) => {
     const unpaid = new Set<bigint>();
@@ -51,18 +55,20 @@ export async function loanBook(
         for (const account of page)
           if (debitBalance(account) > 0n) unpaid.add(siblingId(account.id, BorrowerCode.principal));
     for await (const page of pagesOf(institution, unit, BorrowerCode.principal)) {
-      const all = page.flatMap((account) => {
-        const loan = Loan.of(institution, account);
-        return loan === null
-          ? []
-          : { loan, principal: debitBalance(account), isUnpaid: unpaid.has(account.id) };
-      });
-      const pastDue = await pastDueOf(
-        all.filter(({ isUnpaid }) => isUnpaid).map(({ loan }) => loan),
-        present,
+      const all = await strays.loansAmong(page);
+      const pastDue = new Map<Loan, PastDue>();
+      const behind = all.filter(([, { id }]) => unpaid.has(id)).map(([loan]) => loan);
+      const read = async (some: readonly Loan[]) => {
+        for (const [i, one] of (await pastDueOf(some, present)).entries())
+          pastDue.set(some[i]!, one);
+      };
+      await strays.apart(behind, read, (loan, { message }) =>
+        strays.addAccount(loan.account('principal'), `can't be worked out: ${message}`),
       );
-      for (const { principal, isUnpaid } of all) {
-        const { days, amount } = isUnpaid ? pastDue.shift()! : { days: 0, amount: 0n };
+      for (const [loan, account] of all) {
+        if (unpaid.has(account.id) && !pastDue.has(loan)) continue;
+        const principal = debitBalance(account);
+        const { days, amount } = pastDue.get(loan) ?? { days: 0, amount: 0n };
         if (principal + amount === 0n) continue;
         const band = bands.findLast(({ fromDays }) => fromDays <= days)!;
         band.loans += 1;
@@ -74,12 +80,20 @@ export async function loanBook(
     }
     for await (const page of pagesOf(institution, unit, LaterBorrowerCode.writtenOff)) {
       for (const account of page.filter(isClaim)) {
+        if (!isClaimOfLoan(institution, account)) continue;
         writtenOff.loans += 1;
         writtenOff.claims += debitBalance(account);
       }
     }
   });
-  return { day: present.today, bands, writtenOff };
+  return { day: present.today, bands, writtenOff, ...strays.field };
+}
+
+/** The account of a claim has the loan's contract, and an id that follows from it. */
+function isClaimOfLoan(institution: Institution, account: Account): boolean {
+  const code = BorrowerCode.principal;
+  const loan = Loan.of(institution, { ...account, id: siblingId(account.id, code), code });
+  return loan?.account('writtenOff') === account.id;
 }
 
 function pagesOf(

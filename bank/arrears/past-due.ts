@@ -1,5 +1,5 @@
 import { type Account, type AccountTransfers, TransferFlag } from '../../client/index.ts';
-import { BorrowerCode, debitBalance, TransferCode } from '../basics/chart.ts';
+import { BorrowerCode, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
 import { completed, readNewestSteps, replay } from '../instalments/history.ts';
@@ -7,6 +7,7 @@ import { dayOfBooking } from '../institution/calendar.ts';
 import type { Present } from '../institution/institution.ts';
 import { timingOf } from '../interest/accrual.ts';
 import { dueDay, indexOn } from '../interest/periods.ts';
+import { isCharge } from '../loans/charged.ts';
 import type { Loan } from '../loans/loan.ts';
 import { inBatches } from '../loans/uncharged.ts';
 
@@ -66,10 +67,9 @@ async function ofLine(loan: Loan, first: AccountTransfers, today: Day): Promise<
       if (left === 0n || row.amount === 0n || (row.flags & NOT_POSTED) !== 0) continue;
       const unpaid = row.amount < left ? row.amount : left;
       left -= unpaid;
-      const charged =
-        row.code === TransferCode.charge && row.userData32 > 0
-          ? row.userData32 + 1
-          : await dayOfBooking(institution, loan.unit, row.bookedTimestamp, today);
+      const charged = isCharge(row)
+        ? row.userData32 + 1
+        : await dayOfBooking(institution, loan.unit, row.bookedTimestamp, today);
       const due = dueDay(timing, indexOn(timing, charged - 1) + 1);
       if (due > today) continue;
       pastDue.days = Math.max(pastDue.days, today - due);

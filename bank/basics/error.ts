@@ -71,9 +71,11 @@ export function refused(what: string, results: readonly { readonly status: strin
   );
 }
 
+export class UnseenError extends BankError {}
+
 /** Accounts that must be there are missing from an answer. */
 export function unseen(code: number): BankError {
-  return new BankError(
+  return new UnseenError(
     'refused',
     `the accounts with code ${code} can't be read; use a reader whose grant is not limited by codes`,
   );

@@ -17,6 +17,13 @@ const UNITS_AT_ONCE = 16;
 const ACCOUNTS_AT_ONCE = 16;
 const KEPT_ENDS = [IdEnd.deposit, IdEnd.accrued];
 
+interface Scan {
+  readonly day: Day;
+  readonly code?: number;
+  /** Reads one unit's accounts, from those of this timestamp on. */
+  readonly only?: { readonly unit: number; readonly from: bigint };
+}
+
 /**
  * Reads the institution's accounts, or those with one code, with their balances at the end of a closed
  * day. Each unit has a worker of its own, which waits for `take` before it reads on.
@@ -26,11 +33,11 @@ const KEPT_ENDS = [IdEnd.deposit, IdEnd.accrued];
  */
 export async function forAccountsAt(
   { client, diary, ledger, units }: Institution,
-  { day, code }: { readonly day: Day; readonly code?: number },
+  { day, code, only }: Scan,
   take: (accounts: readonly Account[]) => void | Promise<void>,
 ): Promise<ReadonlySet<number>> {
   const archivedCodes = new Set<number>();
-  await inParallel(units, UNITS_AT_ONCE, async (unit) => {
+  await inParallel(only ? [only.unit] : units, UNITS_AT_ONCE, async (unit) => {
     const at = await diary.cutOf(day, unit);
     const query = {
       unit,
@@ -38,9 +45,9 @@ export async function forAccountsAt(
       ...(code !== undefined && { code }),
     };
     async function* pages(): AsyncGenerator<readonly Account[]> {
-      let from = 0n;
+      let from = only?.from ?? 0n;
       try {
-        for await (const page of accountPages(client, { ...query, at })) {
+        for await (const page of accountPages(client, { ...query, from, at })) {
           yield page;
           from = (page.at(-1)?.timestamp ?? from - 1n) + 1n;
         }
@@ -60,7 +67,7 @@ export async function forAccountsAt(
               archivedCodes.add(own);
             }
           });
-          yield accounts;
+          yield accounts.sort((a, b) => Number(a.timestamp - b.timestamp));
         }
       }
     }
@@ -98,4 +105,15 @@ async function workedBack(
     if (page.nextPageToken === null) return account;
     page = await client.accountTransfers(id, { ...query, pageToken: page.nextPageToken });
   }
+}
+
+/** Works as `lookupAccounts`, for any number of ids. */
+export async function lookUpAll(
+  client: EvenkeelClient,
+  ids: readonly bigint[],
+): Promise<Account[]> {
+  const accounts: Account[] = [];
+  for (let at = 0; at < ids.length; at += PAGE_ROWS)
+    accounts.push(...(await client.lookupAccounts(ids.slice(at, at + PAGE_ROWS))));
+  return accounts;
 }

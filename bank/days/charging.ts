@@ -1,13 +1,14 @@
 import type { Day } from '../basics/dates.ts';
-import type { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
+import { isOfOneCustomer } from '../basics/own-fault.ts';
 import { Deposit } from '../deposits/deposit.ts';
 import { workDeposits } from '../deposits/work.ts';
 import type { Present } from '../institution/institution.ts';
-import { chargeThrough, isRefusal } from '../loans/charge.ts';
+import { chargeThrough } from '../loans/charge.ts';
 import type { Loan } from '../loans/loan.ts';
 import { unchargedOf } from '../loans/uncharged.ts';
 import type { Turns } from './pace.ts';
+import type { Strays } from './strays.ts';
 
 /**
  * A batch waits for three answers in turn, so another must be under way to keep the servers busy. More
@@ -17,15 +18,30 @@ export const BATCHES_AT_ONCE = 2;
 /** A server reads a batch's statements in one go, and its customers wait meanwhile. */
 export const LOANS_A_BATCH = 128;
 
-/** Counts what came of the loans and deposits that needed work. */
+/** Counts the loans and deposits, and what came of those that needed work. */
 export class Outcomes {
+  loans = 0;
+  deposits = 0;
   /** These were booked here, and not by another runner. */
   charges = 0;
   postings = 0;
   /** The ledger has refused the charges of so many loans. */
   readonly refusals = { count: 0, first: '' };
+  readonly strays: Strays;
 
-  refuse(of: Loan | Deposit, { message }: BankError): void {
+  constructor(strays: Strays) {
+    this.strays = strays;
+  }
+
+  /** Does work for a batch, and for all others if one of them fails. */
+  apart<Item extends Loan | Deposit>(
+    batch: readonly Item[],
+    work: (some: readonly Item[]) => Promise<void>,
+  ): Promise<void> {
+    return this.strays.apart(batch, work, (item, error) => this.refuse(item, error));
+  }
+
+  refuse(of: Loan | Deposit, { message }: Error): void {
     const { party, number } = of;
     const [who, what] = of instanceof Deposit ? ['customer', 'deposit'] : ['borrower', 'loan'];
     this.refusals.count += 1;
@@ -61,6 +77,7 @@ export class Batches<Item extends { readonly unit: number }> {
   /** Does the rest. All that was added is done when this resolves. */
   async finish(): Promise<void> {
     for (const batch of this.#gathered.values()) await this.#begin(batch);
+    this.#gathered.clear();
     await Promise.all(this.#underWay);
     if (this.#errors.length > 0) throw this.#errors[0];
   }
@@ -89,7 +106,7 @@ export async function chargeLines(
       const count = await chargeThrough(uncharged, day, present);
       outcomes.charges += count;
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isOfOneCustomer(error)) throw error;
       outcomes.refuse(uncharged.loan, error);
     }
   });

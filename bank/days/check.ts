@@ -6,11 +6,12 @@ import { chartOf } from '../institution/chart.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { chargedAtOnce, interestOf, UNIT_PARTS } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';
-import { chargedSoFar } from '../loans/charged.ts';
-import { Loan } from '../loans/loan.ts';
+import type { Loan } from '../loans/loan.ts';
 import { inBatches, principalsSince } from '../loans/uncharged.ts';
+import { isInterestBooked } from '../reports/balances.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { type Accrued, Payable } from './payable.ts';
+import { chargedAt, type NamedStrays, Strays } from './strays.ts';
 import { productsOn, totalsOf } from './totals.ts';
 
 export interface DayCheck {
@@ -23,6 +24,10 @@ export interface DayCheck {
   readonly wrong: readonly string[];
   /** The day lies behind the horizon, and the sums of these codes could not be compared. */
   readonly archivedCodes?: readonly number[];
+  /** False until the day's totals are booked. The rest adds up before that too. */
+  readonly isInterestBooked: boolean;
+  /** These accounts of the day, and these control records of any day, are not the bank's and were left out. */
+  readonly strays?: NamedStrays;
 }
 
 /**
@@ -40,13 +45,14 @@ export async function checkDay(
   const sums = new Map<number, bigint>();
   const spread = new Set<bigint>();
   const seen = { accounts: 0, loans: 0, deposits: 0, owedParts: 0n };
-  const payable = new Payable(institution, present, day, accrued);
+  const strays = new Strays(institution, present, day);
+  const payable = new Payable(institution, present, day, accrued, strays);
   const archived = await forAccountsAt(institution, { day }, async (accounts) => {
     for (const account of accounts)
       sums.set(account.code, (sums.get(account.code) ?? 0n) + debitBalance(account));
-    const loans = accounts.flatMap((account) => Loan.of(institution, account) ?? []);
+    const loans = (await strays.loansAmong(accounts)).map(([loan]) => loan);
     for (const some of inBatches(loans)) {
-      const parts = await unchargedParts(some, present, day, accrued);
+      const parts = await unchargedParts(some, present, day, accrued, strays);
       seen.owedParts += parts;
     }
     seen.loans += loans.length;
@@ -82,7 +88,9 @@ export async function checkDay(
   wrong.push(...payable.differences());
   const counted = present.terms.some(({ deposit }) => deposit) && { deposits: seen.deposits };
   const skipped = archived.size > 0 && { archivedCodes: [...archived].sort((a, b) => a - b) };
-  return { day, accounts: seen.accounts, loans: seen.loans, ...counted, wrong, ...skipped };
+  await strays.addRecords();
+  const found = { day, accounts: seen.accounts, loans: seen.loans, ...counted, wrong, ...skipped };
+  return { ...found, isInterestBooked: await isInterestBooked(institution, day), ...strays.field };
 }
 
 /** Totals are booked after their days, perhaps long after, so each product's last one is looked for. */
@@ -113,9 +121,9 @@ async function unchargedParts(
   { terms, today }: Present,
   day: Day,
   accrued: Accrued,
+  strays: Strays,
 ): Promise<bigint> {
-  const { institution, unit } = loans[0]!;
-  const charges = await chargedSoFar(loans, await institution.diary.cutOf(day, unit));
+  const charges = await chargedAt(loans, day, strays);
   const totalled = loans.map(({ contract }) =>
     Math.max(accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1),
   );

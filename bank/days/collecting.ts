@@ -1,4 +1,11 @@
-import { debitBalance, LaterBorrowerCode } from '../basics/chart.ts';
+import type { Account } from '../../client/index.ts';
+import {
+  BorrowerCode,
+  debitBalance,
+  LaterBorrowerCode,
+  numberedId,
+  siblingId,
+} from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { readPricings } from '../instalments/accruals.ts';
@@ -8,74 +15,97 @@ import type { Pricing } from '../interest/accrual.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
 import { Loan } from '../loans/loan.ts';
 import { inBatches } from '../loans/uncharged.ts';
-import { forAccountsAt } from './accounts-at.ts';
+import { forAccountsAt, lookUpAll } from './accounts-at.ts';
 import { BATCHES_AT_ONCE, LOANS_A_BATCH, type Outcomes } from './charging.ts';
 import type { WorkPace } from './pace.ts';
+import type { Found } from './strays.ts';
 
 /** Gathers the instalment loans that need work when a day has closed, and then does it. */
 export class Collecting {
+  readonly #institution: Institution;
+  readonly #present: Present;
   readonly #day: Day;
   readonly #pace: WorkPace | undefined;
   /** The loans by unit, and then by borrower. */
   readonly #loans = new Map<number, Map<bigint, Loan[]>>();
+  /** The ids of the principals of the loans that have terms of their own. */
+  readonly #ownTerms = new Set<bigint>();
 
   /** `day` is the closed day. */
-  constructor(day: Day, pace: WorkPace | undefined) {
+  constructor(institution: Institution, present: Present, day: Day, pace: WorkPace | undefined) {
+    this.#institution = institution;
+    this.#present = present;
     this.#day = day;
     this.#pace = pace;
   }
 
-  /** Takes a loan with its principal at the end of the day. One that has none may still owe interest. */
-  addIfDue(loan: Loan, principal: bigint): void {
-    const timing = loan.contract.instalments!;
-    const mayOwe = principal > 0n || this.#day < dueDay(timing, timing.count);
-    if (mayOwe && isDueOn(timing, this.#day + 1)) this.#add(loan);
-  }
-
-  /**
-   * Loans in arrears are collected on every day on which their current accounts have money, and on all
-   * days if their product has rules for arrears.
-   */
-  addArrears(institution: Institution, { terms }: Present): Promise<void> {
-    const strict = new Set(terms.flatMap(({ product, late }) => (late ? product : [])));
-    return this.#forLoansWith(institution, LaterBorrowerCode.overdue, async (loans) => {
-      const funded = new Set(await withFunds(loans));
-      for (const loan of loans) {
-        const { product, instalments } = loan.contract;
-        if (funded.has(loan) || strict.has(product) || isDueOn(instalments!, this.#day + 1))
-          this.#add(loan);
-      }
+  /** Finds the loans whose contracts don't tell their rates, or when they need work. It must come first. */
+  async findOwnTerms(): Promise<void> {
+    const code = LaterBorrowerCode.ownTerms;
+    if (!(await this.hasAny(code))) return;
+    await forAccountsAt(this.#institution, { day: this.#day, code }, async (accounts) => {
+      for (const account of accounts)
+        if (debitBalance(account) > 0n)
+          this.#ownTerms.add(siblingId(account.id, BorrowerCode.principal));
+      await this.#pace?.reads.wait(accounts.length);
     });
   }
 
-  /** Takes the loans whose contracts don't tell when they need work. Gives their pricings, by principal's account. */
-  async addOwnTerms(institution: Institution, today: Day): Promise<Map<bigint, Pricing>> {
-    const pricings = new Map<bigint, Pricing>();
-    await this.#forLoansWith(institution, LaterBorrowerCode.ownTerms, async (loans) => {
-      for (const batch of inBatches(loans))
-        for (const [i, pricing] of (await readPricings(batch, today)).entries()) {
-          pricings.set(batch[i]!.account('principal'), pricing);
-          this.#add(batch[i]!);
-        }
-    });
+  /** Gives the pricings of those of one unit's loans that have terms of their own. */
+  async pricingsOf(found: readonly Found<Loan>[]): Promise<Map<Loan, Pricing>> {
+    const own = found.filter(([, { id }]) => this.#ownTerms.has(id)).map(([loan]) => loan);
+    const pricings = new Map<Loan, Pricing>();
+    for (const batch of inBatches(own))
+      for (const [i, pricing] of (await readPricings(batch, this.#present.today)).entries())
+        pricings.set(batch[i]!, pricing);
     return pricings;
   }
 
-  /** Hands on the loans that have a balance on their memo account with this code, some of one unit at a time. */
-  async #forLoansWith(
-    institution: Institution,
-    code: number,
-    take: (loans: Loan[]) => Promise<void>,
-  ): Promise<void> {
-    const day = this.#day;
-    const { balances } = await institution.diary.closed(day);
-    if (!balances.some((one) => one.code === code && one.balance !== 0n)) return;
-    await forAccountsAt(institution, { day, code }, async (accounts) => {
-      const unpaid = accounts.filter((account) => debitBalance(account) > 0n);
-      const loans = unpaid.flatMap((account) => Loan.ofMemo(institution, account) ?? []);
-      if (loans.length > 0) await take(loans);
-      await this.#pace?.reads.wait(accounts.length);
-    });
+  /** Takes a loan with its principal at the end of the day. One that has none may still owe interest. */
+  addIfDue([loan, account]: Found<Loan>): void {
+    const timing = loan.contract.instalments;
+    if (timing === undefined) return;
+    const mayOwe = debitBalance(account) > 0n || this.#day < dueDay(timing, timing.count);
+    if ((mayOwe && isDueOn(timing, this.#day + 1)) || this.#ownTerms.has(account.id))
+      this.#add(loan);
+  }
+
+  /**
+   * Takes one unit's accounts for what is overdue. Loans in arrears are collected on every day on which
+   * their current accounts have money, and on all days if their product has rules for arrears.
+   */
+  async addArrears(accounts: readonly Account[]): Promise<void> {
+    const unpaid = accounts.filter((account) => debitBalance(account) > 0n);
+    const loans = unpaid.flatMap((account) => Loan.ofMemo(this.#institution, account) ?? []);
+    const funded = new Set(loans.length === 0 ? [] : await withFunds(loans));
+    const strict = new Set(
+      this.#present.terms.flatMap(({ product, late }) => (late ? product : [])),
+    );
+    for (const loan of loans) {
+      const { product, instalments } = loan.contract;
+      if (funded.has(loan) || strict.has(product) || isDueOn(instalments!, this.#day + 1))
+        this.#add(loan);
+    }
+  }
+
+  /** Must precede `finish` if only a part of the loans was seen, since a borrower's lower numbers come first. */
+  async addLowerNumbers(): Promise<void> {
+    const loans = [...this.#loans.values()].flatMap((byParty) => [...byParty.values()].flat());
+    const ids = loans.flatMap((loan) =>
+      Array.from({ length: loan.number - 1 }, (_, i) =>
+        numberedId(loan.account('principal'), -1 - i),
+      ),
+    );
+    for (const account of await lookUpAll(this.#institution.client, ids)) {
+      const loan = Loan.of(this.#institution, account);
+      if (loan?.contract.instalments !== undefined) this.#add(loan);
+    }
+  }
+
+  /** True if the memo accounts with this code had a balance at the end of the day. */
+  async hasAny(code: number): Promise<boolean> {
+    const { balances } = await this.#institution.diary.closed(this.#day);
+    return balances.some((one) => one.code === code && one.balance !== 0n);
   }
 
   /** A borrower's loans share one current account, and are served in the order of their numbers. */
@@ -86,16 +116,19 @@ export class Collecting {
         borrowers.slice(i * LOANS_A_BATCH, (i + 1) * LOANS_A_BATCH),
       );
     });
+    this.#loans.clear();
     await inParallel(batches, BATCHES_AT_ONCE, async (borrowers) => {
       for (const own of borrowers) own.sort((a, b) => a.number - b.number);
       for (let place = 0; ; place += 1) {
         const loans = borrowers.flatMap((own) => own[place] ?? []);
         if (loans.length === 0) return;
         await this.#pace?.charges.wait(loans.length);
-        for (const [i, collected] of (await collect(loans, this.#day + 1)).entries()) {
-          if (typeof collected === 'boolean') outcomes.charges += Number(collected);
-          else outcomes.refuse(loans[i]!, collected);
-        }
+        await outcomes.apart(loans, async (some) => {
+          for (const [i, collected] of (await collect(some, this.#day + 1)).entries()) {
+            if (typeof collected === 'boolean') outcomes.charges += Number(collected);
+            else outcomes.refuse(some[i]!, collected);
+          }
+        });
       }
     });
   }

@@ -1,13 +1,13 @@
 import { type Account, formatAmount } from '../../client/index.ts';
 import { debitBalance, hasIdEnd, IdEnd } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { Deposit } from '../deposits/deposit.ts';
+import type { Deposit } from '../deposits/deposit.ts';
 import { balancesSince } from '../deposits/reading.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { UNIT_PARTS } from '../interest/accrual.ts';
 import { accruedOver } from '../interest/deposit-interest.ts';
-import { chargedSoFar } from '../loans/charged.ts';
 import { inBatches } from '../loans/uncharged.ts';
+import { chargedAt, type Strays } from './strays.ts';
 
 /** A product's totals went through this day at the cut, and left so many parts for the next. */
 export type Accrued = ReadonlyMap<number, { readonly through: Day; readonly carried: bigint }>;
@@ -18,11 +18,19 @@ export class Payable {
   readonly #present: Present;
   readonly #day: Day;
   readonly #accrued: Accrued;
+  readonly #strays: Strays;
   /** The accounts have these minor units, and the deposits these parts, by the code for accrued interest. */
   readonly #booked = new Map<number, bigint>();
   readonly #owed = new Map<number, bigint>();
 
-  constructor(institution: Institution, present: Present, day: Day, accrued: Accrued) {
+  constructor(
+    institution: Institution,
+    present: Present,
+    day: Day,
+    accrued: Accrued,
+    strays: Strays,
+  ) {
+    this.#strays = strays;
     this.#institution = institution;
     this.#present = present;
     this.#day = day;
@@ -37,9 +45,12 @@ export class Payable {
   async add(accounts: readonly Account[]): Promise<number> {
     const institution = this.#institution;
     for (const account of accounts)
-      if (hasIdEnd(account.id, IdEnd.accrued))
+      if (
+        hasIdEnd(account.id, IdEnd.accrued) &&
+        account.id === institution.coded('accrued', account.code)
+      )
         add(this.#booked, account.code, -debitBalance(account));
-    const deposits = accounts.flatMap((account) => Deposit.of(institution, account) ?? []);
+    const deposits = (await this.#strays.depositsAmong(accounts)).map(([deposit]) => deposit);
     for (const some of inBatches(deposits)) await this.#addDeposits(some);
     return deposits.length;
   }
@@ -57,10 +68,7 @@ export class Payable {
   /** One that was posted for days whose totals were yet to come counts below 0. */
   async #addDeposits(deposits: readonly Deposit[]): Promise<void> {
     const { terms, today } = this.#present;
-    const postings = await chargedSoFar(
-      deposits,
-      await this.#institution.diary.cutOf(this.#day, deposits[0]!.unit),
-    );
+    const postings = await chargedAt(deposits, this.#day, this.#strays);
     const totalled = deposits.map(({ contract }) =>
       Math.max(this.#accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1),
     );

@@ -1,18 +1,22 @@
-import { BorrowerCode } from '../basics/chart.ts';
-import { BankError, BusyError } from '../basics/error.ts';
+// A loan that refuses a backdated rate gets a control record, with the id of its principal in `userData128`
+// and the number of backdated rates in `userData32`. Each day's work tries it again, and enters a second
+// record once it has the rate.
+import type { Account } from '../../client/index.ts';
+import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { repriceStep } from '../instalments/servicing.ts';
-import type { Institution } from '../institution/institution.ts';
-import { Loan } from '../loans/loan.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import type { Loan } from '../loans/loan.ts';
 import { repriceLine } from '../loans/reprice.ts';
-import { accountPages } from './accounts-at.ts';
+import { accountPages, lookUpAll } from './accounts-at.ts';
 import { Outcomes } from './charging.ts';
 import type { WorkPace } from './pace.ts';
+import { Strays } from './strays.ts';
 
 export interface Repriced {
   /** This call has booked the difference for so many loans. */
   readonly loans: number;
-  /** So many loans have refused it, as for a block. A later call books them. */
+  /** So many loans have refused it, as for a block. The work of each day tries them again. */
   readonly refusals: { readonly count: number; readonly first: string };
 }
 
@@ -20,44 +24,83 @@ interface Options {
   /** Hears how many loans are done. */
   readonly tell?: (loans: number) => void;
   readonly pace?: WorkPace | undefined;
-  readonly outcomes?: Outcomes;
 }
 
 const LOANS_AT_ONCE = 64;
+/** No day has this page of the diary. */
+const REFUSED_PAGE = 0xffff_fffc;
+const { rateRefused, rateTaken } = TransferCode;
 
 /** Books the difference that backdated rates make, for each loan that lacks it. Any number of callers may do so at once. */
 export async function repriceLoans(
   institution: Institution,
-  { tell = () => {}, pace, outcomes = new Outcomes() }: Options = {},
+  { tell = () => {}, pace }: Options = {},
 ): Promise<Repriced> {
   const present = await institution.present();
-  const products = new Set(present.backdated.map(({ product }) => product));
+  const outcomes = new Outcomes(new Strays(institution, present));
   const { client, ledger, units } = institution;
   const counts = { seen: 0, loans: 0 };
-  for (const unit of products.size === 0 ? [] : units) {
-    for await (const page of accountPages(client, {
-      unit,
-      ledger: ledger.number,
-      code: BorrowerCode.principal,
-    })) {
-      const all = page.flatMap((account) => Loan.of(institution, account) ?? []);
-      const loans = all.filter(({ contract }) => products.has(contract.product));
-      await pace?.charges.wait(loans.length);
-      await inParallel(loans, LOANS_AT_ONCE, async (loan) => {
-        try {
-          const isNew = await (loan.contract.instalments ? repriceStep : repriceLine)(
-            loan,
-            present,
-          );
-          counts.loans += Number(isNew);
-        } catch (error) {
-          if (!(error instanceof BankError) || error instanceof BusyError) throw error;
-          outcomes.refuse(loan, error);
-        }
-      });
-      counts.seen += loans.length;
+  for (const unit of present.backdated.length === 0 ? [] : units) {
+    const query = { unit, ledger: ledger.number, code: BorrowerCode.principal };
+    for await (const page of accountPages(client, query)) {
+      const { done, booked } = await repriceAmong(page, present, outcomes, pace);
+      counts.loans += booked;
+      counts.seen += done.length;
       tell(counts.seen);
     }
   }
   return { loans: counts.loans, refusals: outcomes.refusals };
+}
+
+/** Gives the loans among the accounts that have all their rates afterwards, and for how many this call has booked one. */
+export async function repriceAmong(
+  accounts: readonly Account[],
+  present: Present,
+  outcomes: Outcomes,
+  pace: WorkPace | undefined,
+): Promise<{ done: Loan[]; booked: number }> {
+  const products = new Set(present.backdated.map(({ product }) => product));
+  const strays = outcomes.strays.silent;
+  const all = (await strays.loansAmong(accounts)).map(([loan]) => loan);
+  const loans = all.filter(({ contract }) => products.has(contract.product));
+  const result = { done: [] as Loan[], booked: 0 };
+  await pace?.charges.wait(loans.length);
+  await inParallel(loans, LOANS_AT_ONCE, (loan) => {
+    const reprice = async () => {
+      const isNew = await (loan.contract.instalments ? repriceStep : repriceLine)(loan, present);
+      result.booked += Number(isNew);
+      result.done.push(loan);
+    };
+    return strays.apart([loan], reprice, (_, error) => {
+      outcomes.refuse(loan, error);
+      return enter(loan, rateRefused, present);
+    });
+  });
+  return result;
+}
+
+/** Tries the loans again that have refused a backdated rate. */
+export async function repriceRefused(
+  { client, diary }: Institution,
+  present: Present,
+  outcomes: Outcomes,
+  pace: WorkPace | undefined,
+): Promise<void> {
+  if (present.backdated.length === 0) return;
+  const refused = await diary.entries({ code: rateRefused });
+  if (refused.length === 0) return;
+  const taken = Map.groupBy(await diary.entries({ code: rateTaken }), (one) => one.userData128);
+  const ids = refused
+    .filter((one) => !taken.get(one.userData128)?.some((end) => end.userData32 >= one.userData32))
+    .map(({ userData128 }) => userData128);
+  const accounts = await lookUpAll(client, [...new Set(ids)]);
+  const { done } = await repriceAmong(accounts, present, outcomes, pace);
+  await inParallel(done, LOANS_AT_ONCE, (loan) => enter(loan, rateTaken, present));
+}
+
+async function enter(loan: Loan, code: number, { backdated }: Present): Promise<void> {
+  const [userData32, userData128] = [backdated.length, loan.account('principal')];
+  const name = `record ${code} of rate ${userData32} for account ${userData128}`;
+  const entry = { code, page: REFUSED_PAGE, userData32, userData128 };
+  await loan.institution.diary.enter(loan.openedOn, name, [entry]);
 }

@@ -1,15 +1,23 @@
+import assert from 'node:assert/strict';
 import { ArchivedError, formatAmount, type Transfer } from '../../client/index.ts';
 import { BorrowerCode, hasBankId, OwnCode, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
-import { bookOnce } from '../basics/derived-id.ts';
+import { bookOnce, isDerivedFrom } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import type { Deposit } from '../deposits/deposit.ts';
 import { pageKey } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
-import { costOfDays, DUE_DATE_MAX, type Pricing, rounded } from '../interest/accrual.ts';
+import {
+  costOfDays,
+  DUE_DATE_MAX,
+  type Pricing,
+  rounded,
+  UNIT_PARTS,
+} from '../interest/accrual.ts';
 import { accruedOn } from '../interest/deposit-interest.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { Loan, movementOf } from '../loans/loan.ts';
+import { movementOf } from '../loans/loan.ts';
+import type { Strays } from './strays.ts';
 
 /** A day's interest of all loans or deposits of a product, in minor units, and the parts that go into the next day. */
 export interface Total {
@@ -22,7 +30,8 @@ export interface Total {
 export class DayInterest {
   readonly #terms: readonly Terms[];
   readonly #day: Day;
-  readonly #parts = new Map<number, bigint>();
+  /** The exact sums so far, by product. */
+  readonly parts = new Map<number, bigint>();
   /** Credit lines with one product, due date and margin cost the same, which is worked out once. */
   readonly #costs = new Map<number, Map<number, bigint>>();
 
@@ -41,7 +50,7 @@ export class DayInterest {
   }
 
   /** The day's corrections bring the difference for the days before. All of them pass one account. */
-  async addCorrections(institution: Institution): Promise<void> {
+  async addCorrections(institution: Institution, strays: Strays): Promise<void> {
     const { client, diary, units } = institution;
     const day = this.#day;
     const { cutDay, cuts } = await diary.closed(day);
@@ -65,8 +74,9 @@ export class DayInterest {
         row.bookedTimestamp <= (await diary.cutOf(day, unit));
       if (!isOfDay || !hasBankId(accountId, institution.ledger.number, BorrowerCode.principal))
         continue;
-      const loan = Loan.of(institution, (await client.lookupAccounts([accountId]))[0]!);
-      if (loan === null) continue;
+      const [found] = await strays.silent.loansAmong(await client.lookupAccounts([accountId]));
+      if (found === undefined) continue;
+      const [loan] = found;
       const { contract } = loan;
       const { amount, countsFrom } = movementOf(loan, row, day);
       this.#add(contract.product, amount * costOfDays(this.#terms, contract, countsFrom, day - 1));
@@ -78,7 +88,8 @@ export class DayInterest {
     const before = await totalsOf(institution, this.#day - 1);
     const totals = productsOn(this.#terms, this.#day).map((product) => {
       const carriedIn = before.find((total) => total.product === product)?.carried ?? 0n;
-      const { amount, carried } = rounded((this.#parts.get(product) ?? 0n) + carriedIn, 'carry');
+      const { amount, carried } = rounded((this.parts.get(product) ?? 0n) + carriedIn, 'carry');
+      assert(carried >= 0n && carried < UNIT_PARTS, 'less than a minor unit is carried');
       return { product, amount, carried };
     });
     await Promise.all(totals.map((total) => bookTotal(institution, this.#day, total)));
@@ -86,7 +97,7 @@ export class DayInterest {
   }
 
   #add(product: number, parts: bigint): void {
-    this.#parts.set(product, (this.#parts.get(product) ?? 0n) + parts);
+    this.parts.set(product, (this.parts.get(product) ?? 0n) + parts);
   }
 
   #costOf(contract: Pricing): bigint {
@@ -155,6 +166,8 @@ export function totalIn(
     creditAccountId,
     timestamp,
   } = row;
+  const day = Number(BigInt.asUintN(32, row.userData128));
+  if (day === 0 || !isDerivedFrom(row.id, day)) return null;
   const { debit, credit } = accountsOfTotals(institution, product);
   const sides = [debitAccountId, creditAccountId];
   if (!sides.includes(debit) || !sides.includes(credit)) return null;

@@ -1,18 +1,23 @@
-import { BorrowerCode, debitBalance, TransferCode } from '../basics/chart.ts';
+import assert from 'node:assert/strict';
+import type { Account } from '../../client/index.ts';
+import { BorrowerCode, debitBalance, LaterBorrowerCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
-import { Deposit } from '../deposits/deposit.ts';
-import { isDue } from '../deposits/work.ts';
+import type { Deposit } from '../deposits/deposit.ts';
+import { closedByOthers } from '../deposits/reading.ts';
+import { isDue, mayBeOwed } from '../deposits/work.ts';
 import { workedEntry } from '../diary/entries.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { dueDatesOn } from '../interest/accrual.ts';
 import { codesIn } from '../interest/deposit-product.ts';
-import { Loan } from '../loans/loan.ts';
+import type { Loan } from '../loans/loan.ts';
 import { forAccountsAt } from './accounts-at.ts';
-import { Batches, chargeLines, Outcomes, postDeposits } from './charging.ts';
+import { Batches, chargeLines, LOANS_A_BATCH, Outcomes, postDeposits } from './charging.ts';
 import { Collecting } from './collecting.ts';
 import type { WorkPace } from './pace.ts';
-import { repriceLoans } from './repricing.ts';
+import { Progress, Stage } from './progress.ts';
+import { repriceAmong, repriceRefused } from './repricing.ts';
+import { type NamedStrays, Strays } from './strays.ts';
 import { DayInterest, type Total } from './totals.ts';
 
 export interface WorkedDay {
@@ -29,6 +34,22 @@ export interface WorkedDay {
     readonly postings: number;
     readonly totals: readonly Total[];
   };
+  /** The work has left out these accounts, and these control records from between its close and the one before. */
+  readonly strays?: NamedStrays;
+}
+
+/** The parts of one day's work share these. */
+interface Work {
+  readonly institution: Institution;
+  readonly present: Present;
+  readonly day: Day;
+  readonly pace: WorkPace | undefined;
+  readonly interest: DayInterest;
+  readonly outcomes: Outcomes;
+  readonly progress: Progress;
+  readonly collecting: Collecting;
+  /** Hears that more loans or deposits are done. */
+  readonly tell: () => void;
 }
 
 /** Gives the first closed day whose totals and charges are not known to be booked, or today. */
@@ -40,106 +61,139 @@ export async function firstUnworkedDay(institution: Institution): Promise<Day> {
 /**
  * Books the totals and the charges of all closed days that lack them, in order. Several runners may
  * do so at once, and one that has died is simply started again. `tell` hears how many loans and deposits are done.
- * Without a pace the work goes as fast as the servers answer.
+ * Without a pace the work goes as fast as the servers answer. With `resumes` it notes its progress within a day,
+ * and goes on from where an earlier call has noted it.
  */
 export async function* workDays(
   institution: Institution,
   tell: (day: Day, loans: number) => void = () => {},
   pace?: WorkPace,
+  { resumes = false }: { readonly resumes?: boolean } = {},
 ): AsyncGenerator<WorkedDay> {
   const present = await institution.present();
   for (let day = await firstUnworkedDay(institution); day < present.today; day += 1) {
-    const worked = await workDay(institution, present, day, (loans) => tell(day, loans), pace);
+    const interest = new DayInterest(present.terms, day);
+    const outcomes = new Outcomes(new Strays(institution, present, day));
+    const progress = new Progress(institution, day, pace, interest.parts, outcomes);
+    if (resumes) await progress.resume();
+    const worked = await workDay({
+      ...{ institution, present, day, pace, interest, outcomes, progress },
+      collecting: new Collecting(institution, present, day, pace),
+      tell: () => tell(day, outcomes.loans + outcomes.deposits),
+    });
     await institution.diary.enter(day, 'the work', [workedEntry(day)]);
     yield worked;
   }
 }
 
-async function workDay(
-  institution: Institution,
-  present: Present,
-  day: Day,
-  tell: (loans: number) => void,
-  pace: WorkPace | undefined,
-): Promise<WorkedDay> {
-  const interest = new DayInterest(present.terms, day);
-  const dueDates = dueDatesOn(day + 1);
-  const outcomes = new Outcomes();
-  const charging = new Batches<Loan>(
-    (loans) => chargeLines(loans, day, present, outcomes),
-    pace?.charges,
-  );
-  const collecting = new Collecting(day, pace);
+async function workDay(work: Work): Promise<WorkedDay> {
+  const { institution, present, day, interest, outcomes, progress } = work;
+  assert(institution.hasClosed(day), 'only a closed day is worked');
   if (present.backdated.some(({ enteredOn }) => enteredOn === day))
-    await repriceLoans(institution, { outcomes, pace });
-  const ownTerms = await collecting.addOwnTerms(institution, present.today);
-  const seen = { accounts: 0, loans: 0 };
-  await forAccountsAt(institution, { day, code: BorrowerCode.principal }, async (accounts) => {
-    const due: Loan[] = [];
-    seen.accounts += accounts.length;
-    for (const account of accounts) {
-      const loan = Loan.of(institution, account);
-      if (loan === null) continue;
-      seen.loans += 1;
-      interest.addLoan(ownTerms.get(account.id) ?? loan.contract, debitBalance(account));
-      if (loan.contract.instalments !== undefined) collecting.addIfDue(loan, debitBalance(account));
-      else if (dueDates.includes(loan.contract.dueDate)) due.push(loan);
-    }
-    await charging.add(due);
-    tell(seen.loans);
-    await pace?.reads.wait(accounts.length);
-  });
-  await charging.finish();
-  if (seen.accounts === 0) await assertNone(institution, day, BorrowerCode.principal);
-  const codes = new Set(
-    codesIn(present.terms).flatMap(([role, code]) => (role === 'deposit' ? code : [])),
-  );
-  const posting = new Batches<Deposit>(
-    (some) => postDeposits(some, day, present, outcomes),
-    pace?.charges,
-  );
-  let count = 0;
-  for (const code of codes) {
-    seen.accounts = 0;
-    await forAccountsAt(institution, { day, code }, async (accounts) => {
-      const due: Deposit[] = [];
-      seen.accounts += accounts.length;
-      for (const account of accounts) {
-        const deposit = Deposit.of(institution, account);
-        if (deposit === null) continue;
-        count += 1;
-        interest.addDeposit(deposit, -debitBalance(account));
-        if (isDue(deposit, account, day)) due.push(deposit);
-      }
-      await posting.add(due);
-      tell(seen.loans + count);
-      await pace?.reads.wait(accounts.length);
+    await progress.scan(Stage.repricing, BorrowerCode.principal, async (accounts) => {
+      await repriceAmong(accounts, present, outcomes, work.pace);
     });
-    if (seen.accounts === 0) await assertNone(institution, day, code);
-  }
+  else if (!progress.isResumed) await repriceRefused(institution, present, outcomes, work.pace);
+  await workLoans(work);
+  const codes = codesIn(present.terms).flatMap(([role, code]) => (role === 'deposit' ? code : []));
+  for (const code of new Set(codes.sort((a, b) => a - b))) await workDeposits(work, code);
   // What a deposit pays out is there for the instalments of the same day.
-  await posting.finish();
-  await collecting.addArrears(institution, present);
-  await collecting.finish(outcomes);
-  await interest.addCorrections(institution);
-  const { charges, postings, refusals } = outcomes;
+  await collectInstalments(work);
+  await interest.addCorrections(institution, outcomes.strays);
+  await outcomes.strays.addRecords(day);
+  const { loans, deposits: count, charges, postings, refusals, strays } = outcomes;
   const all = await interest.book(institution);
   const isOfDeposits = ({ product }: Total) => institution.depositRules(product) !== undefined;
-  const deposits = codes.size > 0 && {
+  const deposits = codes.length > 0 && {
     deposits: { count, postings, totals: all.filter(isOfDeposits) },
   };
-  return {
-    day,
-    loans: seen.loans,
-    charges,
-    refusals,
-    totals: all.filter((one) => !isOfDeposits(one)),
-    ...deposits,
+  const totals = all.filter((one) => !isOfDeposits(one));
+  return { day, loans, charges, refusals, totals, ...deposits, ...strays.field };
+}
+
+/** Adds up the loans' interest, charges the credit lines that are due, and gathers the instalment loans that are. */
+async function workLoans(work: Work): Promise<void> {
+  const { present, day, interest, outcomes, progress, collecting } = work;
+  const dueDates = dueDatesOn(day + 1);
+  const charging = new Batches<Loan>(
+    (loans) => outcomes.apart(loans, (some) => chargeLines(some, day, present, outcomes)),
+    work.pace?.charges,
+  );
+  await collecting.findOwnTerms();
+  const take = async (accounts: readonly Account[]) => {
+    const found = await outcomes.strays.loansAmong(accounts);
+    const pricings = await collecting.pricingsOf(found);
+    const due: Loan[] = [];
+    for (const one of found) {
+      const [loan, account] = one;
+      const { contract } = loan;
+      interest.addLoan(pricings.get(loan) ?? contract, debitBalance(account));
+      if (dueDates.includes(contract.dueDate)) due.push(loan);
+      else if (!progress.isResumed) collecting.addIfDue(one);
+    }
+    outcomes.loans += found.length;
+    await charging.add(due);
+    work.tell();
   };
+  const code = BorrowerCode.principal;
+  if (!(await progress.scan(Stage.loans, code, take, () => charging.finish())))
+    await assertNone(work, code);
+}
+
+/** Adds up the interest of the deposits with one code, and posts that of those that are due. */
+async function workDeposits(work: Work, code: number): Promise<void> {
+  const { present, day, interest, outcomes, progress } = work;
+  const post = (deposits: readonly Deposit[]) =>
+    outcomes.apart(deposits, (some) => postDeposits(some, day, present, outcomes));
+  const posting = new Batches<Deposit>(post, work.pace?.charges);
+  const closed = new Batches<Deposit>(
+    async (deposits) => post(await closedByOthers(deposits)),
+    work.pace?.charges,
+  );
+  const take = async (accounts: readonly Account[]) => {
+    const [due, owed]: [Deposit[], Deposit[]] = [[], []];
+    for (const [deposit, account] of await outcomes.strays.depositsAmong(accounts)) {
+      outcomes.deposits += 1;
+      interest.addDeposit(deposit, -debitBalance(account));
+      if (isDue(deposit, account, day)) due.push(deposit);
+      else if (mayBeOwed(deposit, day)) owed.push(deposit);
+    }
+    await posting.add(due);
+    await closed.add(owed);
+    work.tell();
+  };
+  const finish = () => posting.finish().then(() => closed.finish());
+  if (!(await progress.scan(Stage.deposits, code, take, finish))) await assertNone(work, code);
+}
+
+async function collectInstalments(work: Work): Promise<void> {
+  const { institution, day, outcomes, progress, collecting } = work;
+  const { overdue } = LaterBorrowerCode;
+  if (institution.version === 0) return;
+  const hasArrears = await collecting.hasAny(overdue);
+  if (!progress.isResumed) {
+    if (outcomes.loans > LOANS_A_BATCH) await progress.note(Stage.instalments);
+    if (hasArrears)
+      await forAccountsAt(institution, { day, code: overdue }, async (accounts) => {
+        await collecting.addArrears(accounts);
+        await work.pace?.reads.wait(accounts.length);
+      });
+    return collecting.finish(outcomes);
+  }
+  // What the earlier call had gathered is lost, so the loans are read again, and collected as they come.
+  const collect = () => collecting.addLowerNumbers().then(() => collecting.finish(outcomes));
+  await progress.scan(Stage.instalments, BorrowerCode.principal, async (accounts) => {
+    for (const one of await outcomes.strays.silent.loansAmong(accounts)) collecting.addIfDue(one);
+    await collect();
+  });
+  if (hasArrears)
+    await progress.scan(Stage.arrears, overdue, (some) =>
+      collecting.addArrears(some).then(collect),
+    );
 }
 
 /** A reader whose grant leaves out the code sees no account, and would book a total of 0 for good. */
-async function assertNone({ diary }: Institution, day: Day, code: number): Promise<void> {
+async function assertNone({ institution: { diary }, day }: Work, code: number): Promise<void> {
   const { balances } = await diary.closed(day);
   if (balances.some((one) => one.code === code && one.balance !== 0n)) throw unseen(code);
 }

@@ -3,7 +3,8 @@ import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { BankError, refused } from '../basics/error.ts';
-import { staleDay } from '../institution/calendar.ts';
+import { dayOfBooking, staleDay } from '../institution/calendar.ts';
+import type { Present } from '../institution/institution.ts';
 import type { Terms } from '../interest/terms.ts';
 import { untilBooked } from '../loans/version.ts';
 import type { Deposit } from './deposit.ts';
@@ -40,7 +41,7 @@ export async function closeDeposit(
     const reading = (await readDeposits([deposit], today))[0]!;
     if (reading.hasEnded) {
       const ending = await endingOf(deposit);
-      if (ending === null) throw refused(WHAT, [{ status: 'debit_account_already_closed' }]);
+      if (ending === null) return payWhatIsOwed(reading, penalty, present);
       if (ending.penalty !== penalty) throw differs(deposit, 'penalty');
       return { ...ending, isNew: false };
     }
@@ -63,6 +64,27 @@ export async function closeDeposit(
       return null;
     return { ...(await endingOf(deposit))!, isNew: true };
   });
+}
+
+/** Another program has closed the account. If it has emptied it too, only the interest is left to pay. */
+async function payWhatIsOwed(
+  { deposit, account }: Reading,
+  penalty: bigint,
+  present: Present,
+): Promise<Ending & { readonly isNew: boolean }> {
+  const { institution, unit } = deposit;
+  if (account.creditsPosted !== account.debitsPosted || penalty > 0n)
+    throw refused(WHAT, [{ status: 'debit_account_already_closed' }]);
+  const stale = staleDay(institution, present.today, WHAT, 0);
+  if (stale !== null) throw stale;
+  const isNew = (await workAlone(deposit, present.today - 1, present)) > 0;
+  const { client } = institution;
+  const { transfers } = await client.accountTransfers(account.id, { reversed: true, limit: 1 });
+  const from = transfers[0]?.bookedTimestamp ?? account.timestamp;
+  const query = { code: TransferCode.interest, from };
+  const paid = await Array.fromAsync(client.statement(deposit.account('interestDue'), query));
+  const paidOut = paid.reduce((sum, { amount }) => sum + amount, 0n);
+  return { day: await dayOfBooking(institution, unit, from), penalty, paidOut, isNew };
 }
 
 /** Gives the end of the last whole period that is followed by further closed days. */

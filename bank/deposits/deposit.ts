@@ -18,6 +18,7 @@ import { currentIdsOf, principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { DepositContract } from '../interest/deposit-interest.ts';
 import type { DepositRules } from '../interest/deposit-rules.ts';
+import { RATE_MAX } from '../interest/terms.ts';
 
 export const DEPOSIT_NUMBER_MAX = 999;
 
@@ -90,6 +91,9 @@ export class Deposit {
       FIELDS,
       account.userData128,
     );
+    const isValid = number >= 1 && number <= DEPOSIT_NUMBER_MAX && rate <= RATE_MAX;
+    if (!isValid || (maturity > 0 && maturity <= firstDay)) return null;
+    if ((account.flags & AccountFlag.debitsMustNotExceedCredits) === 0) return null;
     const contract = {
       product,
       firstDay,

@@ -2,7 +2,7 @@ import { AccountFlag, availableOf, formatId, type NewTransfer } from '../../clie
 import { TransferCode } from '../basics/chart.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
-import { sendOnce } from '../basics/derived-id.ts';
+import { isDerivedFrom, sendOnce } from '../basics/derived-id.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { assertParty, currentIdsOf, findCurrent, idsTaken } from '../customers/current.ts';
@@ -47,7 +47,7 @@ export async function openDeposit(
       institution.client,
       known.account('interestDue'),
       query,
-      () => true,
+      ({ id }) => isDerivedFrom(id, known.contract.firstDay),
     );
     if (opened?.userData128 === amount) return { deposit: known, isNew: false };
     if (opened !== undefined) throw differs(known, 'amount');

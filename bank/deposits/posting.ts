@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import {
   AMOUNT_ALL,
   formatAmount,
@@ -51,6 +52,7 @@ export function postingAfter(
   );
   const taxes = taxesOn(gross, rulesThen!);
   const net = taxes.reduce((left, tax) => left - tax, gross);
+  assert(net >= 0n && net <= gross, 'a posting takes nothing from the customer');
   return {
     first,
     gross,

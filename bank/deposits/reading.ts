@@ -1,4 +1,9 @@
-import { type Account, AccountFlag, type AccountTransfer } from '../../client/index.ts';
+import {
+  type Account,
+  AccountFlag,
+  type AccountTransfer,
+  TransferFlag,
+} from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { findRow } from '../basics/find-row.ts';
@@ -51,6 +56,24 @@ export async function balancesSince(
       account,
     }),
   );
+}
+
+/** Gives those of some closed deposits that the bank has not closed. They must be of one unit, and fit one call. */
+export async function closedByOthers(deposits: readonly Deposit[]): Promise<Deposit[]> {
+  const ids = deposits.map((deposit) => deposit.account('principal'));
+  const query = { side: 'debits', reversed: true, limit: 1 } as const;
+  const pages = await deposits[0]!.institution.client.statementPages(ids, query);
+  return deposits.filter(
+    (deposit, i) => !pages[i]!.transfers.some((row) => isClosing(deposit, row)),
+  );
+}
+
+/** True for the hold by which the bank has closed a deposit, for as long as it stands. */
+export function isClosing(deposit: Deposit, row: AccountTransfer): boolean {
+  const isOwn = row.creditAccountId === deposit.account('interestDue');
+  const isStanding =
+    row.pendingState === 'pending' && (row.flags & TransferFlag.closingDebit) !== 0;
+  return row.code === TransferCode.depositClosed && isOwn && isStanding;
 }
 
 async function locksOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTransfer>> {

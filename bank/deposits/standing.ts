@@ -1,4 +1,9 @@
-import { AccountFlag, type AccountTransfer, availableOf } from '../../client/index.ts';
+import {
+  AccountFlag,
+  type AccountTransfer,
+  availableOf,
+  TransferFlag,
+} from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
@@ -7,7 +12,9 @@ import { termsOn } from '../interest/terms.ts';
 import { isCharge } from '../loans/charged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingAfter } from './posting.ts';
-import { readDeposits } from './reading.ts';
+import { isClosing, readDeposits } from './reading.ts';
+
+const POSTING_MEMBERS_MAX = 16n;
 
 /** The interest of the days from `from` to `to`, both included. */
 export interface PostedInterest {
@@ -78,8 +85,11 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
 async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
   const postings: { -readonly [Field in keyof PostedInterest]: PostedInterest[Field] }[] = [];
   const passage = deposit.account('interestDue');
+  let postedAt = 0n;
   for await (const row of deposit.institution.client.statement(passage)) {
     const last = postings.at(-1);
+    // Only the members of a posting's chain count. They are few, and their timestamps follow each other.
+    if (isCharge(row)) postedAt = row.timestamp;
     if (isCharge(row))
       postings.push({
         from: Number(BigInt.asUintN(32, row.userData128)),
@@ -89,6 +99,7 @@ async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
       });
     else if (
       last !== undefined &&
+      row.timestamp - postedAt < POSTING_MEMBERS_MAX &&
       (row.code === TransferCode.tax || row.code === TransferCode.interest)
     ) {
       last.gross += row.amount;
@@ -107,10 +118,11 @@ export async function endingOf(deposit: Deposit): Promise<Ending | null> {
       institution.client.statement(deposit.account('principal'), { ...query, ...more }),
     );
   const [closing] = await find({ code: TransferCode.depositClosed });
-  if (closing?.pendingState !== 'pending') return null;
+  if (closing === undefined || !isClosing(deposit, closing)) return null;
   const { bookedTimestamp: to, userData128: penalty } = closing;
   // The members of a chain have timestamps that follow each other.
   const paid = await find({ code: TransferCode.paidOut, from: to - 2n, to });
-  const paidOut = paid.reduce((sum, { amount }) => sum + amount, 0n);
+  const own = paid.filter(({ flags }) => (flags & TransferFlag.linked) !== 0);
+  const paidOut = own.reduce((sum, { amount }) => sum + amount, 0n);
   return { day: await dayOfBooking(institution, unit, to), penalty, paidOut };
 }

@@ -49,6 +49,11 @@ export function isDue({ contract, rules }: Deposit, account: Account, day: Day):
   );
 }
 
+/** For savings that are not due: another program may have emptied and closed them, and left their interest. */
+export function mayBeOwed({ contract, rules }: Deposit, day: Day): boolean {
+  return contract.maturity === null && isPostingDay(contract, rules, day + 1);
+}
+
 /**
  * Posts the interest of all days up to `last`, which must be closed, and pays out the term deposits that
  * mature by the day after. Gives for each deposit the number of chains that this call has booked, or why

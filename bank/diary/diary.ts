@@ -1,4 +1,5 @@
 import {
+  type AccountTransfer,
   type AccountTransfersQuery,
   ArchivedError,
   type EvenkeelClient,
@@ -24,6 +25,7 @@ import {
   SET_UP_PAGE,
   transferOf,
 } from './entries.ts';
+import { hasFormOfRecord, recordsIn } from './records.ts';
 
 export interface ClosedDay {
   readonly day: Day;
@@ -47,13 +49,15 @@ const SET_UP_CODES = [
   'version',
 ] as const;
 const DAY_CODES = ['closed', 'cut', 'closingBalance', 'worked'] as const;
+/** No chain has more members, so its timestamps lie no further apart. */
+const CHAIN_MAX = 8_190n;
 
 /** Every diary is in this unit, like all transfers between two spread accounts. */
 export function diaryUnitOf(units: Topology['units']): number {
   return unitOfAccount(units, ownAccountId(1, OwnCode.diary));
 }
 
-/** Gives a page's entries in the order of booking. */
+/** Gives a page's rows in the order of booking, with those that are not the bank's. */
 export async function readPage(
   client: EvenkeelClient,
   unit: number,
@@ -90,6 +94,8 @@ export class Diary {
   readonly #closed = new Map<Day, Promise<ClosedDay>>();
   /** `since` has come across the pages of these closed days, and `closed` has yet to need them. */
   readonly #pages = new Map<Day, readonly Transfer[]>();
+  /** The timestamps of the entries around the last close whose chain was looked for. */
+  #around: ReadonlySet<bigint> = new Set();
 
   constructor(books: Books, ledger: number, accountId: bigint, units: Topology['units']) {
     this.accountId = accountId;
@@ -119,7 +125,13 @@ export class Diary {
     return bookOnce(this.#books, once, first!, [...others, ...transfers]);
   }
 
-  page(page: Day): Promise<Transfer[]> {
+  /** Gives a page's entries in the order of booking. */
+  async page(page: Day): Promise<Transfer[]> {
+    return this.#believed(await this.rowsOf(page));
+  }
+
+  /** See `readPage`. */
+  rowsOf(page: Day): Promise<Transfer[]> {
     return readPage(this.#books.client, this.#unit, this.#ledger, page);
   }
 
@@ -129,19 +141,44 @@ export class Diary {
   }
 
   async newestEntry(code: number): Promise<Transfer | undefined> {
-    return (await this.#entries({ code, reversed: true, limit: 1 }))[0];
+    // The newest row is mostly the bank's.
+    for (const query of [{ limit: 1 }, {}]) {
+      let isEmpty = true;
+      for await (const row of this.#rows({ ...query, code, reversed: true })) {
+        if ((await this.#believed([row])).length > 0) return row;
+        isEmpty = false;
+      }
+      if (isEmpty) break;
+    }
+    return undefined;
   }
 
-  /** Gives all entries from this time on. The days that they close need no further read. */
-  async since(from: bigint): Promise<Transfer[]> {
-    const entries = await this.#entries({ from });
+  /** The query must find whole chains. */
+  async entries(query: AccountTransfersQuery): Promise<Transfer[]> {
+    return this.#believed(await Array.fromAsync(this.#rows(query)));
+  }
+
+  /** Gives the rows of this time that the bank has not booked, and does not believe. */
+  async strays(range: Pick<AccountTransfersQuery, 'from' | 'to'>): Promise<Transfer[]> {
+    const rows = await Array.fromAsync(this.#rows(range));
+    const believed = new Set(await this.#believed(rows));
+    return rows.filter((row) => !believed.has(row));
+  }
+
+  /**
+   * Gives all entries from this time on, and the time from which to read on. The days that they close
+   * need no further read.
+   */
+  async since(from: bigint): Promise<{ entries: Transfer[]; next: bigint }> {
+    const rows = await Array.fromAsync(this.#rows({ from }));
+    const entries = await this.#believed(rows);
     const pages = Map.groupBy(entries, ({ userData64 }) => userData64);
     // A close begins its chain, so the cuts and balances of its page come after it.
     for (const { code, userData32: day } of entries) {
       const page = code === TransferCode.closed && pages.get(pageKey(this.#ledger, day));
       if (page && !this.#closed.has(day)) this.#pages.set(day, page);
     }
-    return entries;
+    return { entries, next: (rows.at(-1)?.bookedTimestamp ?? from - 1n) + 1n };
   }
 
   /** Rejects with `day_not_closed` if the day is not. */
@@ -171,10 +208,27 @@ export class Diary {
     return low;
   }
 
-  #entries(query: AccountTransfersQuery & { readonly limit?: number }): Promise<Transfer[]> {
-    return Array.fromAsync(
-      this.#books.client.statement(this.accountId, { ...query, unit: this.#unit, side: 'debits' }),
-    );
+  #rows(
+    query: AccountTransfersQuery & { readonly limit?: number },
+  ): AsyncIterable<AccountTransfer> {
+    const own = { unit: this.#unit, side: 'debits' } as const;
+    return this.#books.client.statement(this.accountId, { ...query, ...own });
+  }
+
+  /** The close of a missed date is a member of an earlier date's chain, which the rows may lack. */
+  async #believed(rows: readonly Transfer[]): Promise<Transfer[]> {
+    const records = new Set(recordsIn(rows));
+    for (const row of rows) {
+      const { code, timestamp } = row;
+      if (code !== TransferCode.closed || records.has(row) || !hasFormOfRecord(row)) continue;
+      if (!this.#around.has(timestamp)) {
+        const range = { from: timestamp - CHAIN_MAX, to: timestamp + CHAIN_MAX };
+        const around = recordsIn(await Array.fromAsync(this.#rows(range)));
+        this.#around = new Set(around.map((one) => one.timestamp));
+      }
+      if (this.#around.has(timestamp)) records.add(row);
+    }
+    return rows.filter((row) => records.has(row));
   }
 
   async #read(day: Day): Promise<ClosedDay> {

@@ -1,9 +1,11 @@
+import assert from 'node:assert/strict';
 import type { Transfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { type DepositRules, rulesIn } from '../interest/deposit-rules.ts';
 import type { BackdatedRate, Terms } from '../interest/terms.ts';
 import { GUARD_PRODUCT, lateRulesOf, termsOf, timeZoneOf } from './entries.ts';
+import { recordsIn } from './records.ts';
 
 export interface EnteredTerms {
   readonly terms: Terms;
@@ -28,18 +30,19 @@ export interface SetUp {
   readonly entered: readonly EnteredTerms[];
   /** Each deposit product has these rules in one of its terms. */
   readonly deposits: ReadonlyMap<number, DepositRules>;
-  /** The page has so many entries. */
-  readonly length: number;
   /**
    * The next opening entry and the next terms are entered under these names. So of two changes that
-   * rest on the same reading of the page, the ledger books only the first.
+   * rest on the same reading of the page, the ledger books only the first. The names count strays
+   * too, as earlier releases do.
    */
   readonly nextOpening: string;
   readonly nextTerms: string;
 }
 
-/** `page` is in the order of booking, and must not be empty. */
-export function setUpOf(page: readonly Transfer[]): SetUp {
+/** `rows` are those of the page in the order of booking, and must have the opening. */
+export function setUpOf(rows: readonly Transfer[]): SetUp {
+  const page = recordsIn(rows);
+  const countOf = (code: number) => rows.filter((row) => row.code === code).length;
   const openings: Transfer[] = [];
   let entered: EnteredTerms[] = [];
   for (const [i, entry] of page.entries()) {
@@ -63,6 +66,7 @@ export function setUpOf(page: readonly Transfer[]): SetUp {
       );
     openings.push(entry);
   }
+  assert(openings.length > 0, 'the set-up has an opening');
   const { userData32: firstDay, userData128 } = openings.at(-1)!;
   return {
     firstDay,
@@ -79,9 +83,8 @@ export function setUpOf(page: readonly Transfer[]): SetUp {
         terms.deposit ? [[terms.product, terms.deposit] as const] : [],
       ),
     ),
-    length: page.length,
-    nextOpening: `the opening after ${openings.length}`,
-    nextTerms: `terms after ${entered.length}`,
+    nextOpening: `the opening after ${countOf(TransferCode.opening)}`,
+    nextTerms: `terms after ${countOf(TransferCode.terms)}`,
   };
 }
 

@@ -2,7 +2,7 @@
 // no income, a step says so by a transfer of 0, and the loan gets a balance on its account `ownTerms`. By
 // that the day's work finds it: the totals then read those transfers, and the loan is looked at each day.
 import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
-import { isBanksTransfer, TransferCode } from '../basics/chart.ts';
+import { hasOwnId, OwnCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import type { Loan } from '../loans/loan.ts';
@@ -24,7 +24,8 @@ export function accrualTransfer(loan: Loan, rate: number | null): NewTransfer {
 /** `rows` are those of the account for undrawn credit. */
 export function accrualsIn(rows: readonly AccountTransfer[]): Accrual[] {
   return rows
-    .filter((row) => row.code === TransferCode.accrual && isBanksTransfer(row))
+    .filter((row) => row.code === TransferCode.accrual && row.amount === 0n)
+    .filter((row) => hasOwnId(row.debitAccountId, row.ledger, OwnCode.granted))
     .map(({ timestamp, userData64 }) => ({
       timestamp,
       rate: userData64 === 0n ? null : Number(userData64) - 1,

@@ -9,6 +9,7 @@ import {
 } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { type Entry, pageKey } from '../diary/entries.ts';
+import { recordsIn } from '../diary/records.ts';
 import { CODE_ROLES, type CodeRole, codesIn } from '../interest/deposit-product.ts';
 import type { Terms } from '../interest/terms.ts';
 import type { Charter } from './charter.ts';
@@ -154,12 +155,12 @@ async function entriesOf(institution: Institution): Promise<Transfer[]> {
   return (await Array.fromAsync(rows)).filter((row) => row.debitAccountId === diary.accountId);
 }
 
-/** The newest entry of a code holds. */
+/** The newest entry of a code holds. `entries` may have strays. */
 function chartFrom(entries: readonly Transfer[], terms: readonly Terms[]): Chart {
   const chart = new Map(BANK_CHART);
   for (const [role, code] of codesIn(terms))
     chart.set(code, { code, name: CODE_ROLES[role][0], class: CODE_ROLES[role][1] });
-  for (const { userData32: code, userData128, note } of entries) {
+  for (const { userData32: code, userData128, note } of recordsIn(entries)) {
     const builtIn = BANK_CHART.get(code);
     const codeClass = builtIn?.class ?? CODE_CLASSES[Number(userData128)];
     if (codeClass !== undefined)

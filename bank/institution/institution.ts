@@ -23,6 +23,7 @@ import { BankError } from '../basics/error.ts';
 import { unitsOf } from '../basics/units.ts';
 import { Diary, diaryUnitOf, readPage } from '../diary/diary.ts';
 import { BOOKS_VERSION, openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
+import { recordsIn } from '../diary/records.ts';
 import { type SetUp, setUpOf, termsInForce } from '../diary/set-up.ts';
 import type { DepositRules } from '../interest/deposit-rules.ts';
 import type { BackdatedRate, Terms } from '../interest/terms.ts';
@@ -66,12 +67,13 @@ export class Institution {
     ledger: Ledger,
     units: Topology['units'],
   ): Promise<Institution | null> {
-    const page = await readPage(client, diaryUnitOf(units), ledger.number, SET_UP_PAGE);
+    const rows = await readPage(client, diaryUnitOf(units), ledger.number, SET_UP_PAGE);
     await ClusterClock.of(client).read();
+    const page = recordsIn(rows);
     if (page.length === 0) return null;
     const has = (code: number) => page.some((entry) => entry.code === code);
     if (has(TransferCode.opening) && has(TransferCode.timeZone))
-      return new Institution(client, ledger, units, page);
+      return new Institution(client, ledger, units, rows);
     throw new BankError(
       'refused',
       `${ledger.currency} has control records that lack the opening record; find the program that booked on its account ${page[0]!.debitAccountId}`,
@@ -91,8 +93,9 @@ export class Institution {
     client: EvenkeelClient,
     ledger: Ledger,
     units: Topology['units'],
-    setUp: readonly Transfer[],
+    rows: readonly Transfer[],
   ) {
+    const setUp = recordsIn(rows);
     this.client = client;
     this.ledger = ledger;
     this.clock = ClusterClock.of(client);
@@ -100,8 +103,8 @@ export class Institution {
     this.diary = new Diary(this, ledger.number, setUp[0]!.debitAccountId, units);
     this.#units = units;
     this.#openedMs = Number(setUp[0]!.timestamp / 1_000_000n);
-    this.#setUpPage = setUp;
-    this.#setUp = setUpOf(setUp);
+    this.#setUpPage = rows;
+    this.#setUp = setUpOf(rows);
     this.#assertKnown();
     const key = hash('sha256', `${this.secret}/the later accounts`, 'buffer').readUInt32BE();
     this.#laterId = spareAccountId(this.diary.accountId, key);
@@ -182,7 +185,7 @@ export class Institution {
   }
 
   async readSetUp(): Promise<SetUp> {
-    this.#takeSetUp(await this.diary.page(SET_UP_PAGE));
+    this.#takeSetUp(await this.diary.rowsOf(SET_UP_PAGE));
     return this.#setUp;
   }
 
@@ -242,17 +245,17 @@ export class Institution {
       this.#followed ??= { next: newest?.timestamp ?? 0n, closed: null };
     }
     const setUpKey = pageKey(this.ledger.number, SET_UP_PAGE);
-    const entries = await this.diary.since(this.#followed.next);
+    const { entries, next: end } = await this.diary.since(this.#followed.next);
     // Calls that overlap read some entries twice.
     const { next, closed: before } = this.#followed;
     const news = entries.filter(({ timestamp }) => timestamp >= next);
-    if (news.length === 0) return;
-    const known = this.#setUpPage.at(-1)!.timestamp;
+    if (end <= next) return;
+    const known = recordsIn(this.#setUpPage).at(-1)!.timestamp;
     const added = news.filter((one) => one.userData64 === setUpKey && one.timestamp > known);
-    this.#takeSetUp([...this.#setUpPage, ...added]);
+    if (added.length > 0) this.#takeSetUp([...this.#setUpPage, ...added]);
     const closed = news.findLast(({ code }) => code === TransferCode.closed)?.userData32 ?? before;
     if (closed !== null) this.#lastClosed = Math.max(closed, this.#lastClosed ?? closed);
-    this.#followed = { next: news.at(-1)!.timestamp + 1n, closed };
+    this.#followed = { next: end, closed };
   }
 
   #assertKnown(): void {
@@ -269,7 +272,9 @@ export class Institution {
   }
 
   #takeSetUp(page: readonly Transfer[]): void {
-    if (page.length <= this.#setUpPage.length) return;
+    // Reads may overtake each other, and archiving may take strays away.
+    const gained = recordsIn(page).length - recordsIn(this.#setUpPage).length;
+    if (gained < 0 || (gained === 0 && page.length <= this.#setUpPage.length)) return;
     this.#setUpPage = page;
     this.#setUp = setUpOf(page);
   }

@@ -20,13 +20,12 @@ export async function allowNumberedLoans(institution: Institution): Promise<void
  */
 async function enterVersion1(institution: Institution): Promise<void> {
   if (institution.version > 0) return;
-  const { client, diary, ledger, secret } = institution;
+  const { client, diary, ledger } = institution;
   const { today } = await institution.present();
   await diary.enter(0, 'the guard', [guardEntry(today), ...noticeEntries()]);
-  const party = hash('sha256', `${secret}/the guard`, 'buffer').readBigUInt64BE() >> 1n;
   await createSpare(client, 'the account that stops runners of earlier releases', [
     {
-      id: borrowerAccountId(ledger.number, party, BorrowerCode.principal),
+      id: guardIdOf(institution),
       ledger: ledger.number,
       code: BorrowerCode.principal,
       userData32: GUARD_PRODUCT,
@@ -38,6 +37,12 @@ async function enterVersion1(institution: Institution): Promise<void> {
   // Release 0.3.0 could otherwise enter this after version 2, and the last entry counts.
   await diary.enter(0, 'version 1', [versionEntry(1)]);
   await reviseSchedules(institution);
+}
+
+/** Gives the id of the account that stops the work of release 0.2.0. */
+export function guardIdOf({ ledger, secret }: Institution): bigint {
+  const party = hash('sha256', `${secret}/the guard`, 'buffer').readBigUInt64BE() >> 1n;
+  return borrowerAccountId(ledger.number, party, BorrowerCode.principal);
 }
 
 /**

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
@@ -112,6 +113,10 @@ function chargeAfter(
   const { amount, carried, dropped } = rounded(
     charged.carried + chargeableOf(terms, contract, principal, first, through),
     roundingOn(terms, contract.product, through),
+  );
+  assert(
+    first <= through && through <= last,
+    'a charge has at least one day, and only closed ones',
   );
   return { first, amount, next: { through, carried, dropped: charged.dropped + dropped } };
 }

@@ -83,6 +83,9 @@ export function chargedIn(loan: Bearer, page: AccountTransfers): Charged | null 
       (row.debitAccountId === page.account.id) === (loan.chargedSide === 'debits') && isCharge(row),
   );
   if (last !== undefined) return chargedOf(last);
-  const never = { through: loan.contract.firstDay - 1, carried: 0n, dropped: 0n };
-  return page.nextPageToken === null ? never : null;
+  return page.nextPageToken === null ? neverCharged(loan) : null;
+}
+
+export function neverCharged({ contract }: Bearer): Charged {
+  return { through: contract.firstDay - 1, carried: 0n, dropped: 0n };
 }

@@ -1,10 +1,13 @@
 import type { Account } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
+import { LOAN_NUMBER_MAX } from '../basics/chart.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
 import { GUARD_PRODUCT } from '../diary/entries.ts';
-import type { Pricing } from '../interest/accrual.ts';
+import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { STEPS } from '../interest/periods.ts';
+import { RATE_MAX } from '../interest/terms.ts';
+import { LAST_DAY } from '../schedule/agreement.ts';
 
 /**
  * What a loan was opened with is stored in the user data of its account for the principal: the
@@ -59,6 +62,20 @@ const NO_INSTALMENTS = {
 /** Earlier releases would misread such a contract. */
 export function needsGuard({ margin, dueDate, number = 0 }: Omit<Contract, 'firstDay'>): boolean {
   return margin < 0 || dueDate > 28 || number > 0;
+}
+
+/** False for user data that no release has written. */
+export function isContract({
+  margin,
+  dueDate,
+  firstDay,
+  number = 0,
+  instalments,
+}: Contract): boolean {
+  if (Math.abs(margin) > RATE_MAX || firstDay < 1 || firstDay > LAST_DAY) return false;
+  if (number > LOAN_NUMBER_MAX) return false;
+  if (instalments === undefined) return dueDate >= 1 && dueDate <= DUE_DATE_MAX;
+  return dueDate === 0 && number > 0 && instalments.every > 0 && instalments.dayCount !== undefined;
 }
 
 export function userDataOfContract(contract: Contract, isOnFormerFirstDay: boolean): UserData {

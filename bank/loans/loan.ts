@@ -9,6 +9,7 @@ import {
   TransferFlag,
 } from '../../client/index.ts';
 import {
+  BORROWER_FLAGS,
   BorrowerCode,
   borrowerAccountId,
   debitBalance,
@@ -27,7 +28,13 @@ import type { Institution } from '../institution/institution.ts';
 import type { Movement } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
 import type { Bearer } from './charged.ts';
-import { type Contract, contractIn, type UserData, userDataOfContract } from './contract.ts';
+import {
+  type Contract,
+  contractIn,
+  isContract,
+  type UserData,
+  userDataOfContract,
+} from './contract.ts';
 
 export interface LoanBalances extends Readonly<Record<Debt, bigint>> {
   readonly current: bigint;
@@ -80,7 +87,8 @@ export class Loan {
     if (!isPrincipal || !hasBankId(account.id, ledger, account.code)) return null;
     const { contract, isOnFormerFirstDay } = contractIn(account);
     // The account that stops earlier releases has no other product (institution/version.ts).
-    if (contract.product === GUARD_PRODUCT) return null;
+    if (contract.product === GUARD_PRODUCT || !isContract(contract)) return null;
+    if ((account.flags & BORROWER_FLAGS.principal) === 0) return null;
     return new Loan(institution, account.id >> 64n, contract, account.id, isOnFormerFirstDay);
   }
 
@@ -236,7 +244,8 @@ export function movementOf(loan: Bearer, row: AccountTransfer, day: Day): Moveme
   )
     return { ...movement, countsFrom: row.userData32 };
   if (!isCorrection(loan, row)) return movement;
-  if (row.code === TransferCode.backdatedCharge) return { ...movement, charged: row.userData128 };
+  if (row.code === TransferCode.backdatedCharge)
+    return row.amount === 0n ? { ...movement, charged: row.userData128 } : movement;
   return {
     ...movement,
     countsFrom: Math.min(Math.max(row.userData32, loan.contract.firstDay), day),

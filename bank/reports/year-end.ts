@@ -7,6 +7,7 @@ import { TransferCode } from '../basics/chart.ts';
 import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { pageKey } from '../diary/entries.ts';
+import { recordsIn } from '../diary/records.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
@@ -27,6 +28,8 @@ export interface ClosedYear {
 
 interface YearEnd extends ClosedYear {
   readonly changes: Balances;
+  /** So many control records of years come up to this one. Strays count, as in earlier releases. */
+  readonly place: number;
 }
 
 /** No day has this page of the diary. */
@@ -52,7 +55,7 @@ export async function closeYear(
     const ends = await yearEndsOf(institution);
     const known = ends.find((one) => one.year >= year);
     if (known !== undefined) {
-      const { changes: _, ...closed } = known;
+      const { changes: _, place: __, ...closed } = known;
       if (known.year === year && known.code === code) return { ...closed, isNew };
       throw new BankError(
         'year_closed',
@@ -84,7 +87,7 @@ export async function closeYear(
     isNew =
       (await institution.diary.enter(
         0,
-        `the year end after ${ends.length}`,
+        `the year end after ${ends.at(-1)?.place ?? 0}`,
         [entry],
         transfers,
       )) === 'created';
@@ -147,9 +150,11 @@ export async function yearEndsOf(institution: Institution): Promise<YearEnd[]> {
     userData64: pageKey(ledger.number, YEARS_PAGE),
   };
   const rows = await Array.fromAsync(client.queryTransfers(query));
+  const onDiary = rows.filter((row) => row.debitAccountId === diary.accountId);
+  const heads = new Set(recordsIn(onDiary));
   const ends: YearEnd[] = [];
   for (const [i, head] of rows.entries()) {
-    if (head.debitAccountId !== diary.accountId) continue;
+    if (!heads.has(head)) continue;
     const code = Number(head.userData128);
     const accountId = institution.coded('retained', code);
     // The members of a chain have timestamps that follow each other.
@@ -174,6 +179,7 @@ export async function yearEndsOf(institution: Institution): Promise<YearEnd[]> {
       result,
       bookedOn,
       changes: changes.set(code, -result),
+      place: onDiary.indexOf(head) + 1,
     });
   }
   return ends;

@@ -116,7 +116,7 @@ async function reprice(institution: Institution): Promise<Repriced> {
   if (count === 0) return repriced;
   throw new BankError(
     'refused',
-    `the rate is entered, and ${counted(count, 'loan')} refused the difference; repeat this command when that is mended. The first was of ${first}`,
+    `the rate is entered, and ${counted(count, 'loan')} refused the difference; the work of each day tries again. The first was of ${first}`,
   );
 }
 

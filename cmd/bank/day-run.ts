@@ -11,7 +11,14 @@ import {
 import { giveWayToServers } from '../../server/system/priority.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { counted, forEach, type InstitutionsFlags, moneyText, namesOf } from './institutions.ts';
+import {
+  counted,
+  forEach,
+  type InstitutionsFlags,
+  moneyText,
+  namesOf,
+  warnOfStrays,
+} from './institutions.ts';
 
 /** A runner may share its machine with a server, whose customers come first. */
 export function runDays(
@@ -46,6 +53,7 @@ async function run(
         ? toJson({ ...namesOf(institution), ...worked, day, interest, ok: refusals.count === 0 })
         : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${counted(loans, 'loan')}, ${chargesText(institution, charges)}${depositsText(institution, worked)}`,
     );
+    if (!json) warnOfStrays(`${name} ${day}`, worked.strays);
     days += 1;
     refused.count += refusals.count;
     refused.first ||= refusals.first;

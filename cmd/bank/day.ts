@@ -31,6 +31,7 @@ import {
   institutionsOf,
   LEDGERS_AT_ONCE,
   namesOf,
+  warnOfStrays,
   withInstitutions,
 } from './institutions.ts';
 
@@ -169,7 +170,9 @@ async function check(
   const found = await checkDay(institution, day, (accounts) =>
     progress.update(`checking ${name}: ${accounts} accounts`),
   );
-  const { accounts, loans, wrong, archivedCodes } = found;
+  const { accounts, loans, archivedCodes } = found;
+  const lacking = "the day's interest is not booked; 'evenkeel day run' books it";
+  const wrong = found.isInterestBooked ? found.wrong : [...found.wrong, lacking];
   const skipped = archivedCodes
     ? [`not compared, since transfers are archived: code ${archivedCodes.join(', ')}`]
     : [];
@@ -178,8 +181,9 @@ async function check(
   const verdict = `${name}: ${accounts} accounts${deposits} and ${counted(loans, 'loan')} ${ok ? 'add up' : 'do not add up'}`;
   console.log(
     flags.json
-      ? toJson({ ...namesOf(institution), ...found, day: formatDay(day), ok })
+      ? toJson({ ...namesOf(institution), ...found, wrong, day: formatDay(day), ok })
       : [verdict, ...wrong, ...skipped].join('\n  '),
   );
+  if (!flags.json) warnOfStrays(name, found.strays);
   if (!ok) process.exitCode = EXIT_FAILED;
 }

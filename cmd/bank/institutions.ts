@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
 import { isOfOneInstitution } from '../../bank/basics/own-fault.ts';
-import { BankError, Institution } from '../../bank/index.ts';
+import { BankError, Institution, type NamedStrays } from '../../bank/index.ts';
 import type { EvenkeelClient, Ledger } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue, parseLedger } from '../../tools/terminal/parse.ts';
@@ -149,4 +149,13 @@ function theOnly(found: readonly Institution[]): Institution {
   throw new MisuseError(
     `--institution is missing: the cluster has ${found.length}, such as ${found[0]!.ledger.currency}`,
   );
+}
+
+/** Nothing of the bank's is left undone for a stray, and none can be removed, so they change no exit code. */
+export function warnOfStrays(name: string, strays: NamedStrays | undefined): void {
+  if (strays === undefined) return;
+  const more = strays.count - strays.named.length;
+  const lines = [...strays.named, ...(more > 0 ? [`and ${more} more`] : [])];
+  const head = `warning: ${name}: skipped ${counted(strays.count, 'stray')} of another program`;
+  console.error([head, ...lines].join('\n  '));
 }

@@ -22,6 +22,7 @@ import {
   institutionOf,
   moneyText,
   namesOf,
+  warnOfStrays,
   withInstitution,
 } from './institutions.ts';
 import { addJournal } from './journal.ts';
@@ -182,6 +183,7 @@ async function showLoanBook(institution: Institution, { json }: InstitutionFlags
       `\nwritten off: ${counted(writtenOff.loans, 'loan')}, with ${money(writtenOff.claims)} not recovered`,
     ].join('\n'),
   );
+  warnOfStrays(ledger.currency, book.strays);
 }
 
 function nameOf({ fromDays, toDays }: Band): string {

@@ -308,7 +308,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'day check': [
     'check the balances of a closed day',
-    'Compare the balances recorded for a closed day with the individual accounts. Without a date, check the last closed day.',
+    'Compare the balances recorded for a closed day with the individual accounts, and fail if the day lacks its interest. Without a date, check the last closed day.',
     'day check 2026-01-31',
   ],
   report: [

@@ -168,6 +168,11 @@ export const TransferCode = {
   /** These two follow the terms of a product that has rules for arrears, or that were backdated. */
   lateRules: 9013,
   backdated: 9014,
+  /** A day's work has come this far. days/progress.ts has the layout. */
+  progress: 9015,
+  /** A loan has refused a backdated rate, and has got it since. days/repricing.ts has the layout. */
+  rateRefused: 9016,
+  rateTaken: 9017,
 } as const;
 
 /**

@@ -59,7 +59,7 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
   expect(
     await Promise.all([
       ok('day status'),
-      ok('day check'),
+      run(defer, ['day', 'check', ...servers]).then(({ code, stdout }) => [code, linesOf(stdout)]),
       ok('loan show 7'),
       ok(`balance ${current} --day 2024-01-01`),
       ok(`statement ${current} --day 2024-01-02`),
@@ -68,7 +68,7 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
     ]),
   ).toMatchObject([
     [{ today: '2024-01-04', unworkedDays: 1 }],
-    [{ ok: true, loans: 1 }],
+    [1, [{ ok: false, loans: 1, wrong: [expect.stringContaining('interest is not booked')] }]],
     [{ fees: '0', chargedThrough: '2024-01-02' }],
     [{ creditsPosted: '100000' }],
     [],

@@ -29,7 +29,7 @@ interface Role {
   readonly writes: readonly string[];
 }
 
-const { turn, charge, total, closed, worked, opening, limit } = TransferCode;
+const { turn, charge, total, closed, worked, opening, limit, progress, rateTaken } = TransferCode;
 
 /** Follows the bank's chains in the order of booking, and knows where the successor has parted from them. */
 export class BankChains {
@@ -108,7 +108,8 @@ function roleOf(chain: Lost): Role | null {
   if (code === opening || accountOf(chain, OwnCode.diary) === undefined) return null;
   if (code === closed) return { kind: 'close', reads: [], writes: [days] };
   if (code === TransferCode.yearEnd) return { kind: 'work', reads: [days], writes: [] };
-  if (code === worked) return { kind: 'work', reads: [days, work], writes: [] };
+  if (code === worked || code === progress || code === rateTaken)
+    return { kind: 'work', reads: [days, work], writes: [] };
   return { kind: 'order', reads: [], writes: [] };
 }
 

@@ -81,10 +81,11 @@ export const DAY_CALLS = {
     const count = pageRowsIn(limit);
     const institution = await context.institution();
     const days = [];
-    for await (const { day, loans, charges, totals, refusals, deposits } of workDays(
+    for await (const { day, loans, charges, totals, refusals, deposits, strays } of workDays(
       institution,
       undefined,
       PACE,
+      { resumes: true },
     )) {
       const interest = totals.reduce((sum, { amount }) => sum + amount, 0n);
       const counts = {
@@ -98,6 +99,8 @@ export const DAY_CALLS = {
         interest: `${interest}`,
         ...counts,
         firstRefusal: refusals.first,
+        strays: strays?.count ?? 0,
+        firstStray: strays?.named[0] ?? '',
       });
       if (days.length === count) break;
     }

@@ -1,4 +1,5 @@
 import { debitBalance, TransferCode } from '../../../bank/basics/chart.ts';
+import { recordsIn as believedOf } from '../../../bank/diary/records.ts';
 import { Institution } from '../../../bank/institution/institution.ts';
 import { allNames, claimId, isClaim, nameIn } from '../../../bank/names/claims.ts';
 import type { Booking } from '../../../bank/statements/line.ts';
@@ -48,6 +49,7 @@ class Names {
 export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecords> {
   const [days, names, notes] = [new BusinessDays(), new Names(), new BundleNotes(bundle)];
   const claimed = new Set<bigint>();
+  const onDiaries: Booking[] = [];
   let legs = 0;
   for (const leg of legsByTime(bundle)) {
     legs += 1;
@@ -56,7 +58,7 @@ export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecor
     const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
     if (code !== TransferCode.name && !DAY_CODES.includes(code)) continue;
     const row = bookingOf(leg, notes);
-    if (code !== TransferCode.name) days.add(row);
+    if (code !== TransferCode.name) onDiaries.push(row);
     else if (isClaim(row)) {
       // The oldest claim of a name holds. One with another id may have come second to an earlier period's.
       const id = claimId(row.ledger, row);
@@ -65,6 +67,7 @@ export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecor
       names.add(row.ledger, row.userData128, nameIn(row));
     }
   }
+  for (const record of believedOf(onDiaries)) days.add(record);
   return { days, names, notes, limits: limitsIn(bundle) };
 }
 
@@ -102,12 +105,8 @@ export async function recordsAt(
     }
     const institution = await Institution.find(client, bundle.ledgers.get(number)!, units);
     if (institution === null) continue;
-    // Closes are read before cuts, so that no closed day lacks its cut.
-    for (const code of DAY_CODES) {
-      for await (const row of client.statement(institution.diary.accountId, { code }))
-        days.add(row);
-      await pause(done);
-    }
+    for (const record of await institution.diary.entries({})) days.add(record);
+    await pause(done);
   }
   const limits = bundle.isWhole ? limitsIn(bundle) : await limitAt(client, bundle);
   return { days, names, notes: new BundleNotes(bundle), limits };

@@ -18,19 +18,20 @@ interface Diary {
   readonly cuts: Map<number, { readonly day: Day; readonly timestamp: bigint }[]>;
 }
 
-/** The control records with these codes tell an institution's business days. */
+/** The control records with these codes tell an institution's business days, or lie in their chains. */
 export const DAY_CODES: readonly number[] = [
   TransferCode.opening,
   TransferCode.timeZone,
   TransferCode.closed,
   TransferCode.cut,
+  TransferCode.closingBalance,
 ];
 
 /** Tells in which business day an institution's transfers were booked, by its control records. */
 export class BusinessDays {
   readonly #diaries = new Map<number, Diary>();
 
-  /** Takes the records of each code in the order of booking, and all before the first question. */
+  /** Takes the bank's own records in the order of booking, and all before the first question. */
   add(record: ControlRecord): void {
     const { debitAccountId, ledger, code, userData32, userData64, userData128 } = record;
     if (!hasOwnId(debitAccountId, ledger, OwnCode.diary)) return;

@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { OwnCode, ownAccountId, TransferCode } from '../../../bank/basics/chart.ts';
 import { parseDay } from '../../../bank/basics/dates.ts';
+import { withDay } from '../../../bank/basics/derived-id.ts';
 import {
   cutEntry,
   openingEntry,
@@ -120,10 +121,13 @@ describe('a bundle as camt.053', () => {
     const diary = { debit: own('diary'), credit: own('diaryContra') };
     const first = parseDay('day', '2025-03-01');
     const enter = (entry: Parameters<typeof transferOf>[2]) =>
-      books.transfer({ ...transferOf(1, 0n, entry, id()), ...diary });
+      books.transfer({ ...transferOf(1, 0n, entry, withDay(id(), entry.page)), ...diary });
     const book = (debit = other, code = 7) =>
       books.transfer({ id: 9n, debit, credit: current, amount: 1n, code, userData32: first + 1 });
     enter(openingEntry(first, false));
+    // Another program's transfer on the control records cuts no day.
+    const stray = cutEntry(first - 1, { unit: 2, timestamp: 2n ** 62n });
+    books.transfer({ ...transferOf(1, 0n, stray, 5n), ...diary });
     for (const day of [first, first + 3]) {
       book();
       const timestamp = books.time;
@@ -151,7 +155,7 @@ describe('a bundle as camt.053', () => {
     const diary = { debit: own('diary'), credit: own('diaryContra') };
     const day = parseDay('day', '2026-01-02');
     for (const entry of [openingEntry(day - 1, false), ...timeZoneEntries('+08:00')])
-      books.transfer({ ...transferOf(1, 0n, entry, id()), ...diary });
+      books.transfer({ ...transferOf(1, 0n, entry, withDay(id(), entry.page)), ...diary });
     const book = (time: string, debit: typeof shop, credit: typeof shop, amount: bigint) => {
       books.time = BigInt(Date.parse(`2026-01-${time}+08:00`)) * 1_000_000n;
       books.transfer({ id: amount, debit, credit, amount });

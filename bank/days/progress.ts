@@ -1,0 +1,152 @@
+// A note of progress is one chain of control records. The first has the day in `userData32`, and in
+// `userData128` the place, above the timestamp from which to read on. Then come the counts of loans and
+// deposits, the refusals and the strays, each with the first in its note, and two for each product's sum.
+// All of it follows from the books at the day's cut, so a note is true whoever has made it.
+import assert from 'node:assert/strict';
+import type { Account } from '../../client/index.ts';
+import { pack, unpack } from '../basics/bits.ts';
+import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { isDerivedFrom } from '../basics/derived-id.ts';
+import type { Entry } from '../diary/entries.ts';
+import type { Institution } from '../institution/institution.ts';
+import { forAccountsAt } from './accounts-at.ts';
+import { LOANS_A_BATCH, type Outcomes } from './charging.ts';
+import type { WorkPace } from './pace.ts';
+
+/** The work reads accounts in this order, and within a stage by code and unit. Notes keep these numbers. */
+export const Stage = { repricing: 0, loans: 1, deposits: 2, instalments: 3, arrears: 4 } as const;
+
+/** No day has this page of the diary. */
+const PROGRESS_PAGE = 0xffff_fffd;
+const PLACE = { unit: 16, code: 16, stage: 4 } as const;
+const COUNTS = { loans: 40, deposits: 40, products: 16 } as const;
+/** The next note is due after half the time that the call had worked by the last one, within these bounds. */
+const GAP_MS = { min: 100, max: 10_000 };
+const TEXT_MAX = 250;
+
+/** Reads accounts for a day's work. After `resume` it skips what is done, and notes what it has done. */
+export class Progress {
+  readonly #institution: Institution;
+  readonly #day: Day;
+  readonly #pace: WorkPace | undefined;
+  readonly #sums: Map<number, bigint>;
+  readonly #outcomes: Outcomes;
+  readonly #begunMs = performance.now();
+  #notedMs = this.#begunMs;
+  #takesNotes = false;
+  /** An earlier call has done all before this. */
+  #start: { readonly place: bigint; readonly from: bigint } | null = null;
+
+  /** Notes keep `sums`, which are by product, and `outcomes`. */
+  constructor(
+    institution: Institution,
+    day: Day,
+    pace: WorkPace | undefined,
+    sums: Map<number, bigint>,
+    outcomes: Outcomes,
+  ) {
+    this.#institution = institution;
+    this.#day = day;
+    this.#pace = pace;
+    this.#sums = sums;
+    this.#outcomes = outcomes;
+  }
+
+  get isResumed(): boolean {
+    return this.#start !== null;
+  }
+
+  /** Takes over the day's furthest note, if there is one. */
+  async resume(): Promise<void> {
+    const [{ diary }, day, outcomes] = [this.#institution, this.#day, this.#outcomes];
+    this.#takesNotes = true;
+    const from = (await diary.closed(day)).enteredTimestamp;
+    const rows = await diary.entries({ code: TransferCode.progress, from, notes: true });
+    const heads = rows.filter(({ id, userData32 }) => userData32 === day && isDerivedFrom(id, day));
+    if (heads.length === 0) return;
+    // Calls may overlap, so the newest note need not be the furthest.
+    const furthest = heads.reduce((a, b) => (a.userData128 > b.userData128 ? a : b));
+    const [head, counts, refusals, strays, ...sums] = rows.slice(rows.indexOf(furthest));
+    assert(head && counts && refusals && strays, 'a note is booked whole');
+    const { products, ...seen } = unpack(COUNTS, counts.userData128);
+    this.#start = { place: head.userData128 >> 64n, from: BigInt.asUintN(64, head.userData128) };
+    Object.assign(outcomes, seen);
+    outcomes.refusals.count = refusals.userData32;
+    outcomes.refusals.first = refusals.note?.text ?? '';
+    outcomes.strays.count = strays.userData32;
+    if (strays.note?.text) outcomes.strays.named.push(strays.note.text);
+    for (let i = 0; i < 2 * products; i += 2) {
+      const sum = (sums[i]!.userData128 << 128n) | sums[i + 1]!.userData128;
+      this.#sums.set(sums[i]!.userData32, BigInt.asIntN(256, sum));
+    }
+  }
+
+  /**
+   * Hands the accounts with a code to `take`, some of one unit at a time. `finish` must complete all
+   * that `take` has begun. Gives false if the day is known to have no such account.
+   */
+  async scan(
+    stage: number,
+    code: number,
+    take: (accounts: readonly Account[]) => Promise<void>,
+    finish: () => Promise<void> = async () => {},
+  ): Promise<boolean> {
+    const [institution, day] = [this.#institution, this.#day];
+    let hasAny = this.isResumed;
+    const takePaced = async (accounts: readonly Account[]) => {
+      hasAny ||= accounts.length > 0;
+      await take(accounts);
+      await this.#pace?.reads.wait(accounts.length);
+    };
+    if (!this.#takesNotes) await forAccountsAt(institution, { day, code }, takePaced);
+    // One unit is read after the other, so that one place tells what is done.
+    for (const unit of this.#takesNotes ? institution.units.sort((a, b) => a - b) : []) {
+      const place = pack(PLACE, { stage, code, unit });
+      if (place < (this.#start?.place ?? 0n)) continue;
+      const from = place === this.#start?.place ? this.#start.from : 0n;
+      await forAccountsAt(institution, { day, code, only: { unit, from } }, async (page) => {
+        for (let at = 0; at < page.length; at += LOANS_A_BATCH) {
+          const accounts = page.slice(at, at + LOANS_A_BATCH);
+          await takePaced(accounts);
+          if (!this.#isNoteDue()) continue;
+          await finish();
+          await this.#note(place, accounts.at(-1)!.timestamp + 1n);
+        }
+      });
+    }
+    await finish();
+    return hasAny;
+  }
+
+  /** Notes that all before this stage is done. */
+  async note(stage: number): Promise<void> {
+    if (this.#takesNotes) await this.#note(pack(PLACE, { stage, code: 0, unit: 0 }), 0n);
+  }
+
+  #isNoteDue(): boolean {
+    const gapMs = Math.max(GAP_MS.min, (this.#notedMs - this.#begunMs) / 2);
+    return performance.now() - this.#notedMs >= Math.min(gapMs, GAP_MS.max);
+  }
+
+  async #note(place: bigint, from: bigint): Promise<void> {
+    assert(place >= (this.#start?.place ?? 0n), 'the work never goes back');
+    const { loans, deposits, refusals, strays } = this.#outcomes;
+    const entry = (userData32: number, userData128: bigint, text = ''): Entry => ({
+      ...{ code: TransferCode.progress, page: PROGRESS_PAGE, userData32 },
+      userData128: BigInt.asUintN(128, userData128),
+      ...(text !== '' && { note: { text: text.replace(/[^ -~]/g, ' ').slice(0, TEXT_MAX) } }),
+    });
+    await this.#institution.diary.enter(this.#day, `the progress to ${place}/${from}`, [
+      entry(this.#day, (place << 64n) | from),
+      entry(0, pack(COUNTS, { loans, deposits, products: this.#sums.size })),
+      entry(refusals.count, 0n, refusals.first),
+      entry(strays.count, 0n, strays.named[0]),
+      ...[...this.#sums].flatMap(([product, sum]) => [
+        entry(product, sum >> 128n),
+        entry(product, sum),
+      ]),
+    ]);
+    this.#notedMs = performance.now();
+  }
+}

@@ -1,0 +1,183 @@
+import { type Account, AccountFlag, formatId } from '../../client/index.ts';
+import { BorrowerCode, hasBankId, hasIdEnd, IdEnd } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { UnseenError, unseen } from '../basics/error.ts';
+import { isOfOneCustomer } from '../basics/own-fault.ts';
+import { Deposit } from '../deposits/deposit.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import { guardIdOf } from '../institution/version.ts';
+import { termsOn } from '../interest/terms.ts';
+import { type Charged, chargedSoFar, neverCharged } from '../loans/charged.ts';
+import { Loan } from '../loans/loan.ts';
+
+/** Another program has made so many accounts or control records of the bank's form. The first 20 are named. */
+export interface NamedStrays {
+  readonly count: number;
+  readonly named: readonly string[];
+}
+
+/** A loan or deposit, with the account by which it was found. */
+export type Found<Item> = readonly [Item, Account];
+
+const NAMED_MAX = 20;
+
+/** Tells the bank's loans and deposits from accounts that only look like them, and names those. */
+export class Strays {
+  count = 0;
+  readonly named: string[] = [];
+  readonly #institution: Institution;
+  readonly #present: Present;
+  readonly #day: Day | undefined;
+
+  /** With a closed day, only accounts count that were there at its end, so all runners agree. */
+  constructor(institution: Institution, present: Present, day?: Day) {
+    this.#institution = institution;
+    this.#present = present;
+    this.#day = day;
+  }
+
+  /** Results have this field only if there are strays. */
+  get field(): { strays?: NamedStrays } {
+    return this.count === 0 ? {} : { strays: { count: this.count, named: this.named } };
+  }
+
+  /** For accounts that another reading names. */
+  get silent(): Strays {
+    return new Strays(this.#institution, this.#present, this.#day);
+  }
+
+  loansAmong(accounts: readonly Account[]): Promise<Found<Loan>[]> {
+    const institution = this.#institution;
+    const products = new Set(
+      this.#present.terms.flatMap((one) => (one.deposit ? [] : one.product)),
+    );
+    return this.#among(accounts, (account) => {
+      const loan = Loan.of(institution, account);
+      if (loan !== null && products.has(loan.contract.product)) return loan;
+      const hasForm = hasBankId(account.id, institution.ledger.number, BorrowerCode.principal);
+      return hasForm && account.id !== guardIdOf(institution) ? 'stray' : null;
+    });
+  }
+
+  depositsAmong(accounts: readonly Account[]): Promise<Found<Deposit>[]> {
+    return this.#among(accounts, (account) => {
+      const deposit = Deposit.of(this.#institution, account);
+      if (deposit === null) return hasIdEnd(account.id, IdEnd.deposit) ? 'stray' : null;
+      const { product, firstDay } = deposit.contract;
+      return termsOn(this.#present.terms, product, firstDay) ? deposit : 'stray';
+    });
+  }
+
+  /**
+   * Does work that is safe to repeat. If it fails for a batch, it is done for each half, until the one at
+   * fault is alone. That is named if it lacks an account, and otherwise handed to `refuse`.
+   */
+  async apart<Item extends Loan | Deposit>(
+    batch: readonly Item[],
+    work: (some: readonly Item[]) => Promise<void>,
+    refuse: (item: Item, error: Error) => void | Promise<void>,
+  ): Promise<void> {
+    try {
+      if (batch.length > 0) await work(batch);
+    } catch (error) {
+      if (!isOfOneCustomer(error)) throw error;
+      const half = batch.length >> 1;
+      if (half > 0)
+        for (const some of [batch.slice(0, half), batch.slice(half)])
+          await this.apart(some, work, refuse);
+      else if (await this.#isWhole(batch[0]!)) {
+        // The accounts are there, so the reader is at fault.
+        if (error instanceof UnseenError) throw error;
+        await refuse(batch[0]!, error);
+      }
+    }
+  }
+
+  /** Names the control records that were booked after the close of the day before `day`, or without it all. */
+  async addRecords(day?: Day): Promise<void> {
+    const { diary, firstDay } = this.#institution;
+    const isAll = day === undefined || day === firstDay;
+    const from = isAll ? 0n : (await diary.closed(day - 1)).enteredTimestamp;
+    const to = day === undefined ? 0n : (await diary.closed(day)).enteredTimestamp;
+    for (const { id, code } of await diary.strays({ from, to }))
+      this.#add(`transfer ${formatId(id)} with code ${code} is no control record of the bank`);
+  }
+
+  addAccount(id: bigint, why: string): void {
+    this.#add(`account ${formatId(id)} ${why}`);
+  }
+
+  #add(line: string): void {
+    this.count += 1;
+    if (this.named.length < NAMED_MAX) this.named.push(line);
+  }
+
+  async #among<Item extends Loan | Deposit>(
+    accounts: readonly Account[],
+    itemOf: (account: Account) => Item | 'stray' | null,
+  ): Promise<Found<Item>[]> {
+    const found: Found<Item>[] = [];
+    for (const account of accounts) {
+      const item = itemOf(account);
+      if (item === 'stray') this.addAccount(account.id, 'is no loan or deposit of the bank');
+      if (item === null || item === 'stray') continue;
+      // The bank creates this account in one chain with the others, which then need not be looked up.
+      if ((account.flags & AccountFlag.linked) !== 0 || (await this.#isWhole(item)))
+        found.push([item, account]);
+    }
+    return found;
+  }
+
+  /** Names a loan or deposit that lacks an account. */
+  async #isWhole(item: Loan | Deposit): Promise<boolean> {
+    const { client, diary, ledger } = this.#institution;
+    const wanted = siblingsOf(item);
+    const accounts = await client.lookupAccounts([...wanted.keys()]);
+    const end = this.#day === undefined ? null : await diary.cutOf(this.#day, item.unit);
+    for (const { id, code, timestamp, ledger: number } of accounts)
+      if (number === ledger.number && wanted.get(id) === code && timestamp <= (end ?? timestamp))
+        wanted.delete(id);
+    const [code] = wanted.values();
+    if (code === undefined) return true;
+    await this.#assertShown(code);
+    this.addAccount(item.account('principal'), `lacks the account with code ${code} beside it`);
+    return false;
+  }
+
+  /** To a reader whose grant leaves out a code, every loan lacks that account. */
+  async #assertShown(code: number): Promise<void> {
+    const { client, diary, ledger, firstDay } = this.#institution;
+    const { rows } = await client.accountPage({ ledger: ledger.number, code, limit: 1 });
+    const last = this.#present.today - 1;
+    if (rows.length > 0 || last < firstDay) return;
+    if ((await diary.closed(last)).balances.some((one) => one.code === code)) throw unseen(code);
+  }
+}
+
+/** Gives the codes of the other accounts that a loan or deposit always has, by id. */
+function siblingsOf(item: Loan | Deposit): Map<bigint, number> {
+  const codes = new Map<bigint, number>([[item.account('current'), BorrowerCode.current]]);
+  if (item instanceof Deposit)
+    return codes.set(item.account('interestDue'), item.rules.codes.accrued);
+  for (const name of ['interestDue', 'feesDue', 'undrawn'] as const)
+    codes.set(item.account(name), BorrowerCode[name]);
+  return codes;
+}
+
+/**
+ * Says how far one unit's loans or deposits were charged at the end of a day. A stray that was created
+ * in a chain shows only here. The totals have it like any other, so it counts as never charged.
+ */
+export async function chargedAt(
+  items: readonly (Loan | Deposit)[],
+  day: Day,
+  strays: Strays,
+): Promise<Charged[]> {
+  const cut = await items[0]!.institution.diary.cutOf(day, items[0]!.unit);
+  const charges = new Map<Loan | Deposit, Charged>();
+  const read = async (some: typeof items) => {
+    for (const [i, one] of (await chargedSoFar(some, cut)).entries()) charges.set(some[i]!, one);
+  };
+  await strays.apart(items, read, (_, error) => Promise.reject(error));
+  return items.map((item) => charges.get(item) ?? neverCharged(item));
+}
