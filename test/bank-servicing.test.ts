@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   BankError,
   bookRepayment,
@@ -11,6 +11,7 @@ import {
   Loan,
   LoanImport,
   loanBook,
+  openAccount,
   openInstalmentLoan,
   openInstitution,
   openLoan,
@@ -493,6 +494,105 @@ describe('an imported loan', () => {
     expect(await later.check([{ ...running, principal: running.principal + 1n }])).toMatchObject([
       { code: 'loan_differs' },
     ]);
+  });
+
+  describe.each([
+    ['on time', {}, 9_000_00n],
+    ['with little money', { penaltyRate: '36%' }, 150_00n],
+    ['without money', { penaltyRate: '36%', nonAccrualDays: 5 }, 0n],
+  ])('of a borrower who pays %s', (_, late, money) => {
+    const running = { ...RUNNING, principal: 2_000_00n, count: 5 };
+    const arrears = { arrears: 300_00n, arrearsInterest: 20_00n, arrearsSince: FIRST - 1 };
+    const file: RunningLoan[] = [
+      { ...running, party: 1n, nextDue: FIRST + 3 },
+      { ...running, party: 2n, nextDue: FIRST + 3, ...arrears, fees: 5_00n },
+      { ...running, party: 3n, nextDue: FIRST },
+      { ...running, party: 4n, nextDue: FIRST + 1, every: 2 },
+      { ...running, party: 5n, nextDue: FIRST + 8, every: 10 },
+      { ...ASKED, party: 6n, nextDue: FIRST + 8, every: 10 },
+    ];
+
+    /** The first run is killed after so many loans, with the accounts of one more. It is repeated five days later. */
+    async function booksAfter(done: number) {
+      const terms = { ...EVEN, ...late };
+      const bank = await newBank([terms], { chart });
+      const { institution } = bank;
+      for (const { party } of file) {
+        const { accountId } = await openAccount(institution, { party });
+        if (money > 0n) await bank.pay(institution.own('cash'), accountId, money);
+      }
+      const first = await LoanImport.against(institution, 2990);
+      await first.book(file.slice(0, done));
+      const killed = vi.spyOn(client, 'createTransfers').mockRejectedValue(new Error('killed'));
+      await first.book(file.slice(done, done + 1)).catch(() => {});
+      killed.mockRestore();
+      await bank.liveThrough(4);
+      const cheaper = {
+        ...bank.file,
+        terms: [terms, { ...terms, from: '2024-01-03', rate: '18%' }],
+      };
+      await openInstitution(client, parseCharter(cheaper), { backdates: true });
+      await repriceLoans(institution);
+      const again = await LoanImport.against(institution, 2990);
+      const plans = await again.check(file);
+      const created = [
+        ...(await again.book(file.slice(0, 2))),
+        ...(await again.book(file.slice(2))),
+      ];
+      expect(created).toEqual(file.map((_, i) => i >= done));
+      const books = [];
+      for (const day of [5, 9]) {
+        await bank.liveThrough(day - 1);
+        const loans = await Promise.all(file.map(({ party }) => Loan.load(institution, party, 1)));
+        // A penalty becomes income with a loan's next step.
+        for (const loan of 'penaltyRate' in late ? loans : [])
+          await repay(loan, { id: id(), amount: 1n, paysIn: true });
+        await bank.liveThrough(day);
+        books.push({
+          loans: await Promise.all(
+            loans.map(async (loan) => {
+              const { owed, due, daysPastDue, current } = await standingOf(loan);
+              return { owed, due, daysPastDue, current };
+            }),
+          ),
+          migration: await bank.balance(institution.coded('migration', 2990)),
+          result: (await profitAndLoss(institution)).result,
+        });
+      }
+      return { books, plans: plans.map((plan) => ({ ...plan, isKnown: true })) };
+    }
+
+    it('ends as in an import that was never killed, though days were closed before its repeat', async () => {
+      const [whole, resumed] = [await booksAfter(file.length), await booksAfter(1)];
+      expect(resumed.plans).toEqual(whole.plans);
+      for (const [i, { result, ...books }] of whole.books.entries()) {
+        expect(resumed.books[i]).toMatchObject(books);
+        // The totals carry fractions of a minor unit for each day, and a charge leaves up to one for each loan.
+        expect(Math.abs(Number(resumed.books[i]!.result - result))).toBeLessThanOrEqual(
+          file.length,
+        );
+      }
+    });
+  });
+
+  it('takes the day of its figures if none of its file is there', async () => {
+    const bank = await newBank([EVEN], { chart });
+    await bank.liveThrough(2);
+    const importing = await LoanImport.against(bank.institution, 2990);
+    const running = { ...RUNNING, principal: 1_000_00n, count: 2, nextDue: FIRST + 2 };
+    const plans = await importing.check([
+      running,
+      ...[-1, 4, 0].map((i) => ({ ...running, asOf: FIRST + i })),
+    ]);
+    expect(plans).toMatchObject([
+      { message: expect.stringContaining('next-due: lies before 2024-01-04') },
+      ...Array(2).fill({ message: expect.stringContaining('as-of: must be from 2024-01-01') }),
+      { asOf: FIRST, running: 2_00n },
+    ]);
+    await importing.book([{ ...running, asOf: FIRST }]);
+    expect(await bank.balance(bank.institution.coded('migration', 2990))).toBe(1_002_00n);
+    expect(await bank.balance(bank.institution.own('interestIncome'))).toBe(3_00n);
+    expect(await importing.book([running])).toEqual([false]);
   });
 
   it('is booked with the figures of one of two imports that come at once', async () => {

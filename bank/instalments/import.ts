@@ -1,8 +1,16 @@
 // A running loan of another system becomes an instalment loan whose first due day is its next one, and
 // whose first step brings its debts. Its accounts and that step have ids that follow from the borrower
-// and the number, so an import that broke off is simply repeated.
+// and the number, so an import that broke off is simply repeated. If days were closed meanwhile, the step
+// counts from the day of the figures, and the loan is worked out from there as after anything backdated.
+import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
-import { type Account, chain, formatId, type NewAccount } from '../../client/index.ts';
+import {
+  type Account,
+  chain,
+  formatId,
+  type NewAccount,
+  type NewTransfer,
+} from '../../client/index.ts';
 import {
   BorrowerCode,
   LOAN_NUMBER_MAX,
@@ -12,7 +20,7 @@ import {
   TransferCode,
 } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
-import { type Day, formatDay } from '../basics/dates.ts';
+import { type Day, daysFrom, formatDay } from '../basics/dates.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
@@ -22,7 +30,7 @@ import { BANK_CHART, chartOf } from '../institution/chart.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { createCoded, needVersion2 } from '../institution/version.ts';
 import { costOfDays, type Pricing, UNIT_PARTS } from '../interest/accrual.ts';
-import { dueDay } from '../interest/periods.ts';
+import { dueDay, isDueOn } from '../interest/periods.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
 import { missingMemoAccounts } from '../loans/claim.ts';
 import { assertAmount, assertNumber, Loan } from '../loans/loan.ts';
@@ -40,10 +48,11 @@ import {
 import { scheduleOf } from '../schedule/plan.ts';
 import { agreementOf, timingIn, userDataOfAgreement } from './agreement.ts';
 import { collect } from './collect.ts';
-import { replay } from './history.ts';
+import { readHistory, replay } from './history.ts';
 import { assertValid, type NewInstalmentLoan } from './open.ts';
-import { type Reading, settle, stepsAfter } from './settle.ts';
-import { type NewStep, rowsOfImport } from './steps.ts';
+import { repriceStep } from './servicing.ts';
+import { type Reading, type Settlement, settle, stepsAfter } from './settle.ts';
+import { type NewStep, payoutIn, rowsOfImport } from './steps.ts';
 
 type Shared =
   | 'party'
@@ -74,17 +83,24 @@ export interface RunningLoan extends Pick<NewInstalmentLoan, Shared> {
   /** The oldest of them fell due on this day. */
   readonly arrearsSince?: Day;
   readonly fees?: bigint;
+  /**
+   * The figures are those of this day's morning. The default is the day of the newest loan that this
+   * import has found begun, and without any the open day.
+   */
+  readonly asOf?: Day;
 }
 
 /** A loan would be imported so. */
 export interface ImportPlan {
   /** An earlier import has begun this loan, and may have finished it. */
   readonly isKnown: boolean;
+  /** The figures count as those of this day. */
+  readonly asOf: Day;
   readonly count: number;
   /** The sizes of the next instalment and of the last. */
   readonly next: bigint;
   readonly last: bigint;
-  /** This interest has accrued and is not due. */
+  /** This interest had accrued by `asOf`, and was not due. */
   readonly running: bigint;
 }
 
@@ -93,9 +109,12 @@ export const IMPORT_BATCH = 512;
 /** A last instalment may be this much larger than the others, in place of one more that is tiny. */
 const LAST_SHARE_MORE = 0.05;
 
+/** Imports one file, in batches. */
 export class LoanImport {
   readonly #institution: Institution;
   readonly #code: number;
+  /** An earlier run has begun the file as of this day. */
+  #begunOn: Day | undefined;
 
   /** The loans' debts are booked against an account with this code, which the chart must have. */
   static async against(institution: Institution, code: number): Promise<LoanImport> {
@@ -124,17 +143,18 @@ export class LoanImport {
     return loans.map((asked) => {
       try {
         const { reading, step, isKnown } = this.#prepare(asked, present, accounts);
-        const { history, today } = reading;
+        const { history } = reading;
         const { course } = replay(
           history,
           present,
           stepsAfter(reading, step),
-          Math.min(today, asked.nextDue - 1),
+          Math.min(step.day, asked.nextDue - 1),
         );
         const { running, due, last } = course;
         course.advanceTo(asked.nextDue);
         return {
           isKnown,
+          asOf: step.day,
           count: history.agreement.count,
           next: course.due - due,
           last: last.size,
@@ -162,9 +182,7 @@ export class LoanImport {
       const currentId = hasCurrent ? undefined : await createCurrent(institution, party);
       const prepared = this.#prepare(asked, present, accounts, currentId);
       booked[i] = await this.#bookOne(prepared);
-      // The work that collects today's instalments is past. The next names a loan that refuses this.
-      if (asked.nextDue === present.today)
-        await collect([prepared.reading.history.loan], present.today);
+      await catchUp(prepared, booked[i]);
     });
     return booked;
   }
@@ -173,8 +191,7 @@ export class LoanImport {
     const { loan, version } = reading.history;
     const { client } = this.#institution;
     const migration = this.#institution.coded('migration', this.#code);
-    const settled = settle(reading, () => step, migration)!;
-    if (settled instanceof BankError) throw settled;
+    const settled = settleImport(reading, step, migration);
     const debts = [
       loan.transfer(TransferCode.takenOver, loan.account('principal'), migration, step.amount),
       loan.transfer(
@@ -217,6 +234,7 @@ export class LoanImport {
     await createSpare(client, "the borrower's accounts", accounts);
   }
 
+  /** Also notes the day of the loans that are there. */
   async #accountsOf(loans: readonly RunningLoan[]): Promise<Map<bigint, Account>> {
     const institution = this.#institution;
     const ids = loans.filter(hasValidName).flatMap(({ party, number }) => {
@@ -228,11 +246,12 @@ export class LoanImport {
       ];
     });
     const found = ids.length === 0 ? [] : await institution.client.lookupAccounts(ids);
-    return new Map(
-      found
-        .filter(({ ledger }) => ledger === institution.ledger.number)
-        .map((one) => [one.id, one]),
-    );
+    const own = found.filter(({ ledger }) => ledger === institution.ledger.number);
+    for (const account of own) {
+      const contract = Loan.of(institution, account)?.contract;
+      if (contract?.isImported) this.#begunOn = Math.max(this.#begunOn ?? 0, contract.firstDay);
+    }
+    return new Map(own.map((one) => [one.id, one]));
   }
 
   /** Makes up the reading of a loan without any booking. Throws if the loan can't be imported. */
@@ -268,15 +287,16 @@ export class LoanImport {
         `loan: borrower ${formatId(party)} has a loan ${number} that was opened here; give this one another number`,
       );
     if (known && undrawn!.userData32 !== fingerprint) throw importedBefore(known);
+    const asOf = known?.contract.firstDay ?? asked.asOf ?? this.#begunOn ?? present.today;
     const agreement = known
       ? agreementOf(known, undrawn!)
-      : agreementFor(institution, asked, present);
+      : agreementFor(institution, asked, presentOn(institution, present, asOf));
     const [usual, spare] = currentIdsOf(institution, party);
     const loan =
       known ??
       new Loan(institution, party, {
         ...pricingFor(asked, agreement),
-        ...{ firstDay: present.today, number, isImported: true },
+        ...{ firstDay: asOf, number, isImported: true },
         hasSpareCurrent: (currentId ?? (found.has(usual) ? usual : spare)) === spare,
       });
     const accounts = ownAccountsOf(loan, {
@@ -306,7 +326,7 @@ export class LoanImport {
       fees,
       arrearsSince: BigInt(asked.arrearsSince ?? 0),
     };
-    const step = { kind: 'import', day: present.today, amount: principal, imported } as const;
+    const step = { kind: 'import', day: asOf, amount: principal, imported } as const;
     return { reading, step, isKnown: Boolean(known), accounts };
   }
 }
@@ -321,6 +341,59 @@ interface Prepared {
 const EMPTY = { debitsPosted: 0n, creditsPosted: 0n };
 const LOANS_AT_ONCE = 128;
 
+/** Gives what an import on that day would have rested on. */
+function presentOn({ firstDay }: Institution, present: Present, day: Day): Present {
+  if (!isWithin(day, firstDay, present.today))
+    refuse(
+      'as-of',
+      `must be from ${formatDay(firstDay)} to the open day ${formatDay(present.today)}`,
+    );
+  if (day === present.today) return present;
+  return { ...present, today: day, terms: present.terms.filter(({ from }) => from <= day) };
+}
+
+/** The interest before the step's day was the other system's, and that of the days since is income. */
+function settleImport(reading: Reading, step: NewStep, migration: bigint): Settlement {
+  const settledOn = (today: Day) => {
+    const settled = settle({ ...reading, today }, () => step, migration)!;
+    if (settled instanceof BankError) throw settled;
+    return settled;
+  };
+  const settled = settledOn(reading.today);
+  if (step.day === reading.today) return settled;
+  const { loan } = reading.history;
+  const isInterest = ({ creditAccountId }: NewTransfer) => creditAccountId === migration;
+  const before = settledOn(step.day).transfers.find(isInterest)?.amount ?? 0n;
+  const transfers = settled.transfers.flatMap((all) => {
+    if (!isInterest(all)) return all;
+    assert(all.amount >= before, 'the interest of a loan has shrunk');
+    const income = loan.institution.own('interestIncome');
+    const since = loan.transfer(all.code, all.debitAccountId, income, all.amount - before);
+    return [{ ...all, amount: before }, since].filter(({ amount }) => amount > 0n);
+  });
+  return { ...settled, transfers };
+}
+
+/**
+ * Does what the work of the days since the loan's figures would have done, which is past. The next
+ * work names a loan that refuses its collection.
+ */
+async function catchUp({ reading, step }: Prepared, isNew: boolean): Promise<void> {
+  const { history, today, backdated } = reading;
+  const { loan, agreement } = history;
+  const days = daysFrom(step.day, today).filter(
+    (day) =>
+      isDueOn(agreement, day) ||
+      (day === step.day + 1 && step.imported!.arrears + step.imported!.fees > 0n),
+  );
+  const lacksRate = backdated.some(({ to }) => to > step.day);
+  if (days.length === 0 && !lacksRate) return;
+  // A loan that came on an earlier day has had the daily work.
+  if (!isNew && payoutIn((await readHistory(loan)).steps)?.bookedOn !== today) return;
+  if (lacksRate) await repriceStep(loan, reading);
+  for (const day of days) await collect([loan], day);
+}
+
 function importedBefore({ party, number }: Loan): BankError {
   return new BankError(
     'loan_differs',
@@ -333,7 +406,7 @@ function hasValidName({ party, number }: RunningLoan): boolean {
 }
 
 /** A repeat must bring the same figures. They are not stored as they were given, so a hash of them is. */
-function fingerprintOf(asked: RunningLoan): number {
+function fingerprintOf({ asOf: _, ...asked }: RunningLoan): number {
   const given = Object.entries(asked).filter(([name, value]) =>
     name === 'fixedRate' || name === 'margin' ? value !== undefined : Boolean(value),
   );
@@ -377,7 +450,7 @@ function agreementFor(institution: Institution, asked: RunningLoan, present: Pre
   if (nextDue < today)
     refuse(
       'next-due',
-      `lies before the open day ${formatDay(today)}; give the next day that is to come, and what is unpaid as arrears`,
+      `lies before ${formatDay(today)}, the day of the import; give the next day that is to come, and what is unpaid as arrears`,
     );
   for (const [field, amount] of Object.entries({
     instalment,
@@ -396,7 +469,7 @@ function agreementFor(institution: Institution, asked: RunningLoan, present: Pre
   )
     refuse(
       'arrears-since',
-      'must be the due day of the oldest unpaid instalment, up to the open day and before the next due day',
+      'must be the due day of the oldest unpaid instalment, up to the day of the import and before the next due day',
     );
   if (asked.count === undefined && !instalment)
     refuse('count', 'missing; give the instalments that are left, or their size');
@@ -409,7 +482,7 @@ function agreementFor(institution: Institution, asked: RunningLoan, present: Pre
   assertAgreement(rules, notDue);
   const start = asked.interestFrom ?? Math.min(dueDay(rules, 0), today);
   if (start > today || !isWithin(nextDue - start, 1, WAIT_DAYS_MAX))
-    refuse('interest-from', 'must be before the next due day, and not after the open day');
+    refuse('interest-from', 'must be before the next due day, and not after the day of the import');
   const agreement = {
     ...rules,
     start,
