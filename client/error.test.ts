@@ -2,7 +2,7 @@ import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { useTurnClock } from '../proto/testing/clock.ts';
 import { EvenkeelClient } from './client.ts';
-import { ClientError, isLastRefusal } from './error.ts';
+import { ArchivedError, ClientError, isLastRefusal } from './error.ts';
 import { FakeServer, nothingDone } from './testing/fake-server.ts';
 import type { NewTransfer, TransferResult } from './types.ts';
 
@@ -102,4 +102,17 @@ it.each([
   onTestFinished(() => now.mockRestore());
   const end = { code: status.RESOURCE_EXHAUSTED, details: FULL, nothingDone: 'disk_full' } as const;
   expect(isLastRefusal(end, { sentMs: 0, deadlineMs: tookMs + 1_000 }, pauseMs)).toBe(isLast);
+});
+
+it('knows the errors of another copy of the client, and no others', async () => {
+  const copy = new URL('error.ts?copy', import.meta.url).href;
+  const other = (await import(copy)) as typeof import('./error.ts');
+  expect(other.ClientError).not.toBe(ClientError);
+  class Own extends ClientError {}
+  const kindsOf = (error: unknown) =>
+    [ClientError, ArchivedError, Own].map((kind) => error instanceof kind);
+  expect(kindsOf(new other.ArchivedError('x', 1n))).toEqual([true, true, false]);
+  expect(kindsOf(new other.ClientError('closed', 'x'))).toEqual([true, false, false]);
+  expect(kindsOf(new Own('closed', 'x'))).toEqual([true, false, true]);
+  expect([new Error('x'), null].flatMap(kindsOf)).not.toContain(true);
 });

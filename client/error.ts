@@ -57,6 +57,18 @@ export class ClientError extends Error {
     this.name = 'ClientError';
     this.code = code;
   }
+
+  /** The packages `evenkeel` and `@evenkeel/client` each have these classes, and know each other's errors. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: this is the class after `instanceof`, perhaps a subclass
+    return isInstance(value, this);
+  }
+}
+
+function isInstance(value: unknown, kind: object): boolean {
+  if (Function.prototype[Symbol.hasInstance].call(kind, value)) return true;
+  if (!(value instanceof Error) || value.name !== 'ClientError') return false;
+  return kind === ClientError || (kind === ArchivedError && 'horizon' in value);
 }
 
 export class ArchivedError extends ClientError {

@@ -4,7 +4,7 @@ import manifest from '../../package.json' with { type: 'json' };
 import { Bank, BankStatus } from '../../proto/evenkeel/v1/bank_pb.ts';
 import { TestUser } from '../../server/api/access/testing/user.ts';
 import { tempFolder } from '../live/support/defer.ts';
-import { booksAndAudits, booksInModule } from './programs.ts';
+import { booksAndAudits, booksInModule, lendsInTypeScript } from './programs.ts';
 import { release } from './release.ts';
 import { User } from './user.ts';
 
@@ -20,6 +20,7 @@ test('the packed command and client install, run a cluster, and book', async () 
   await user.hasCluster(`${evenkeel} up`, async () => {
     await booksAndAudits(user, evenkeel);
     await booksInModule(user, '@evenkeel/client');
+    await lendsInTypeScript(user);
     // Its worker thread loads files of the package that nothing else in a server does.
     const caller = new TestUser('127.0.0.1:7401', credentials.createInsecure());
     onTestFinished(() => caller.close());

@@ -39,6 +39,27 @@ export async function booksInCommonJs(user: User): Promise<void> {
   expect(await user.runs('node --no-experimental-require-module plain.cjs')).toBe(PRINTED);
 }
 
+const LENDING = /```ts\n(import [^`]*'evenkeel\/bank'[^`]*)```/.exec(
+  readFileSync(join(ROOT, 'docs/develop/bank.md'), 'utf8'),
+)![1]!;
+const BANK_MISTAKE = '// @ts-expect-error\nexport const mistake: string = institution.firstDay;\n';
+/** The bank must know the errors of both packages' clients, or it could not read around a horizon. */
+const KNOWS_ERRORS = `
+import * as own from 'evenkeel';
+import * as other from '@evenkeel/client';
+const closed = await standingOf(loan).catch((error: unknown) => error);
+console.log(closed instanceof own.ClientError, closed instanceof own.ArchivedError);
+console.log(new other.ArchivedError('x', 1n) instanceof own.ArchivedError);
+`;
+
+/** Checks the types of the manual's program for `evenkeel/bank` by the checkout's compiler, and runs it. */
+export async function lendsInTypeScript(user: User): Promise<void> {
+  user.writes('lend.mts', `${LENDING}${BANK_MISTAKE}${KNOWS_ERRORS}`);
+  const tsc = join(ROOT, 'node_modules/.bin/tsc');
+  await user.runs(`${tsc} --strict --target es2022 --module nodenext lend.mts`);
+  expect(await user.runs('node lend.mjs')).toBe('100000n\ntrue false\ntrue\n');
+}
+
 /** Books a transfer and verifies an audit bundle, in a cluster that runs. */
 export async function booksAndAudits(user: User, evenkeel: string): Promise<void> {
   for (const id of [1, 2])
