@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { setTimeout as sleep } from 'node:timers/promises';
-import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { type DescMessage, fromBinary } from '@bufbuild/protobuf';
 import { PROBE_MS_MAX } from '../proto/arbiter.ts';
 import { Access } from '../proto/evenkeel/v1/access_pb.ts';
 import {
@@ -31,6 +31,7 @@ import {
   type RightsChange,
 } from './access.ts';
 import type { Approved, Grants, Identity, NewGrant } from './access-types.ts';
+import { type BankCalls, bankCalls } from './bank.ts';
 import { Calls, RELAY, type Relay } from './calls.ts';
 import {
   encodeAddServer,
@@ -144,6 +145,23 @@ import { EventStream } from './watch.ts';
  * ```
  */
 export class EvenkeelClient {
+  /**
+   * Makes the calls of the service Bank. A refusal by the bank is an answer whose `ok` is false. Each
+   * call is retried as it is, so an order is booked once under its id.
+   *
+   * Six calls take time in proportion to the institution's size: `openInstitution`, `importLoans`,
+   * `closeDay`, `workDays`, `closeYear` and `getLoanBook`. Without `timeoutMs`, a server that answers
+   * pings may work on one for an hour, also beyond the retry window.
+   *
+   * @example
+   * ```ts
+   * const loan = { ledger: 7001, borrower: 7n };
+   * await client.bank.openLoan({ ...loan, product: 1, limit: 5_000_00n });
+   * const drawn = await client.bank.draw({ ...loan, id: id(), amount: 1_000_00n });
+   * console.log(drawn.ok ? drawn.day : drawn.message);
+   * ```
+   */
+  readonly bank: BankCalls;
   readonly #servers: Servers;
   readonly #submitter: Submitter;
   readonly #calls: Calls;
@@ -163,6 +181,7 @@ export class EvenkeelClient {
       closing: this.#closing.signal,
     });
     this.#submitter = new Submitter({ ...checked, servers: this.#servers });
+    this.bank = bankCalls(this.#calls);
   }
 
   /**
@@ -469,11 +488,8 @@ export class EvenkeelClient {
     name: string,
     options: CallOptions = {},
   ): Promise<bigint | null> {
-    const { method } = (await import('../proto/evenkeel/v1/bank_pb.ts')).Bank;
-    const { input, output } = method.resolveNames;
-    const encode = () => Buffer.from(toBinary(input, create(input, { ledger, names: [name] })));
-    const decode = (response: Buffer) => fromBinary(output, response).accounts[0]?.accountId;
-    const accountId = await this.#read('Bank/ResolveNames', encode, decode, options);
+    const { accounts } = await this.bank.resolveNames({ ledger, names: [name] }, options);
+    const accountId = accounts[0]?.accountId;
     return accountId ? BigInt(accountId) : null;
   }
 

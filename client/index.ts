@@ -1,6 +1,7 @@
 export { limitAccountId } from '../proto/statement.ts';
 export * from './access-types.ts';
 export { availableOf, currencyOf, formatAmount, parseAmount } from './amount.ts';
+export type { BankCalls, BankRequest, BankResponse } from './bank.ts';
 export {
   block,
   blockAccount,

@@ -57,7 +57,7 @@ function fieldsOf(
   return fields;
 }
 
-function checked(field: DescField, value: unknown, name: string): unknown {
+export function checked(field: DescField, value: unknown, name: string): unknown {
   if (field.enum !== undefined) return numberOf(field.enum, value, name);
   switch (field.scalar) {
     case ScalarType.BOOL:

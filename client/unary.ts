@@ -48,6 +48,8 @@ export interface UnaryCall<T> {
   readonly triesMax?: number | undefined;
   /** A healthy server may work on it for so long, which does not count as a stall. */
   readonly workMs?: number;
+  /** A try that has begun may outlast the retry window. */
+  readonly isPatient?: boolean;
   /** Called in every try. */
   readonly onSent?: (() => void) | undefined;
 }
@@ -80,7 +82,7 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
       }
       const leftMs = Math.max(deadlineMs - performance.now(), 1);
       const triedMs = servers.timeoutMs(stallTimeoutMs + (call.workMs ?? 0), failures);
-      const timeoutMs = Math.min(triedMs, leftMs);
+      const timeoutMs = call.isPatient ? triedMs : Math.min(triedMs, leftMs);
       const answer = await once(connection, call, timeoutMs, signal);
       turns.leave(answer, sentMs);
       if ('value' in answer) {

@@ -51,6 +51,37 @@ export class BankError extends Error {
   }
 }
 
+/** A message begins with the bank's own name for a field. These have another in requests, beyond underscores. */
+const REQUEST_FIELDS: ReadonlyMap<string, string> = new Map([
+  ['start', 'start_day'],
+  ['method', 'equal_principal'],
+  ['from', 'from_day'],
+  ['first-due', 'first_due_day'],
+  ['next-due', 'next_due_day'],
+  ['pause-until', 'pause_until_day'],
+  ['interest-from', 'interest_from_day'],
+  ['arrears-since', 'arrears_since_day'],
+  ['order', 'order_id'],
+  ['reason', 'note.text'],
+]);
+
+/** Gives the name that a field has in the requests of the service Bank. */
+export function requestField(own: string): string {
+  return REQUEST_FIELDS.get(own) ?? own.replaceAll('-', '_');
+}
+
+/** Undoes `requestField`, also for a field of a message within the request. */
+export function ownField(path: string): string {
+  const field = path.replace(/^(schedule|terms)\./, '');
+  return [...REQUEST_FIELDS].find(([, one]) => one === field)?.[0] ?? field.replaceAll('_', '-');
+}
+
+/** Gives the error with another name for its field, if it begins with one. */
+export function renamed(error: BankError, nameOf: (field: string) => string): BankError {
+  const message = error.message.replace(/^[a-z][a-z_.-]*(?=:)/, nameOf);
+  return message === error.message ? error : new BankError(error.code, message);
+}
+
 /** Others kept changing what an order rests on. The same order may be sent again at once. */
 export class BusyError extends BankError {
   constructor(message: string) {

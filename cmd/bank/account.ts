@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
-import { openAccount, parseName } from '../../bank/index.ts';
+import { parseName } from '../../bank/index.ts';
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
+import { done } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { addAccountCommands } from '../ledger/account.ts';
 import { type InstitutionFlags, institutionOf, namesOf, withInstitution } from './institutions.ts';
@@ -19,8 +20,9 @@ function open(customer: string, words: string[], flags: InstitutionFlags): Promi
   if (typed !== undefined) parseName('name', typed);
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, flags);
-    const { accountId, name, isNew } = await openAccount(institution, { party, name: typed });
-    const status = isNew ? 'created' : 'exists';
+    const request = { ledger: institution.ledger.number, customer: party, name: typed };
+    const { status, ...opened } = await done(client.bank.openAccount(request));
+    const [accountId, name] = [BigInt(opened.accountId), opened.name || null];
     console.log(
       flags.json
         ? toJson({ ...namesOf(institution), customer: party, accountId, name, status, ok: true })

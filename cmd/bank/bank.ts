@@ -2,14 +2,10 @@ import type { Command } from 'commander';
 import {
   BankError,
   type Charter,
-  closeYear,
   formatDay,
-  formatRate,
-  type Institution,
-  openInstitution,
+  Institution,
   parseCharter,
-  type Repriced,
-  repriceLoans,
+  parseDay,
   type Terms,
 } from '../../bank/index.ts';
 import { BACKDATED_DAYS_MAX, isRehearsed } from '../../bank/institution/calendar.ts';
@@ -20,6 +16,7 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
+import { done } from '../cluster/bank-calls.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { register as demo } from './demo.ts';
 import {
@@ -35,6 +32,12 @@ interface OpenFlags extends ConnectionFlags {
   readonly backdate?: true;
 }
 
+interface CharterFile {
+  readonly charter: Charter;
+  /** The file's JSON, whatever its encoding was. */
+  readonly file: string;
+}
+
 export function register(program: Command): void {
   const bank = program.command('bank');
   withConnection(
@@ -45,8 +48,8 @@ export function register(program: Command): void {
         'let terms give a loan product another rate from a closed day, and book the differences',
       ),
   ).action((file: string, flags: OpenFlags) => {
-    const charter = readCharter(file);
-    return withClient(flags, (client) => open(client, charter, flags));
+    const read = readCharter(file);
+    return withClient(flags, (client) => open(client, read, flags));
   });
   withInstitution(
     bank
@@ -69,26 +72,22 @@ export function register(program: Command): void {
 
 async function endYear(
   institution: Institution,
-  asked: Parameters<typeof closeYear>[1],
+  { year, code }: { readonly year: number; readonly code: number },
   { json }: InstitutionFlags,
 ): Promise<void> {
-  const { isNew, bookedOn, ...closed } = await closeYear(institution, asked);
-  const { year, result, code, accountId } = closed;
-  const day = formatDay(bookedOn);
+  const { client, ledger } = institution;
+  const { status, day, ...closed } = await done(
+    client.bank.closeYear({ ledger: ledger.number, year, into: code }),
+  );
+  const [accountId, result] = [BigInt(closed.accountId), BigInt(closed.result)];
   console.log(
     json
-      ? toJson({
-          ...namesOf(institution),
-          ...closed,
-          day,
-          status: isNew ? 'created' : 'exists',
-          ok: true,
-        })
-      : `${institution.ledger.currency} ${year}: ${isNew ? 'closed' : 'was closed'} on ${day}; a result of ${moneyText(institution, result)} went to code ${code}, account ${formatId(accountId)}`,
+      ? toJson({ ...namesOf(institution), year, code, accountId, result, day, status, ok: true })
+      : `${ledger.currency} ${year}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; a result of ${moneyText(institution, result)} went to code ${code}, account ${formatId(accountId)}`,
   );
 }
 
-function readCharter(file: string): Charter {
+function readCharter(file: string): CharterFile {
   let json: unknown;
   try {
     json = readJsonFile(file);
@@ -103,38 +102,38 @@ function readCharter(file: string): Charter {
     throw new MisuseError(
       problem.replace(/^currency:/, 'name:').replace(/^currency_code:/, 'currency:'),
     );
-  return charter;
+  return { charter, file: JSON.stringify(json) };
 }
 
-async function reprice(institution: Institution): Promise<Repriced> {
-  const progress = new Progress({ plain: true });
-  progress.step('booking the differences');
-  const repriced = await repriceLoans(institution, {
-    tell: (loans) => progress.update(`${loans} loans are done`),
-  });
-  const { count, first } = repriced.refusals;
-  if (count === 0) return repriced;
-  throw new BankError(
-    'refused',
-    `the rate is entered, and ${counted(count, 'loan')} refused the difference; the work of each day tries again. The first was of ${first}`,
+async function open(
+  client: EvenkeelClient,
+  { charter, file }: CharterFile,
+  flags: OpenFlags,
+): Promise<void> {
+  const { backdate } = flags;
+  if (backdate) new Progress({ plain: true }).step('booking the differences');
+  const opened = await done(
+    client.bank.openInstitution({ ledger: charter.ledger.number, file, backdate }),
   );
-}
-
-async function open(client: EvenkeelClient, charter: Charter, flags: OpenFlags): Promise<void> {
-  const { institution, isNew, corrected, addedTerms, chartedCodes, ...opened } =
-    await openInstitution(client, charter, { backdates: flags.backdate === true });
-  const repriced = flags.backdate && (await reprice(institution));
+  const { opened: isNew, corrected, addedTerms, chartedCodes, repricedLoans } = opened;
+  if (opened.refusedLoans > 0)
+    throw new BankError(
+      'refused',
+      `the rate is entered, and ${counted(opened.refusedLoans, 'loan')} refused the difference; the work of each day tries again. The first was of ${opened.firstRefusal}`,
+    );
+  const institution = await Institution.load(client, charter.ledger);
   const status = isNew ? 'created' : 'exists';
-  const open = await institution.today();
-  const today = formatDay(open);
-  const isRehearsal = isRehearsed(institution, open);
-  const shown = (terms: Terms) => ({
-    ...terms,
-    from: formatDay(terms.from),
-    rate: formatRate(terms.rate),
-  });
-  const unlistedTerms = opened.unlistedTerms.map(shown);
-  const lateTerms = opened.lateTerms.map(shown);
+  const today = opened.institution!.openDay;
+  const isRehearsal = isRehearsed(institution, parseDay('day', today));
+  // The JSON has terms in the library's form.
+  const shown = (named: typeof opened.lateTerms, all: readonly Terms[]) =>
+    named.map(({ product, fromDay, rate }) => ({
+      ...all.findLast((one) => one.product === product && formatDay(one.from) === fromDay),
+      ...{ product, from: fromDay, rate },
+    }));
+  const entered = (await institution.readSetUp()).entered.map(({ terms }) => terms);
+  const unlistedTerms = shown(opened.unlistedTerms, entered);
+  const lateTerms = shown(opened.lateTerms, charter.terms);
   if (flags.json) {
     const changes = {
       corrected,
@@ -142,7 +141,7 @@ async function open(client: EvenkeelClient, charter: Charter, flags: OpenFlags):
       lateTerms,
       unlistedTerms,
       chartedCodes,
-      ...(repriced && { repricedLoans: repriced.loans }),
+      ...(backdate && { repricedLoans }),
     };
     console.log(
       toJson({ ...namesOf(institution), status, ...changes, today, isRehearsal, ok: true }),
@@ -156,14 +155,17 @@ async function open(client: EvenkeelClient, charter: Charter, flags: OpenFlags):
     console.log(
       '  instalment loans that are open keep their day count, rounding and rules of payment; a new rate changes the instalment of those without a fixed one',
     );
-  if (repriced)
-    console.log(`  backdated: the difference was booked for ${counted(repriced.loans, 'loan')}`);
+  if (backdate)
+    console.log(`  backdated: the difference was booked for ${counted(repricedLoans, 'loan')}`);
   if (chartedCodes > 0) console.log(`  chart: ${counted(chartedCodes, 'code')} added or corrected`);
   if (isRehearsal)
     console.log(
       `  a rehearsal: the first day is over ${BACKDATED_DAYS_MAX} days before the opening, so orders count for the open day until it is closed. For real loans, make firstDay today`,
     );
-  const opening = { firstDay: formatDay(charter.firstDay), timeZone: charter.timeZone };
+  const opening: Record<string, string> = {
+    firstDay: formatDay(charter.firstDay),
+    timeZone: charter.timeZone,
+  };
   for (const field of corrected) console.log(`  corrected: ${field} is now ${opening[field]}`);
   for (const { product, from, rate } of lateTerms)
     console.log(

@@ -46,6 +46,6 @@ export async function loanOf(
   );
 }
 
-export function loanName({ party, number }: Loan): string {
+export function loanName({ party, number }: Pick<Loan, 'party' | 'number'>): string {
   return `${number === 0 ? '' : `loan ${number} of `}borrower ${party}`;
 }

@@ -1,20 +1,19 @@
 import type { Command } from 'commander';
 import { DEPOSIT_NUMBER_MAX } from '../../bank/deposits/deposit.ts';
 import {
-  closeDeposit,
   Deposit,
   type DepositStanding,
   depositStandingOf,
   formatDay,
   formatRate,
   type Institution,
-  openDeposit,
   parseDay,
   parseRate,
 } from '../../bank/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
+import { done } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { parseBorrower, partyOf } from './borrower-arg.ts';
 import { addPlan, postingFacts, postingsTable } from './deposit-plan.ts';
@@ -110,16 +109,17 @@ function withDeposit(
 
 function open(customer: string, flags: OpenFlags): Promise<void> {
   const asked = {
-    number: numberOf(flags) ?? 1,
+    deposit: numberOf(flags) ?? 1,
     product: parseWhole('--product', flags.product, 0xffff_ffff, 1),
-    maturity: flags.until === undefined ? undefined : parseDay('--until', flags.until),
-    fixedRate: flags.rate === undefined ? undefined : parseRate('--rate', flags.rate),
-    isVariable: flags.variable,
+    until: flags.until === undefined ? undefined : formatDay(parseDay('--until', flags.until)),
+    rate: flags.rate === undefined ? undefined : formatRate(parseRate('--rate', flags.rate)),
+    variable: flags.variable,
   };
   return withCustomer(customer, flags, async (institution, party) => {
     const amount = parseAmount(flags.amount ?? '0', institution.ledger, '--amount');
-    const { deposit, isNew } = await openDeposit(institution, { ...asked, party, amount });
-    const status = isNew ? 'created' : 'exists';
+    const request = { ...asked, ledger: institution.ledger.number, customer: party, amount };
+    const { status } = await done(institution.client.bank.openDeposit(request));
+    const deposit = await Deposit.load(institution, party, asked.deposit);
     const standing = await depositStandingOf(deposit);
     if (standing.ending !== null)
       console.error(
@@ -136,8 +136,9 @@ function open(customer: string, flags: OpenFlags): Promise<void> {
 async function close(deposit: Deposit, flags: Flags): Promise<void> {
   const { institution, party, number } = deposit;
   const penalty = parseAmount(flags.penalty ?? '0', institution.ledger, '--penalty');
-  const { isNew, paidOut, ...ending } = await closeDeposit(deposit, { penalty });
-  const day = formatDay(ending.day);
+  const request = { ledger: institution.ledger.number, customer: party, deposit: number, penalty };
+  const { status, ending } = await done(institution.client.bank.closeDeposit(request));
+  const [day, paidOut] = [ending!.day, BigInt(ending!.paidOut)];
   const facts = {
     ...namesOf(institution),
     customer: party,
@@ -149,8 +150,8 @@ async function close(deposit: Deposit, flags: Flags): Promise<void> {
   const kept = penalty > 0n ? `, after a penalty of ${moneyText(institution, penalty)}` : '';
   console.log(
     flags.json
-      ? toJson({ ...facts, status: isNew ? 'created' : 'exists', ok: true })
-      : `${nameOf(deposit)}: ${isNew ? 'closed' : 'was closed'} on ${day}; ${moneyText(institution, paidOut)} went to the current account${kept}`,
+      ? toJson({ ...facts, status, ok: true })
+      : `${nameOf(deposit)}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; ${moneyText(institution, paidOut)} went to the current account${kept}`,
   );
 }
 

@@ -1,21 +1,18 @@
 import { type Command, Option } from 'commander';
 import {
-  cancelLoan,
-  changeLoan,
   type Loan,
   type LoanSchedule,
   type NewTerms,
   parseDay,
   parseRate,
   previewChange,
-  undoOrder,
-  waive,
 } from '../../bank/index.ts';
 import { INSTALMENTS_MAX } from '../../bank/schedule/agreement.ts';
 import { ARREARS_RULES, HOLIDAY_MAX } from '../../bank/schedule/change.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
+import { dayField, done, rateField } from '../cluster/bank-calls.ts';
 import { loanName } from './borrower-arg.ts';
 import { namesOf } from './institutions.ts';
 import { book, type OrderFlags, withId, withLoan } from './loan-order.ts';
@@ -86,15 +83,13 @@ export function addChanges(loan: Command): void {
       .option('--interest <amount>', "so much of the interest, or 'all'"),
   ).action(waiveDebt);
   reasoned(loan.command('cancel <borrower>')).action((borrower: string, flags: ReasonFlags) =>
-    book('cancellation', borrower, noted(flags), (found, id, note) =>
-      cancelLoan(found, { id, note }),
-    ),
+    book('cancellation', borrower, noted(flags), (bank, order) => done(bank.cancelLoan(order))),
   );
   reasoned(loan.command('undo <borrower> [order]')).action(
     (borrower: string, order: string | undefined, flags: ReasonFlags) => {
       const orderId = order === undefined ? undefined : parseId('order', order);
-      return book('undoing', borrower, noted(flags), (found, id, note) =>
-        undoOrder(found, { id, orderId, note }),
+      return book('undoing', borrower, noted(flags), (bank, undoing) =>
+        done(bank.undoOrder({ ...undoing, orderId })),
       );
     },
   );
@@ -119,8 +114,20 @@ function change(borrower: string, flags: ChangeFlags): Promise<void> {
     ...(flags.lowerInstalment && { lowersInstalment: true }),
   };
   if (flags.preview) return showPreview(borrower, flags, (loan) => previewChange(loan, terms));
-  return book('change', borrower, noted(flags), (loan, id, note) =>
-    changeLoan(loan, { ...terms, id, note }).catch(withFlagName),
+  const sent = {
+    fromDay: dayField(terms.from),
+    rate: rateField(terms.rate),
+    margin: rateField(terms.margin),
+    count: terms.count,
+    nextDueDay: dayField(terms.nextDue),
+    holiday: terms.holiday,
+    withoutInterest: flags.withoutInterest,
+    pauseUntilDay: dayField(terms.pauseUntil),
+    arrears,
+    lowerInstalment: flags.lowerInstalment,
+  };
+  return book('change', borrower, noted(flags), (bank, order) =>
+    done(bank.changeLoan({ ...order, terms: sent })).catch(withFlagName),
   );
 }
 
@@ -130,10 +137,10 @@ function waiveDebt(borrower: string, flags: WaiveFlags): Promise<void> {
   if (text === undefined)
     throw new MisuseError("waive takes --fees or --interest, with an amount or 'all'");
   if (!flags.reason?.trim()) throw new MisuseError('--reason is missing: a waiver needs one');
-  return book('waiver', borrower, noted(flags), (loan, id, note) => {
-    const amount =
-      text === 'all' ? undefined : parseAmount(text, loan.institution.ledger, `--${debt}`);
-    return waive(loan, { id, debt, amount, note: note! });
+  return book('waiver', borrower, noted(flags), (bank, order, ledger) => {
+    const part =
+      text === 'all' ? { all: true } : { amount: parseAmount(text, ledger, `--${debt}`) };
+    return done(bank.waive({ ...order, debt, ...part }));
   });
 }
 

@@ -1,11 +1,14 @@
+import { renamed } from '../../bank/basics/error.ts';
 import {
   BankError,
+  formatDay,
+  formatEvery,
   IMPORT_BATCH,
   type ImportPlan,
   type Institution,
   LoanImport,
 } from '../../bank/index.ts';
-import { ClientError } from '../../client/index.ts';
+import { type BankRequest, ClientError } from '../../client/index.ts';
 import {
   LOAN_COLUMNS,
   type LoanColumn,
@@ -18,6 +21,7 @@ import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
+import { dayField, done, rateField } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { counted, institutionOf, moneyText, namesOf } from './institutions.ts';
 import type { ImportFlags } from './loan-import.ts';
@@ -66,8 +70,10 @@ export function runImport(file: string, flags: ImportFlags): Promise<void> {
     let created = 0;
     if (!flags.dryRun) progress.step('importing');
     for (const [i, batch] of (flags.dryRun ? [] : batchesOf(rows)).entries()) {
-      const booked = await importing.book(batch.map(({ loan }) => loan)).catch(brokeOff);
-      created += booked.filter(Boolean).length;
+      const ledger = institution.ledger.number;
+      const loans = batch.map((row) => requestOf(row, ledger, code));
+      const { results } = await done(client.bank.importLoans({ ledger, loans })).catch(brokeOff);
+      created += results.filter(({ status }) => status === 'created').length;
       progress.update(`${i * IMPORT_BATCH + batch.length} of ${rows.length} loans are imported`);
     }
     const outcome = flags.dryRun ? { isDryRun: true } : { created, existed: rows.length - created };
@@ -93,11 +99,27 @@ function batchesOf(rows: readonly LoanRow[]): LoanRow[][] {
   );
 }
 
-function withColumn({ message }: BankError, names: ReadonlyMap<string, string>): string {
-  return message.replace(/^[a-z-]+(?=:)/, (field) => {
+function requestOf({ loan }: LoanRow, ledger: number, against: number): BankRequest<'importLoan'> {
+  const { product, principal, count, instalment, balloon, arrears, arrearsInterest, fees } = loan;
+  return {
+    ...{ ledger, against, borrower: loan.party, loan: loan.number, product },
+    ...{ principal, count, instalment, balloon, arrears, arrearsInterest, fees },
+    rate: rateField(loan.fixedRate),
+    margin: rateField(loan.margin),
+    every: formatEvery(loan),
+    equalPrincipal: loan.method === 'equal-principal',
+    dueDay: loan.dayOfMonth,
+    nextDueDay: formatDay(loan.nextDue),
+    interestFromDay: dayField(loan.interestFrom),
+    arrearsSinceDay: dayField(loan.arrearsSince),
+  };
+}
+
+function withColumn(error: BankError, names: ReadonlyMap<string, string>): string {
+  return renamed(error, (field) => {
     const column = field.replace('first-due', 'next_due').replaceAll('-', '_');
     return `column ${names.get(column) ?? column}`;
-  });
+  }).message;
 }
 
 function brokeOff(error: unknown): never {

@@ -2,21 +2,20 @@ import { type Command, Option } from 'commander';
 import { findCurrent } from '../../bank/customers/current.ts';
 import {
   BankError,
-  dayOfOpening,
-  formatDay,
+  formatEvery,
+  formatRate,
   type Institution,
   Loan,
-  openInstalmentLoan,
-  openLoan,
   parseDayCount,
   parseRate,
   parseRounding,
 } from '../../bank/index.ts';
 import { termsToOpenWith } from '../../bank/loans/open.ts';
-import { accountId, ClientError } from '../../client/index.ts';
+import { accountId, type BankResponse, ClientError } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
+import { dayField, done } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { type LoanFlags, loanName, loanNumberOf } from './borrower-arg.ts';
 import { institutionOf, namesOf, withInstitution } from './institutions.ts';
@@ -41,7 +40,13 @@ interface OpenFlags extends LoanFlags, ScheduleFlags {
   readonly rounding?: string;
 }
 
-type Opener = (institution: Institution) => Promise<{ loan: Loan; isNew: boolean }>;
+interface Named {
+  readonly borrower: bigint;
+  readonly loan: number;
+  readonly product: number;
+}
+
+type Opener = (institution: Institution) => Promise<BankResponse<'openLoan'>>;
 
 /** Each of these makes the loan one with instalments. */
 const OF_SCHEDULE: (keyof OpenFlags)[] = [
@@ -95,7 +100,11 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
     borrower === undefined ? accountId() >> 64n : parseId('borrower', borrower, 2n ** 64n - 1n);
   const product = parseWhole('--product', flags.product, 0xffff_ffff, 1);
   const hasSchedule = OF_SCHEDULE.some((name) => flags[name] !== undefined);
-  const opener = (hasSchedule ? instalmentsOf : lineOf)(party, product, flags);
+  const number = loanNumberOf(flags) ?? (hasSchedule ? 1 : 0);
+  const opener = (hasSchedule ? instalmentsOf : lineOf)(
+    { borrower: party, loan: number, product },
+    flags,
+  );
   const failed = (error: unknown): never => {
     if (!(error instanceof ClientError)) throw error;
     const hint = `repeat this command as 'evenkeel loan open ${party}'`;
@@ -105,15 +114,13 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
     const institution = await institutionOf(client, flags);
     const hadAccount =
       flags.json || (await findCurrent(institution, party).catch(failed)) !== undefined;
-    const { loan, isNew } = await opener(institution).catch(failed);
-    const day = formatDay(await dayOfOpening(loan).catch(failed));
-    const status = isNew ? 'created' : 'exists';
-    const currentAccountId = loan.account('current');
-    const facts = { borrower: party, loan: loan.number, currentAccountId, status, day };
+    const { status, day, accounts } = await opener(institution).catch(failed);
+    const currentAccountId = BigInt(accounts!.current);
+    const facts = { borrower: party, loan: number, currentAccountId, status, day };
     console.log(
       flags.json
         ? toJson({ ...namesOf(institution), ...facts, ok: true })
-        : `${loanName(loan)}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`,
+        : `${loanName({ party, number })}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`,
     );
     if (!hadAccount)
       console.log(
@@ -122,33 +129,43 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
   });
 }
 
-function lineOf(party: bigint, product: number, flags: OpenFlags): Opener {
+function lineOf(named: Named, flags: OpenFlags): Opener {
   const { limit, margin = '0%', dueDay = '1' } = flags;
   if (limit === undefined)
     throw new MisuseError(
       '--limit is missing: give it for a credit line, or --principal, --count and --every for an instalment loan',
     );
   const asked = {
-    party,
-    product,
-    number: loanNumberOf(flags) ?? 0,
-    margin: parseRate('--margin', margin),
-    dueDate: parseWhole('--due-day', dueDay, 31, 1),
+    ...named,
+    margin: formatRate(parseRate('--margin', margin)),
+    dueDay: parseWhole('--due-day', dueDay, 31, 1),
   };
-  return async (institution) =>
-    openLoan(institution, { ...asked, limit: parseAmount(limit, institution.ledger, '--limit') });
+  return async ({ client, ledger }) =>
+    done(
+      client.bank.openLoan({
+        ...asked,
+        ledger: ledger.number,
+        limit: parseAmount(limit, ledger, '--limit'),
+      }),
+    );
 }
 
-function instalmentsOf(party: bigint, product: number, flags: OpenFlags): Opener {
+function instalmentsOf(named: Named, flags: OpenFlags): Opener {
   const { margin, rate, dayCount, rounding } = flags;
   given('--principal', flags.principal);
+  const { borrower, loan, product } = named;
+  const { start, firstDue, method, every, step, ...counts } = scheduleOf(flags);
+  const shape = {
+    ...counts,
+    startDay: dayField(start),
+    firstDueDay: dayField(firstDue),
+    every: formatEvery({ every, step }),
+    equalPrincipal: method === 'equal-principal',
+  };
   const asked = {
-    party,
-    product,
-    number: loanNumberOf(flags) ?? 1,
-    ...scheduleOf(flags),
-    ...(margin !== undefined && { margin: parseRate('--margin', margin) }),
-    ...(rate !== undefined && { fixedRate: parseRate('--rate', rate) }),
+    ...named,
+    ...(margin !== undefined && { margin: formatRate(parseRate('--margin', margin)) }),
+    ...(rate !== undefined && { rate: formatRate(parseRate('--rate', rate)) }),
   };
   const expected = [
     [
@@ -163,17 +180,20 @@ function instalmentsOf(party: bigint, product: number, flags: OpenFlags): Opener
     ],
   ] as const;
   return async (institution) => {
-    const amounts = amountsOf(flags, institution.ledger);
+    const { client, ledger } = institution;
+    const schedule = { ...shape, ...amountsOf(flags, ledger) };
     for (const [flag, name, value] of expected) {
       if (value === null) continue;
       const terms = termsToOpenWith(institution, await institution.present(), product);
       // A repeat may come after the product has got other terms.
-      if (terms[name] === value || (await Loan.find(institution, party, asked.number))) continue;
+      if (terms[name] === value || (await Loan.find(institution, borrower, loan))) continue;
       throw new BankError(
         'bad_input',
         `${flag}: product ${product} has ${terms[name]}; take that, or another product`,
       );
     }
-    return openInstalmentLoan(institution, { ...asked, ...amounts }).catch(withFlagName);
+    return done(client.bank.openLoan({ ...asked, ledger: ledger.number, schedule })).catch(
+      withFlagName,
+    );
   };
 }

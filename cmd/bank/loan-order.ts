@@ -1,14 +1,14 @@
 // What the commands that name a loan have in common, and those that book an order on it.
 
 import type { Command } from 'commander';
+import type { Institution, Loan } from '../../bank/index.ts';
 import {
-  formatDay,
-  type Institution,
-  type Loan,
-  type OrderNote,
-  type Receipt,
-} from '../../bank/index.ts';
-import { ClientError } from '../../client/index.ts';
+  type BankCalls,
+  type BankResponse,
+  ClientError,
+  type Ledger,
+  type Note,
+} from '../../client/index.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
@@ -28,16 +28,22 @@ export interface OrderFlags extends LoanFlags, NoteFlags {
   readonly payIn?: true;
 }
 
+/** All requests for an order have these fields. */
+export interface Order {
+  readonly ledger: number;
+  readonly borrower: bigint;
+  readonly loan: number;
+  readonly id: bigint;
+  readonly note?: Note;
+}
+
 /** A repayment also tells how much of each debt it has paid, and of a claim. */
-export type Outcome = Receipt & {
+export type Outcome = BankResponse<'draw'> & {
+  readonly amount?: string | bigint;
   readonly paid?: Record<string, bigint>;
   readonly recovered?: bigint;
 };
-export type Booking = (
-  loan: Loan,
-  id: bigint,
-  note: OrderNote | undefined,
-) => Promise<Outcome & { readonly amount?: bigint }>;
+export type Booking = (bank: BankCalls, order: Order, ledger: Ledger) => Promise<Outcome>;
 
 export function withOrder(command: Command): Command {
   return withId(withNote(command));
@@ -96,17 +102,19 @@ export function book(
     const { institution, party } = loan;
     const orderId = givenId ?? institution.clock.newId();
     const failed = (error: unknown): never => {
-      // Reads follow the booking, so any failure of the client may come after it.
+      // The server reads after it has booked, so any failure of the call may come after that.
       if (!(error instanceof ClientError)) throw error;
       const hint = `repeat this command with --id ${formatId(orderId)}`;
       throw new FailedError(error.message, { hint, transferId: orderId, cause: error });
     };
-    const { isNew, amount, paid, recovered, ...receipt } = await booking(loan, orderId, note).catch(
+    const { client, ledger } = institution;
+    const order = { ledger: ledger.number, borrower: party, loan: loan.number, id: orderId };
+    const outcome = await booking(client.bank, { ...order, ...(note && { note }) }, ledger).catch(
       failed,
     );
-    const day = formatDay(receipt.day);
+    const { status, day, paid, recovered } = outcome;
+    const amount = outcome.amount === undefined ? undefined : BigInt(outcome.amount);
     if (flags.json) {
-      const status = isNew ? 'created' : 'exists';
       const facts = { ...namesOf(institution), borrower: party, loan: loan.number, amount, day };
       console.log(toJson({ id: orderId, ...facts, paid, recovered, status, ok: true }));
       return;
@@ -115,7 +123,7 @@ export function book(
     const lines = recovered
       ? [`${money(recovered)} recovered of what was written off`]
       : Object.entries(paid ?? {}).map(([debt, part]) => `${money(part)} of ${debt} paid`);
-    if (!isNew) lines.push('an earlier try booked it, and nothing was booked now');
+    if (status === 'exists') lines.push('an earlier try booked it, and nothing was booked now');
     const on = loan.number === 0 ? '' : ` on loan ${loan.number}`;
     const head = `${what} ${formatId(orderId)}: booked${on}${amount === undefined ? '' : `, ${money(amount)}`}; counts for ${day}`;
     console.log([head, ...lines].join('\n  '));

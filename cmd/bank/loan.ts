@@ -1,18 +1,9 @@
 import { type Command, Option } from 'commander';
-import {
-  bookCorrection,
-  bookDraw,
-  bookFee,
-  bookRepayment,
-  type Loan,
-  parseDay,
-  previewRepayment,
-  reverseRepayment,
-  setLimit,
-  writeOff,
-} from '../../bank/index.ts';
+import { formatDay, parseDay, previewRepayment } from '../../bank/index.ts';
+import type { BankCalls } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId } from '../../tools/terminal/parse.ts';
+import { done } from '../cluster/bank-calls.ts';
 import type { LoanFlags } from './borrower-arg.ts';
 import { withInstitution } from './institutions.ts';
 import { addChanges, PREVIEW, showPreview } from './loan-change.ts';
@@ -23,6 +14,7 @@ import { addOpen } from './loan-open.ts';
 import {
   type Booking,
   book,
+  type Order,
   type OrderFlags,
   type Outcome,
   withBorrower,
@@ -45,7 +37,7 @@ interface CorrectFlags extends OrderFlags {
   readonly day: string;
 }
 
-type Send = (loan: Loan, order: Parameters<typeof bookRepayment>[1]) => Promise<Outcome>;
+type Send = (bank: BankCalls, order: Order & { readonly amount: bigint }) => Promise<Outcome>;
 
 const PAY_IN = "pay the amount in from the institution's cash first";
 
@@ -56,15 +48,15 @@ export function register(program: Command): void {
   const order = (name: string, what: string, send: Send) =>
     withOrder(loan.command(`${name} <borrower> <amount>`)).action(
       (borrower: string, amount: string, flags: OrderFlags) =>
-        book(what, borrower, flags, ofAmount(amount, flags, send)),
+        book(what, borrower, flags, ofAmount(amount, send)),
     );
-  order('draw', 'draw', bookDraw);
+  order('draw', 'draw', (bank, draw) => bank.draw(draw));
   withOrder(loan.command('repay <borrower> <amount>'))
     .option('--pay-in', PAY_IN)
     .option('--lower-instalment', 'let what is early lower all coming instalments')
     .option(...PREVIEW)
     .action(repay);
-  order('fee', 'fee', bookFee);
+  order('fee', 'fee', (bank, fee) => bank.chargeFee(fee));
   withInstitution(loan.command('list <borrower>')).action((borrower: string, flags: LoanFlags) =>
     withBorrower(borrower, flags, (institution, party) => listLoans(institution, party, flags)),
   );
@@ -89,7 +81,7 @@ export function register(program: Command): void {
   withOrder(loan.command('reverse <borrower> <repayment>')).action(reverse);
   withId(loan.command('limit <borrower> <amount>')).action(changeLimit);
   withOrder(loan.command('write-off <borrower>')).action((borrower: string, flags: OrderFlags) =>
-    book('write-off', borrower, flags, (found, id, note) => writeOff(found, { id, note })),
+    book('write-off', borrower, flags, (bank, order) => done(bank.writeOff(order))),
   );
   addChanges(loan);
   addImport(loan);
@@ -103,8 +95,20 @@ export function register(program: Command): void {
 
 function repay(borrower: string, text: string, flags: RepayFlags): Promise<void> {
   const lowersInstalment = flags.lowerInstalment === true;
-  const send: Send = (loan, order) => bookRepayment(loan, { ...order, lowersInstalment });
-  if (!flags.preview) return book('repayment', borrower, flags, ofAmount(text, flags, send));
+  const send: Send = async (bank, order) => {
+    const { paidFees, paidInterest, paidPrincipal, recovered, ...answer } = await bank.repay({
+      ...order,
+      payIn: flags.payIn,
+      lowerInstalment: lowersInstalment,
+    });
+    const paid = {
+      fees: BigInt(paidFees),
+      interest: BigInt(paidInterest),
+      principal: BigInt(paidPrincipal),
+    };
+    return { ...answer, paid, recovered: BigInt(recovered) };
+  };
+  if (!flags.preview) return book('repayment', borrower, flags, ofAmount(text, send));
   return showPreview(borrower, flags, (loan) => {
     const amount = parseAmount(text, loan.institution.ledger);
     return previewRepayment(loan, { amount, paysIn: true, lowersInstalment });
@@ -116,26 +120,26 @@ function correct(borrower: string, flags: CorrectFlags): Promise<void> {
   if (amount === undefined)
     throw new MisuseError('correct takes --draw or --repay, with an amount');
   const kind = flags.draw === undefined ? 'repayment' : 'draw';
-  const day = parseDay('--day', flags.day);
-  const send: Send = (loan, order) => bookCorrection(loan, { ...order, kind, day });
-  return book('correction', borrower, flags, ofAmount(amount, flags, send));
+  const day = formatDay(parseDay('--day', flags.day));
+  const send: Send = (bank, order) => bank.correct({ ...order, kind, day, payIn: flags.payIn });
+  return book('correction', borrower, flags, ofAmount(amount, send));
 }
 
 function reverse(borrower: string, repayment: string, flags: OrderFlags): Promise<void> {
   const repaymentId = parseId('repayment', repayment);
-  return book('reversal', borrower, flags, (loan, id, note) =>
-    reverseRepayment(loan, { id, repaymentId, note }),
+  return book('reversal', borrower, flags, (bank, order) =>
+    done(bank.reverseRepayment({ ...order, repaymentId })),
   );
 }
 
 function changeLimit(borrower: string, amount: string, flags: OrderFlags): Promise<void> {
-  const send: Send = (loan, { id, amount: limit }) => setLimit(loan, { id, limit });
-  return book('limit', borrower, flags, ofAmount(amount, flags, send));
+  const send: Send = (bank, { amount: limit, ...order }) => bank.setLimit({ ...order, limit });
+  return book('limit', borrower, flags, ofAmount(amount, send));
 }
 
-function ofAmount(text: string, { payIn }: OrderFlags, send: Send): Booking {
-  return async (loan, id, note) => {
-    const amount = parseAmount(text, loan.institution.ledger);
-    return { ...(await send(loan, { id, amount, note, paysIn: payIn === true })), amount };
+function ofAmount(text: string, send: Send): Booking {
+  return async (bank, order, ledger) => {
+    const amount = parseAmount(text, ledger);
+    return { ...(await done(send(bank, { ...order, amount }))), amount };
   };
 }

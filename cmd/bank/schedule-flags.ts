@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 import { parseDay } from '../../bank/basics/dates.ts';
-import { BankError } from '../../bank/basics/error.ts';
+import { BankError, renamed } from '../../bank/basics/error.ts';
 import { INSTALMENTS_MAX, SIZED_OVER_MAX } from '../../bank/schedule/agreement.ts';
 import type { NewSchedule } from '../../bank/schedule/plan.ts';
 import { parseEvery } from '../../bank/schedule/text.ts';
@@ -77,9 +77,8 @@ export function withFlagName(error: unknown): never {
     !['bad_input', 'loan_differs', 'deposit_differs'].includes(error.code)
   )
     throw error;
-  const message = error.message.replace(/^method:/, 'equal-principal:');
-  throw new BankError(
-    error.code,
-    message.replace(/^(?!borrower:|customer:|terms:)(?=[a-z][a-z-]*:)/, '--'),
-  );
+  throw renamed(error, (field) => {
+    if (/^(borrower|customer|terms)$|\./.test(field)) return field;
+    return `--${field === 'method' ? 'equal-principal' : field}`;
+  });
 }

@@ -1,13 +1,14 @@
 import type { Command } from 'commander';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
-import { claimName } from '../../bank/names/claim.ts';
+import { type Claim, claimName } from '../../bank/names/claim.ts';
 import { allNames, type ClaimedName, namesOf } from '../../bank/names/claims.ts';
 import { parseName } from '../../bank/names/name.ts';
-import type { Account, EvenkeelClient } from '../../client/index.ts';
+import type { Account, EvenkeelClient, Role } from '../../client/index.ts';
 import { ifReadable } from '../../tools/statements/readable.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
 import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
+import { done, holds } from '../cluster/bank-calls.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 import {
@@ -58,7 +59,7 @@ async function claim(
 ): Promise<void> {
   const ledger = await ledgerOf(client, flags);
   const accountId = await accountIdOf(client, arg, ledger);
-  const { isNew, ...named } = await claimName(client, { name: typed, accountId, ledger });
+  const { isNew, ...named } = await sendClaim(client, { name: typed, accountId, ledger });
   const { name } = named;
   const status = isNew ? 'created' : 'exists';
   const use = /^\d+$/.test(name) ? `; in commands write it as name:${name}` : '';
@@ -67,6 +68,21 @@ async function claim(
       ? toJson({ ...named, status, ok: true })
       : `name ${name} of account ${formatId(accountId)}: ${status}${use}`,
   );
+}
+
+/** The service serves no grant that is limited to some codes, so such a caller books the claim itself. */
+async function sendClaim(client: EvenkeelClient, claim: Claim): ReturnType<typeof claimName> {
+  const { accountId, name: typed } = claim;
+  const [[account], caller] = await Promise.all([
+    client.lookupAccounts([accountId]),
+    client.whoami(),
+  ]);
+  const ledger = claim.ledger ?? account?.ledger;
+  const has = (role: Role) => holds(caller, role, ledger!);
+  if (ledger === undefined || !(has('lender') || (has('reader') && has('writer'))))
+    return claimName(client, claim);
+  const { name, status } = await done(client.bank.claimName({ ledger, accountId, name: typed }));
+  return { name, ledger, accountId, isNew: status === 'created' };
 }
 
 async function list(

@@ -25,6 +25,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
   ],
   'Connecting and closing': ['connect', 'callsUnderWay', 'close', '[Symbol.asyncDispose]'],
   Ledgers: ['createLedger', 'ledgers', 'trialBalance', 'resolveName'],
+  'The bank': ['bank'],
   'Names and rights': [
     'whoami',
     'grants',
@@ -157,6 +158,8 @@ function entryOf(node: Node, file: SourceFile): Entry | null {
     const name = node.declarationList.declarations[0]!.name.getText(file);
     return { name, source: text, comment, isType: false };
   }
+  if (is.isPropertyDeclaration(node))
+    return { name: node.name.getText(file), source: text, comment, isType: false };
   if (!is.isMethodDeclaration(node) && !is.isFunctionDeclaration(node)) return null;
   const name = node.name!.getText(file);
   // The signature that holds the body of overloads is for nobody else.

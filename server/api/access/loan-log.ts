@@ -1,6 +1,7 @@
 // What the access log says of a lender's decisions. Draws, repayments and fees are payments, and are
 // left out like all others. No line has an amount or a note: its id leads to them in the books.
 import { type DescMethod, fromBinary, toJson } from '@bufbuild/protobuf';
+import { formatRate, parseRate } from '../../../bank/interest/rate.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { NUMBERED_CODES, TransferCode } from '../../../proto/bank/codes.ts';
 import { endOf, isMarked, SPREAD_PARTY } from '../../../proto/bank/ids.ts';
@@ -9,20 +10,24 @@ import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { isBarred, type Rights } from '../../core/access/rights.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { transferFieldsAt } from '../../core/gateway/bank-rights.ts';
+import { IMPORT_LOANS_MAX } from '../services/limits.ts';
 
 const ORDER = ['ledger', 'borrower', 'loan', 'id'];
 /** These calls of the service Bank are logged, each with these fields of its request. */
 const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
+  [Bank.method.openAccount, ['ledger', 'customer']],
+  [Bank.method.claimName, ['ledger', 'accountId']],
   [Bank.method.openLoan, [...ORDER, 'product', 'margin', 'rate']],
   [Bank.method.setLimit, ORDER],
   [Bank.method.correct, [...ORDER, 'kind', 'day', 'payIn']],
   [Bank.method.reverseRepayment, [...ORDER, 'repaymentId']],
   [Bank.method.writeOff, ORDER],
-  [Bank.method.changeLoan, ORDER],
-  [Bank.method.waive, ORDER],
+  [Bank.method.changeLoan, [...ORDER, 'terms', 'fromDay', 'margin', 'rate']],
+  [Bank.method.waive, [...ORDER, 'all']],
   [Bank.method.cancelLoan, ORDER],
   [Bank.method.undoOrder, [...ORDER, 'orderId']],
   [Bank.method.importLoan, [...ORDER, 'product', 'margin', 'rate', 'dryRun']],
+  [Bank.method.importLoans, ['borrower', 'loan', 'product', 'margin', 'rate', 'dryRun']],
   [Bank.method.openInstitution, ['ledger', 'backdate']],
   [Bank.method.workDays, ['ledger']],
   [Bank.method.closeDay, ['ledger', 'day', 'withMissed']],
@@ -35,6 +40,8 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
 ]);
 /** The request is not checked yet, and other text might be somebody's name. */
 const NUMBER_OR_DAY = /^[\d.%+-]{1,40}$/;
+/** So many imported loans fit into the detail of one line. */
+const LOANS_PER_LINE = 16;
 
 /** The bank library books the same decisions as plain transfers, which begin with these codes. */
 const DECISIONS = new Map<number, string>([
@@ -57,25 +64,49 @@ const WITH_DAY = new Map<number, string>([
   [TransferCode.instalmentRepayment, 'backdate a repayment'],
 ]);
 
-/** Describes a call of the service Bank, or gives null if it is not logged. */
-export function detailOfBankCall(method: DescMethod, request: Buffer): string | null {
+/** Describes a call of the service Bank in as many lines as it needs, or in none if it is not logged. */
+export function detailsOfBankCall(method: DescMethod, request: Buffer): string[] {
   const names = LOGGED_FIELDS.get(method);
-  if (names === undefined) return null;
-  let fields: [string, unknown][];
+  if (names === undefined) return [];
+  let fields: { readonly ledger?: number; readonly loans?: readonly object[] };
   try {
     const message = fromBinary(method.input, request, { readUnknownFields: false });
-    fields = Object.entries(toJson(method.input, message)!);
+    fields = toJson(method.input, message) as object;
   } catch {
     throw invalid(`the request is no valid ${method.input.name}`);
   }
-  const shown = fields
+  const { ledger, loans } = fields;
+  if (loans === undefined) return [JSON.stringify(shown(fields, names))];
+  if (loans.length > IMPORT_LOANS_MAX)
+    throw invalid(
+      `loans: ${loans.length}, at most ${IMPORT_LOANS_MAX}; send them in several calls`,
+    );
+  return Array.from({ length: Math.ceil(loans.length / LOANS_PER_LINE) }, (_, i) => {
+    const some = loans.slice(i * LOANS_PER_LINE, (i + 1) * LOANS_PER_LINE);
+    return JSON.stringify({ ledger, loans: some.map((loan) => shown(loan, names)) });
+  });
+}
+
+function shown(fields: object, names: readonly string[]): object {
+  const kept = Object.entries(fields)
     .filter(([name]) => names.includes(name))
     .map(([name, value]) => {
+      if (typeof value === 'object') return [name, shown(value, names)];
       if (typeof value !== 'string' || name === 'kind') return [name, value];
+      if (name === 'rate' || name === 'margin') return [name, rateShown(value)];
       const text = name === 'day' ? value : value.replace(/^0+(?=\d)/, '');
       return [name, NUMBER_OR_DAY.test(text) ? text : '?'];
     });
-  return JSON.stringify(Object.fromEntries(shown));
+  return Object.fromEntries(kept);
+}
+
+/** The bank takes a rate in many spellings, and none may hide it from the log. */
+function rateShown(text: string): string {
+  try {
+    return formatRate(parseRate('rate', text));
+  } catch {
+    return '?';
+  }
 }
 
 /** Describes a transfer that books such a decision, or gives null. */

@@ -45,6 +45,7 @@ const TABLE = `
   Bank/CancelLoan              .      .     .      x      .        .       .             .      x      .
   Bank/UndoOrder               .      .     .      x      .        .       .             .      x      .
   Bank/ImportLoan              .      .     .      x      .        .       .             .      x      .
+  Bank/ImportLoans             .      .     .      x      .        .       .             .      x      .
   Bank/WorkDays                .      .     .      x      .        .       .             .      x      .
   Bank/OpenInstitution         .      .     .      x      .        .       .             .      x      .
   Bank/CloseDay                .      .     .      x      .        .       .             .      x      .

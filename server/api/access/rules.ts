@@ -60,6 +60,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     cancelLoan: ['lender', 'writer'],
     undoOrder: ['lender', 'writer'],
     importLoan: ['lender', 'writer'],
+    importLoans: ['lender', 'writer'],
     // It needs the role operator too.
     openInstitution: ['lender', 'writer'],
     closeDay: ['lender', 'writer'],

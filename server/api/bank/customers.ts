@@ -15,7 +15,7 @@ import {
   readStatement,
   resolveNames,
 } from '../../../bank/index.ts';
-import { availableOf, formatId } from '../../../client/index.ts';
+import { AccountFlag, availableOf, formatId } from '../../../client/index.ts';
 import { limitAccountId } from '../../../proto/statement.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { dayIn } from './days.ts';
@@ -65,7 +65,7 @@ export const CUSTOMER_CALLS = {
     return {
       accountId: `${current.id}`,
       balance: `${balance}`,
-      available: `${availableOf(current)}`,
+      available: `${current.flags & AccountFlag.debitsBlocked ? 0n : availableOf(current)}`,
       deposits,
     };
   },

@@ -74,6 +74,10 @@ export const DAY_CALLS = {
       repricedLoans: repriced?.loans ?? 0,
       refusedLoans: repriced?.refusals.count ?? 0,
       firstRefusal: repriced?.refusals.first ?? '',
+      opened: opened.isNew,
+      corrected: [...opened.corrected],
+      lateTerms: opened.lateTerms.map(termsMessage),
+      unlistedTerms: opened.unlistedTerms.map(termsMessage),
     };
   },
 
@@ -276,7 +280,7 @@ function reworded(error: unknown): never {
 function charterIn(file: string): Charter {
   let json: unknown;
   try {
-    json = parseJson(file);
+    json = parseJson(file.replace(/^\ufeff/, ''));
   } catch (error) {
     throw invalid(`file: can't be read as JSON: ${(error as Error).message}`);
   }

@@ -61,7 +61,8 @@ export async function answerBank(job: BankJob, ask: RunningJob['ask']): Promise<
 
 function requestOf(schema: DescMessage, bytes: Uint8Array): object {
   try {
-    return decodeRequest(schema, bytes);
+    const isFile = schema === Bank.method.openInstitution.input;
+    return decodeRequest(schema, bytes, isFile ? bytes.length : undefined);
   } catch (error) {
     // The reader numbers every message inside a request, as if it were one of a list.
     throw invalid((error as Error).message.replace(/^note\[0\]/, 'note'));

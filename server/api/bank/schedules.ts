@@ -1,4 +1,5 @@
 import type { DescMessage } from '@bufbuild/protobuf';
+import { renamed, requestField } from '../../../bank/basics/error.ts';
 import {
   BankError,
   type Change,
@@ -32,29 +33,14 @@ export function scheduleIn(terms: ScheduleTerms | undefined): NewSchedule & { pr
   };
 }
 
-/** The bank's messages begin with its own name for a field. These have another here, beyond underscores. */
-const FIELDS: Readonly<Record<string, string>> = {
-  start: 'start_day',
-  method: 'equal_principal',
-  from: 'from_day',
-  'first-due': 'first_due_day',
-  'next-due': 'next_due_day',
-  'pause-until': 'pause_until_day',
-  'interest-from': 'interest_from_day',
-  'arrears-since': 'arrears_since_day',
-  order: 'order_id',
-  reason: 'note.text',
-};
-
 /** Makes a handler of errors that gives them the names of a request's fields. `part` is a message within it. */
 export function withNamesOf(name: string, part?: DescMessage): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof BankError)) throw error;
-    const message = error.message.replace(/^[a-z-]+(?=:)/, (own) => {
-      const field = FIELDS[own] ?? own.replaceAll('-', '_');
+    throw renamed(error, (own) => {
+      const field = requestField(own);
       return part?.fields.some((one) => one.name === field) ? `${name}.${field}` : field;
     });
-    throw message === error.message ? error : new BankError(error.code, message);
   };
 }
 

@@ -1,3 +1,4 @@
+import { renamed, requestField } from '../../../bank/basics/error.ts';
 import {
   BankError,
   cancelLoan,
@@ -21,8 +22,15 @@ import {
   NewLoanTermsSchema,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { type Answerers, numberIn, optionalNumberIn, statusOfWrite } from './fields.ts';
-import { borrowerIn, loanIn, noteOf, receiptMessage } from './loans.ts';
+import {
+  type Answerers,
+  type Context,
+  numberIn,
+  optionalNumberIn,
+  partyIn,
+  statusOfWrite,
+} from './fields.ts';
+import { loanIn, noteOf, receiptMessage } from './loans.ts';
 import { scheduleMessage, withNamesOf } from './schedules.ts';
 
 const ofTerms = withNamesOf('terms', NewLoanTermsSchema);
@@ -51,6 +59,7 @@ export const SERVICING_CALLS = {
   },
 
   async waive(request, context) {
+    if (request.all && request.amount !== '') throw invalid('amount: give either this or all');
     const waiver = {
       id: numberIn('id', request.id),
       debt: request.debt as Waiver['debt'],
@@ -73,21 +82,52 @@ export const SERVICING_CALLS = {
   },
 
   async importLoan(request, context) {
-    const loans = [runningLoanIn(request)];
-    const importing = await LoanImport.against(await context.institution(), request.against);
-    const plan = (await importing.check(loans))[0]!;
-    if (plan instanceof BankError) return ofRequest(plan);
-    const status = request.dryRun
-      ? BankStatus.OK
-      : statusOfWrite({ isNew: (await importing.book(loans))[0]! });
-    return {
-      status,
-      count: plan.count,
-      nextInstalment: `${plan.next}`,
-      lastInstalment: `${plan.last}`,
-    };
+    return (await importAll([request], context, () => ''))[0]!;
+  },
+
+  async importLoans({ ledger, loans }, context) {
+    const [first] = loans;
+    if (first === undefined) throw invalid('loans: missing; give at least one');
+    const other = loans.findIndex(
+      (one) =>
+        one.ledger !== ledger || one.against !== first.against || one.dryRun !== first.dryRun,
+    );
+    if (other >= 0)
+      throw invalid(
+        `loans[${other}]: must have the call's ledger, and against and dry_run as the first loan has them`,
+      );
+    const results = await importAll(loans, context, (i) => `loans[${i}].`);
+    const { status } = results.find((one) => one.status === BankStatus.CREATED) ?? results[0]!;
+    return { status, results };
   },
 } satisfies Partial<Answerers>;
+
+/** Checks all loans, and only then books any. A refusal names its field after the loan's `placeOf`. */
+async function importAll(
+  requests: readonly ImportLoanRequest[],
+  context: Context,
+  placeOf: (i: number) => string,
+) {
+  const names = new Set<string>();
+  const loans = requests.map((request, i) => {
+    const loan = runningLoanIn(request, placeOf(i));
+    if (names.add(`${loan.party}/${loan.number}`).size > i) return loan;
+    throw invalid(`${placeOf(i)}loan: the call has this loan of the borrower twice; give it once`);
+  });
+  const { against, dryRun } = requests[0]!;
+  const importing = await LoanImport.against(await context.institution(), against);
+  const plans = (await importing.check(loans)).map((plan, i) => {
+    if (plan instanceof BankError) throw renamed(plan, (own) => placeOf(i) + requestField(own));
+    return plan;
+  });
+  const booked = dryRun ? null : await importing.book(loans);
+  return plans.map(({ count, next, last }, i) => ({
+    status: booked === null ? BankStatus.OK : statusOfWrite({ isNew: booked[i]! }),
+    count,
+    nextInstalment: `${next}`,
+    lastInstalment: `${last}`,
+  }));
+}
 
 function termsIn(terms: NewLoanTerms | undefined): Omit<NewTerms, 'id'> {
   if (terms === undefined) return {};
@@ -106,27 +146,31 @@ function termsIn(terms: NewLoanTerms | undefined): Omit<NewTerms, 'id'> {
   };
 }
 
-function runningLoanIn(request: ImportLoanRequest): RunningLoan {
+function runningLoanIn(request: ImportLoanRequest, place: string): RunningLoan {
   const { rate, margin, count, dueDay, interestFromDay, arrearsSinceDay } = request;
-  const amount = (field: string, text: string) => optionalNumberIn(field, text) ?? 0n;
+  const amount = (field: string, text: string) => optionalNumberIn(place + field, text) ?? 0n;
   return {
-    party: borrowerIn(request),
+    party: partyIn(`${place}borrower`, request.borrower),
     number: request.loan,
     product: request.product,
-    principal: numberIn('principal', request.principal),
-    nextDue: parseDay('next_due_day', request.nextDueDay),
-    ...parseEvery('every', request.every || '1m'),
+    principal: numberIn(`${place}principal`, request.principal),
+    nextDue: parseDay(`${place}next_due_day`, request.nextDueDay),
+    ...parseEvery(`${place}every`, request.every || '1m'),
     method: request.equalPrincipal ? 'equal-principal' : 'equal-instalments',
     instalment: amount('instalment', request.instalment),
     balloon: amount('balloon', request.balloon),
     arrears: amount('arrears', request.arrears),
     arrearsInterest: amount('arrears_interest', request.arrearsInterest),
     fees: amount('fees', request.fees),
-    ...(rate !== '' && { fixedRate: parseRate('rate', rate) }),
-    ...(margin !== '' && { margin: parseRate('margin', margin) }),
+    ...(rate !== '' && { fixedRate: parseRate(`${place}rate`, rate) }),
+    ...(margin !== '' && { margin: parseRate(`${place}margin`, margin) }),
     ...(count > 0 && { count }),
     ...(dueDay > 0 && { dayOfMonth: dueDay }),
-    ...(interestFromDay !== '' && { interestFrom: parseDay('interest_from_day', interestFromDay) }),
-    ...(arrearsSinceDay !== '' && { arrearsSince: parseDay('arrears_since_day', arrearsSinceDay) }),
+    ...(interestFromDay !== '' && {
+      interestFrom: parseDay(`${place}interest_from_day`, interestFromDay),
+    }),
+    ...(arrearsSinceDay !== '' && {
+      arrearsSince: parseDay(`${place}arrears_since_day`, arrearsSinceDay),
+    }),
   };
 }

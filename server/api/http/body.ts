@@ -19,6 +19,7 @@ export class Bodies {
     caller: string,
     request: IncomingMessage,
     use: (body: Buffer) => Promise<T>,
+    bytesMax: number = BODY_BYTES_MAX,
   ): Promise<T> {
     const chunks: Buffer[] = [];
     let bytes = 0;
@@ -29,7 +30,7 @@ export class Bodies {
         bytes += chunk.length;
         held += chunk.length + PIECE_BYTES;
         const own = this.#hold(caller, chunk.length + PIECE_BYTES);
-        if (bytes > BODY_BYTES_MAX) return tooLarge();
+        if (bytes > bytesMax) return tooLarge(bytesMax);
         return held > SMALL_BODY_BYTES && own > HELD_BYTES_MAX - this.#heldBytes ? tooMany() : null;
       });
       return await use(Buffer.concat(chunks.splice(0)));
@@ -53,7 +54,7 @@ export async function discard(request: IncomingMessage): Promise<boolean> {
   let bytes = 0;
   await each(request, ({ length }) => {
     bytes += length;
-    return bytes > DISCARDED_BYTES_MAX ? tooLarge() : null;
+    return bytes > DISCARDED_BYTES_MAX ? tooLarge(DISCARDED_BYTES_MAX) : null;
   }).catch(() => {});
   return request.complete;
 }
@@ -80,8 +81,11 @@ export function refused(code: string, message: string): EvenkeelError {
   return new EvenkeelError(code, message, { nothingDone: true });
 }
 
-function tooLarge(): EvenkeelError {
-  return refused('message_too_large', 'the body: more than 1 MiB; split the request');
+function tooLarge(bytesMax: number): EvenkeelError {
+  return refused(
+    'message_too_large',
+    `the body: more than ${bytesMax >> 20} MiB; split the request`,
+  );
 }
 
 function tooMany(): EvenkeelError {

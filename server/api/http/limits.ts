@@ -1,5 +1,7 @@
 /** The body of a request has at most this size, which is some 6,000 transfers. */
 export const BODY_BYTES_MAX = 1 << 20;
+/** The file of OpenInstitution may have 4 MiB, and grows by its escapes as a string of JSON. */
+export const OPENING_BODY_BYTES_MAX = 12 << 20;
 /** A body must arrive whole within this time. */
 export const BODY_MS_MAX = 30_000;
 /** The bodies that are arriving, or wait for their translation, take at most this much memory. */

@@ -20,7 +20,7 @@ import { type CallStatus, HTTP_STATUSES } from '../services/status.ts';
 import { type Report, toReportedStatus } from '../services/unary.ts';
 import { Bodies, discard, refused } from './body.ts';
 import { CALLS } from './calls.ts';
-import { RETRY_AFTER_S, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
+import { OPENING_BODY_BYTES_MAX, RETRY_AFTER_S, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
 import type { Translation } from './translate.ts';
 
 export interface JsonPortDeps {
@@ -145,8 +145,11 @@ class JsonApi {
     let name = '';
     const read = async (caller: Caller) => {
       name = askerOf(caller).caller;
-      const { buffer, byteOffset, byteLength } = await this.#bodies.read(name, request, (bytes) =>
-        this.#translate({ kind: 'request', path, bytes }, name),
+      const { buffer, byteOffset, byteLength } = await this.#bodies.read(
+        name,
+        request,
+        (bytes) => this.#translate({ kind: 'request', path, bytes }, name),
+        method.name === 'OpenInstitution' ? OPENING_BODY_BYTES_MAX : undefined,
       );
       return Buffer.from(buffer, byteOffset, byteLength);
     };

@@ -18,13 +18,19 @@ import { Places } from '../../system/net/places.ts';
 import type { Calls } from '../../system/net/server-calls.ts';
 import type { Allowances } from '../access/allowance.ts';
 import type { Caller, CallerDeps } from '../access/caller.ts';
-import { detailOfBankCall } from '../access/loan-log.ts';
+import { detailsOfBankCall } from '../access/loan-log.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
 import { BankAgent, isWrite, OPENING, RelayedAgent } from './bank-agent.ts';
 import { askerOf } from './doors.ts';
 import { callerOf, headersFor } from './gate.ts';
-import { BANK_CALLS_MAX, BANK_REQUEST_BYTES_MAX, CALLS_RESERVE } from './limits.ts';
+import {
+  BANK_CALLS_MAX,
+  BANK_REQUEST_BYTES_MAX,
+  CALLS_RESERVE,
+  IMPORT_REQUEST_BYTES_MAX,
+  OPENING_REQUEST_BYTES_MAX,
+} from './limits.ts';
 import { type CallStatus, toCallStatus, withTrailer } from './status.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
@@ -42,6 +48,11 @@ export interface BankDeps {
 
 /** Another server may read this long for the first event of a ledger. */
 const RELAY_MS_MAX = 60_000;
+
+const LARGER_REQUESTS = new Map<DescMethod, number>([
+  [Bank.method.importLoans, IMPORT_REQUEST_BYTES_MAX],
+  [Bank.method.openInstitution, OPENING_REQUEST_BYTES_MAX],
+]);
 
 const WRITES: readonly DescMethod[] = [
   Ledger.method.createAccounts,
@@ -79,8 +90,7 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
     places.take(name, call);
     try {
       const run = () => runJob(deps, method, call, agent, left);
-      const detail = detailOfBankCall(method, call.request);
-      return await (detail === null ? run() : logged(caller, detail, run, left));
+      return await logged(caller, detailsOfBankCall(method, call.request), run, left);
     } finally {
       places.giveBack(name, call);
     }
@@ -92,16 +102,18 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
   return Object.fromEntries(handlers);
 }
 
-/** Writes the call to the access log before it begins, and again with its outcome. */
+/** Writes the call's lines to the access log before it begins, and again with its outcome. */
 async function logged(
   caller: Caller,
-  detail: string,
+  details: readonly string[],
   run: () => Promise<Buffer | CallStatus>,
   left: AbortSignal,
 ): Promise<Buffer | CallStatus> {
-  await caller.writeLine(detail, 'begun');
+  const write = (outcome: string) =>
+    Promise.all(details.map((detail) => caller.writeLine(detail, outcome)));
+  await write('begun');
   // What was done can't be refused any more, and the log tells of its own failure.
-  const end = (outcome: string) => caller.writeLine(detail, outcome.toLowerCase()).catch(() => {});
+  const end = (outcome: string) => write(outcome.toLowerCase()).catch(() => {});
   const answer = await run().catch(async (error: unknown) => {
     await end(status[left.aborted ? status.CANCELLED : toCallStatus(error).code]);
     throw error;
@@ -139,9 +151,10 @@ function handlerWith(
  * stands for all ledgers that the caller may use.
  */
 function ledgerOf(method: DescMethod, request: Buffer): number | null {
-  if (request.length > BANK_REQUEST_BYTES_MAX)
+  const bytesMax = LARGER_REQUESTS.get(method) ?? BANK_REQUEST_BYTES_MAX;
+  if (request.length > bytesMax)
     throw invalid(
-      `the request: ${request.length} bytes, at most ${BANK_REQUEST_BYTES_MAX}; shorten its note or its lists`,
+      `the request: ${request.length} bytes, at most ${bytesMax}; shorten its note or its lists`,
     );
   if (method.input.field.ledger === undefined) return null;
   let ledger: number;

@@ -40,6 +40,7 @@ import { eraseNotesHandler } from './erase-notes.ts';
 import type { AskTopology } from './free-space.ts';
 import type { Gate } from './gate.ts';
 import { type HealthName, knownHealthNames } from './health-names.ts';
+import { takeLargeFiles } from './large-files.ts';
 import { layoutHandlers } from './layout.ts';
 import {
   CALLS_PER_CONNECTION_MAX,
@@ -69,6 +70,7 @@ export const SERVER_OPTIONS: ServerOptions = {
 /** Makes the server of the users' port. It must be bound with `front.guard`. */
 export function createUserServer(gate: Gate, lineage: Lineage, options = SERVER_OPTIONS): Server {
   const interceptors = [
+    takeLargeFiles,
     ...(options.interceptors ?? []),
     clusterCheck(gate.front, lineage),
     gate.intercept,

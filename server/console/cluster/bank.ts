@@ -1,7 +1,7 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import type { Viewer } from '../wire/figures.ts';
-import { CallError, type Consoles, isTooOld, type Method } from './consoles.ts';
+import { CallError, type Consoles, type Method } from './consoles.ts';
 
 /** The bank has refused a call, or what was typed for it. Asking again would not help. */
 export class BankRefusal extends RangeError {
@@ -21,10 +21,6 @@ export async function askBank<Input extends DescMessage, Output extends DescMess
   signal: AbortSignal,
 ): Promise<MessageShape<Output>> {
   const answer = await consoles.call(method, request, signal).catch((error: unknown) => {
-    if (isTooOld(error)) {
-      const text = 'A server is of an older release, which cannot show this. Upgrade all servers.';
-      throw new BankRefusal(BankStatus.RELEASE_TOO_OLD, text);
-    }
     const isTyped = error instanceof CallError && error.code === 'invalid_argument';
     throw isTyped ? new BankRefusal(BankStatus.UNSPECIFIED, error.message) : error;
   });

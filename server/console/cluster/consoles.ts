@@ -17,12 +17,6 @@ export class CallError extends Error {
   }
 }
 
-/** True if a server has refused a field or a call because it, or another, is of an older release. */
-export function isTooOld(error: unknown): boolean {
-  if (!(error instanceof CallError)) return false;
-  return error.code === 'unimplemented' || /release_too_old|unknown field/.test(error.message);
-}
-
 export interface Method<Input extends DescMessage, Output extends DescMessage> {
   readonly name: string;
   readonly parent: { readonly name: string };

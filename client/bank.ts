@@ -1,0 +1,148 @@
+import {
+  create,
+  type DescField,
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  type MessageShape,
+  ScalarType,
+  toBinary,
+} from '@bufbuild/protobuf';
+import {
+  Bank,
+  type BankStatus,
+  BankStatusSchema,
+  type CorrectionKind,
+  type ReportKind,
+} from '../proto/evenkeel/v1/bank_pb.ts';
+import { NoteSchema } from '../proto/evenkeel/v1/ledger_pb.ts';
+import type { Calls } from './calls.ts';
+import { refuse } from './encode.ts';
+import { ClientError } from './error.ts';
+import { checked } from './messages.ts';
+import { type Note, noteProblem } from './note.ts';
+import { type CallOptions, checkedObject } from './options.ts';
+
+/** The calls of the service Bank by their names, such as `draw` and `getLoan`. */
+export type BankCalls = {
+  readonly [Name in keyof Methods]: (
+    request: BankRequest<Name>,
+    options?: CallOptions,
+  ) => Promise<BankResponse<Name>>;
+};
+
+/**
+ * A call's request has the fields of bank.proto in camel case. Ids and amounts are bigints or strings
+ * of digits, and a `kind` is a word such as `draw` or `balance_sheet`.
+ */
+export type BankRequest<Name extends keyof Methods> = Given<MessageShape<Methods[Name]['input']>>;
+
+/**
+ * A call's response has the fields of bank.proto in camel case. Ids and amounts are strings of digits.
+ * `status` is `ok`, `created`, `exists`, or a refusal such as `over_limit`. One of a later release is `refused`.
+ */
+export type BankResponse<Name extends keyof Methods> = Told<
+  MessageShape<Methods[Name]['output']>
+> & {
+  /** False for a refusal. `message` then says what to do, and the other fields are empty. */
+  readonly ok: boolean;
+};
+
+type Methods = typeof Bank.method;
+type Word<Enum> = Exclude<Lowercase<keyof Enum & string>, 'unspecified'>;
+type OfCodec = '$typeName' | '$unknown';
+/** A request that has one of these fields is refused without it. */
+type Needed = 'ledger' | 'id' | 'borrower' | 'customer';
+
+type Given<Message> = {
+  readonly [Name in keyof Message as Name & Needed]: GivenValue<Message[Name]>;
+} & {
+  readonly [Name in keyof Message as Exclude<Name, OfCodec | Needed>]?:
+    | (Name extends 'note' ? Note : GivenValue<NonNullable<Message[Name]>>)
+    | undefined;
+};
+
+type GivenValue<Value> = [Value] extends [number]
+  ? GivenNumber<Value>
+  : Value extends string
+    ? string | bigint
+    : Value extends readonly (infer Item)[]
+      ? readonly GivenValue<Item>[]
+      : Value extends object
+        ? Given<Value>
+        : Value;
+
+/** The generated types tell enums apart by their numbers alone. */
+type GivenNumber<Value> = number extends Value
+  ? number
+  : Word<ReportKind extends Value ? typeof ReportKind : typeof CorrectionKind>;
+
+type Told<Value> = Value extends readonly (infer Item)[]
+  ? readonly Told<Item>[]
+  : Value extends object
+    ? {
+        readonly [Name in keyof Value as Exclude<Name, OfCodec>]: Name extends 'status'
+          ? Word<typeof BankStatus>
+          : Told<Value[Name]>;
+      }
+    : Value;
+
+const READ = /^(Get|List|Preview|Resolve)/;
+/** These calls take time in proportion to the institution's size, and a retry may begin anew. */
+const LONG = /^(CloseDay|CloseYear|GetLoanBook|ImportLoans|OpenInstitution|WorkDays)$/;
+const LONG_MS_MAX = 3_600_000;
+
+export function bankCalls(calls: Calls): BankCalls {
+  const callOf =
+    ({ name, input, output }: DescMethod) =>
+    (request: object, options: CallOptions = {}) => {
+      const encode = () => Buffer.from(toBinary(input, create(input, fieldsOf(input, request))));
+      const decode = (response: Buffer) => told(fromBinary(output, response));
+      const isPatient = options?.timeoutMs === undefined;
+      const time = LONG.test(name) && { workMs: LONG_MS_MAX, isPatient };
+      const call = { method: `Bank/${name}`, encode, decode, writes: !READ.test(name), ...time };
+      return calls.ask(call, options);
+    };
+  return Object.fromEntries(Bank.methods.map((one) => [one.localName, callOf(one)])) as never;
+}
+
+/** Refuses a field that the message lacks: left out, a misspelt `dryRun` would book. */
+function fieldsOf(schema: DescMessage, given: unknown, path = ''): Record<string, unknown> {
+  const entries = Object.entries(checkedObject(path || 'request', given as object));
+  const fields = entries.map(([name, value]) => {
+    const [field, at] = [schema.fields.find((one) => one.localName === name), `${path}.${name}`];
+    const named = path === '' ? name : at;
+    if (field === undefined)
+      throw new ClientError('invalid_argument', `${named}: not a field of ${schema.name}`);
+    if (value === undefined) return [name, value];
+    if (field.fieldKind !== 'list') return [name, fieldOf(field, value, named)];
+    if (!Array.isArray(value)) refuse(named, undefined, value, 'a list');
+    return [name, value.map((item, i) => fieldOf(field, item, `${named}[${i}]`))];
+  });
+  return Object.fromEntries(fields);
+}
+
+function fieldOf(field: DescField, value: unknown, name: string): unknown {
+  if (field.message === NoteSchema) {
+    const problem = noteProblem(value as Note);
+    if (problem === null) return value;
+    const part = problem.field && `.${problem.field}`;
+    throw new ClientError('invalid_argument', `${name}${part}: ${problem.text}`);
+  }
+  if (field.message !== undefined) return fieldsOf(field.message, value, name);
+  if (field.scalar === ScalarType.BOOL && typeof value !== 'boolean')
+    refuse(name, undefined, value, 'true or false');
+  const isDigits = field.scalar === ScalarType.STRING && typeof value === 'bigint';
+  return checked(field, isDigits ? `${value}` : value, name);
+}
+
+/** Gives each status as a word, and leaves out the properties that the codec adds. */
+function told(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(told);
+  if (typeof value !== 'object' || value === null) return value;
+  const own = Object.entries(value).filter(([name]) => !name.startsWith('$'));
+  const fields = Object.fromEntries(own.map(([name, field]) => [name, told(field)]));
+  if (typeof fields.status !== 'number') return fields;
+  const status = BankStatusSchema.value[fields.status as BankStatus]?.localName.toLowerCase() ?? 'refused';
+  return { ...fields, status, ok: ['ok', 'created', 'exists'].includes(status) };
+}

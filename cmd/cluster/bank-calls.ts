@@ -1,0 +1,42 @@
+// Commands give their orders to the service Bank, which checks and logs them. They read with the library.
+
+import { type Day, formatDay } from '../../bank/basics/dates.ts';
+import { BankError, ownField, renamed } from '../../bank/basics/error.ts';
+import { formatRate } from '../../bank/interest/rate.ts';
+import { type BankResponse, ClientError, type Identity, type Role } from '../../client/index.ts';
+
+type Answer = Pick<BankResponse<'draw'>, 'status' | 'message' | 'ok'>;
+
+/** Gives the answer of a call that was done. Otherwise throws the error that the library had in the server. */
+export async function done<Response extends Answer>(call: Promise<Response>): Promise<Response> {
+  const answer = await call.catch((error: unknown) => {
+    if (!(error instanceof ClientError) || error.code !== 'invalid_argument') throw error;
+    return refuse('bad_input', error.message.replace(`[${error.code}] `, ''));
+  });
+  return answer.ok ? answer : refuse(answer.status as BankError['code'], answer.message);
+}
+
+function refuse(code: BankError['code'], message: string): never {
+  const text = message
+    .replace('with_missed', '--with-missed')
+    .replace(/with backdate$/, 'with --backdate');
+  throw renamed(new BankError(code, text), ownField);
+}
+
+export function dayField(day: Day | undefined): string | undefined {
+  return day === undefined ? undefined : formatDay(day);
+}
+
+export function rateField(rate: number | undefined): string | undefined {
+  return rate === undefined ? undefined : formatRate(rate);
+}
+
+/** True if the caller has the role for all codes of the ledger. */
+export function holds({ inForce, grants }: Identity, role: Role, ledger: number): boolean {
+  return (
+    !inForce ||
+    grants.some(
+      (one) => one.role === role && one.codes.length === 0 && [0, ledger].includes(one.ledger),
+    )
+  );
+}
