@@ -143,6 +143,7 @@ function told(value: unknown): unknown {
   const own = Object.entries(value).filter(([name]) => !name.startsWith('$'));
   const fields = Object.fromEntries(own.map(([name, field]) => [name, told(field)]));
   if (typeof fields.status !== 'number') return fields;
-  const status = BankStatusSchema.value[fields.status as BankStatus]?.localName.toLowerCase() ?? 'refused';
+  const status =
+    BankStatusSchema.value[fields.status as BankStatus]?.localName.toLowerCase() ?? 'refused';
   return { ...fields, status, ok: ['ok', 'created', 'exists'].includes(status) };
 }

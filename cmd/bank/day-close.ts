@@ -13,6 +13,7 @@ import {
 import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
 import { exitWith } from '../exit-with.ts';
+import { closeByService, servedAmong } from './day-calls.ts';
 import { faultOf, type InstitutionsFlags, namesOf } from './institutions.ts';
 
 /** Fewer are read within seconds, and need no line of progress. */
@@ -30,9 +31,13 @@ export async function closeDays(
     if (events >= MANY_EVENTS) progress.update(`closing: ${events} events since midnight are read`);
   };
   const withMissed = flags.withMissed === true;
-  const { closed, refusals } = await (day === undefined
-    ? closeEndedDays(all, undefined, tell)
-    : closeDayOfEach(all, { day, withMissed }, tell));
+  const asked = day === undefined ? undefined : { day, withMissed };
+  const served = await servedAmong(all);
+  const own = all.filter((one) => !served.has(one));
+  const { closed, refusals } = await (asked === undefined
+    ? closeEndedDays(own, undefined, tell)
+    : closeDayOfEach(own, asked, tell));
+  await closeByService(served, asked, { closed, refusals });
   const byInstitution = new Map(closed.map((one) => [one.institution, one]));
   for (const institution of all) {
     const [done, refusal] = [byInstitution.get(institution), refusals.get(institution)];

@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
 import {
   BankError,
   type Day,
+  DEFAULT_RATES,
   formatDay,
   type Institution,
   type Rates,
@@ -11,6 +13,7 @@ import {
 import { giveWayToServers } from '../../server/system/priority.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
+import { servedAmong, workByService } from './day-calls.ts';
 import {
   counted,
   forEach,
@@ -21,21 +24,27 @@ import {
 } from './institutions.ts';
 
 /** A runner may share its machine with a server, whose customers come first. */
-export function runDays(
+export async function runDays(
   institutions: readonly Institution[],
   rates: Rates,
   flags: InstitutionsFlags,
 ): Promise<void> {
+  const served = await servedAmong(institutions);
+  if (served.size > 0 && !isDeepStrictEqual(rates, DEFAULT_RATES))
+    console.error('warning: without the role writer a server does the work, at the default rates');
   giveWayToServers();
   const pace = new WorkPace(rates);
   const progress = new Progress({ plain: true });
   progress.step('working out interest');
-  return forEach(institutions, flags, (institution) => run(institution, pace, flags, progress));
+  return forEach(institutions, flags, (institution) =>
+    run(institution, served.has(institution) ? null : pace, flags, progress),
+  );
 }
 
+/** Without a pace, a server does the work. */
 async function run(
   institution: Institution,
-  pace: WorkPace,
+  pace: WorkPace | null,
   { json }: InstitutionsFlags,
   progress: Progress,
 ): Promise<void> {
@@ -44,7 +53,8 @@ async function run(
   let days = 0;
   const tell = (day: Day, loans: number) =>
     progress.update(`${name} ${formatDay(day)}: ${loans} loans and deposits are done`);
-  for await (const worked of workDays(institution, tell, pace)) {
+  const work = pace === null ? workByService(institution) : workDays(institution, tell, pace);
+  for await (const worked of work) {
     const { loans, charges, totals, refusals } = worked;
     const day = formatDay(worked.day);
     const interest = totals.reduce((sum, { amount }) => sum + amount, 0n);

@@ -60,7 +60,7 @@ function scan(text: string, valuesMax: number): Twice | null {
 }
 
 /** Gives the offset after the closing quote, or the end of the text if there is none. */
-function endOfString(text: string, start: number): number {
+export function endOfString(text: string, start: number): number {
   for (let at = text.indexOf('"', start + 1); at >= 0; at = text.indexOf('"', at + 1)) {
     let escapes = 0;
     while (text[at - 1 - escapes] === '\\') escapes += 1;

@@ -10,7 +10,7 @@ import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { isBarred, type Rights } from '../../core/access/rights.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { transferFieldsAt } from '../../core/gateway/bank-rights.ts';
-import { IMPORT_LOANS_MAX } from '../services/limits.ts';
+import { IMPORT_LOANS_MAX } from './limits.ts';
 
 const ORDER = ['ledger', 'borrower', 'loan', 'id'];
 /** These calls of the service Bank are logged, each with these fields of its request. */

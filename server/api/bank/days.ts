@@ -94,6 +94,7 @@ export const DAY_CALLS = {
       const interest = totals.reduce((sum, { amount }) => sum + amount, 0n);
       const counts = {
         loans,
+        deposits: deposits?.count ?? 0,
         charges,
         postings: deposits?.postings ?? 0,
         refusals: refusals.count,

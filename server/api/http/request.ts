@@ -4,6 +4,7 @@ import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import { TransferSchema } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
+import { endOfString } from '../../core/json-text.ts';
 import {
   fieldsOf,
   flagsOf,
@@ -19,8 +20,11 @@ import {
   wordOf,
 } from './forms.ts';
 
-/** Valid JSON needs no more than its strings, words, numbers and brackets to be understood. */
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}"]+/g;
+/**
+ * Valid JSON needs no more than its strings, words, numbers and brackets to be understood. This finds
+ * only the start of a string: a pattern for all of it would overflow the stack at millions of escapes.
+ */
+const TOKEN = /["[\]{}]|[^\s,:[\]{}"]+/g;
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const BASE64 = /^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/]{2}==|[A-Za-z\d+/]{3}=)?$/;
 
@@ -258,7 +262,10 @@ class Translation {
   }
 
   #next(): string {
-    return this.#tokens.exec(this.#text)![0];
+    const { 0: token, index } = this.#tokens.exec(this.#text)!;
+    if (token !== '"') return token;
+    this.#tokens.lastIndex = endOfString(this.#text, index);
+    return this.#text.slice(index, this.#tokens.lastIndex);
   }
 
   #fail(why: string): never {

@@ -92,9 +92,7 @@ export const STRANGERS_SHARE = 1 / 8;
 export const BANK_CALLS_MAX = 1_024;
 /** A hundred names and a hundred ids fit in a request of the service Bank many times over. */
 export const BANK_REQUEST_BYTES_MAX = 64 << 10;
-/** ImportLoans takes so many loans, which the bank books as one batch. */
-export const IMPORT_LOANS_MAX = 512;
-/** A loan with every field at its longest has some 450 bytes. */
+/** ImportLoans takes 512 loans, and one with every field at its longest has some 450 bytes. */
 export const IMPORT_REQUEST_BYTES_MAX = 256 << 10;
 /** OpenInstitution takes as large a file as commands read, beside its other fields. */
 export const OPENING_REQUEST_BYTES_MAX = (4 << 20) + 64;
