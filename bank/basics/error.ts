@@ -61,6 +61,7 @@ const REQUEST_FIELDS: ReadonlyMap<string, string> = new Map([
   ['pause-until', 'pause_until_day'],
   ['interest-from', 'interest_from_day'],
   ['arrears-since', 'arrears_since_day'],
+  ['as-of', 'as_of_day'],
   ['order', 'order_id'],
   ['reason', 'note.text'],
 ]);

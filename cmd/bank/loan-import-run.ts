@@ -69,7 +69,7 @@ export function runImport(file: string, flags: ImportFlags): Promise<void> {
     if (!flags.json) console.log(summaryText(institution, summary, flags.dryRun === true));
     let created = 0;
     if (!flags.dryRun) progress.step('importing');
-    for (const [i, batch] of (flags.dryRun ? [] : batchesOf(rows)).entries()) {
+    for (const [i, batch] of (flags.dryRun ? [] : batchesOf(checked)).entries()) {
       const ledger = institution.ledger.number;
       const loans = batch.map((row) => requestOf(row, ledger, code));
       const { results } = await done(client.bank.importLoans({ ledger, loans })).catch(brokeOff);
@@ -93,13 +93,17 @@ function columnIn(text: string): [LoanColumn, string] {
   );
 }
 
-function batchesOf(rows: readonly LoanRow[]): LoanRow[][] {
+function batchesOf<Row>(rows: readonly Row[]): Row[][] {
   return Array.from({ length: Math.ceil(rows.length / IMPORT_BATCH) }, (_, i) =>
     rows.slice(i * IMPORT_BATCH, (i + 1) * IMPORT_BATCH),
   );
 }
 
-function requestOf({ loan }: LoanRow, ledger: number, against: number): BankRequest<'importLoan'> {
+function requestOf(
+  { loan, plan }: Checked,
+  ledger: number,
+  against: number,
+): BankRequest<'importLoan'> {
   const { product, principal, count, instalment, balloon, arrears, arrearsInterest, fees } = loan;
   return {
     ...{ ledger, against, borrower: loan.party, loan: loan.number, product },
@@ -109,6 +113,7 @@ function requestOf({ loan }: LoanRow, ledger: number, against: number): BankRequ
     every: formatEvery(loan),
     equalPrincipal: loan.method === 'equal-principal',
     dueDay: loan.dayOfMonth,
+    asOfDay: formatDay(plan.asOf),
     nextDueDay: formatDay(loan.nextDue),
     interestFromDay: dayField(loan.interestFrom),
     arrearsSinceDay: dayField(loan.arrearsSince),

@@ -85,7 +85,7 @@ test('a lender who is only a reader does a whole day, and the log names each dec
     ['loan cancel 8 --id 7', `CancelLoan ${on(8, '"id":"7"')}`],
     [
       `loan import ${book} --against 2990 --product 1`,
-      `ImportLoans {"ledger":${ledger},"loans":[{"borrower":"51","loan":1,"product":1,"rate":"9%"}]}`,
+      `ImportLoans {"ledger":${ledger},"loans":[{"borrower":"51","loan":1,"product":1,"rate":"9%","asOfDay":"${from}"}]}`,
     ],
     [
       'loan change 51 --rate 0% --id 8',
@@ -222,6 +222,22 @@ test('ImportLoans books all loans or none, and the log has each', async () => {
       .slice(0, 512)
       .map(({ borrower }) => ({ borrower: `${borrower}`, loan: 999, product: 1, rate: '9.8765%' })),
   );
+});
+
+test('a lender repeats an import after its day has closed, also for the batches that it had not begun', async () => {
+  const ledger = ++ledgers;
+  const bank = await newBank(client, ledger, { chart: [MIGRATION] });
+  const lender = await staff('importer', ['lender', 'reader'], { ledgers: [ledger] });
+  const send = (count: number) => {
+    const rows = Array.from({ length: count }, (_, i) => `${i + 1},1000,9%,2024-01-15,12`);
+    const book = saved('book.csv', ['borrower,principal,rate,next_due,count', ...rows].join('\n'));
+    return lender(`loan import ${book} --against 2990 --product 1`);
+  };
+  expect(await send(1)).toMatch(/^0 /);
+  await bank.liveThrough(1);
+  expect(await send(513)).toMatch(/^0 .*512 loans imported, and 1 before/s);
+  const { loan } = await client.bank.getLoan({ ledger, borrower: 513n, loan: 1 });
+  expect(loan!.firstDay).toBe('2024-01-01');
 });
 
 test('Waive takes an amount or all, and neither as all', async () => {

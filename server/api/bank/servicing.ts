@@ -147,7 +147,7 @@ function termsIn(terms: NewLoanTerms | undefined): Omit<NewTerms, 'id'> {
 }
 
 function runningLoanIn(request: ImportLoanRequest, place: string): RunningLoan {
-  const { rate, margin, count, dueDay, interestFromDay, arrearsSinceDay } = request;
+  const { rate, margin, count, dueDay, interestFromDay, arrearsSinceDay, asOfDay } = request;
   const amount = (field: string, text: string) => optionalNumberIn(place + field, text) ?? 0n;
   return {
     party: partyIn(`${place}borrower`, request.borrower),
@@ -164,6 +164,7 @@ function runningLoanIn(request: ImportLoanRequest, place: string): RunningLoan {
     fees: amount('fees', request.fees),
     ...(rate !== '' && { fixedRate: parseRate(`${place}rate`, rate) }),
     ...(margin !== '' && { margin: parseRate(`${place}margin`, margin) }),
+    ...(asOfDay !== '' && { asOf: parseDay(`${place}as_of_day`, asOfDay) }),
     ...(count > 0 && { count }),
     ...(dueDay > 0 && { dayOfMonth: dueDay }),
     ...(interestFromDay !== '' && {
