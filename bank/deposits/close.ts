@@ -35,6 +35,7 @@ export async function closeDeposit(
 ): Promise<Ending & { readonly isNew: boolean }> {
   const { institution } = deposit;
   if (penalty < 0n) throw new BankError('bad_input', 'penalty: must be 0 or more');
+  let attempts = 0;
   return untilBooked(WHAT, async () => {
     const present = await institution.present();
     const [last, { terms, today }] = [present.today - 1, present];
@@ -58,10 +59,10 @@ export async function closeDeposit(
       return null;
     }
     const once = posting && onceOf(deposit, posting.first);
-    if (
-      !(await send(deposit, WHAT, { transfers: chainOf(reading, posting, penalty, today), once }))
-    )
-      return null;
+    // By this id a salvage knows a closing that was repeated. Another program may have taken the first.
+    const closingId = derivedId(today, `the closing of account ${reading.account.id}`, attempts++);
+    const transfers = chainOf(reading, posting, penalty, closingId);
+    if (!(await send(deposit, WHAT, { transfers, once }))) return null;
     return { ...(await endingOf(deposit))!, isNew: true };
   });
 }
@@ -115,7 +116,7 @@ function chainOf(
   reading: Reading,
   posting: Posting | null,
   penalty: bigint,
-  today: Day,
+  closingId: bigint,
 ): NewTransfer[] {
   const { deposit, account } = reading;
   const { institution, rules } = deposit;
@@ -144,7 +145,6 @@ function chainOf(
     ...interest,
     ...paid.filter(({ amount }) => amount > 0n),
     sweepOf(deposit),
-    // By this id a salvage knows a closing that was repeated.
-    { ...closingOf(deposit, penalty), id: derivedId(today, `the closing of account ${own}`, 0) },
+    { ...closingOf(deposit, penalty), id: closingId },
   ];
 }

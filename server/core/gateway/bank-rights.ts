@@ -49,6 +49,12 @@ export function isBarredTransfer(rights: Rights, records: Uint32Array, at: numbe
   return isBarred(rights, transfer.ledger) && (closesDeposit || isBanksTransfer(transfer));
 }
 
+/** A row that is no hold may only share its id with the writer's own hold in another unit. */
+export function isBarredHold(rights: Rights, rows: Uint32Array, at: number): boolean {
+  const isHold = ((rows[at + TransferWord.codeAndFlags]! >>> 16) & TransferFlag.pending) !== 0;
+  return isHold && isBarredTransfer(rights, rows, at);
+}
+
 /** Gives the posts and voids that leave out so much that only their holds can be judged. */
 export function eventsToLookUp(records: Uint32Array, count: number): number[] {
   const events: number[] = [];

@@ -20,7 +20,7 @@ import type {
 } from '../reads/query.ts';
 import { concat } from '../words.ts';
 import type { GatewayDone, LedgerGateway, PageDone, RequestHandle, StatementsDone } from './api.ts';
-import { eventsToLookUp, isBarredAccount, isBarredTransfer } from './bank-rights.ts';
+import { eventsToLookUp, isBarredAccount, isBarredHold, isBarredTransfer } from './bank-rights.ts';
 import {
   firstWithoutRole,
   isBlockAccountId,
@@ -142,7 +142,7 @@ export class ScopedGateway implements LedgerGateway {
       // The bank's holds are never archived.
       if (error !== null && !(error instanceof ArchivedError)) return done(error, NO_WORDS);
       const holds = rowsWhere(rows, TRANSFER_ROW_WORDS, (at) =>
-        isBarredTransfer(this.#rights, rows, at),
+        isBarredHold(this.#rights, rows, at),
       );
       if (holds.length === 0) search.add(book());
       else refuse(events.find((event) => sameId(holds, 0, records, placeOf(event)))!);
