@@ -163,6 +163,19 @@ describe('four eyes become strict', () => {
   });
 });
 
+it('reserves no ledger while a server could not apply that', () => {
+  const cluster = new Cluster([3]);
+  const change = { change: 'reserve', ledgers: [978], undo: false } as const;
+  const request = { id: '1', by: 'cert:ann', atMs: 0, change };
+  const ask = () => cluster.world.host(1).server!.changes.changeAccess(request, () => {});
+  expect(ask).toThrow(refused);
+  cluster.restartAs(3, RELEASE);
+  cluster.runFor(2);
+  ask();
+  const all = () => cluster.world.hosts.map(({ server }) => server!.registry.access.reserved);
+  cluster.until('the reservation', () => all().every((one) => one?.[0] === 978));
+});
+
 describe('units go over to newer rules', () => {
   it('once all servers know these, and not while one is old', () => {
     const cluster = new Cluster([2, 3]);

@@ -40,6 +40,15 @@ it('adds grants of other ledgers, and replaces that of the same one', () => {
   expect(held('a')).toEqual(['reader 2']);
 });
 
+it('reserves a ledger once, and opens it again only with a second person under four eyes', () => {
+  const reserve = (undo: boolean) => ({ change: 'reserve', ledgers: [7], undo }) as const;
+  const { ask } = registry();
+  expect([true, false, false].map((undo) => ask(reserve(undo)))).toEqual([false, true, false]);
+  ask({ change: 'enable', keepLocal: false, fourEyes: true });
+  expect([ask(reserve(true)), ask(reserve(false))]).toEqual([1, false]);
+  expect([ask(approve(1), { by: 'bob' }), ask(reserve(true))]).toEqual([true, false]);
+});
+
 it('does not pretend to close one ledger to a name that has all', () => {
   const { ask } = registry(grant('a', 'reader'), grant('a', 'reader', 1));
   expect(ask(revoke('a', 'reader', 1))).toBe('granted_everywhere');
