@@ -53,6 +53,7 @@ export class Collecting {
 
   /** Gives the pricings of those of one unit's loans that have terms of their own. */
   async pricingsOf(found: readonly Found<Loan>[]): Promise<Map<Loan, Pricing>> {
+    if (this.#ownTerms.size === 0) return new Map();
     const own = found.filter(([, { id }]) => this.#ownTerms.has(id)).map(([loan]) => loan);
     const pricings = new Map<Loan, Pricing>();
     for (const batch of inBatches(own))
