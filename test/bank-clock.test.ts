@@ -15,6 +15,7 @@ import {
   readStatement,
 } from '../bank/index.ts';
 import { EvenkeelClient, id } from '../client/index.ts';
+import { PeerViews } from '../server/core/leadership/peer-views.ts';
 import { newBank, refusal, SAVINGS, startBanks, TERMS } from './bank-setup.ts';
 
 // The server runs in this process. Only what a test runs within `callers` has a wrong clock.
@@ -119,4 +120,18 @@ it('asks for the time once for all who need it, and again after a minute', async
     await Promise.all([1, 2, 3].map(() => institution.clock.read()));
     expect(asked).toHaveBeenCalledTimes(minutes);
   }
+});
+
+it("is told the other servers' time by one whose clock is off, but none before the bookings", async () => {
+  const { client, lend, today } = await bankAtNoon();
+  for (const unit of [1, 2]) await lend(1_00n, unit);
+  const error = vi.spyOn(PeerViews.prototype, 'clockErrorMs');
+  onTestFinished(() => error.mockRestore());
+  const dateIfOffBy = async (days: number) => {
+    error.mockReturnValue(days * DAY_MS);
+    return dateIn('UTC', (await client.topology()).timeMs!);
+  };
+  expect([await dateIfOffBy(-10), await dateIfOffBy(10)]).toEqual([today + 10, today]);
+  passedMs += 12 * DAY_MS;
+  expect(await dateIfOffBy(10)).toBe(today + 2);
 });
