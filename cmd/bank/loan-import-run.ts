@@ -7,6 +7,7 @@ import {
   type ImportPlan,
   type Institution,
   LoanImport,
+  parseDay,
 } from '../../bank/index.ts';
 import { type BankRequest, ClientError } from '../../client/index.ts';
 import {
@@ -37,6 +38,7 @@ const LAST_WITHIN = 20n;
 /** Checks all rows, and only then books any. */
 export function runImport(file: string, flags: ImportFlags): Promise<void> {
   const code = parseWhole('--against', flags.against, 65_535, 1);
+  const dated = flags.asOf !== undefined && { asOf: parseDay('--as-of', flags.asOf) };
   const form = {
     names: new Map((flags.column ?? []).map(columnIn)),
     product:
@@ -57,7 +59,8 @@ export function runImport(file: string, flags: ImportFlags): Promise<void> {
     if (rows.length === 0) throw new FileError(file, null, 'has no loans');
     const checked: Checked[] = [];
     for (const batch of batchesOf(rows)) {
-      for (const [i, plan] of (await importing.check(batch.map(({ loan }) => loan))).entries()) {
+      const plans = await importing.check(batch.map(({ loan }) => ({ ...loan, ...dated })));
+      for (const [i, plan] of plans.entries()) {
         if (plan instanceof BankError)
           throw new FileError(file, batch[i]!.line, withColumn(plan, form.names));
         checked.push({ ...batch[i]!, plan });
@@ -122,6 +125,7 @@ function requestOf(
 
 function withColumn(error: BankError, names: ReadonlyMap<string, string>): string {
   return renamed(error, (field) => {
+    if (field === 'as-of') return '--as-of';
     const column = field.replace('first-due', 'next_due').replaceAll('-', '_');
     return `column ${names.get(column) ?? column}`;
   }).message;
@@ -144,6 +148,7 @@ function summaryOf(checked: readonly Checked[]) {
       : false;
   return {
     loans: checked.length,
+    asOf: formatDay((checked.find(({ plan }) => !plan.isKnown) ?? checked[0]!).plan.asOf),
     principal: sum(({ loan }) => loan.principal),
     arrears: sum(({ loan }) => loan.arrears),
     arrearsInterest: sum(({ loan }) => loan.arrearsInterest),
@@ -166,6 +171,7 @@ function summaryText(
   const { differing } = summary;
   const totals = [
     ['loans', `${summary.loans}`],
+    ['as of', summary.asOf],
     ['principal', money(summary.principal)],
     ['arrears', money(summary.arrears)],
     ['  of which interest', money(summary.arrearsInterest)],

@@ -4,6 +4,7 @@ import { type InstitutionFlags, withInstitution } from './institutions.ts';
 export interface ImportFlags extends InstitutionFlags {
   readonly against: string;
   readonly product?: string;
+  readonly asOf?: string;
   readonly column?: readonly string[];
   readonly encoding?: string;
   readonly decimal?: 'point' | 'comma';
@@ -22,6 +23,10 @@ export function addImport(loan: Command): void {
         'the account code against which the debts are booked, such as that of a migration account',
       )
       .option('--product <n>', 'the product of rows that name none')
+      .option(
+        '--as-of <date>',
+        "the day of the file's figures (default: that on which its import began, or the open day)",
+      )
       .option(
         '--column <ours=theirs>',
         "the file's name for a column, such as principal=Balance; may be repeated",

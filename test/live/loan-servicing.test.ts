@@ -197,6 +197,22 @@ describe('loan import', () => {
     expect(late).toMatchObject({ principal: 5_200_00n, due: 620_00n, daysPastDue: 45 });
   });
 
+  it('takes the day of an older file, and goes on with it', async () => {
+    const bank = await importing();
+    await bank.close(19);
+    const line = (rows: number) =>
+      `loan import ${saved('older.csv', [HEAD, ...rowsOf(rows)].join('\n'))} ${IMPORT}`;
+    expect(await say(bank, line(1))).toMatch(/^2 .*next_due: lies before 2024-01-21/s);
+    expect(await say(bank, `${line(1)} --as-of 2024-01-22`)).toMatch(/^2 .*--as-of: must be/s);
+    expect(await say(bank, `${line(1)} --as-of 2024-01-10`)).toMatch(/^0 .*1 loan imported/s);
+    expect(await say(bank, line(2))).toMatch(/^0 .*as of +2024-01-10.*1 loan imported, and 1/s);
+    expect(await standingOf(await Loan.load(bank.institution, 2n, 1))).toMatchObject({
+      daysPastDue: 6,
+    });
+    await bank.work();
+    await bank.liveThrough(20);
+  });
+
   it('goes on after a kill', async () => {
     const bank = await importing();
     const line = `loan import ${saved('many.csv', [HEAD, ...rowsOf(1_500)].join('\n'))} ${IMPORT}`;
