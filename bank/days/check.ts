@@ -8,11 +8,10 @@ import { chargedAtOnce, interestOf, UNIT_PARTS } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
 import { inBatches, principalsSince } from '../loans/uncharged.ts';
-import { isInterestBooked } from '../reports/balances.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { type Accrued, Payable } from './payable.ts';
 import { chargedAt, type NamedStrays, Strays } from './strays.ts';
-import { productsOn, totalsOf } from './totals.ts';
+import { isInterestBooked, productsOn, totalsOf } from './totals.ts';
 
 export interface DayCheck {
   readonly day: Day;

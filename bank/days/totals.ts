@@ -198,6 +198,13 @@ export async function totalsOf(
   return rows.flatMap((row) => totalIn(institution, row) ?? []);
 }
 
+/** True once the totals of this closed day are booked, and so those of all days before. */
+export async function isInterestBooked(institution: Institution, day: Day): Promise<boolean> {
+  const { terms } = await institution.present();
+  const totals = await totalsOf(institution, day);
+  return productsOn(terms, day).every((product) => totals.some((one) => one.product === product));
+}
+
 async function bookTotal(
   institution: Institution,
   day: Day,

@@ -1,23 +1,10 @@
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import {
-  accountsOfTotals,
-  productsOn,
-  resultAccountsOf,
-  totalIn,
-  totalsOf,
-} from '../days/totals.ts';
+import { accountsOfTotals, resultAccountsOf, totalIn } from '../days/totals.ts';
 import type { Institution } from '../institution/institution.ts';
 
 /** Posted debits less posted credits, by code. They add up to 0. */
 export type Balances = ReadonlyMap<number, bigint>;
-
-/** True once the totals of this closed day are booked, and so those of all days before. */
-export async function isInterestBooked(institution: Institution, day: Day): Promise<boolean> {
-  const { terms } = await institution.present();
-  const totals = await totalsOf(institution, day);
-  return productsOn(terms, day).every((product) => totals.some((one) => one.product === product));
-}
 
 /**
  * Gives the balances at the end of a closed day. A day's interest is booked after its cut, so the totals

@@ -2,9 +2,10 @@ import { CLEARING } from '../basics/chart.ts';
 import { type Day, daysFrom, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
+import { isInterestBooked } from '../days/totals.ts';
 import { type CodeClass, chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
-import { type Balances, balancesAfter, combined, isInterestBooked } from './balances.ts';
+import { type Balances, balancesAfter, combined } from './balances.ts';
 import { closedDay } from './reports.ts';
 import { notWorked, yearEndsOf } from './year-end.ts';
 

@@ -1,9 +1,10 @@
 import { CLEARING } from '../basics/chart.ts';
 import { DAY_MS, type Day, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { isInterestBooked } from '../days/totals.ts';
 import { type Chart, type CodeClass, chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
-import { type Balances, balancesAfter, combined, isInterestBooked } from './balances.ts';
+import { type Balances, balancesAfter, combined } from './balances.ts';
 import { yearEndsOf } from './year-end.ts';
 
 export interface ReportLine {

@@ -6,6 +6,7 @@ import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { isInterestBooked } from '../days/totals.ts';
 import { pageKey } from '../diary/entries.ts';
 import { recordsIn } from '../diary/records.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
@@ -13,7 +14,7 @@ import { chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
 import { createCoded, needVersion2 } from '../institution/version.ts';
 import { untilBooked } from '../loans/version.ts';
-import { type Balances, balancesAfter, combined, isInterestBooked } from './balances.ts';
+import { type Balances, balancesAfter, combined } from './balances.ts';
 
 export interface ClosedYear {
   readonly year: number;
