@@ -559,7 +559,7 @@ describe('an imported loan', () => {
           result: (await profitAndLoss(institution)).result,
         });
       }
-      return { books, plans: plans.map((plan) => ({ ...plan, isKnown: true })) };
+      return { books, plans: plans.map((plan) => Object.assign(plan, { isKnown: true })) };
     }
 
     it('ends as in an import that was never killed, though days were closed before its repeat', async () => {

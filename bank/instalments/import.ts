@@ -406,8 +406,9 @@ function hasValidName({ party, number }: RunningLoan): boolean {
 }
 
 /** A repeat must bring the same figures. They are not stored as they were given, so a hash of them is. */
-function fingerprintOf({ asOf: _, ...asked }: RunningLoan): number {
-  const given = Object.entries(asked).filter(([name, value]) =>
+function fingerprintOf(asked: RunningLoan): number {
+  const figures = Object.entries(asked).filter(([name]) => name !== 'asOf');
+  const given = figures.filter(([name, value]) =>
     name === 'fixedRate' || name === 'margin' ? value !== undefined : Boolean(value),
   );
   const text = given
