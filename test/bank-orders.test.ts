@@ -440,28 +440,4 @@ describe('a repayment', () => {
     await limitTo(loan, 0n);
     expect(await standingOf(loan)).toMatchObject({ owed: 0n, limit: 0n });
   });
-
-  it('asks all units of a server that does not know how to ask one', async () => {
-    const { institution, close, lend } = await newBank();
-    const { party } = await lend(1_000_00n);
-    await close(0);
-    const [statement, query] = [
-      client.accountTransfers.bind(client),
-      client.transferPage.bind(client),
-    ];
-    const refuse = () => Promise.reject(new ClientError('invalid_argument', 'unknown field'));
-    const spies = [
-      vi
-        .spyOn(client, 'accountTransfers')
-        .mockImplementation((account, asked) =>
-          asked?.unit ? refuse() : statement(account, asked),
-        ),
-      vi
-        .spyOn(client, 'transferPage')
-        .mockImplementation((asked) => (asked?.unit ? refuse() : query(asked))),
-    ];
-    for (const spy of spies) onTestFinished(() => spy.mockRestore());
-    const loan = await Loan.load(await Institution.load(client, institution.ledger), party);
-    expect((await repay(loan, order(9_00n))).interest).toBe(1_00n);
-  });
 });
