@@ -4994,9 +4994,9 @@ export const ReportKindSchema: GenEnum<ReportKind> = /*@__PURE__*/
  *
  * ## Rights
  *
- * The role `lender` allows all calls in its ledgers but OpenInstitution. Without it, a call that only reads needs `reader` for all
- * codes of the ledger, and any other call needs both `reader` and `writer` for all codes. The role
- * `compliance` allows ResolveNames.
+ * The role `lender` allows all calls in its ledgers. Without it, a call that only reads needs `reader` for all
+ * codes of the ledger. Any other call needs both `reader` and `writer` for all codes, and a ledger that is not
+ * reserved. OpenInstitution needs `operator` too. The role `compliance` allows ResolveNames.
  *
  * @generated from service evenkeel.v1.Bank
  */
@@ -5251,7 +5251,7 @@ export const Bank: GenService<{
   },
   /**
    * Opens an institution, or adds terms and codes to one, as `evenkeel bank open` does. It needs `operator`,
-   * and `reader` and `writer` for all codes of the ledger. A repeat changes nothing.
+   * beside the rights of any other write. A repeat changes nothing.
    *
    * @generated from rpc evenkeel.v1.Bank.OpenInstitution
    */
