@@ -1,1 +1,0 @@
-export { isBanksTransfer } from './chart.ts';
