@@ -76,7 +76,7 @@ test('a log that fails stops administration and no payment', BUDGET, async () =>
   const hasty = new EvenkeelClient({ addresses: [cluster.addresses[0]!], retryWindowMs: 5_000 });
   onTestFinished(() => hasty.close());
   const [party, code] = [debitAccountId >> 64n, TransferCode.writeOff];
-  const [one, other] = [borrowerAccountId(978, party, 1), borrowerAccountId(978, party, 2)];
+  const [one, other] = [borrowerAccountId(978, party, 1110), borrowerAccountId(978, party, 9010)];
   const decision = { ...transfer, id: id(), debitAccountId: one, creditAccountId: other, code };
   const pay = () => hasty.transfer({ ...transfer, id: id() });
   expect(await Promise.allSettled([pay(), hasty.transfer(decision), pay()])).toMatchObject([
