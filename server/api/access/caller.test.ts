@@ -223,6 +223,15 @@ it('logs administrative calls before and after, and refusals, but no payment', a
   ]);
 });
 
+it("logs no feed's report, which comes every second, even if its caller is an auditor too", async () => {
+  for (const role of ['reader', 'auditor'] as const) await cluster.grant('cert:lake', role);
+  const user = await cluster.as('cert:lake');
+  await user.call(Cluster.method.reportFeed, { name: 'events', beforeTimestamp: 1n });
+  const { lines } = await bank.call(AccessLog.method.readAccessLog, { chain: 'calls' });
+  expect(Buffer.from(lines).toString()).toContain('cert:lake');
+  expect(Buffer.from(lines).toString()).not.toContain('Cluster/ReportFeed');
+});
+
 it('ends a stream with its token, and says that a new one will do', async () => {
   await cluster.grant('token:feed', 'reader');
   const watch = await watching(await cluster.as('token:feed'));

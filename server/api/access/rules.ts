@@ -172,7 +172,9 @@ function rows<Service extends DescService>(
     const { name, input } = service.method[method]!;
     const isLogged =
       service.method[method] === Ledger.method.eraseNotes ||
-      ADMINISTRATIVE_ROLES.some((role) => who.includes(role));
+      // A feed reports every second, and would fill the log.
+      (service.method[method] !== Cluster.method.reportFeed &&
+        ADMINISTRATIVE_ROLES.some((role) => who.includes(role)));
     const rule = { call: `${service.name}/${name}`, who, ...(isLogged && { logged: input }) };
     return [`/${service.typeName}/${name}`, rule];
   });
