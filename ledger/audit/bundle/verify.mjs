@@ -2327,6 +2327,13 @@ export async function verifyDropped(bundle, lost, options) {
       ];
       const isAlike = a.fromEpoch === b.fromEpoch && a.units.length === b.units.length;
       must(isAlike && a.scope.kind === 'all' && b.scope.kind === 'all', 'dropped_unproved');
+      // The auditor's checkpoint is linked only to this one, so a record between the two ends could be dropped unseen.
+      const { size } = parseCheckpoint(await readText(lost, 'epochs/checkpoint'));
+      must(
+        b.toEpoch === size,
+        'dropped_unproved',
+        `the former ones end at epoch ${b.toEpoch} of ${size}`,
+      );
       return [
         `all books after epoch ${a.fromEpoch}, the former ones up to epoch ${b.toEpoch}`,
         b.units,

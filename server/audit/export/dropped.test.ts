@@ -19,8 +19,12 @@ function logsOf(...epochs: bigint[][]): ExportedLogs {
 const FROM_1 = { from: { epoch: 1 } };
 const former = logsOf([10n], [11n], [12n, 13n, 14n]);
 
-function verify(successor: ExportedLogs, request: Partial<BundleRequest> = FROM_1) {
-  const [bundle, lost] = [filesOf(successor, request), filesOf(former, FROM_1)].map(inMemory);
+function verify(
+  successor: ExportedLogs,
+  request: Partial<BundleRequest> = FROM_1,
+  ofLost: Partial<BundleRequest> = FROM_1,
+) {
+  const [bundle, lost] = [filesOf(successor, request), filesOf(former, ofLost)].map(inMemory);
   const since = [Buffer.from(former.epochs.newestCheckpoint()!.note)];
   const policy = Buffer.from(former.policy);
   return verifyDropped(bundle!, lost!, { policy, formerPolicy: policy, since, explain: true });
@@ -35,6 +39,12 @@ describe("a former cluster's bundle beside its successor's", () => {
       /first 3 records.* the 3 after them .* 2 of them transfers/,
     );
     expect(Object.values(claims.at(-1)!.details!).join()).toMatch(/^transfer 13 .*,transfer 14 /);
+  });
+
+  it('fails if it ends before its checkpoint, which would hide what was dropped', async () => {
+    const early = { ...FROM_1, to: { epoch: 2 } };
+    const { verdict, claims } = await verify(logsOf([10n], [11n], [20n]), FROM_1, early);
+    expect([verdict, claims.at(-1)!.code]).toEqual(['FAILED', 'dropped_unproved']);
   });
 
   it.each([
