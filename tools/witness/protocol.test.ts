@@ -60,6 +60,19 @@ it('gives up on a witness that hangs up, says nothing, or never ends its answer'
   expect(await ask((response) => response.write('—'), null, 50)).toBe('witness_unreachable');
 });
 
+it('reads no more than 64 KiB of an answer', async () => {
+  const endless = (response: ServerResponse) => response.write(COSIGNATURE + ML_DSA.repeat(21));
+  expect(await ask(endless, null, 3_000)).toBe('witness_bad_answer');
+});
+
+it('follows no redirect', async () => {
+  const moved = (response: ServerResponse) =>
+    response.req.url === '/moved'
+      ? response.end(COSIGNATURE)
+      : response.writeHead(307, { location: '/moved' }).end();
+  expect(await ask(moved)).toBe('witness_refused');
+});
+
 it("checks cosignatures if it has the witness's key", async () => {
   expect(await ask((response) => response.end(COSIGNATURE), KEY)).toBe(CHECKPOINT + COSIGNATURE);
   for (const line of [signatureLine(cosign('other\n', KEY, 1)), `— v ${base64(76)}\n`])
