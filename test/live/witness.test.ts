@@ -6,6 +6,8 @@ import { text } from 'node:stream/consumers';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
+import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
+import { GuardedCluster, ROOT } from '../../server/api/access/testing/cluster.ts';
 import { Command } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { HAS_LITEWITNESS, startLitewitness } from './support/litewitness.ts';
@@ -201,5 +203,48 @@ test(
     );
     await run(`${cosign} --state forgetful --bundle books -o seen.json`);
     expect(await run(`audit verify books ${verify}`, 1)).toContain('[past_unproved]');
+  },
+);
+
+test(
+  'with rights in force the job needs only the role auditor, and holds back archiving',
+  BUDGET,
+  async () => {
+    const settings = { administrators: [ROOT], archive: { minimumDays: 0 } };
+    const cluster = await GuardedCluster.start(1, settings);
+    onTestFinished(() => cluster.remove());
+    const [root, env] = [tempFolder(onTestFinished), { EVENKEEL_SERVERS: cluster.addresses[0]! }];
+    const run = async (line: string, code = 0) => {
+      const command = new Command(onTestFinished, line.split(' '), env, root);
+      expect((await command.ended).code, `${line}\n${command.stdout}${command.stderr}`).toBe(code);
+      return command;
+    };
+    const witness = await startLitewitness(onTestFinished, 'witness.example.com');
+    const cosign = `audit witness ${witness.url} --key ${witness.key}`;
+
+    await cluster.grant('local', 'reader');
+    expect((await run(cosign, 1)).stderr).toMatch(
+      /permission_denied: .*local may not call Audit\/Export: ask an administrator for the role auditor/,
+    );
+    await cluster.revoke('local', 'reader');
+    await cluster.grant('local', 'auditor');
+    witness.register((await run('audit policy')).stdout);
+    const round = await run(cosign);
+    expect(round.stdout).toContain('has cosigned all logs');
+    expect(round.stderr).not.toContain('warning');
+
+    await run('backup backup');
+    const { horizon } = JSON.parse((await run('backup backup --base --json')).stdout);
+    const administrator = await cluster.as(ROOT);
+    const archive = () =>
+      administrator.call(Cluster.method.archive, { horizon: JSON.stringify(horizon) });
+    await expect(archive()).rejects.toThrow(`feed_behind: feed 'witness@${witness.url}'`);
+    await run(cosign);
+    await archive();
+    await until('the server to delete', 60_000, async () => {
+      const status = (await administrator.call(Cluster.method.getTopology, {})).archive!;
+      return status.adoptedUnitIds.length === 2 && status.deletingUnitIds.length === 0;
+    });
+    await run(cosign);
   },
 );
