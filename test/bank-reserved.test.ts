@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BorrowerCode, borrowerAccountId, NameCode, ownAccountId } from '../bank/basics/chart.ts';
+import { derivedId } from '../bank/basics/derived-id.ts';
 import {
   closeDeposit,
   Institution,
@@ -9,6 +10,7 @@ import {
   TransferCode,
 } from '../bank/index.ts';
 import {
+  AccountFlag,
   block,
   blockAccount,
   id,
@@ -109,6 +111,26 @@ describe('in a reserved ledger', () => {
     const hold = payment(own, accountId, { flags: pending });
     const voided = { id: id(), pendingId: hold.id, flags: voidPendingTransfer } as NewTransfer;
     for (const one of [hold, voided]) expect((await cards.transfer(one)).status).toBe('created');
+  });
+
+  it('a writer reopens no deposit by having used the id of its closing in another unit', async () => {
+    const { institution, customer, payment } = await reservedBank();
+    const [{ party }, other] = [await customer(100_00n, 1), await customer(100_00n, 2)];
+    const neighbour = await customer(0n, 2);
+    for (const [i, flags] of [0, pending].entries()) {
+      const { deposit } = await openDeposit(institution, { party, number: i + 1, product: 7 });
+      const own = deposit.account('principal');
+      const pendingId = derivedId(FIRST, `the closing of account ${own}`, 0);
+      await cards.transfer(payment(other.accountId, neighbour.accountId, { id: pendingId, flags }));
+      await closeDeposit(deposit);
+      const named = { debitAccountId: own, creditAccountId: deposit.account('interestDue') };
+      for (const more of [{ debitAccountId: own }, named, {}]) {
+        const voiding = { id: id(), pendingId, flags: voidPendingTransfer, ...more };
+        await refusal(cards.transfer(voiding as NewTransfer));
+        const [account] = await runner.lookupAccounts([own]);
+        expect(account!.flags & AccountFlag.closed).toBe(AccountFlag.closed);
+      }
+    }
   });
 
   it("a writer creates no account with an id of the bank's", async () => {

@@ -117,6 +117,11 @@ export function isReservedWord(word: number): boolean {
   return isMarked(word) && RESERVED_ENDS.has(word & 0xffff);
 }
 
+/** The ids that the bank derives for transfers begin with the milliseconds of a midnight (bank/basics/derived-id.ts). */
+export function hasDerivedForm(id: bigint): boolean {
+  return id >> 80n > 0n && (id >> 80n) % 86_400_000n === 0n;
+}
+
 /** Gives the last 16 bits of an id, which are the code in most of the bank's ids. */
 export function endOf(id: bigint): number {
   return Number(BigInt.asUintN(16, id));

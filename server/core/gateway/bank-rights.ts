@@ -3,10 +3,11 @@
 import { isBlocking } from '../../../ledger/block.ts';
 import { isUnnamed } from '../../../ledger/doubt.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
-import { toBigInt } from '../../../ledger/u128.ts';
+import { copy, isZero, toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import {
   bankCodeOf,
+  hasDerivedForm,
   isDepositId,
   isMarked,
   isReservedId,
@@ -53,6 +54,18 @@ export function isBarredTransfer(rights: Rights, records: Uint32Array, at: numbe
 export function isBarredHold(rights: Rights, rows: Uint32Array, at: number): boolean {
   const isHold = ((rows[at + TransferWord.codeAndFlags]! >>> 16) & TransferFlag.pending) !== 0;
   return isHold && isBarredTransfer(rights, rows, at);
+}
+
+/**
+ * A look-up shows the oldest transfer with an id. A writer can use a derived id in another unit before the
+ * bank does, and would then end the bank's hold unseen. So such a post or void gets what it leaves out from the
+ * row that was judged. The bank's other ids can't be guessed.
+ */
+export function pinToRow(records: Uint32Array, at: number, rows: Uint32Array, row: number): void {
+  if (!hasDerivedForm(toBigInt(records, at + TransferWord.pendingId))) return;
+  for (const side of [TransferWord.debitAccountId, TransferWord.creditAccountId])
+    if (isZero(records, at + side)) copy(rows, row + side, records, at + side);
+  records[at + TransferWord.ledger] ||= rows[row + TransferWord.ledger]!;
 }
 
 /** Gives the posts and voids that leave out so much that only their holds can be judged. */

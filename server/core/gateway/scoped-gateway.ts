@@ -20,7 +20,13 @@ import type {
 } from '../reads/query.ts';
 import { concat } from '../words.ts';
 import type { GatewayDone, LedgerGateway, PageDone, RequestHandle, StatementsDone } from './api.ts';
-import { eventsToLookUp, isBarredAccount, isBarredHold, isBarredTransfer } from './bank-rights.ts';
+import {
+  eventsToLookUp,
+  isBarredAccount,
+  isBarredHold,
+  isBarredTransfer,
+  pinToRow,
+} from './bank-rights.ts';
 import {
   firstWithoutRole,
   isBlockAccountId,
@@ -116,7 +122,6 @@ export class ScopedGateway implements LedgerGateway {
     return search;
   }
 
-  /** A hold that no unit has yet is none of the bank's, whose holds have ids that nobody can guess. */
   #unlessBarred(
     records: Uint32Array,
     count: number,
@@ -141,11 +146,17 @@ export class ScopedGateway implements LedgerGateway {
     const found: GatewayDone = (error, rows) => {
       // The bank's holds are never archived.
       if (error !== null && !(error instanceof ArchivedError)) return done(error, NO_WORDS);
-      const holds = rowsWhere(rows, TRANSFER_ROW_WORDS, (at) =>
-        isBarredHold(this.#rights, rows, at),
-      );
-      if (holds.length === 0) search.add(book());
-      else refuse(events.find((event) => sameId(holds, 0, records, placeOf(event)))!);
+      let at = 0;
+      // The rows are in the order of the events, without those that nobody has.
+      for (const event of events) {
+        if (at === rows.length || !sameId(rows, at, records, placeOf(event))) continue;
+        if (isBarredHold(this.#rights, rows, at)) return void refuse(event);
+        pinToRow(records, event * RECORD_WORDS, rows, at);
+        if (isBarredTransfer(this.#rights, records, event * RECORD_WORDS))
+          return void refuse(event);
+        at += TRANSFER_ROW_WORDS;
+      }
+      search.add(book());
     };
     return search.add(this.#gateway.lookupTransfers(ids, events.length, found));
   }
