@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { BorrowerCode, IdEnd, LaterBorrowerCode, siblingId } from '../bank/basics/chart.ts';
+import { derivedId } from '../bank/basics/derived-id.ts';
 import {
   balanceEntry,
   closedEntry,
@@ -41,7 +42,7 @@ import {
 import { type Account, AccountFlag, chain, formatId, id, TransferFlag } from '../client/index.ts';
 import { sweepAndClose } from '../docs/recipes/close-account.ts';
 import { Random } from '../ledger/testing/random.ts';
-import { FIRST, refusal, SAVINGS, startBanks, TERMS } from './bank-setup.ts';
+import { newBank as bankAt, FIRST, refusal, SAVINGS, startBanks, TERMS } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();
 type Bank = Awaited<ReturnType<typeof newBank>>;
@@ -341,6 +342,33 @@ describe('a writer in a ledger that is not reserved', () => {
       });
     },
   );
+});
+
+it('believes no control record with an id of 64 bits but its own', async () => {
+  const { institution, lend, liveThrough } = await newBank();
+  const loan = await lend(1_000_00n);
+  const [terms] = (await institution.present()).terms;
+  const entries = [termsEntry({ ...terms!, rate: 0 }), versionEntry(7)];
+  for (const [i, entry] of entries.entries())
+    await client.transfer({ ...forge(institution, entry), id: 2n ** 60n + BigInt(i) });
+  await liveThrough(0);
+  const fresh = await Institution.load(client, institution.ledger);
+  expect((await checkDay(fresh, FIRST)).strays?.count).toBe(2);
+  expect((await repay(loan, { id: id(), amount: 5_00n })).interest).toBe(1_00n);
+
+  // The opening of one ledger in 65,536 has such an id.
+  let ledger = 100_000;
+  while (derivedId(0, `the opening of ledger ${ledger}`, 0) >= 2n ** 64n) ledger += 1;
+  expect((await bankAt(client, ledger)).institution.firstDay).toBe(FIRST);
+});
+
+it("checks a day although a program's own account has the code of accrued interest", async () => {
+  const { institution, lend, liveThrough, pay } = await newBank();
+  await lend(1_000_00n);
+  const own = id();
+  await client.createAccounts([{ id: own, ledger: institution.ledger.number, code: 1190 }]);
+  expect(await pay(own, institution.own('cash'), 5n)).toBe('created');
+  await liveThrough(1);
 });
 
 it("a payment from cash with an order's code and user data is no order", async () => {

@@ -1,5 +1,5 @@
 import { type Account, AccountFlag, formatAmount } from '../../client/index.ts';
-import { CLEARING, debitBalance, OwnCode } from '../basics/chart.ts';
+import { CLEARING, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { readPricings } from '../instalments/accruals.ts';
 import { chartOf } from '../institution/chart.ts';
@@ -43,12 +43,16 @@ export async function checkDay(
   const accrued = await accruedAt(institution, present, day);
   const sums = new Map<number, bigint>();
   const spread = new Set<bigint>();
-  const seen = { accounts: 0, loans: 0, deposits: 0, owedParts: 0n };
+  const seen = { accounts: 0, loans: 0, deposits: 0, owedParts: 0n, accrued: 0n };
+  const accruedId = institution.own('accrued');
   const strays = new Strays(institution, present, day);
   const payable = new Payable(institution, present, day, accrued, strays);
   const archived = await forAccountsAt(institution, { day }, async (accounts) => {
     for (const account of accounts)
       sums.set(account.code, (sums.get(account.code) ?? 0n) + debitBalance(account));
+    // Another program may give an account of its own the same code.
+    for (const account of accounts)
+      if (account.id === accruedId) seen.accrued += debitBalance(account);
     const loans = (await strays.loansAmong(accounts)).map(([loan]) => loan);
     for (const some of inBatches(loans)) {
       const parts = await unchargedParts(some, present, day, accrued, strays);
@@ -80,9 +84,9 @@ export async function checkDay(
       institution.depositRules(product) ? parts : parts - carried,
     seen.owedParts,
   );
-  if (owedParts !== kept(OwnCode.accrued) * UNIT_PARTS)
+  if (owedParts !== seen.accrued * UNIT_PARTS)
     wrong.push(
-      `accrued interest is ${amount(kept(OwnCode.accrued))}, and the loans owe ${amount(owedParts / UNIT_PARTS)} of it`,
+      `accrued interest is ${amount(seen.accrued)}, and the loans owe ${amount(owedParts / UNIT_PARTS)} of it`,
     );
   wrong.push(...payable.differences());
   const counted = present.terms.some(({ deposit }) => deposit) && { deposits: seen.deposits };
