@@ -97,7 +97,7 @@ function waitingRequestOf(error: unknown): number | undefined {
 }
 
 function waitingText(request: number, [command]: readonly string[]): string {
-  const needsAdministrator = command === 'access' || command === 'audit' || command === 'archive';
+  const needsAdministrator = ['access', 'archive', 'audit', 'ledger'].includes(command!);
   const peer = command === 'note' ? 'Somebody else with the role compliance' : 'Another operator';
   const who = needsAdministrator ? 'Another administrator' : `${peer} or an administrator`;
   return `Request ${request} is waiting for a second person. Nothing has changed yet.
