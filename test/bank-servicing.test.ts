@@ -521,7 +521,7 @@ describe('an imported loan', () => {
         const { accountId } = await openAccount(institution, { party });
         if (money > 0n) await bank.pay(institution.own('cash'), accountId, money);
       }
-      const first = await LoanImport.against(institution, 2990);
+      const first = await LoanImport.against(institution, 2990, 'loans.csv');
       await first.book(file.slice(0, done));
       const killed = vi.spyOn(client, 'createTransfers').mockRejectedValue(new Error('killed'));
       await first.book(file.slice(done, done + 1)).catch(() => {});
@@ -533,7 +533,7 @@ describe('an imported loan', () => {
       };
       await openInstitution(client, parseCharter(cheaper), { backdates: true });
       await repriceLoans(institution);
-      const again = await LoanImport.against(institution, 2990);
+      const again = await LoanImport.against(institution, 2990, 'loans.csv');
       const plans = await again.check(file);
       const created = [
         ...(await again.book(file.slice(0, 2))),
@@ -573,6 +573,18 @@ describe('an imported loan', () => {
         );
       }
     });
+  });
+
+  it('dates rows that were added to an imported file by the open day', async () => {
+    const bank = await newBank([EVEN], { chart });
+    const first = { ...RUNNING, principal: 1_000_00n, count: 2, nextDue: FIRST + 20 };
+    await (await LoanImport.against(bank.institution, 2990, 'one row')).book([first]);
+    await bank.liveThrough(2);
+    const file = [first, { ...first, party: first.party + 1n }];
+    for (const key of ['two rows', undefined]) {
+      const plans = await (await LoanImport.against(bank.institution, 2990, key)).check(file);
+      expect(plans).toMatchObject([{ asOf: FIRST }, { asOf: FIRST + 3 }]);
+    }
   });
 
   it('takes the day of its figures if none of its file is there', async () => {

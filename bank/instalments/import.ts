@@ -49,6 +49,7 @@ import { scheduleOf } from '../schedule/plan.ts';
 import { agreementOf, timingIn, userDataOfAgreement } from './agreement.ts';
 import { collect } from './collect.ts';
 import { readHistory, replay } from './history.ts';
+import { dayOfImport, enterImport } from './import-day.ts';
 import { assertValid, type NewInstalmentLoan } from './open.ts';
 import { repriceStep } from './servicing.ts';
 import { type Reading, type Settlement, settle, stepsAfter } from './settle.ts';
@@ -84,8 +85,8 @@ export interface RunningLoan extends Pick<NewInstalmentLoan, Shared> {
   readonly arrearsSince?: Day;
   readonly fees?: bigint;
   /**
-   * The figures are those of this day's morning. The default is the day of the newest loan that this
-   * import has found begun, and without any the open day.
+   * The figures are those of this day's morning. The default is the day as of which an import with
+   * the same key has begun, and without one the open day.
    */
   readonly asOf?: Day;
 }
@@ -113,11 +114,15 @@ const LAST_SHARE_MORE = 0.05;
 export class LoanImport {
   readonly #institution: Institution;
   readonly #code: number;
-  /** An earlier run has begun the file as of this day. */
+  readonly #key: string | undefined;
+  /** This or an earlier run has begun the file as of this day. */
   #begunOn: Day | undefined;
 
-  /** The loans' debts are booked against an account with this code, which the chart must have. */
-  static async against(institution: Institution, code: number): Promise<LoanImport> {
+  /**
+   * The loans' debts are booked against an account with this code, which the chart must have. `key` is any
+   * text that only this file has, such as a hash. A run with the same key goes on as of the first one's day.
+   */
+  static async against(institution: Institution, code: number, key?: string): Promise<LoanImport> {
     const found = (await chartOf(institution)).get(code);
     if (found === undefined || !['asset', 'liability', 'equity'].includes(found.class))
       refuse(
@@ -126,11 +131,14 @@ export class LoanImport {
       );
     if (BANK_CHART.has(code) && code !== OwnCode.cash)
       refuse('against', `${code} is one of the bank's own codes; take another`);
-    return new LoanImport(institution, code);
+    const importing = new LoanImport(institution, code, key);
+    if (key !== undefined) importing.#begunOn = await dayOfImport(institution, key);
+    return importing;
   }
 
-  private constructor(institution: Institution, code: number) {
+  private constructor(institution: Institution, code: number, key: string | undefined) {
     this.#institution = institution;
+    this.#key = key;
     this.#code = code;
   }
 
@@ -175,6 +183,10 @@ export class LoanImport {
     await needVersion2(institution);
     await createCoded(institution, [['migration', this.#code]]);
     const [present, accounts] = await Promise.all([institution.present(), this.#accountsOf(loans)]);
+    if (this.#key !== undefined && this.#begunOn === undefined && loans.length > 0) {
+      await enterImport(institution, this.#key, loans[0]!.asOf ?? present.today);
+      this.#begunOn = await dayOfImport(institution, this.#key);
+    }
     const booked: boolean[] = [];
     await inParallel([...loans.entries()], LOANS_AT_ONCE, async ([i, asked]) => {
       const { party } = asked;
@@ -234,7 +246,6 @@ export class LoanImport {
     await createSpare(client, "the borrower's accounts", accounts);
   }
 
-  /** Also notes the day of the loans that are there. */
   async #accountsOf(loans: readonly RunningLoan[]): Promise<Map<bigint, Account>> {
     const institution = this.#institution;
     const ids = loans.filter(hasValidName).flatMap(({ party, number }) => {
@@ -247,10 +258,6 @@ export class LoanImport {
     });
     const found = ids.length === 0 ? [] : await institution.client.lookupAccounts(ids);
     const own = found.filter(({ ledger }) => ledger === institution.ledger.number);
-    for (const account of own) {
-      const contract = Loan.of(institution, account)?.contract;
-      if (contract?.isImported) this.#begunOn = Math.max(this.#begunOn ?? 0, contract.firstDay);
-    }
     return new Map(own.map((one) => [one.id, one]));
   }
 

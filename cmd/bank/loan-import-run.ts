@@ -1,6 +1,8 @@
+import { createHash } from 'node:crypto';
 import { renamed } from '../../bank/basics/error.ts';
 import {
   BankError,
+  type Day,
   formatDay,
   formatEvery,
   IMPORT_BATCH,
@@ -53,10 +55,14 @@ export function runImport(file: string, flags: ImportFlags): Promise<void> {
   const progress = new Progress({ plain: true });
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, flags);
-    const importing = await LoanImport.against(institution, code).catch(withFlagName);
     progress.step('checking the file');
     const { rows, notes } = await readLoans(file, { ...form, ledger: institution.ledger });
     if (rows.length === 0) throw new FileError(file, null, 'has no loans');
+    // A file that was saved again has the same key, and one with further rows has another.
+    const digest = createHash('sha256');
+    for (const { loan } of rows) digest.update(toJson(loan));
+    const key = digest.digest('hex');
+    const importing = await LoanImport.against(institution, code, key).catch(withFlagName);
     const checked: Checked[] = [];
     for (const batch of batchesOf(rows)) {
       const plans = await importing.check(batch.map(({ loan }) => ({ ...loan, ...dated })));
@@ -70,12 +76,15 @@ export function runImport(file: string, flags: ImportFlags): Promise<void> {
     for (const note of notes) console.error(note);
     const summary = summaryOf(checked);
     if (!flags.json) console.log(summaryText(institution, summary, flags.dryRun === true));
+    const asOf = parseDay('as of', summary.asOf);
     let created = 0;
     if (!flags.dryRun) progress.step('importing');
     for (const [i, batch] of (flags.dryRun ? [] : batchesOf(checked)).entries()) {
       const ledger = institution.ledger.number;
-      const loans = batch.map((row) => requestOf(row, ledger, code));
-      const { results } = await done(client.bank.importLoans({ ledger, loans })).catch(brokeOff);
+      const loans = batch.map((row) => requestOf(row, ledger, code, asOf));
+      const { results } = await done(client.bank.importLoans({ ledger, loans, key })).catch(
+        brokeOff,
+      );
       created += results.filter(({ status }) => status === 'created').length;
       progress.update(`${i * IMPORT_BATCH + batch.length} of ${rows.length} loans are imported`);
     }
@@ -103,9 +112,10 @@ function batchesOf<Row>(rows: readonly Row[]): Row[][] {
 }
 
 function requestOf(
-  { loan, plan }: Checked,
+  { loan }: Checked,
   ledger: number,
   against: number,
+  asOf: Day,
 ): BankRequest<'importLoan'> {
   const { product, principal, count, instalment, balloon, arrears, arrearsInterest, fees } = loan;
   return {
@@ -116,7 +126,7 @@ function requestOf(
     every: formatEvery(loan),
     equalPrincipal: loan.method === 'equal-principal',
     dueDay: loan.dayOfMonth,
-    asOfDay: formatDay(plan.asOf),
+    asOfDay: formatDay(asOf),
     nextDueDay: formatDay(loan.nextDue),
     interestFromDay: dayField(loan.interestFrom),
     arrearsSinceDay: dayField(loan.arrearsSince),

@@ -173,6 +173,8 @@ export const TransferCode = {
   /** A loan has refused a backdated rate, and has got it since. days/repricing.ts has the layout. */
   rateRefused: 9016,
   rateTaken: 9017,
+  /** The import of the file whose hash is in `userData128` counts from the day in `userData32`. */
+  importBegun: 9018,
 } as const;
 
 /**

@@ -205,7 +205,10 @@ describe('loan import', () => {
     expect(await say(bank, line(1))).toMatch(/^2 .*next_due: lies before 2024-01-21/s);
     expect(await say(bank, `${line(1)} --as-of 2024-01-22`)).toMatch(/^2 .*--as-of: must be/s);
     expect(await say(bank, `${line(1)} --as-of 2024-01-10`)).toMatch(/^0 .*1 loan imported/s);
-    expect(await say(bank, line(2))).toMatch(/^0 .*as of +2024-01-10.*1 loan imported, and 1/s);
+    expect(await say(bank, line(2))).toMatch(/^2 .*next_due: lies before 2024-01-21/s);
+    expect(await say(bank, `${line(2)} --as-of 2024-01-10`)).toMatch(
+      /^0 .*as of +2024-01-10.*1 loan imported, and 1/s,
+    );
     expect(await standingOf(await Loan.load(bank.institution, 2n, 1))).toMatchObject({
       daysPastDue: 6,
     });

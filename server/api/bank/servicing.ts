@@ -85,7 +85,7 @@ export const SERVICING_CALLS = {
     return (await importAll([request], context, () => ''))[0]!;
   },
 
-  async importLoans({ ledger, loans }, context) {
+  async importLoans({ ledger, loans, key }, context) {
     const [first] = loans;
     if (first === undefined) throw invalid('loans: missing; give at least one');
     const other = loans.findIndex(
@@ -96,7 +96,7 @@ export const SERVICING_CALLS = {
       throw invalid(
         `loans[${other}]: must have the call's ledger, and against and dry_run as the first loan has them`,
       );
-    const results = await importAll(loans, context, (i) => `loans[${i}].`);
+    const results = await importAll(loans, context, (i) => `loans[${i}].`, key || undefined);
     const { status } = results.find((one) => one.status === BankStatus.CREATED) ?? results[0]!;
     return { status, results };
   },
@@ -107,6 +107,7 @@ async function importAll(
   requests: readonly ImportLoanRequest[],
   context: Context,
   placeOf: (i: number) => string,
+  key?: string,
 ) {
   const names = new Set<string>();
   const loans = requests.map((request, i) => {
@@ -115,7 +116,7 @@ async function importAll(
     throw invalid(`${placeOf(i)}loan: the call has this loan of the borrower twice; give it once`);
   });
   const { against, dryRun } = requests[0]!;
-  const importing = await LoanImport.against(await context.institution(), against);
+  const importing = await LoanImport.against(await context.institution(), against, key);
   const plans = (await importing.check(loans)).map((plan, i) => {
     if (plan instanceof BankError) throw renamed(plan, (own) => placeOf(i) + requestField(own));
     return plan;
