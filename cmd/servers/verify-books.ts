@@ -73,6 +73,10 @@ async function runAll(path: string, json: boolean): Promise<void> {
       : jsonOf(result),
   );
   const ok = units.every((unit) => unit.ok);
+  for (const result of json ? [] : results) {
+    if (result instanceof EvenkeelError) console.error(result.message);
+    else for (const line of linesOf(result)) console.log(line);
+  }
   const sound = results.filter(
     (one): one is Verified => 'difference' in one && one.difference === null,
   );
@@ -81,11 +85,7 @@ async function runAll(path: string, json: boolean): Promise<void> {
     return reusedIds(sound, (count) => progress.update(`${STEPS.ids}: ${count} rows`));
   });
   if (json) console.log(toJson({ ok, units, reusedIds: reused }));
-  for (const result of json ? [] : results) {
-    if (result instanceof EvenkeelError) console.error(result.message);
-    else for (const line of linesOf(result)) console.log(line);
-  }
-  if (!json) warnOf(reused);
+  else warnOf(reused);
   const differs = results.some((result) => 'difference' in result && result.difference !== null);
   if (!ok) process.exitCode = differs ? EXIT_FAILED : EXIT_UNREAD;
 }
