@@ -31,7 +31,8 @@ import {
   type RightsChange,
 } from './access.ts';
 import type { Approved, Grants, Identity, NewGrant } from './access-types.ts';
-import { type BankCalls, bankCalls } from './bank.ts';
+import { bankCalls } from './bank.ts';
+import type { BankCalls } from './bank-types.ts';
 import { Calls, RELAY, type Relay } from './calls.ts';
 import {
   encodeAddServer,

@@ -1,7 +1,7 @@
 export { limitAccountId } from '../proto/statement.ts';
 export * from './access-types.ts';
 export { availableOf, currencyOf, formatAmount, parseAmount } from './amount.ts';
-export type { BankCalls, BankRequest, BankResponse } from './bank.ts';
+export type { BankCalls, BankRequest, BankResponse } from './bank-types.ts';
 export {
   block,
   blockAccount,
