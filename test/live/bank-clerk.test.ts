@@ -227,17 +227,29 @@ test('ImportLoans books all loans or none, and the log has each', async () => {
 test('a lender repeats an import after its day has closed, also for the batches that it had not begun', async () => {
   const ledger = ++ledgers;
   const bank = await newBank(client, ledger, { chart: [MIGRATION] });
-  const lender = await staff('importer', ['lender', 'reader'], { ledgers: [ledger] });
+  // At this rate the whole file takes far longer than its first loan, so the import breaks off in its first batch.
+  const slowly = { ledgers: [ledger], transfersPerSecond: 100 };
+  await cluster.grant('cert:importer', 'lender', slowly);
+  const lender = await staff('importer', ['reader'], { ledgers: [ledger] });
   const send = (count: number) => {
     const rows = Array.from({ length: count }, (_, i) => `${i + 1},1000,9%,2024-01-15,12`);
     const book = saved('book.csv', ['borrower,principal,rate,next_due,count', ...rows].join('\n'));
     return lender(`loan import ${book} --against 2990 --product 1`);
   };
-  expect(await send(1)).toMatch(/^0 /);
+  const firstDayOf = async (borrower: bigint) =>
+    (await client.bank.getLoan({ ledger, borrower, loan: 1 })).loan?.firstDay;
+  const broken = send(513);
+  await until('the first loan', WAIT_MS, async () => (await firstDayOf(1n)) !== undefined);
+  await cluster.revoke('cert:importer', 'lender');
+  expect(await broken).not.toMatch(/^0 /);
+  expect(await firstDayOf(513n)).toBeUndefined();
   await bank.liveThrough(1);
-  expect(await send(513)).toMatch(/^0 .*512 loans imported, and 1 before/s);
-  const { loan } = await client.bank.getLoan({ ledger, borrower: 513n, loan: 1 });
-  expect(loan!.firstDay).toBe('2024-01-01');
+  await cluster.grant('cert:importer', 'lender', { ledgers: [ledger] });
+  expect(await send(513)).toMatch(/^0 /);
+  await bank.liveThrough(2);
+  // A row that is added later has the figures of its own day.
+  expect(await send(514)).toMatch(/^0 .*1 loan imported, and 513 before/s);
+  expect([await firstDayOf(513n), await firstDayOf(514n)]).toEqual(['2024-01-01', '2024-01-04']);
 });
 
 test('Waive takes an amount or all, and neither as all', async () => {
