@@ -102,10 +102,15 @@ async function live(terms: CaseTerms, steps: Step[]) {
   }
 }
 
+/** A day that has not begun can't be closed. The calendar repeats itself after 28 years. */
+function inThePast(text: string): string {
+  return text.replace(/(?<=")\d{4}(?=-\d\d-\d\d")/g, (year) => `${Number(year) - 28}`);
+}
+
 describe.concurrent('published deposits', () => {
   if (names.length === 0) it.skip('need ../shared/vectors/deposits, which is not there', () => {});
   for (const name of names) {
-    const { terms, steps } = JSON.parse(readFileSync(new URL(name, FOLDER), 'utf8'));
+    const { terms, steps } = JSON.parse(inThePast(readFileSync(new URL(name, FOLDER), 'utf8')));
     // Deposits have no overdraft interest, and tax allowances belong to a system for each country.
     const covered = steps.filter((step: Step) => !step.allowance);
     if (!terms.overdrawn) it(name, () => live(terms, covered), 600_000);
