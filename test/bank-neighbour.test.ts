@@ -3,7 +3,7 @@
 // one plain code and no user data, and the two must agree in all that a customer or an auditor sees.
 
 import { expect, it } from 'vitest';
-import { siblingId } from '../bank/basics/chart.ts';
+import { hasDerivedForm, siblingId } from '../bank/basics/chart.ts';
 import { derivedId } from '../bank/basics/derived-id.ts';
 import {
   balanceSheet,
@@ -147,6 +147,8 @@ it.each(Array.from({ length: RUNS }, (_, run) => SEED + run))(
       return derivedId(from, what, 0);
     };
     const usedIds = new Set<bigint>();
+    /** A hold that may share its id with one of the bank's transfers is ended by naming its accounts. */
+    const accountsOfHolds = new Map<bigint, Partial<NewTransfer>>();
     const drawTransfer = (day: number): NewTransfer => {
       const account = () => random.pick(random.oneIn(12) ? busy.reserved : busy.open);
       const { current } = random.pick(busy.customers);
@@ -221,11 +223,19 @@ it.each(Array.from({ length: RUNS }, (_, run) => SEED + run))(
       counts.booked += length;
       for (const [i, { id: own, flags }] of chain.entries()) {
         const closes = (flags & (closingDebit | closingCredit)) !== 0;
+        const { debitAccountId, creditAccountId } = chain[i]!;
+        if (hasDerivedForm(own)) accountsOfHolds.set(own, { debitAccountId, creditAccountId });
         if (flags & pending) holds.push({ ids: [own, plain[i]!.id], closes });
       }
     };
     const resolve = (pendingId: bigint, flags: number) =>
-      neighbour.transfer({ id: id(), pendingId, flags, amount: 0n } as NewTransfer);
+      neighbour.transfer({
+        id: id(),
+        pendingId,
+        flags,
+        amount: 0n,
+        ...accountsOfHolds.get(pendingId),
+      } as NewTransfer);
     const endHolds = async () => {
       // A closed account would refuse a post, and keep that hold.
       holds.sort((a, b) => Number(b.closes) - Number(a.closes));
