@@ -133,6 +133,17 @@ describe('in a reserved ledger', () => {
     }
   });
 
+  it('a writer that has taken or burnt the id of a closing does not stop it', async () => {
+    const { institution, customer, payment } = await reservedBank();
+    const { party, accountId } = await customer(100_00n);
+    for (const [i, amount] of [1n, 999_00n].entries()) {
+      const { deposit } = await openDeposit(institution, { party, number: i + 1, product: 7 });
+      const taken = derivedId(FIRST, `the closing of account ${deposit.account('principal')}`, 0);
+      await cards.transfer(payment(accountId, institution.own('cash'), { id: taken, amount }));
+      expect(await closeDeposit(deposit)).toMatchObject({ isNew: true });
+    }
+  });
+
   it("a writer creates no account with an id of the bank's", async () => {
     const { ledger } = await reservedBank();
     const create = (account: bigint) =>

@@ -112,6 +112,8 @@ export async function send(
     : sendOnce(institution, once, transfers, 0));
   const reason = reasonOf(results);
   if (reason === 'created' || RACES.test(reason)) return reason === 'created';
+  // Another program has burnt the id of a closing, whose next try has another.
+  if (reason === 'id_already_failed') return false;
   throw refused(what, results);
 }
 
