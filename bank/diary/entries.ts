@@ -45,9 +45,11 @@ const EVEN = 0x40;
 
 /**
  * Version 1 has loans with numbers, and version 2 the revised rules of schedules (schedule/course.ts),
- * deposits, closed years and all that services a loan. An institution without an entry has version 0.
+ * deposits, closed years and all that services a loan. Version 3 has the amended rules of late charges
+ * and new terms, overdrafts, and deposits that renew or were imported. An institution without an entry
+ * has version 0.
  */
-export const BOOKS_VERSION = 2;
+export const BOOKS_VERSION = 3;
 
 export function pageKey(ledger: number, page: Day): bigint {
   return (BigInt(ledger) << 32n) | BigInt(page);

@@ -26,6 +26,8 @@ export interface SetUp {
   readonly version: number;
   /** This entry has brought version 2. */
   readonly revision: Transfer | undefined;
+  /** This entry has brought version 3. */
+  readonly amendment: Transfer | undefined;
   /** In the order of booking. */
   readonly entered: readonly EnteredTerms[];
   /** Each deposit product has these rules in one of its terms. */
@@ -43,6 +45,8 @@ export interface SetUp {
 export function setUpOf(rows: readonly Transfer[]): SetUp {
   const page = recordsIn(rows);
   const countOf = (code: number) => rows.filter((row) => row.code === code).length;
+  const entryOfVersion = (version: number) =>
+    page.find(({ code, userData32 }) => code === TransferCode.version && userData32 === version);
   const openings: Transfer[] = [];
   let entered: EnteredTerms[] = [];
   for (const [i, entry] of page.entries()) {
@@ -74,9 +78,8 @@ export function setUpOf(rows: readonly Transfer[]): SetUp {
     isFixed: userData128 !== 0n,
     timeZone: timeZoneOf(page),
     version: page.findLast(({ code }) => code === TransferCode.version)?.userData32 ?? 0,
-    revision: page.find(
-      ({ code, userData32 }) => code === TransferCode.version && userData32 === 2,
-    ),
+    revision: entryOfVersion(2),
+    amendment: entryOfVersion(3),
     entered: entered.filter(({ terms }) => terms.product !== GUARD_PRODUCT),
     deposits: new Map(
       entered.flatMap(({ terms }) =>

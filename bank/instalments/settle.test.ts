@@ -47,7 +47,7 @@ class Books {
     const contract = { product: 1, margin: 0, dueDate: 0, firstDay: START, number: 1 };
     this.loan = new Loan(institution, 7n, { ...contract, instalments: timingIn(agreement, false) });
     this.#agreement = agreement;
-    this.present = { terms, revisedOn: 0, backdated: [] };
+    this.present = { terms, revisedOn: 0, amendedOn: 0, backdated: [] };
   }
 
   of(name: Parameters<Loan['account']>[0] | keyof typeof OWN): bigint {

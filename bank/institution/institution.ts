@@ -36,6 +36,8 @@ export interface Present {
   readonly terms: readonly Terms[];
   /** Schedules follow the revised rules from this day on. It is infinite in books before version 2. */
   readonly revisedOn: Day;
+  /** The rules of version 3 hold from this day on. It is infinite in books before that version. */
+  readonly amendedOn: Day;
   /** In the order of entering. Each loan takes them over by a booking of its own, and `terms` never do. */
   readonly backdated: readonly BackdatedRate[];
 }
@@ -229,11 +231,12 @@ export class Institution {
         this.#inForceFrom(backdatedOn ?? terms.from, timestamp, today),
       ),
     );
-    const { revision } = setUp;
-    const revisedOn = revision
-      ? await this.#inForceFrom(Number(revision.userData128), revision.timestamp, today)
-      : Number.POSITIVE_INFINITY;
-    const present = { today, ...termsInForce(setUp.entered, inForce), revisedOn };
+    const dayOf = async (version: Transfer | undefined) =>
+      version
+        ? this.#inForceFrom(Number(version.userData128), version.timestamp, today)
+        : Number.POSITIVE_INFINITY;
+    const [revisedOn, amendedOn] = [await dayOf(setUp.revision), await dayOf(setUp.amendment)];
+    const present = { today, ...termsInForce(setUp.entered, inForce), revisedOn, amendedOn };
     this.#present = { present, setUp };
     return present;
   }

@@ -2,8 +2,12 @@ import { hash } from 'node:crypto';
 import { AccountFlag } from '../../client/index.ts';
 import { BorrowerCode, borrowerAccountId, LaterOwnCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
+import { BankError } from '../basics/error.ts';
 import { GUARD_PRODUCT, guardEntry, noticeEntries, versionEntry } from '../diary/entries.ts';
 import type { Institution } from './institution.ts';
+
+/** From this cluster version on, the service Bank of every server knows books of version 3. */
+const CLUSTER_VERSION_FOR_3 = 26;
 
 /** Must precede an institution's first loan with a number. */
 export async function allowNumberedLoans(institution: Institution): Promise<void> {
@@ -67,6 +71,31 @@ export async function enterVersion2(institution: Institution): Promise<void> {
   if (institution.version >= 2) return;
   await enterVersion1(institution);
   await reviseSchedules(institution);
+}
+
+/** Must precede what programs of release 0.4.0 would overlook, and so get wrong. */
+export async function needVersion3(institution: Institution): Promise<void> {
+  if (!(await enterVersion3(institution)))
+    throw new BankError(
+      'release_too_old',
+      `institution: this needs cluster version ${CLUSTER_VERSION_FOR_3}; upgrade all servers first`,
+    );
+  await institution.fixFirstDay();
+}
+
+/**
+ * Lets the amended rules hold from the open day on, which stops programs of release 0.4.0. Gives false,
+ * and changes nothing, while a server of that release may still have to serve the institution.
+ */
+export async function enterVersion3(institution: Institution): Promise<boolean> {
+  if (institution.version >= 3) return true;
+  const { units } = await institution.client.topology();
+  if (!units.some(({ ruleVersion }) => ruleVersion >= CLUSTER_VERSION_FOR_3)) return false;
+  await enterVersion2(institution);
+  const { today } = await institution.present();
+  await institution.diary.enter(0, 'version 3', [versionEntry(3, today)]);
+  await institution.present();
+  return true;
 }
 
 /** Creates the institution's accounts with these purposes and codes, unless they are there. */
