@@ -15,8 +15,9 @@ import {
 import { TransferFlag } from '../../client/index.ts';
 import { ERASED_MS_MAX, filesWith } from '../live/support/erased.ts';
 import { keysOf, unarchived } from './books.ts';
-import type { Customers } from './customers.ts';
+import { type Customers, LEDGER } from './customers.ts';
 import type { Life } from './life.ts';
+import { isUpgraded } from './servers.ts';
 
 const RETRIES = 12;
 const DAY_NS = 86_400_000_000_000n;
@@ -25,9 +26,17 @@ const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 export async function checkAll(life: Life): Promise<void> {
   await checkTransfers(life);
   await checkRetries(life);
+  await checkReservation(life);
   await Promise.all([checkBalances(life), checkDebts(life), checkReport(life)]);
   await Promise.all([checkFeed(life), checkAudit(life)]);
   await Promise.all([checkArchived(life), checkErased(life)]);
+}
+
+/** The ledger is reserved once all servers are upgraded, and promotions and restores keep that. */
+async function checkReservation(life: Life): Promise<void> {
+  const { ledgers } = await life.customers.client.topology();
+  const { isReserved = false } = ledgers.find(({ number }) => number === LEDGER)!;
+  deepStrictEqual(isReserved, isUpgraded(life), 'whether the ledger is reserved');
 }
 
 async function checkTransfers(life: Life): Promise<void> {

@@ -25,6 +25,7 @@ export const BUCKET = 'bank';
 export const ADDING = { as: 'ann', mayRefuse: '_exists: ' } as const;
 const ZONES = ['hz1', 'hz2', 'sh1', 'hz1', 'hz2'];
 const NAMES = Object.keys(ROLES) as Name[];
+const BANKERS: readonly Name[] = ['core', 'rescue'];
 const CHANGE_MS_MAX = 180_000;
 /** A server reads its certificate and its audit secret again within this time. */
 const REREAD_MS = 6_000;
@@ -111,6 +112,13 @@ export async function followServers(life: Life): Promise<void> {
     const { units, ruleVersion } = await customers.client.topology();
     return units.every((unit) => !unit.hasCopy || unit.ruleVersion === ruleVersion);
   });
+  await reserveLedger(life);
+}
+
+/** The programs that book for the bank get their role first. */
+async function reserveLedger({ office }: Life): Promise<void> {
+  for (const name of BANKERS) await office.type(`access grant cert:${name} lender`, { as: 'ann' });
+  await office.type('ledger reserve minibank', { as: 'ann' });
 }
 
 async function openBank(life: Life): Promise<void> {
