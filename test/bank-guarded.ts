@@ -30,8 +30,17 @@ export async function startGuarded() {
   const auditor = await cluster.as('cert:auditor');
   /** Gives the calls that a name has begun, from the access log. */
   const callsOf = async (name: string) => {
-    const { lines } = await auditor.call(AccessLog.method.readAccessLog, { chain: 'calls' });
-    return Buffer.from(lines)
+    const pages: Uint8Array[] = [];
+    let pageToken = '';
+    do {
+      const page = await auditor.call(AccessLog.method.readAccessLog, {
+        chain: 'calls',
+        pageToken,
+      });
+      pages.push(page.lines);
+      pageToken = page.nextPageToken;
+    } while (pageToken !== '');
+    return Buffer.concat(pages)
       .toString()
       .split('\n')
       .filter(Boolean)
