@@ -50,6 +50,7 @@ export type { NewTerms, Undoing } from './instalments/servicing.ts';
 export { type Chart, type ChartCode, type CodeClass, chartOf } from './institution/chart.ts';
 export { type Charter, parseCharter } from './institution/charter.ts';
 export { Institution } from './institution/institution.ts';
+export type { FieldChange } from './institution/left-out.ts';
 export { openInstitution } from './institution/open.ts';
 export type { DepositRules, Tier } from './interest/deposit-rules.ts';
 export { formatRate, parseRate } from './interest/rate.ts';

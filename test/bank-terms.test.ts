@@ -17,7 +17,7 @@ import {
 import { chargeThrough } from '../bank/loans/charge.ts';
 import { unchargedOf } from '../bank/loans/uncharged.ts';
 import { id } from '../client/index.ts';
-import { chargesOf, FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
+import { chargesOf, FIRST, MIGRATION, refusal, SAVINGS, startBanks, TERMS } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();
 
@@ -90,6 +90,75 @@ describe('the terms of the open day', () => {
     expect(opened.lateTerms).toMatchObject([{ from: FIRST, rate: 360_000 }]);
     await close(1);
     expect((await standingOf(loan)).uncharged).toBe(11_00n);
+  });
+});
+
+describe('a field that new terms leave out', () => {
+  const LATE = { penaltyRate: '5%', lateFee: '15.00', lateFeeDays: 3, nonAccrualDays: 90 };
+  const RULES = { graceDays: 10, early: 'last', rounding: 'nearest' };
+  const LOANS = { ...TERMS, ...LATE, ...RULES, repayment: ['principal', 'interest', 'fees'] };
+  const TIERS = { tiers: [{ above: '1,000.00', rate: '40%' }], bands: true };
+  const TAXED = { ...SAVINGS, ...TIERS, tax: '25%', surcharges: ['5.5%'], payOut: true };
+  const from = '2024-02-01';
+  const termsOf = async ({ institution }: { institution: Institution }, product: number) =>
+    (await institution.present()).terms.filter((one) => one.product === product);
+  const told = ({ changes }: Awaited<ReturnType<typeof open>>) =>
+    changes.map((one) => `${one.code ?? one.from} ${one.field} ${one.was} ${one.now}`);
+
+  it.each([
+    ['a loan', LOANS, TERMS],
+    ['a deposit', TAXED, SAVINGS],
+  ])('keeps its value for %s, with the earlier terms in the file or not', async (_, full, bare) => {
+    for (const earlier of [[], [full]]) {
+      const bank = await newBank([full]);
+      await bank.close(0);
+      const terms = [{ ...bare, from, rate: '3.5%' }, ...earlier];
+      expect(told(await open(bank.file, { terms }))).toEqual([`${from} rate 36% 3.5%`]);
+      const [first, second] = await termsOf(bank, full.product);
+      expect(second).toEqual({ ...first, from: FIRST + 31, rate: 35_000 });
+      expect(await open(bank.file, { terms })).toMatchObject({ addedTerms: 0, changes: [] });
+    }
+  });
+
+  it('is ended by a value or by null, and each change is told', async () => {
+    const bank = await newBank([LOANS, TAXED], { chart: [MIGRATION] });
+    const terms = [
+      { ...TERMS, from, graceDays: null, lateFee: '0', nonAccrualDays: 0 },
+      { ...SAVINGS, from, tiers: [], tax: null },
+    ];
+    const chart = [{ ...MIGRATION, class: 'asset' }];
+    expect(told(await open(bank.file, { terms, chart }))).toEqual([
+      `${from} graceDays 10 null`,
+      `${from} lateFee 15.00 0.00`,
+      `${from} nonAccrualDays 90 0`,
+      `${from} tiers [{"above":"1000.00","rate":"40%"}] []`,
+      `${from} tax 25% 0%`,
+      '2990 class liability asset',
+    ]);
+  });
+
+  it('changes nothing in a file whose entered terms took it for the default', async () => {
+    const later = { ...SAVINGS, from: '2024-01-02', payOut: true };
+    const ended = { ...later, tax: '0%', surcharges: [], tiers: [], bands: false };
+    const bank = await newBank([TAXED, ended]);
+    for (const day of [0, 1, 2]) {
+      const again = await open(bank.file, { terms: [TAXED, later] });
+      expect(again).toMatchObject({ addedTerms: 0, changes: [] });
+      await bank.close(day);
+    }
+  });
+
+  it('follows terms that are put before it, and unlisted terms that do not are told', async () => {
+    const last = { ...SAVINGS, from: '2024-03-01' };
+    const between = { ...SAVINGS, from, tax: '30%' };
+    const [listed, unlisted] = [await newBank([TAXED, last]), await newBank([TAXED, last])];
+    await open(listed.file, { terms: [between, last] });
+    const taxes = (await termsOf(listed, 7)).map(({ deposit }) => deposit!.tax);
+    expect(taxes.at(-1)).toBe(300_000);
+    expect(told(await open(unlisted.file, { terms: [between] }))).toEqual([
+      `${from} tax 25% 30%`,
+      '2024-03-01 tax 30% 25%',
+    ]);
   });
 });
 

@@ -78,7 +78,7 @@ export function assertValid({ principal, number, margin, fixedRate }: NewInstalm
   if (number === 0)
     throw new BankError('bad_input', 'loan: 0 is for a credit line; take a number from 1 on');
   if (fixedRate === undefined) return;
-  if (margin !== undefined)
+  if (margin)
     throw new BankError('bad_input', 'margin: a fixed rate has none; leave one of the two out');
   if (!Number.isInteger(fixedRate) || fixedRate < 0 || fixedRate > RATE_MAX)
     throw new BankError('bad_input', 'rate: must be 0% to 1000%');

@@ -1,14 +1,16 @@
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { type Ledger, noteProblem, parseAmount } from '../../client/index.ts';
-import { type Day, isTimeZone, parseDay } from '../basics/dates.ts';
+import { formatAmount, type Ledger, noteProblem, parseAmount } from '../../client/index.ts';
+import { type Day, formatDay, isTimeZone, parseDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { termsEntries } from '../diary/entries.ts';
 import { DAY_COUNTS, dayCountName } from '../interest/day-count.ts';
 import { assertFits, assertRules, codesIn } from '../interest/deposit-product.ts';
 import { COMPOUNDINGS, POSTINGS } from '../interest/deposit-rules.ts';
-import { parseRate } from '../interest/rate.ts';
+import { formatRate, parseRate } from '../interest/rate.ts';
 import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
 import { assertClass, BANK_CHART, type ChartCode, CODE_CLASSES, NEWER_CODES } from './chart.ts';
+import { completed, type WrittenTerms } from './left-out.ts';
 
 /** The file of `bank open` says this of an institution. */
 export interface Charter {
@@ -16,6 +18,8 @@ export interface Charter {
   readonly timeZone: string;
   readonly firstDay: Day;
   readonly terms: readonly Terms[];
+  /** The file leaves these fields of its terms out, so they keep the values that the product has. */
+  readonly leftOut?: ReadonlyMap<Terms, readonly string[]>;
   /** Codes that are left out keep their names and classes. */
   readonly chart?: readonly ChartCode[];
 }
@@ -79,8 +83,17 @@ const loanSchema = z.strictObject({
   penaltyRate: z.string().default('0%'),
   lateFee: z.string().default('0'),
   lateFeeDays: z.int().min(0).max(GRACE_DAYS_MAX).default(0),
-  nonAccrualDays: z.int().min(1).max(GRACE_DAYS_MAX).default(0),
+  nonAccrualDays: z.int().min(0).max(GRACE_DAYS_MAX).default(0),
 });
+
+/** A field that is null has its default, whatever the product had. */
+const termsSchema = z.preprocess(
+  (json) =>
+    typeof json === 'object' && json !== null
+      ? Object.fromEntries(Object.entries(json).filter(([, value]) => value !== null))
+      : json,
+  z.discriminatedUnion('kind', [loanSchema, depositSchema], 'must be loan or deposit'),
+);
 
 const charterSchema = z.strictObject({
   name: z.string().min(1),
@@ -93,10 +106,7 @@ const charterSchema = z.strictObject({
     .optional(),
   timeZone: z.string().refine(isTimeZone, 'must be a time zone such as Asia/Shanghai'),
   firstDay: z.string(),
-  terms: z
-    .array(z.discriminatedUnion('kind', [loanSchema, depositSchema], 'must be loan or deposit'))
-    .max(TERMS_MAX)
-    .default([]),
+  terms: z.array(termsSchema).max(TERMS_MAX).default([]),
   chart: z.array(codeSchema).max(CHART_CODES_MAX).optional(),
 });
 
@@ -109,7 +119,12 @@ export function parseCharter(json: unknown): Charter {
   }
   const { name, ledger, scale, currency, timeZone, chart } = parsed.data;
   const firstDay = parseDay('firstDay', parsed.data.firstDay);
-  const terms = parsed.data.terms.map((one, i) => termsIn(`terms.${i}.`, one, scale));
+  const alone = parsed.data.terms.map((one, i) => termsIn(`terms.${i}.`, one, scale));
+  const given = (json as { readonly terms: readonly object[] }).terms;
+  const leftOut = alone.map((one, i) =>
+    Object.keys(writtenOf(one, scale)).filter((key) => Reflect.get(given[i]!, key) === undefined),
+  );
+  const terms = withKept(alone, leftOut, [], scale);
   if (terms.flatMap(termsEntries).length > TERMS_MAX)
     throw new BankError(
       'bad_input',
@@ -141,8 +156,52 @@ export function parseCharter(json: unknown): Charter {
     timeZone,
     firstDay,
     terms,
+    leftOut: new Map(terms.map((one, i) => [one, leftOut[i]!])),
     ...(chart && { chart }),
   };
+}
+
+/** Gives terms in which the fields that were left out keep their values, after those that are `known`. */
+export function withKept(
+  asked: readonly Terms[],
+  leftOut: readonly (readonly string[])[],
+  known: readonly Terms[],
+  scale: number,
+): Terms[] {
+  const written = (all: readonly Terms[]) => all.map((one) => writtenOf(one, scale));
+  const before = written(asked);
+  return completed(before, leftOut, written(known)).map((one, i) =>
+    isDeepStrictEqual(one, before[i])
+      ? asked[i]!
+      : termsIn(`terms.${i}.`, termsSchema.parse(one), scale),
+  );
+}
+
+/** Undoes `termsIn`. A new field of the file must be added here, so that it is kept and its changes are told. */
+export function writtenOf(terms: Terms, scale: number): WrittenTerms {
+  const { product, dayCount, rounding, deposit, late } = terms;
+  const shared = { product, from: formatDay(terms.from), rate: formatRate(terms.rate), dayCount };
+  if (deposit === undefined)
+    return {
+      ...{ ...shared, rounding, repayment: terms.repayment },
+      early: terms.early ?? 'next',
+      graceDays: terms.graceDays ?? null,
+      penaltyRate: formatRate(late?.penaltyRate ?? 0),
+      lateFee: formatAmount(late?.fee ?? 0n, scale),
+      lateFeeDays: late?.feeDays ?? 0,
+      nonAccrualDays: late?.nonAccrualDays ?? 0,
+    } satisfies Record<Exclude<keyof z.input<typeof loanSchema>, 'kind'>, unknown>;
+  const { codes, post, compound, payOut, bands } = deposit;
+  return {
+    ...{ kind: 'deposit', ...shared, rounding, post, compound, payOut, bands },
+    codes: { ...codes, tax: codes.tax || undefined },
+    tiers: deposit.tiers.map(({ above, rate }) => ({
+      above: formatAmount(above, scale),
+      rate: formatRate(rate),
+    })),
+    tax: formatRate(deposit.tax),
+    surcharges: deposit.surcharges.map(formatRate),
+  } satisfies Record<keyof z.input<typeof depositSchema>, unknown>;
 }
 
 function termsIn(

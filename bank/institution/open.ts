@@ -6,9 +6,10 @@ import { backdatedEntry, openingEntry, termsEntries, timeZoneEntries } from '../
 import type { EnteredTerms, SetUp } from '../diary/set-up.ts';
 import { assertFits, codesIn } from '../interest/deposit-product.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { assertClasses, enterChart } from './chart.ts';
-import type { Charter } from './charter.ts';
+import { assertClasses, chartOf, enterChart } from './chart.ts';
+import { type Charter, withKept, writtenOf } from './charter.ts';
 import { assertUnitsAnswer, Institution } from './institution.ts';
+import { changesOf, differences, type FieldChange } from './left-out.ts';
 import { enterOpening } from './own-accounts.ts';
 import { createCoded, enterVersion2, reviseSchedules } from './version.ts';
 
@@ -26,6 +27,8 @@ export interface Opened {
   readonly unlistedTerms: readonly Terms[];
   /** The call has given so many codes a name and a class, or corrected them. */
   readonly chartedCodes: number;
+  /** The call has changed these fields of products and codes. Those that it has only added have none. */
+  readonly changes: readonly FieldChange[];
 }
 
 /** A change is made anew this often if others come between its read and its booking. */
@@ -67,10 +70,30 @@ export async function openInstitution(
     institution = (await Institution.find(client, ledger, units))!;
   }
   if (!isNew) await assertClasses(institution, charter);
+  if (!isNew) await assertNoneImported(institution, charter);
   const corrected = await correctOpening(institution, charter);
-  const terms = await addTerms(institution, charter.terms, backdates);
+  const known = isNew || !charter.chart ? null : await chartOf(institution);
+  const terms = await addTerms(institution, charter, backdates);
   const chartedCodes = await enterChart(institution, charter.chart ?? []);
-  return { institution, isNew, corrected, ...terms, chartedCodes };
+  const renamed = (charter.chart ?? []).flatMap((one) =>
+    differences({ code: one.code }, known?.get(one.code) ?? one, one),
+  );
+  const changes = [...terms.changes, ...renamed];
+  return { institution, isNew, corrected, ...terms, chartedCodes, changes };
+}
+
+/** A product must not take a code that imports were booked against, unless it has had it before. */
+async function assertNoneImported(institution: Institution, { terms }: Charter): Promise<void> {
+  const used = codesIn((await institution.present()).terms).map(([, code]) => code);
+  for (const [code, role] of new Map(codesIn(terms).map(([role, code]) => [code, role]))) {
+    if (used.includes(code)) continue;
+    const found = await institution.client.lookupAccounts([institution.coded('migration', code)]);
+    if (found.length > 0)
+      throw new BankError(
+        'bad_input',
+        `codes.${role}: imports were booked against ${code}; take another code`,
+      );
+  }
 }
 
 async function correctOpening(
@@ -90,7 +113,7 @@ async function correctOpening(
       // Closed days keep their cuts, so an abbreviation can still give way to the zone that was meant.
       if (!isAmbiguousZone(setUp.timeZone)) assertSame('timeZone', setUp.timeZone, timeZone);
       // Terms that are refused must not leave the zone corrected.
-      termsToAdd(setUp, charter.terms, today);
+      termsToAdd(setUp, charter, today);
     }
     // An earlier release reads both names of the zone as one, and so closes no day by the old opening.
     const entries = [openingEntry(firstDay, isFixed), ...timeZoneEntries(timeZone)];
@@ -112,15 +135,15 @@ function assertSame(field: string, holds: string, asked: string): void {
 /** New terms go in as one chain that is named by the count of those before, so two files can't mix. */
 async function addTerms(
   institution: Institution,
-  asked: readonly Terms[],
+  charter: Charter,
   backdates: boolean,
-): Promise<Pick<Opened, 'addedTerms' | 'lateTerms' | 'unlistedTerms'>> {
-  let entered = 0;
+): Promise<Pick<Opened, 'addedTerms' | 'lateTerms' | 'unlistedTerms' | 'changes'>> {
+  let entered = { addedTerms: 0, changes: [] as FieldChange[] };
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const today = await institution.today();
     const setUp = await institution.readSetUp();
-    const { added, unlistedTerms } = termsToAdd(setUp, asked, today, backdates);
-    if (added.length === 0) return { addedTerms: entered, lateTerms: [], unlistedTerms };
+    const { added, unlistedTerms, changes } = termsToAdd(setUp, charter, today, backdates);
+    if (added.length === 0) return { ...entered, lateTerms: [], unlistedTerms };
     const codes = codesIn(added);
     const isBackdated = ({ from }: Terms) => from < today;
     if (codes.length > 0 || added.some((one) => one.late || isBackdated(one)))
@@ -142,7 +165,7 @@ async function addTerms(
     ]);
     const booked = await institution.diary.enter(0, setUp.nextTerms, entries);
     // The client's own retry finds them too.
-    if (booked === 'exists') entered = added.length;
+    if (booked === 'exists') entered = { addedTerms: added.length, changes };
     if (booked !== 'created') continue;
     const now = await institution.present();
     const lateTerms = added.filter(
@@ -151,7 +174,7 @@ async function addTerms(
         one.from < now.today &&
         !isSame(one, termsOn(now.terms, one.product, one.from)),
     );
-    return { addedTerms: added.length, lateTerms, unlistedTerms };
+    return { addedTerms: added.length, lateTerms, unlistedTerms, changes };
   }
   throw keptChanging();
 }
@@ -159,13 +182,16 @@ async function addTerms(
 /** Throws if the file would change the terms of a closed day. */
 function termsToAdd(
   { entered }: SetUp,
-  asked: readonly Terms[],
+  charter: Charter,
   today: Day,
   backdates = false,
-): { added: Terms[]; unlistedTerms: Terms[] } {
+): { added: Terms[]; unlistedTerms: Terms[]; changes: FieldChange[] } {
   const keyOf = ({ product, from }: Terms) => `${product}/${from}`;
   // A later entry for the same product and day replaces the earlier one.
   const known = new Map(entered.map(({ terms }) => [keyOf(terms), terms]));
+  const [former, { scale }] = [[...known.values()], charter.ledger];
+  const leftOut = charter.terms.map((one) => charter.leftOut?.get(one) ?? []);
+  const asked = withKept(charter.terms, leftOut, former, scale);
   const added = asked.filter((terms, i) => {
     const same = known.get(keyOf(terms));
     if (!backdates || terms.from >= today || isSame(terms, same))
@@ -173,7 +199,7 @@ function termsToAdd(
     assertOnlyRate(
       terms,
       i,
-      [...known.values()].sort((a, b) => a.from - b.from),
+      former.toSorted((a, b) => a.from - b.from),
     );
     return true;
   });
@@ -192,7 +218,9 @@ function termsToAdd(
       );
   }
   for (const terms of asked) known.delete(keyOf(terms));
-  return { added, unlistedTerms: [...known.values()].filter(({ from }) => from > today) };
+  const unlistedTerms = [...known.values()].filter(({ from }) => from > today);
+  const written = (all: readonly Terms[]) => all.map((one) => writtenOf(one, scale));
+  return { added, unlistedTerms, changes: changesOf(written(added), written(former)) };
 }
 
 /** `known` are the institution's terms for the same product and day. */
@@ -217,7 +245,7 @@ function assertOnlyRate(terms: Terms, i: number, known: readonly Terms[]): void 
   if (was !== undefined && was.deposit === undefined && isSame(terms, { ...was, rate })) return;
   throw new BankError(
     'terms_differ',
-    `terms.${i}: only the rate of a loan product can be backdated; repeat the other terms that product ${product} had on ${formatDay(from)}`,
+    `terms.${i}: only the rate of a loan product can be backdated; leave the other fields as product ${product} had them on ${formatDay(from)}`,
   );
 }
 

@@ -7,10 +7,22 @@ import { ROUNDINGS, type Rounding } from '../interest/terms.ts';
 
 type Every = Pick<Timing, 'every' | 'step'>;
 
-/** Reads `1m` or `14d`. The agreement checks the range. */
+/** Bimonthly is missing, because it may mean twice a month. */
+const FREQUENCIES: readonly (readonly [RegExp, string])[] = [
+  [/^(daily|täglich)$/, '1d'],
+  [/^(w|week(ly)?|wöchentlich|按周)$/, '1w'],
+  [/^(fortnight(ly)?|bi-? ?weekly)$/, '2w'],
+  [/^(m|month(ly)?|monatlich|按月)$/, '1m'],
+  [/^(q|quarter(ly)?|vierteljährlich|按季)$/, '3m'],
+  [/^((half|semi)[-_ ]?(year|annual)(ly)?|halbjährlich)$/, '6m'],
+  [/^(y|1 ?y(ear)?|(year|annual)(ly)?|jährlich|按年)$/, '12m'],
+];
+
+/** Reads `1m`, `14d` or `quarterly`. The agreement checks the range. */
 export function parseEvery(field: string, text: string): Every {
-  const [, count, unit] =
-    /^(\d{1,9}) ?(m|mo|months?|w|weeks?|d|days?)$/.exec(text.trim().toLowerCase()) ?? [];
+  const given = text.trim().toLowerCase();
+  const plain = FREQUENCIES.find(([words]) => words.test(given))?.[1] ?? given;
+  const [, count, unit] = /^(\d{1,9}) ?(m|mo|months?|w|weeks?|d|days?)$/.exec(plain) ?? [];
   if (unit?.[0] === 'w') return { every: 7 * Number(count), step: 'days' };
   if (unit !== undefined)
     return { every: Number(count), step: unit[0] === 'm' ? 'months' : 'days' };

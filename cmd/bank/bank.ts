@@ -133,24 +133,33 @@ async function open(
     }));
   const entered = (await institution.readSetUp()).entered.map(({ terms }) => terms);
   const unlistedTerms = shown(opened.unlistedTerms, entered);
-  const lateTerms = shown(opened.lateTerms, charter.terms);
+  const lateTerms = shown(opened.lateTerms, entered);
+  const changes = opened.changes.map(({ product, fromDay: from, code, field, was, now }) => ({
+    ...(code > 0 ? { code } : { product, from }),
+    ...{ field, was, now },
+  }));
   if (flags.json) {
-    const changes = {
+    const outcome = {
       corrected,
       addedTerms,
       lateTerms,
       unlistedTerms,
       chartedCodes,
+      changes,
       ...(backdate && { repricedLoans }),
     };
     console.log(
-      toJson({ ...namesOf(institution), status, ...changes, today, isRehearsal, ok: true }),
+      toJson({ ...namesOf(institution), status, ...outcome, today, isRehearsal, ok: true }),
     );
     return;
   }
   console.log(
     `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
   );
+  for (const { product, fromDay, code, field, was, now } of opened.changes) {
+    const subject = code > 0 ? `code ${code}` : `product ${product} from ${fromDay}`;
+    console.log(`  ${subject}: ${field} changes from ${was} to ${now}`);
+  }
   if (addedTerms > 0 && !isNew && institution.version > 0)
     console.log(
       '  instalment loans that are open keep their day count, rounding and rules of payment; a new rate changes the instalment of those without a fixed one',

@@ -147,7 +147,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'bank open': [
     'create or update an institution',
-    'Create an institution with its accounts and products from a JSON file. Run it again with a changed file to add terms, a currency or codes of the chart, or to correct the institution. docs/develop/bank.md describes the file.',
+    'Create an institution with its accounts and products from a JSON file. Run it again with a changed file to add terms, a currency or codes of the chart, or to correct the institution. A field that new terms leave out keeps its value, and each change is printed. docs/develop/bank.md describes the file.',
     'bank open institution.json',
   ],
   'bank close-year': [

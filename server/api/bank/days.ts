@@ -76,6 +76,7 @@ export const DAY_CALLS = {
       firstRefusal: repriced?.refusals.first ?? '',
       opened: opened.isNew,
       corrected: [...opened.corrected],
+      changes: opened.changes.map(({ from, ...change }) => ({ ...change, fromDay: from ?? '' })),
       lateTerms: opened.lateTerms.map(termsMessage),
       unlistedTerms: opened.unlistedTerms.map(termsMessage),
     };
