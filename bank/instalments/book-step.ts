@@ -5,8 +5,8 @@ import { BankError } from '../basics/error.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
 import { needVersion2, reviseSchedules } from '../institution/version.ts';
 import { claimIn, createMemoAccounts, writtenOff } from '../loans/claim.ts';
+import { withinFunds } from '../loans/funds.ts';
 import { isWithinLimits, type Loan, unreservedOf } from '../loans/loan.ts';
-import { shortageOf } from '../loans/offer.ts';
 import {
   type BookedOrder,
   bookedBefore,
@@ -160,7 +160,7 @@ function chainOf(
     ),
   ];
   const moving = transfers.filter(({ amount }) => amount > 0n);
-  const refusal =
-    blockOn(what, moving, accounts) ?? shortageOf(loan, -unreservedOf(current), transfers);
-  return refusal ?? { mark, transfers, step };
+  const funded =
+    blockOn(what, moving, accounts) ?? withinFunds(loan, -unreservedOf(current), transfers);
+  return funded instanceof BankError ? funded : { mark, transfers: funded, step };
 }

@@ -13,7 +13,8 @@ import { BankError, reasonOf, refused, unseen } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { isRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
-import type { Loan } from '../loans/loan.ts';
+import { withinFunds } from '../loans/funds.ts';
+import { type Loan, unreservedOf } from '../loans/loan.ts';
 import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
 import { firstIdOfVersion, markOf, sendMark, untilBooked } from '../loans/version.ts';
 import { min } from '../schedule/size.ts';
@@ -162,20 +163,17 @@ function collectionOf(reading: Reading, day: Day): Settlement | BankError | null
   const bookedOn = lastDayOf(history);
   // A checkpoint says that nothing was payable after it.
   if (history.principal !== undefined && bookedOn >= day) return null;
-  const funds = fundsOn(accounts.find(({ id }) => id === loan.account('current'))!);
+  const current = accounts.find(({ id }) => id === loan.account('current'))!;
   const settled = settle(reading, ({ payable }, isBehind) => {
     const then = day === today ? payable : replay(history, reading, steps, day).course.payable;
-    const amount = [then, payable, STEP_AMOUNT_MAX].reduce(min, funds);
+    const amount = [then, payable, STEP_AMOUNT_MAX].reduce(min, fundsOn(current));
     return amount > 0n || isBehind ? { kind: 'collection', day, amount } : null;
   });
   if (settled === null || settled instanceof BankError) return settled;
-  return (
-    blockOn(
-      WHAT,
-      settled.transfers.filter(({ amount }) => amount > 0n),
-      accounts,
-    ) ?? settled
-  );
+  const moving = settled.transfers.filter(({ amount }) => amount > 0n);
+  const transfers =
+    blockOn(WHAT, moving, accounts) ?? withinFunds(loan, -unreservedOf(current), settled.transfers);
+  return transfers instanceof BankError ? transfers : { ...settled, transfers };
 }
 
 function fundsOn(current: Account): bigint {

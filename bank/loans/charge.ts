@@ -9,6 +9,7 @@ import type { Present } from '../institution/institution.ts';
 import { chargeableOf, endOfCharge, rounded } from '../interest/accrual.ts';
 import { roundingOn, type Terms } from '../interest/terms.ts';
 import { type Charged, chargedSoFar, userDataOf } from './charged.ts';
+import { fundedRefund } from './funds.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import type { Uncharged } from './uncharged.ts';
 
@@ -78,7 +79,7 @@ async function bookCharge({ loan, interestDue }: Uncharged, due: Charge): Promis
   const [charge, ...refund] = transfersOfCharge(loan, due);
   const block = blockOn(once.name, [charge!], [interestDue]);
   if (block !== null) throw block;
-  return bookOnce(loan.institution, once, charge!, refund);
+  return bookOnce(loan.institution, once, charge!, await fundedRefund(loan, refund));
 }
 
 function onceOf(loan: Loan, first: Day): Once {

@@ -10,6 +10,7 @@ import { DEBTS } from '../interest/terms.ts';
 import { afterCharges, chargesDue, chargeThrough, transfersOfCharge } from './charge.ts';
 import { createMemoAccounts, writtenOff } from './claim.ts';
 import type { Credit } from './credit.ts';
+import { withinFunds } from './funds.ts';
 import { isWithinLimits, type Loan, type LoanBalances } from './loan.ts';
 import {
   assertOrder,
@@ -124,7 +125,7 @@ async function tryOffer(
     if (sequel instanceof BankError) return sequel;
     const all = [head, ...sequel];
     const block = blockOn(what, [...all, markOf(loan, version)], recent.accounts);
-    return block ?? shortageOf(loan, owed.current, all) ?? all;
+    return block ?? withinFunds(loan, owed.current, all);
   };
   // An order that is refused must leave no charge, for each may be rounded by itself.
   const trial = await chainFor(afterCharges(recent.balances, charges));
@@ -132,10 +133,11 @@ async function tryOffer(
   const charging = charges.flatMap((charge) => transfersOfCharge(loan, charge));
   const isSimple =
     isFirst &&
+    recent.balances.current >= 0n &&
     charges.length <= CHAINED_CHARGES_MAX &&
     blockOn(what, charging, recent.accounts) === null;
   if (isSimple || charges.length === 0) return send(loan, offer, reading, trial, charging);
-  // Booked alone, a charge gets past a runner's charge, and past ids that are burnt or taken.
+  // Booked alone, a charge gets past a runner's charge, ids that are burnt or taken, and an overdrawn account.
   await chargeThrough(recent, today - 1, present);
   const owed = await loan.unreserved();
   const transfers = await chainFor(owed);
@@ -164,37 +166,4 @@ async function send(
     .some((one) => !['created', 'linked_event_failed'].includes(one.status));
   if (isChargeRefused || !isWithinLimits(what, head.id, results)) return null;
   return { isNew: true, timestamp, transfers };
-}
-
-/** Gives the refusal of transfers that take more than there is on the current account. */
-export function shortageOf(
-  loan: Loan,
-  free: bigint,
-  transfers: readonly NewTransfer[],
-): BankError | null {
-  const current = loan.account('current');
-  const left = transfers.reduce((sum, { debitAccountId, creditAccountId, amount }) => {
-    if (creditAccountId === current) return sum + amount;
-    return debitAccountId === current ? sum - amount : sum;
-  }, free);
-  // The account may be past its limit already, which stops only what takes money from it.
-  const takes = transfers.some(
-    ({ debitAccountId, amount }) => debitAccountId === current && amount > 0n,
-  );
-  if (left >= 0n || !takes) return null;
-  const text = (minor: bigint) => loan.institution.amountText(minor);
-  const lacks = `the current account lacks ${text(-left)} for that; have it paid in first`;
-  const reversal = `repayment: what it left over goes back too, or later repayments would have paid more, and ${lacks}`;
-  const messages: Record<number, string> = {
-    [TransferCode.backdatedDraw]: `amount: later repayments would have paid this draw's interest, and ${lacks}`,
-    [TransferCode.reversal]: reversal,
-    [TransferCode.instalmentReversal]: reversal,
-  };
-  return new BankError(
-    'insufficient_funds',
-    messages[transfers[0]!.code % NUMBERED_CODES] ??
-      (free < 0n
-        ? `amount: the current account lacks ${text(-left)} for that, since it is overdrawn or has an amount blocked; pay that in first`
-        : `amount: more than the ${text(free)} that are free on the current account; pay it in, or repay less`),
-  );
 }

@@ -7,6 +7,7 @@ import type { Present } from '../institution/institution.ts';
 import { interestOf, type Principal, rounded } from '../interest/accrual.ts';
 import { type Terms, withBackdated } from '../interest/terms.ts';
 import { readCredit } from './credit.ts';
+import { fundedRefund } from './funds.ts';
 import type { Loan } from './loan.ts';
 import { principalsSince } from './uncharged.ts';
 
@@ -22,7 +23,8 @@ export async function repriceLine(loan: Loan, present: Present): Promise<boolean
     const [was, is] = [i, i + 1].map((count) =>
       withBackdated(terms, backdated.slice(0, count), product),
     );
-    const [first, ...others] = transfersOfRepricing(loan, was!, is!, principal!, present);
+    const [first, ...refund] = transfersOfRepricing(loan, was!, is!, principal!, present);
+    const others = await fundedRefund(loan, refund);
     const account = loan.account('interestDue');
     const once = {
       day: rate.from,

@@ -28,7 +28,7 @@ export interface TransferFields {
 /** The ends of a transfer's debit and credit accounts, and what else the bank's transfer always has. */
 type Form = readonly [debit: number, credit: number, fits: (transfer: TransferFields) => boolean];
 
-const { LINKED, NOTED, BALANCING_DEBIT } = TransferFlag;
+const { LINKED, NOTED, BALANCING_DEBIT, OVERDRAWING } = TransferFlag;
 const { current } = BorrowerCode;
 const { cash, interestIncome, feeIncome } = OwnCode;
 const { recoveries } = LaterOwnCode;
@@ -133,7 +133,7 @@ function isHead(transfer: TransferFields): boolean {
 }
 
 function isMember(transfer: TransferFields): boolean {
-  return (flagsOf(transfer) & ~LINKED) === 0 && transfer.userData128 !== 0n;
+  return (flagsOf(transfer) & ~(LINKED | OVERDRAWING)) === 0 && transfer.userData128 !== 0n;
 }
 
 /** `userData64` is the deposit's number. */

@@ -7,9 +7,13 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { BLOCK_ACCOUNT_MARK, BLOCK_CODE } from '../../../proto/block.ts';
 import type { Rights } from '../access/rights.ts';
 import type { Scope } from '../access/scope.ts';
+
+/** A transfer with any other flag may credit less than its amount, or nothing yet. */
+const OF_SURE_CREDITS = TransferFlag.linked | TransferFlag.noted | TransferFlag.overdrawing;
 
 /**
  * Gives the scope that both accounts of the transfer must lie in. Its flags are enough to tell: the
@@ -20,7 +24,42 @@ export function scopeOfTransfer(rights: Rights, records: Uint32Array, at: number
 }
 
 export function isOverdrawing(records: Uint32Array, at: number): boolean {
-  return (records[at + TransferWord.codeAndFlags]! & (TransferFlag.overdrawing << 16)) !== 0;
+  return (flagsAt(records, at) & TransferFlag.overdrawing) !== 0;
+}
+
+/**
+ * Gives the places of the overdrawing transfers that need the role `overdrawer`. Those don't whose
+ * chain credits their account with all that it may take from there: the money only passes through.
+ */
+export function overdraftsIn(records: Uint32Array, count: number): number[] {
+  const overdrafts: number[] = [];
+  const end = count * RECORD_WORDS;
+  for (let first = 0, at = 0, isFlagged = false; at < end; at += RECORD_WORDS) {
+    isFlagged ||= isOverdrawing(records, at);
+    if (flagsAt(records, at) & TransferFlag.linked && at + RECORD_WORDS < end) continue;
+    if (isFlagged) overdrafts.push(...overdraftsOfChain(records, first, at));
+    [first, isFlagged] = [at + RECORD_WORDS, false];
+  }
+  return overdrafts;
+}
+
+function overdraftsOfChain(records: Uint32Array, first: number, last: number): number[] {
+  const changes = new Map<bigint, bigint>();
+  const add = (id: bigint, amount: bigint) => changes.set(id, (changes.get(id) ?? 0n) + amount);
+  const flagged: [at: number, account: bigint][] = [];
+  for (let at = first; at <= last; at += RECORD_WORDS) {
+    const debit = toBigInt(records, at + TransferWord.debitAccountId);
+    const amount = toBigInt(records, at + TransferWord.amount);
+    add(debit, -amount);
+    if ((flagsAt(records, at) & ~OF_SURE_CREDITS) === 0)
+      add(toBigInt(records, at + TransferWord.creditAccountId), amount);
+    if (isOverdrawing(records, at)) flagged.push([at, debit]);
+  }
+  return flagged.filter(([, account]) => changes.get(account)! < 0n).map(([at]) => at);
+}
+
+function flagsAt(records: Uint32Array, at: number): number {
+  return records[at + TransferWord.codeAndFlags]! >>> 16;
 }
 
 /** Finds the first transfer that needs a role which the caller lacks altogether. */
@@ -29,18 +68,15 @@ export function firstWithoutRole(
   records: Uint32Array,
   count: number,
 ): { readonly event: number; readonly what: string } | null {
-  const [mayBlock, mayBook, mayOverdraw] = [
-    roles.has('compliance'),
-    roles.has('writer'),
-    roles.has('overdrawer'),
-  ];
+  const [mayBlock, mayBook] = [roles.has('compliance'), roles.has('writer')];
+  const overdraft = roles.has('overdrawer') ? undefined : overdraftsIn(records, count)[0];
   for (let event = 0, at = 0; event < count; event += 1, at += RECORD_WORDS) {
     if (isBlocking(records, at)) {
       if (!mayBlock)
         return { event, what: 'may not set or lift a block without the role compliance' };
     } else if (!mayBook)
       return { event, what: 'may only set and lift blocks without the role writer' };
-    else if (!mayOverdraw && isOverdrawing(records, at))
+    else if (at === overdraft)
       return { event, what: 'may not overdraw an account without the role overdrawer' };
   }
   return null;

@@ -32,6 +32,7 @@ import {
   isBlockAccountId,
   isOverdrawing,
   mayCreateBlockAccount,
+  overdraftsIn,
   scopeOfTransfer,
 } from './block-rights.ts';
 import { ScopeSearch } from './scope-search.ts';
@@ -318,7 +319,7 @@ export class ScopedGateway implements LedgerGateway {
     const unseen =
       balances && !reads.isAll ? firstOutside(() => reads, records, count, isInside) : -1;
     if (unseen >= 0 || !roles.has('overdrawer')) return unseen;
-    for (let record = 0; record < count * RECORD_WORDS; record += RECORD_WORDS)
+    for (const record of overdraftsIn(records, count))
       if (this.#overdrawsOutside(records, record, isInside))
         return record + TransferWord.debitAccountId;
     return -1;
