@@ -26,10 +26,18 @@ export { DEFAULT_RATES, type Rates, WorkPace } from './days/pace.ts';
 export { type Repriced, repriceLoans } from './days/repricing.ts';
 export type { NamedStrays } from './days/strays.ts';
 export { firstUnworkedDay, type WorkedDay, workDays } from './days/work.ts';
-export { closeDeposit } from './deposits/close.ts';
+export { type ClosingOptions, closeDeposit, previewClose } from './deposits/close.ts';
 export { Deposit } from './deposits/deposit.ts';
+export {
+  type DepositImportOptions,
+  type ImportedDeposit,
+  importDeposit,
+  importDeposits,
+  type RunningDeposit,
+} from './deposits/import.ts';
 export { type NewDeposit, openDeposit } from './deposits/open.ts';
 export { type DepositPlan, type DepositPlanRequest, planDeposit } from './deposits/plan.ts';
+export type { ClosingPreview } from './deposits/quote.ts';
 export {
   type DepositStanding,
   depositStandingOf,
@@ -52,7 +60,8 @@ export { type Charter, parseCharter } from './institution/charter.ts';
 export { Institution } from './institution/institution.ts';
 export type { FieldChange } from './institution/left-out.ts';
 export { openInstitution } from './institution/open.ts';
-export type { DepositRules, Tier } from './interest/deposit-rules.ts';
+export type { DepositRules, PenaltyRule, Tier } from './interest/deposit-rules.ts';
+export type { Renewal } from './interest/deposit-term.ts';
 export { formatRate, parseRate } from './interest/rate.ts';
 export type { LateRules, Terms } from './interest/terms.ts';
 export { Loan } from './loans/loan.ts';

@@ -3,6 +3,7 @@ import { debitBalance, hasIdEnd, IdEnd } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Deposit } from '../deposits/deposit.ts';
 import { balancesSince } from '../deposits/reading.ts';
+import { lacksLock } from '../deposits/work.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { UNIT_PARTS } from '../interest/accrual.ts';
 import { accruedOver } from '../interest/deposit-interest.ts';
@@ -22,6 +23,8 @@ export class Payable {
   /** The accounts have these minor units, and the deposits these parts, by the code for accrued interest. */
   readonly #booked = new Map<number, bigint>();
   readonly #owed = new Map<number, bigint>();
+  /** So many term deposits had money at the cut, and lack their lock now. */
+  readonly #unlocked = { count: 0, first: '' };
 
   constructor(
     institution: Institution,
@@ -50,19 +53,30 @@ export class Payable {
         account.id === institution.coded('accrued', account.code)
       )
         add(this.#booked, account.code, -debitBalance(account));
-    const deposits = (await this.#strays.depositsAmong(accounts)).map(([deposit]) => deposit);
+    const found = await this.#strays.depositsAmong(accounts);
+    for (const [deposit, account] of found) {
+      if (debitBalance(account) >= 0n || !lacksLock(deposit, account, this.#present.today))
+        continue;
+      this.#unlocked.count += 1;
+      this.#unlocked.first ||= `deposit ${deposit.number} of customer ${deposit.party}`;
+    }
+    const deposits = found.map(([deposit]) => deposit);
     for (const some of inBatches(deposits)) await this.#addDeposits(some);
     return deposits.length;
   }
 
-  /** Gives a line for people for each code that differs. */
+  /** Gives a line for people for each code that differs, and one for the locks that are missing. */
   differences(): string[] {
     const amount = (minor: bigint) => formatAmount(minor, this.#institution.ledger.scale);
-    return [...this.#owed].flatMap(([code, parts]) => {
+    const lines = [...this.#owed].flatMap(([code, parts]) => {
       const booked = this.#booked.get(code) ?? 0n;
       if (parts === booked * UNIT_PARTS) return [];
       return `accrued interest payable (code ${code}) is ${amount(booked)}, and the deposits have earned ${amount(parts / UNIT_PARTS)} of it`;
     });
+    const { count, first } = this.#unlocked;
+    if (count === 0) return lines;
+    const which = count === 1 ? `term ${first} is` : `term ${first} and ${count - 1} more are`;
+    return [...lines, `${which} not locked; the next day's work mends that unless a block stands`];
   }
 
   /** One that was posted for days whose totals were yet to come counts below 0. */

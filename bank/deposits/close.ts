@@ -1,11 +1,9 @@
-import { AccountFlag, formatId, type NewTransfer } from '../../client/index.ts';
+import { formatId, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
-import type { Day } from '../basics/dates.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { BankError, refused } from '../basics/error.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
 import type { Present } from '../institution/institution.ts';
-import type { Terms } from '../interest/terms.ts';
 import { untilBooked } from '../loans/version.ts';
 import type { Deposit } from './deposit.ts';
 import { differs } from './open.ts';
@@ -13,17 +11,33 @@ import {
   closingOf,
   onceOf,
   type Posting,
-  postingAfter,
+  postingsUpTo,
   sweepOf,
   transfersOfPosting,
   unlockOf,
 } from './posting.ts';
-import { type Reading, readDeposits } from './reading.ts';
-import { type Ending, endingOf } from './standing.ts';
+import { type ClosingPreview, quoteOf, termsOfTerm } from './quote.ts';
+import { BLOCKED, type Reading, readDeposit } from './reading.ts';
+import { type Ending, endingOf, postingsOf } from './standing.ts';
 import { send, workAlone } from './work.ts';
 
 const WHAT = 'closing the deposit';
-const BLOCKED = AccountFlag.debitsBlocked | AccountFlag.creditsBlocked | AccountFlag.amountBlocked;
+
+export interface ClosingOptions {
+  /** This much is kept, in place of what the product's rule gives. */
+  readonly penalty?: bigint | undefined;
+}
+
+/** Gives what `closeDeposit` would book today, or throws its refusal. For a closed deposit it gives the ending. */
+export async function previewClose(
+  deposit: Deposit,
+  { penalty }: ClosingOptions = {},
+): Promise<ClosingPreview> {
+  const present = await deposit.institution.present();
+  const reading = await readDeposit(deposit, present.today);
+  const ending = reading.hasEnded ? await endedWith(deposit, penalty, present) : null;
+  return ending ? { ...ending, interest: 0n, tax: 0n } : checkedQuoteOf(reading, penalty, present);
+}
 
 /**
  * Posts the interest of all closed days, takes the penalty to the fee income, pays the rest into the
@@ -31,53 +45,83 @@ const BLOCKED = AccountFlag.debitsBlocked | AccountFlag.creditsBlocked | Account
  */
 export async function closeDeposit(
   deposit: Deposit,
-  { penalty = 0n }: { readonly penalty?: bigint | undefined } = {},
+  { penalty }: ClosingOptions = {},
 ): Promise<Ending & { readonly isNew: boolean }> {
   const { institution } = deposit;
-  if (penalty < 0n) throw new BankError('bad_input', 'penalty: must be 0 or more');
   let attempts = 0;
   return untilBooked(WHAT, async () => {
     const present = await institution.present();
     const [last, { terms, today }] = [present.today - 1, present];
-    const reading = (await readDeposits([deposit], today))[0]!;
-    if (reading.hasEnded) {
-      const ending = await endingOf(deposit);
-      if (ending === null) return payWhatIsOwed(reading, penalty, present);
-      if (ending.penalty !== penalty) throw differs(deposit, 'penalty');
-      return { ...ending, isNew: false };
-    }
-    const stale = staleDay(institution, today, WHAT, 0);
-    if (stale !== null) throw stale;
-    assertFree(reading);
-    const posting = postingAfter(reading, last, terms);
-    if (
-      posting !== null &&
-      postingAfter({ ...reading, posted: posting.next }, last, terms) !== null
-    ) {
-      // That period is due anyway, and the day's work has yet to come to it.
-      await workAlone(deposit, lastDueDayOf(reading, posting, last, terms), present);
+    const reading = await readDeposit(deposit, today);
+    const ending = reading.hasEnded ? await endedWith(deposit, penalty, present) : null;
+    if (ending !== null) return { ...ending, isNew: false };
+    const quote = await checkedQuoteOf(reading, penalty, present);
+    if (reading.hasEnded) return payWhatIsOwed(reading, present);
+    const { postings } = postingsUpTo(reading, last, terms);
+    const posting = postings.at(-1) ?? null;
+    if (posting !== null && (postings.length > 1 || posting.renews)) {
+      // Those periods are due anyway, and the day's work has yet to come to them.
+      await workAlone(deposit, posting.renews ? last : posting.first - 1, present);
       return null;
     }
     const once = posting && onceOf(deposit, posting.first);
     // By this id a salvage knows a closing that was repeated. Another program may have taken the first.
     const closingId = derivedId(today, `the closing of account ${reading.account.id}`, attempts++);
-    const transfers = chainOf(reading, posting, penalty, closingId);
+    const transfers = chainOf(reading, posting, quote, closingId);
     if (!(await send(deposit, WHAT, { transfers, once }))) return null;
     return { ...(await endingOf(deposit))!, isNew: true };
   });
 }
 
-/** Another program has closed the account. If it has emptied it too, only the interest is left to pay. */
-async function payWhatIsOwed(
-  { deposit, account }: Reading,
-  penalty: bigint,
+/** Gives null if another program has closed the account. */
+async function endedWith(
+  deposit: Deposit,
+  penalty: bigint | undefined,
+  { terms }: Present,
+): Promise<Ending | null> {
+  const ending = await endingOf(deposit);
+  if (ending === null) return null;
+  const hasRule = termsOfTerm(deposit, terms, ending.day).deposit!.penalty !== undefined;
+  if (ending.penalty === (penalty ?? (hasRule ? ending.penalty : 0n))) return ending;
+  throw differs(deposit, 'penalty');
+}
+
+async function checkedQuoteOf(
+  reading: Reading,
+  penalty: bigint | undefined,
   present: Present,
-): Promise<Ending & { readonly isNew: boolean }> {
-  const { institution, unit } = deposit;
-  if (account.creditsPosted !== account.debitsPosted || penalty > 0n)
+): Promise<ClosingPreview> {
+  const { deposit, account, hasEnded } = reading;
+  const { institution, contract } = deposit;
+  if ((penalty ?? 0n) < 0n) throw new BankError('bad_input', 'penalty: must be 0 or more');
+  if (hasEnded && (account.creditsPosted !== account.debitsPosted || penalty))
     throw refused(WHAT, [{ status: 'debit_account_already_closed' }]);
   const stale = staleDay(institution, present.today, WHAT, 0);
   if (stale !== null) throw stale;
+  if (!hasEnded) assertFree(reading);
+  const posted = contract.maturity === null ? [] : await postingsOf(deposit);
+  const quote = quoteOf(reading, posted, present, penalty);
+  if (hasEnded) return { ...quote, paidOut: quote.interest - quote.tax };
+  const balance = quote.paidOut + quote.penalty;
+  if (balance < 0n)
+    throw new BankError(
+      'insufficient_funds',
+      `deposit: it is overdrawn by ${institution.amountText(-balance)}; have that paid in first`,
+    );
+  if (quote.paidOut < 0n)
+    throw new BankError(
+      'insufficient_funds',
+      `penalty: more than the deposit's ${institution.amountText(balance)}; take less`,
+    );
+  return quote;
+}
+
+/** Another program has emptied and closed the account, and only the interest is left to pay. */
+async function payWhatIsOwed(
+  { deposit, account }: Reading,
+  present: Present,
+): Promise<Ending & { readonly isNew: boolean }> {
+  const { institution, unit } = deposit;
   const isNew = (await workAlone(deposit, present.today - 1, present)) > 0;
   const { client } = institution;
   const { transfers } = await client.accountTransfers(account.id, { reversed: true, limit: 1 });
@@ -85,16 +129,7 @@ async function payWhatIsOwed(
   const query = { code: TransferCode.interest, from };
   const paid = await Array.fromAsync(client.statement(deposit.account('interestDue'), query));
   const paidOut = paid.reduce((sum, { amount }) => sum + amount, 0n);
-  return { day: await dayOfBooking(institution, unit, from), penalty, paidOut, isNew };
-}
-
-/** Gives the end of the last whole period that is followed by further closed days. */
-function lastDueDayOf(reading: Reading, posting: Posting, last: Day, terms: readonly Terms[]): Day {
-  for (let [before, one] = [posting, posting]; ; ) {
-    const next = postingAfter({ ...reading, posted: one.next }, last, terms);
-    if (next === null) return before.next.through;
-    [before, one] = [one, next];
-  }
+  return { day: await dayOfBooking(institution, unit, from), penalty: 0n, paidOut, isNew };
 }
 
 function assertFree({ deposit, account, lock }: Reading): void {
@@ -115,29 +150,17 @@ function assertFree({ deposit, account, lock }: Reading): void {
 function chainOf(
   reading: Reading,
   posting: Posting | null,
-  penalty: bigint,
+  { penalty, paidOut }: ClosingPreview,
   closingId: bigint,
 ): NewTransfer[] {
-  const { deposit, account } = reading;
+  const { deposit } = reading;
   const { institution, rules } = deposit;
   const [own, current] = [deposit.account('principal'), deposit.account('current')];
-  const balance =
-    account.creditsPosted - account.debitsPosted + (rules.payOut ? 0n : (posting?.net ?? 0n));
-  if (balance < 0n)
-    throw new BankError(
-      'insufficient_funds',
-      `deposit: it is overdrawn by ${institution.amountText(-balance)}; have that paid in first`,
-    );
-  if (penalty > balance)
-    throw new BankError(
-      'insufficient_funds',
-      `penalty: more than the deposit's ${institution.amountText(balance)}; take less`,
-    );
   const [head, ...interest] =
     posting === null ? [] : transfersOfPosting(deposit, posting, rules.payOut ? current : own);
   const paid = [
     deposit.transfer(TransferCode.penalty, own, institution.own('feeIncome'), penalty),
-    deposit.transfer(TransferCode.paidOut, own, current, balance - penalty),
+    deposit.transfer(TransferCode.paidOut, own, current, paidOut),
   ];
   return [
     ...(head === undefined ? [] : [head]),

@@ -18,11 +18,12 @@ import { currentIdsOf, principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { DepositContract } from '../interest/deposit-interest.ts';
 import type { DepositRules } from '../interest/deposit-rules.ts';
+import { RENEWALS } from '../interest/deposit-term.ts';
 import { RATE_MAX } from '../interest/terms.ts';
 
 export const DEPOSIT_NUMBER_MAX = 999;
 
-/** The deposit's account has these in `userData128`, and the product in `userData32`. Savings have the maturity 0. */
+/** The deposit's account has these in `userData128`, and the product in `userData32`. What it lacks is 0. */
 const FIELDS = {
   firstDay: 22,
   maturity: 22,
@@ -30,6 +31,8 @@ const FIELDS = {
   hasSpareCurrent: 1,
   isFixed: 1,
   rate: 24,
+  renew: 2,
+  start: 22,
 } as const;
 
 export interface StoredDeposit extends DepositContract {
@@ -67,8 +70,7 @@ export class Deposit {
     party: bigint,
     number: number,
   ): Promise<Deposit | null> {
-    if (!Number.isInteger(number) || number < 1 || number > DEPOSIT_NUMBER_MAX)
-      throw new BankError('bad_input', `deposit: must be a number, 1 to ${DEPOSIT_NUMBER_MAX}`);
+    assertDepositNumber(number);
     return (await lookUp(institution, party, [number]))[0] ?? null;
   }
 
@@ -87,12 +89,13 @@ export class Deposit {
       return null;
     const product = account.userData32;
     if (institution.depositRules(product)?.codes.deposit !== account.code) return null;
-    const { firstDay, maturity, number, hasSpareCurrent, isFixed, rate } = unpack(
+    const { firstDay, maturity, number, hasSpareCurrent, isFixed, rate, renew, start } = unpack(
       FIELDS,
       account.userData128,
     );
     const isValid = number >= 1 && number <= DEPOSIT_NUMBER_MAX && rate <= RATE_MAX;
     if (!isValid || (maturity > 0 && maturity <= firstDay)) return null;
+    if (start > firstDay || renew > (maturity > 0 ? RENEWALS.length : 0)) return null;
     if ((account.flags & AccountFlag.debitsMustNotExceedCredits) === 0) return null;
     const contract = {
       product,
@@ -101,6 +104,8 @@ export class Deposit {
       fixedRate: isFixed ? rate : null,
       number,
       hasSpareCurrent: hasSpareCurrent !== 0,
+      ...(renew > 0 && { renew: RENEWALS[renew - 1]! }),
+      ...(start > 0 && { start }),
     };
     return new Deposit(institution, account.id >> 64n, contract, account.id);
   }
@@ -109,7 +114,7 @@ export class Deposit {
     institution: Institution,
     party: bigint,
     contract: StoredDeposit,
-    accountId = numberedId(firstIdOf(institution, party), contract.number),
+    accountId = depositIdOf(institution, party, contract.number),
   ) {
     this.institution = institution;
     this.party = party;
@@ -134,8 +139,14 @@ export class Deposit {
 
   /** These are created as one chain. */
   get newAccounts(): NewAccount[] {
-    const { product, maturity, fixedRate } = this.contract;
-    const fields = { maturity: maturity ?? 0, isFixed: fixedRate !== null, rate: fixedRate ?? 0 };
+    const { product, maturity, fixedRate, renew, start = 0 } = this.contract;
+    const fields = {
+      maturity: maturity ?? 0,
+      isFixed: fixedRate !== null,
+      rate: fixedRate ?? 0,
+      renew: renew === undefined ? 0 : RENEWALS.indexOf(renew) + 1,
+      start,
+    };
     const ledger = this.institution.ledger.number;
     return [
       {
@@ -165,9 +176,14 @@ export class Deposit {
   }
 }
 
+export function assertDepositNumber(number: number): void {
+  if (!Number.isInteger(number) || number < 1 || number > DEPOSIT_NUMBER_MAX)
+    throw new BankError('bad_input', `deposit: must be a number, 1 to ${DEPOSIT_NUMBER_MAX}`);
+}
+
 /** Deposits always have ids that no other ledger's writer can guess. */
-function firstIdOf(institution: Institution, party: bigint): bigint {
-  return siblingId(principalIdsOf(institution, party)[1], IdEnd.deposit);
+export function depositIdOf(institution: Institution, party: bigint, number: number): bigint {
+  return numberedId(siblingId(principalIdsOf(institution, party)[1], IdEnd.deposit), number);
 }
 
 async function lookUp(
@@ -175,7 +191,7 @@ async function lookUp(
   party: bigint,
   numbers: readonly number[],
 ): Promise<Deposit[]> {
-  const first = firstIdOf(institution, party);
+  const first = depositIdOf(institution, party, 0);
   const accounts = await institution.client.lookupAccounts(
     numbers.map((number) => numberedId(first, number)),
   );

@@ -2,19 +2,23 @@ import { AccountFlag, availableOf, formatId, type NewTransfer } from '../../clie
 import { TransferCode } from '../basics/chart.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
-import { isDerivedFrom, sendOnce } from '../basics/derived-id.ts';
+import { sendOnce } from '../basics/derived-id.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
-import { findRow } from '../basics/find-row.ts';
 import { assertParty, currentIdsOf, findCurrent, idsTaken } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
+import { needVersion3 } from '../institution/version.ts';
 import { tierOf } from '../interest/deposit-interest.ts';
+import { RENEWALS, type Renewal } from '../interest/deposit-term.ts';
 import { RATE_MAX, type Terms, termsOn } from '../interest/terms.ts';
 import { assertAmount } from '../loans/loan.ts';
 import { termsToOpenWith } from '../loans/open.ts';
+import { untilBooked } from '../loans/version.ts';
 import { Deposit } from './deposit.ts';
 import { assertTerm } from './plan.ts';
-import { lockOf } from './posting.ts';
+import { lockOf, shutOf, unlockOf } from './posting.ts';
+import { BLOCKED, openingsOf, readDeposit } from './reading.ts';
+import { send } from './work.ts';
 
 export interface NewDeposit {
   /** The customer's party number. The customer must have a current account. */
@@ -24,12 +28,14 @@ export interface NewDeposit {
   readonly product: number;
   /** This much is taken from the current account. A term deposit needs it. @default 0 */
   readonly amount?: bigint | undefined;
-  /** Makes it a term deposit, which is paid out on this day. */
+  /** Makes it a term deposit, which is paid out or renewed on this day. */
   readonly maturity?: Day | undefined;
   /** A yearly rate in millionths, in place of the product's. A term deposit otherwise keeps that of its first day. */
   readonly fixedRate?: number | undefined;
   /** The term deposit follows its product's rates, as savings do. */
   readonly isVariable?: boolean | undefined;
+  /** At each maturity the term begins again, with `all` that the deposit has, or with its `principal` alone. */
+  readonly renew?: Renewal | undefined;
 }
 
 /** Opens a deposit. A repeated call changes nothing, also on a later day, and completes a call that broke off. */
@@ -42,13 +48,7 @@ export async function openDeposit(
   const known = await Deposit.find(institution, party, number);
   if (known !== null) {
     assertSame(known, asked);
-    const query = { code: TransferCode.depositOpened };
-    const opened = await findRow(
-      institution.client,
-      known.account('interestDue'),
-      query,
-      ({ id }) => isDerivedFrom(id, known.contract.firstDay),
-    );
+    const opened = (await openingsOf([known])).get(known);
     if (opened?.userData128 === amount) return { deposit: known, isNew: false };
     if (opened !== undefined) throw differs(known, 'amount');
   }
@@ -69,20 +69,55 @@ export async function openDeposit(
   if (amount > 0n && current.flags & AccountFlag.debitsBlocked)
     throw refused('the deposit', [{ status: 'debit_account_blocked' }]);
   if (amount > availableOf(current)) throw lacks(institution, availableOf(current));
-  await institution.fixFirstDay();
-  await createUnlessTaken(institution.client, "the deposit's accounts", made.newAccounts, {
-    isSpare: true,
-  });
-  // Another call may have made them first.
-  const deposit = known ?? (await Deposit.find(institution, party, number)) ?? idsTaken(party);
-  assertSame(deposit, asked);
-  await assertTier(deposit, asked);
-  return { deposit, isNew: await payIn(deposit, amount) };
+  const { maturity } = made.contract;
+  if (maturity !== null && maturity <= businessDay(institution, await institution.today()))
+    throw new BankError(
+      'bad_input',
+      `until: ${formatDay(maturity)} has come, and nothing was paid in; open another deposit`,
+    );
+  await (asked.renew ? needVersion3(institution) : institution.fixFirstDay());
+  const deposit = await createDeposit(made, asked);
+  // What has come since a call broke off must not get the term's rate.
+  if (known !== null && maturity !== null) await shut(deposit);
+  const [from, to] = [deposit.account('current'), deposit.account('principal')];
+  const paid = () =>
+    amount > 0n ? [deposit.transfer(TransferCode.deposited, from, to, amount)] : [];
+  try {
+    await assertTier(deposit, asked);
+    return { deposit, isNew: await payIn(deposit, { userData128: amount }, paid) };
+  } catch (error) {
+    if (error instanceof BankError) await shut(deposit);
+    throw error;
+  }
 }
 
-function assertValid({ party, amount = 0n, maturity, fixedRate, isVariable }: NewDeposit): void {
+/** Creates the accounts, and gives the deposit as it is stored. Only an imported one has a `start`. */
+export async function createDeposit(
+  made: Deposit,
+  asked: NewDeposit,
+  start?: Day,
+): Promise<Deposit> {
+  const { institution, party, number } = made;
+  const what = "the deposit's accounts";
+  if (await createUnlessTaken(institution.client, what, made.newAccounts, { isSpare: true }))
+    return made;
+  // Another call may have made them first.
+  const deposit = (await Deposit.find(institution, party, number)) ?? idsTaken(party);
+  assertSame(deposit, asked, start);
+  return deposit;
+}
+
+export function assertValid(asked: NewDeposit): void {
+  const { party, amount = 0n, maturity, fixedRate, isVariable, renew } = asked;
   assertParty('customer', party);
   if (amount !== 0n || maturity !== undefined) assertAmount('amount', amount);
+  if (renew !== undefined && !RENEWALS.includes(renew))
+    throw new BankError('bad_input', 'renew: must be all, which keeps the interest, or principal');
+  if (renew !== undefined && maturity === undefined)
+    throw new BankError(
+      'bad_input',
+      'renew: only a term deposit renews; name the day on which it ends',
+    );
   if (fixedRate === undefined) return;
   if (isVariable)
     throw new BankError(
@@ -94,17 +129,22 @@ function assertValid({ party, amount = 0n, maturity, fixedRate, isVariable }: Ne
 }
 
 async function contractOf(institution: Institution, asked: NewDeposit) {
-  const { product, maturity = null } = asked;
+  const { product, maturity = null, renew } = asked;
   const present = await institution.present();
   const terms = termsToOpenWith(institution, present, product, 'deposit');
   const firstDay = businessDay(institution, present.today);
-  if (maturity !== null) assertTerm(firstDay, maturity);
-  else if (terms.deposit!.post === 'maturity')
+  assertEnds(terms, firstDay, maturity);
+  const fixedRate = asked.fixedRate ?? fixedRateOf(terms, asked);
+  return { product, firstDay, maturity, fixedRate, ...(renew && { renew }) };
+}
+
+export function assertEnds({ product, deposit }: Terms, start: Day, maturity: Day | null): void {
+  if (maturity !== null) assertTerm(start, maturity);
+  else if (deposit!.post === 'maturity')
     throw new BankError(
       'bad_input',
       `until: product ${product} posts at maturity, so name the day on which the deposit ends`,
     );
-  return { product, firstDay, maturity, fixedRate: asked.fixedRate ?? fixedRateOf(terms, asked) };
 }
 
 function fixedRateOf(
@@ -120,11 +160,19 @@ function fixedRateOf(
   return tierOf([{ above: 0n, rate }, ...deposit!.tiers], amount!).rate;
 }
 
-function assertSame(
+export function assertSame(
   deposit: Deposit,
-  { product, maturity, fixedRate, isVariable }: NewDeposit,
+  { product, maturity, fixedRate, isVariable, renew }: NewDeposit,
+  start?: Day,
 ): void {
   const { contract } = deposit;
+  if ((contract.start === undefined) !== (start === undefined))
+    throw new BankError(
+      'deposit_differs',
+      `deposit: customer ${formatId(deposit.party)} has a deposit ${deposit.number} that was ${start ? 'opened here' : 'imported'}; give this one another number`,
+    );
+  if (contract.start !== start) throw differs(deposit, 'start');
+  if (contract.renew !== renew) throw differs(deposit, 'renew');
   if (contract.product !== product) throw differs(deposit, 'product');
   if (contract.maturity !== (maturity ?? null)) throw differs(deposit, 'until');
   const isFixed = fixedRate !== undefined || (maturity !== undefined && !isVariable);
@@ -142,38 +190,49 @@ async function assertTier(deposit: Deposit, asked: NewDeposit): Promise<void> {
   if (fixedRate !== (asked.fixedRate ?? fixedRateOf(terms, asked))) throw differs(deposit, 'rate');
 }
 
-/** The chain begins with a transfer of 0, so that a lack of money does not burn its derived id. */
-async function payIn(deposit: Deposit, amount: bigint): Promise<boolean> {
+/**
+ * Books the opening, and gives false if another call has. The chain begins with a transfer of 0, which has
+ * `figures`, so that a lack of money does not burn its derived id. `paid` makes the rest for each try.
+ */
+export function payIn(
+  deposit: Deposit,
+  figures: Pick<NewTransfer, 'userData128' | 'userData32'>,
+  paid: () => readonly NewTransfer[],
+): Promise<boolean> {
   const { institution, contract, rules } = deposit;
   const account = deposit.account('interestDue');
   const accrued = institution.coded('accrued', rules.codes.accrued);
-  const transfers: NewTransfer[] = [
-    { ...deposit.transfer(TransferCode.depositOpened, accrued, account, 0n), userData128: amount },
-  ];
-  if (amount > 0n)
-    transfers.push(
-      deposit.transfer(
-        TransferCode.deposited,
-        deposit.account('current'),
-        deposit.account('principal'),
-        amount,
-      ),
-    );
-  if (contract.maturity !== null) {
-    if (contract.maturity <= businessDay(institution, await institution.today()))
-      throw new BankError(
-        'bad_input',
-        `until: ${formatDay(contract.maturity)} has come, and nothing was paid in; open another deposit`,
-      );
-    transfers.push(lockOf(deposit));
-  }
+  const head = {
+    ...deposit.transfer(TransferCode.depositOpened, accrued, account, 0n),
+    ...figures,
+  };
   const once = { day: contract.firstDay, name: `the opening of account ${account}`, account };
-  const results = await sendOnce(institution, once, transfers, 0);
-  const reason = reasonOf(results);
-  if (reason === 'created' || reason === 'exists') return reason === 'created';
-  if (reason.startsWith('exists')) throw differs(deposit, 'amount');
-  if (reason !== 'exceeds_credits') throw refused('the deposit', results);
-  throw lacks(institution, availableOf((await findCurrent(institution, deposit.party))!));
+  return untilBooked('the opening', async (isFirst) => {
+    // A refusal, or the day's work, may have locked the account.
+    const reading = isFirst ? null : await readDeposit(deposit);
+    if (reading?.hasEnded && reading.opened === null)
+      throw new BankError('deposit_differs', 'deposit: it was closed; take another number');
+    const transfers = [head, ...(reading ? unlockOf(reading) : []), ...paid()];
+    if (contract.maturity !== null) transfers.push(lockOf(deposit));
+    const results = await sendOnce(institution, once, transfers, 0);
+    const reason = reasonOf(results);
+    if (reason === 'created' || reason === 'exists') return reason === 'created';
+    if (reason.startsWith('exists')) throw differs(deposit, 'amount');
+    if (/^(credit_account_already_closed|pending_transfer_already)/.test(reason)) return null;
+    if (reason !== 'exceeds_credits') throw refused('the deposit', results);
+    throw lacks(institution, availableOf((await findCurrent(institution, deposit.party))!));
+  });
+}
+
+/** Locks the account of a deposit that was refused, until a repeat of the call opens it. */
+async function shut(deposit: Deposit): Promise<void> {
+  const isOpened = async () => (await openingsOf([deposit])).has(deposit);
+  const book = (transfers: NewTransfer[]) => send(deposit, 'the lock', { transfers, once: null });
+  const reading = await readDeposit(deposit);
+  if (reading.account.flags & (AccountFlag.closed | BLOCKED) || (await isOpened())) return;
+  if (!(await book(shutOf(reading))) || deposit.contract.maturity !== null) return;
+  // Another call may have opened the savings just before the lock.
+  if (await isOpened()) await book(unlockOf(await readDeposit(deposit)));
 }
 
 function lacks(institution: Institution, available: bigint): BankError {

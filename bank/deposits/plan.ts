@@ -8,7 +8,7 @@ import { DEBTS, type Terms } from '../interest/terms.ts';
 import type { PostedInterest } from './standing.ts';
 
 export interface DepositPlanRequest
-  extends Partial<Omit<DepositRules, 'codes' | 'payOut'>>,
+  extends Partial<Omit<DepositRules, 'codes' | 'payOut' | 'penalty'>>,
     Partial<Pick<Terms, 'dayCount' | 'rounding'>> {
   readonly amount: bigint;
   /** The yearly rate in millionths. */

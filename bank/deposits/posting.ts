@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import {
+  AccountFlag,
   AMOUNT_ALL,
   formatAmount,
   type NewTransfer,
@@ -10,11 +11,19 @@ import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { derivedId, type Once } from '../basics/derived-id.ts';
 import { rounded } from '../interest/accrual.ts';
-import { accruedOver, earnedOver, postingDayAfter, taxesOn } from '../interest/deposit-interest.ts';
+import {
+  accruedOver,
+  contractOn,
+  earnedOver,
+  postingDayAfter,
+  taxesOn,
+} from '../interest/deposit-interest.ts';
+import { termOn } from '../interest/deposit-term.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { type Charged, userDataOf } from '../loans/charged.ts';
+import { balanceOf } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
-import type { Reading } from './reading.ts';
+import { amountOfTerm, balanceOn, type Reading } from './reading.ts';
 
 const { pending, balancingDebit, closingDebit } = TransferFlag;
 
@@ -27,24 +36,28 @@ export interface Posting {
   readonly net: bigint;
   /** The daily totals have accrued this much. They know of no compounding, and of no rounding. */
   readonly accrued: bigint;
+  /** The deposit renews after these days. */
+  readonly renews: boolean;
+  /** A renewal without interest takes this much to the current account. */
+  readonly taken: bigint;
   readonly next: Charged;
 }
 
 /** Gives the next posting of the days up to `last`, or null if all that can earn interest are posted. */
-export function postingAfter(
-  {
-    deposit: { contract, rules },
-    posted,
-    principal,
-  }: Pick<Reading, 'deposit' | 'posted' | 'principal'>,
-  last: Day,
-  terms: readonly Terms[],
-): Posting | null {
+export function postingAfter(reading: Reading, last: Day, terms: readonly Terms[]): Posting | null {
+  const { deposit, posted, principal, hasEnded } = reading;
+  const { contract, rules } = deposit;
+  // An import that broke off has yet to bring what the first posting rests on.
+  if (reading.opened === null && contract.start !== undefined) return null;
   const first = posted.through + 1;
   const through = Math.min(last, postingDayAfter(contract, rules, first) - 1);
-  if (through < first) return null;
-  const { rounding, deposit: rulesThen } = termsOn(terms, contract.product, through)!;
-  const earned = posted.carried + earnedOver(terms, contract, principal, first, through);
+  // An import's interest is due even if the deposit is closed before its first day here is.
+  const brought = first === contract.firstDay ? posted.dropped : 0n;
+  if (through < (brought > 0n ? first - 1 : first)) return null;
+  const termsThen = termsOn(terms, contract.product, Math.max(first, through))!;
+  const { rounding, deposit: rulesThen } = termsThen;
+  const term = contractOn(terms, contract, amountOfTerm(reading, first), first);
+  const earned = posted.carried + earnedOver(terms, term, principal, first, through, brought);
   const { amount: gross, carried } = rounded(earned, rounding);
   const accrued = rounded(
     posted.dropped + accruedOver(terms, contract, principal, first, through),
@@ -53,14 +66,47 @@ export function postingAfter(
   const taxes = taxesOn(gross, rulesThen!);
   const net = taxes.reduce((left, tax) => left - tax, gross);
   assert(net >= 0n && net <= gross, 'a posting takes nothing from the customer');
+  const renews = !hasEnded && termOn(contract, through + 1).start > first;
   return {
-    first,
+    first: Math.min(first, through),
     gross,
     taxes,
     net,
     accrued: accrued.amount,
+    renews,
+    taken: renews ? takenOf(reading, through, rules.payOut ? 0n : net) : 0n,
     next: { through, carried, dropped: accrued.carried },
   };
+}
+
+/** Gives what a term ends with beyond its principal, if that is to be paid out. What a block keeps renews. */
+function takenOf(reading: Reading, through: Day, added: bigint): bigint {
+  const { deposit, principal, account, lock, opened } = reading;
+  if (deposit.contract.renew !== 'principal' || account.flags & AccountFlag.debitsBlocked)
+    return 0n;
+  const beyond = balanceOn(principal, through) + added - (opened ?? 0n);
+  const free = balanceOf(principal) + added - account.debitsPending + (lock?.amount ?? 0n);
+  const taken = beyond < free ? beyond : free;
+  return taken > 0n ? taken : 0n;
+}
+
+/** Gives all postings of the days up to `last`, and the reading as it would be after them. */
+export function postingsUpTo(
+  reading: Reading,
+  last: Day,
+  terms: readonly Terms[],
+): { postings: Posting[]; after: Reading } {
+  const postings: Posting[] = [];
+  const isPaidOut = reading.deposit.rules.payOut || reading.hasEnded;
+  for (let after = reading; ; ) {
+    const posting = postingAfter(after, last, terms);
+    if (posting === null) return { postings, after };
+    postings.push(posting);
+    const day = posting.next.through + 1;
+    const added = { day, countsFrom: day, amount: (isPaidOut ? 0n : posting.net) - posting.taken };
+    const principal = { ...after.principal, movements: [...after.principal.movements, added] };
+    after = { ...after, posted: posting.next, principal };
+  }
 }
 
 /** A posting's id follows from its first day, so no day is posted twice or left out. Stored ids derive from this name. */
@@ -71,10 +117,10 @@ export function onceOf(deposit: Deposit, first: Day): Once {
 
 /**
  * Gives the transfers of a posting, of which the first has the first of its derived ids. A term deposit
- * that takes the interest must be opened before the last of them.
+ * that takes or gives interest must be opened after the first.
  */
 export function transfersOfPosting(deposit: Deposit, posting: Posting, to: bigint): NewTransfer[] {
-  const { first, gross, taxes, net, accrued, next } = posting;
+  const { first, gross, taxes, net, accrued, taken, next } = posting;
   const { institution, rules } = deposit;
   const own = (name: 'accrued' | 'expense' | 'tax') => institution.coded(name, rules.codes[name]);
   const passage = deposit.account('interestDue');
@@ -93,19 +139,29 @@ export function transfersOfPosting(deposit: Deposit, posting: Posting, to: bigin
       userData32: next.through + 1,
       ...(net < gross && { note: { text } }),
     },
+    ...[
+      deposit.transfer(TransferCode.interestTaken, deposit.account('principal'), passage, taken),
+      deposit.transfer(TransferCode.interestPaidOut, passage, deposit.account('current'), taken),
+    ].map((one) => ({ ...one, userData32: next.through + 1 })),
   ];
   return [head, ...others.filter(({ amount }) => amount > 0n)];
 }
 
-/** Holds all that a term deposit has, and closes its account for as long. */
-export function lockOf(deposit: Deposit): NewTransfer {
+/** Holds all that a term deposit has, and closes its account for as long. A blocked one can't be closed. */
+export function lockOf(deposit: Deposit, isBlocked = false): NewTransfer {
   const hold = deposit.transfer(
     TransferCode.lock,
     deposit.account('principal'),
     deposit.account('interestDue'),
     AMOUNT_ALL,
   );
-  return { ...hold, flags: pending | balancingDebit | closingDebit };
+  return { ...hold, flags: pending | balancingDebit | (isBlocked ? 0 : closingDebit) };
+}
+
+/** Makes a deposit whose opening is not booked take no money, and gives back what it has got. */
+export function shutOf({ deposit, account }: Reading): NewTransfer[] {
+  const hasMoney = account.creditsPosted > account.debitsPosted;
+  return [...(hasMoney ? [sweepOf(deposit)] : []), lockOf(deposit)];
 }
 
 export function unlockOf({ deposit, lock }: Reading): NewTransfer[] {

@@ -2,45 +2,85 @@ import {
   type Account,
   AccountFlag,
   type AccountTransfer,
+  type AccountTransfersQuery,
   TransferFlag,
 } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
+import { isDerivedFrom } from '../basics/derived-id.ts';
 import { findRow } from '../basics/find-row.ts';
 import type { Principal } from '../interest/accrual.ts';
+import { termOn } from '../interest/deposit-term.ts';
 import { type Charged, chargedSoFar } from '../loans/charged.ts';
-import { principalsSince } from '../loans/uncharged.ts';
+import { balanceOf, principalsSince } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
+
+export const BLOCKED: number =
+  AccountFlag.debitsBlocked | AccountFlag.creditsBlocked | AccountFlag.amountBlocked;
 
 /** A deposit's next posting follows from this. */
 export interface Reading {
   readonly deposit: Deposit;
-  /** `dropped` has the parts of a minor unit that the totals have accrued, and no posting has taken. */
+  /** `dropped` has the parts of a minor unit that the totals have accrued, or an import has brought, and no posting has taken. */
   readonly posted: Charged;
-  /** The balance from the first day that is not posted on. Credits are positive. */
+  /** The balance from the first day that is not posted on, or from the renewal before it. Credits are positive. */
   readonly principal: Principal;
   readonly account: Account;
-  /** This hold keeps the account of a running term deposit closed, so that nothing is paid in or out. */
+  /**
+   * This hold keeps the account of a running term deposit closed, so that nothing is paid in or out, and
+   * that of a deposit whose opening was refused. Under a block it only holds the money.
+   */
   readonly lock: AccountTransfer | null;
+  /** The opening has paid in this much. It is null if none is booked, and not read for savings that are in use. */
+  readonly opened: bigint | null | undefined;
   /** The deposit was paid out and closed. */
   readonly hasEnded: boolean;
+}
+
+export async function readDeposit(deposit: Deposit, today?: Day): Promise<Reading> {
+  return (await readDeposits([deposit], today ?? (await deposit.institution.present()).today))[0]!;
 }
 
 /** The deposits must be of one unit, and fit one call. */
 export async function readDeposits(deposits: readonly Deposit[], today: Day): Promise<Reading[]> {
   const postings = await chargedSoFar(deposits);
-  const balances = await balancesSince(
-    deposits,
-    postings.map(({ through }) => through + 1),
-    today,
+  const firsts = postings.map(({ through }) => through + 1);
+  const balances = await balancesSince(deposits, firsts, today);
+  // These are read again by themselves, so that the savings among them are not read so far back.
+  const renewed = deposits.flatMap(({ contract }, i) => {
+    const { start, isRenewed } = termOn(contract, firsts[i]!);
+    return isRenewed && start < firsts[i]! ? { i, start } : [];
+  });
+  if (renewed.length > 0) {
+    const [some, starts] = [renewed.map(({ i }) => deposits[i]!), renewed.map((one) => one.start)];
+    for (const [at, one] of (await balancesSince(some, starts, today)).entries())
+      balances[renewed[at]!.i] = one;
+  }
+  const isClosed = (i: number) => (balances[i]!.account.flags & AccountFlag.closed) !== 0;
+  const mayBeLocked = deposits.filter(
+    ({ contract }, i) => contract.maturity !== null || contract.start !== undefined || isClosed(i),
   );
-  const locks = await locksOf(deposits.filter(({ contract }) => contract.maturity !== null));
+  const [locks, openings] = await Promise.all([locksOf(mayBeLocked), openingsOf(mayBeLocked)]);
   return deposits.map((deposit, i) => {
     const { account, ...principal } = balances[i]!;
-    const lock = locks.get(deposit) ?? null;
-    const hasEnded = (account.flags & AccountFlag.closed) !== 0 && lock === null;
-    return { deposit, posted: postings[i]!, principal, account, lock, hasEnded };
+    const lock = locks.get(deposit)?.pendingState === 'pending' ? locks.get(deposit)! : null;
+    const opened = mayBeLocked.includes(deposit)
+      ? (openings.get(deposit)?.userData128 ?? null)
+      : undefined;
+    const hasEnded = isClosed(i) && lock === null;
+    return { deposit, posted: postings[i]!, principal, account, lock, opened, hasEnded };
   });
+}
+
+/** Gives the balance on which a day earns. */
+export function balanceOn({ opening, movements }: Principal, day: Day): bigint {
+  return balanceOf({ opening, movements: movements.filter(({ countsFrom }) => countsFrom <= day) });
+}
+
+/** Gives the amount with which the term that has a day began. All terms before it must be posted. */
+export function amountOfTerm({ deposit, principal, opened }: Reading, day: Day): bigint {
+  const { start, isRenewed } = termOn(deposit.contract, day);
+  return isRenewed ? balanceOn(principal, start) : (opened ?? 0n);
 }
 
 /** Works as `principalsSince`, with credits as positive. */
@@ -76,20 +116,41 @@ export function isClosing(deposit: Deposit, row: AccountTransfer): boolean {
   return row.code === TransferCode.depositClosed && isOwn && isStanding;
 }
 
-async function locksOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTransfer>> {
-  const locks = new Map<Deposit, AccountTransfer>();
-  if (deposits.length === 0) return locks;
-  const { client } = deposits[0]!.institution;
+/** Gives the transfers that begin the deposits' openings, as far as they are booked. */
+export function openingsOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTransfer>> {
+  const query = { code: TransferCode.depositOpened };
+  return rowsOf(deposits, 'interestDue', query, ({ contract }, { id }) =>
+    isDerivedFrom(id, contract.firstDay),
+  );
+}
+
+/** Gives each deposit's newest lock, which may have ended. */
+function locksOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTransfer>> {
   const query = { code: TransferCode.lock, side: 'debits', reversed: true } as const;
-  const ids = deposits.map((deposit) => deposit.account('principal'));
+  const isOwn = (deposit: Deposit, row: AccountTransfer) =>
+    row.creditAccountId === deposit.account('interestDue');
+  return rowsOf(deposits, 'principal', query, isOwn);
+}
+
+/** Finds for each deposit the first row that is the bank's. They must be of one unit, and fit one call. */
+async function rowsOf(
+  deposits: readonly Deposit[],
+  name: 'principal' | 'interestDue',
+  query: Pick<AccountTransfersQuery, 'code' | 'side' | 'reversed'>,
+  isOwn: (deposit: Deposit, row: AccountTransfer) => boolean,
+): Promise<Map<Deposit, AccountTransfer>> {
+  const rows = new Map<Deposit, AccountTransfer>();
+  if (deposits.length === 0) return rows;
+  const { client } = deposits[0]!.institution;
+  const ids = deposits.map((deposit) => deposit.account(name));
   const pages = await client.statementPages(ids, { ...query, limit: 1 });
   for (const [i, deposit] of deposits.entries()) {
-    const isOwn = (row: AccountTransfer) => row.creditAccountId === deposit.account('interestDue');
+    const test = (row: AccountTransfer) => isOwn(deposit, row);
     const { transfers, nextPageToken } = pages[i]!;
-    const newest =
-      transfers.find(isOwn) ??
-      (nextPageToken === null ? undefined : await findRow(client, ids[i]!, query, isOwn));
-    if (newest?.pendingState === 'pending') locks.set(deposit, newest);
+    const found =
+      transfers.find(test) ??
+      (nextPageToken === null ? undefined : await findRow(client, ids[i]!, query, test));
+    if (found !== undefined) rows.set(deposit, found);
   }
-  return locks;
+  return rows;
 }

@@ -7,12 +7,14 @@ import {
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
-import { postingDayAfter, tierOf } from '../interest/deposit-interest.ts';
+import { contractOn, postingDayAfter, tierOf } from '../interest/deposit-interest.ts';
+import { termOn } from '../interest/deposit-term.ts';
 import { termsOn } from '../interest/terms.ts';
 import { isCharge } from '../loans/charged.ts';
 import type { Deposit } from './deposit.ts';
-import { postingAfter } from './posting.ts';
-import { isClosing, readDeposits } from './reading.ts';
+import { postingsUpTo } from './posting.ts';
+import { type ClosingPreview, endOfGrace, quoteOf } from './quote.ts';
+import { amountOfTerm, isClosing, readDeposit } from './reading.ts';
 
 const POSTING_MEMBERS_MAX = 16n;
 
@@ -46,23 +48,28 @@ export interface DepositStanding {
   /** These ascend by day, and leave out periods that earned nothing. */
   readonly postings: readonly PostedInterest[];
   readonly ending: Ending | null;
+  /** The term that is running, or the last one, ends on this day. Savings have null. */
+  readonly maturity: Day | null;
+  /** That term began on this day by a renewal, and closing it is free up to `graceUntil`. Both are null in the first. */
+  readonly renewedOn: Day | null;
+  readonly graceUntil: Day | null;
+  /** Closing it today would book this, unless a block refuses it. Null once it has ended. */
+  readonly closing: ClosingPreview | null;
 }
 
 export async function depositStandingOf(deposit: Deposit): Promise<DepositStanding> {
   const { institution, contract, rules } = deposit;
-  const { terms, today } = await institution.present();
-  const reading = (await readDeposits([deposit], today))[0]!;
+  const present = await institution.present();
+  const { terms, today } = present;
+  const reading = await readDeposit(deposit, today);
   const { account, posted, hasEnded } = reading;
-  let accrued = 0n;
-  for (let rest = reading; ; ) {
-    const posting = postingAfter(rest, today - 1, terms);
-    if (posting === null) break;
-    accrued += posting.gross;
-    const day = posting.next.through + 1;
-    const added = { day, countsFrom: day, amount: rules.payOut || hasEnded ? 0n : posting.net };
-    const principal = { ...rest.principal, movements: [...rest.principal.movements, added] };
-    rest = { ...rest, posted: posting.next, principal };
-  }
+  const [postings, ending] = [await postingsOf(deposit), hasEnded ? await endingOf(deposit) : null];
+  const closing = quoteOf(reading, postings, present);
+  // A deposit that was closed on a maturity has not renewed.
+  const day = hasEnded ? posted.through : today;
+  const term = termOn(contract, day);
+  const amount = amountOfTerm(postingsUpTo(reading, today - 1, terms).after, day);
+  const { fixedRate } = contractOn(terms, contract, amount, day);
   const balance = account.creditsPosted - account.debitsPosted;
   const { rate, deposit: rulesNow } = termsOn(
     terms,
@@ -74,15 +81,19 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
     today,
     balance,
     available: account.flags & AccountFlag.debitsBlocked ? 0n : availableOf(account),
-    rate: contract.fixedRate ?? tierOf([{ above: 0n, rate }, ...rulesNow!.tiers], balance).rate,
-    accrued,
+    rate: fixedRate ?? tierOf([{ above: 0n, rate }, ...rulesNow!.tiers], balance).rate,
+    accrued: closing.interest,
     nextPosting: hasEnded || next <= posted.through + 1 ? null : next,
-    postings: await postingsOf(deposit),
-    ending: hasEnded ? await endingOf(deposit) : null,
+    postings,
+    ending,
+    maturity: term.maturity,
+    renewedOn: term.isRenewed ? term.start : null,
+    graceUntil: endOfGrace(deposit, terms, day),
+    closing: hasEnded ? null : closing,
   };
 }
 
-async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
+export async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
   const postings: { -readonly [Field in keyof PostedInterest]: PostedInterest[Field] }[] = [];
   const passage = deposit.account('interestDue');
   let postedAt = 0n;

@@ -5,11 +5,12 @@ import {
   chain,
   type NewTransfer,
 } from '../../client/index.ts';
-import type { Day } from '../basics/dates.ts';
+import { type Day, partsOf } from '../basics/dates.ts';
 import { type Once, sendOnce } from '../basics/derived-id.ts';
 import { type BankError, reasonOf, refused } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { isPostingDay } from '../interest/deposit-interest.ts';
+import type { Terms } from '../interest/terms.ts';
 import { isRefusal } from '../loans/charge.ts';
 import { untilBooked } from '../loans/version.ts';
 import type { Deposit } from './deposit.ts';
@@ -17,12 +18,14 @@ import {
   closingOf,
   lockOf,
   onceOf,
-  postingAfter,
+  type Posting,
+  postingsUpTo,
+  shutOf,
   sweepOf,
   transfersOfPosting,
   unlockOf,
 } from './posting.ts';
-import { type Reading, readDeposits } from './reading.ts';
+import { BLOCKED, type Reading, readDeposits } from './reading.ts';
 
 /** A deposit needs this chain next. One with a posting has `once`. */
 export interface Work {
@@ -33,7 +36,6 @@ export interface Work {
 }
 
 const { closed, debitsBlocked, creditsBlocked, amountBlocked } = AccountFlag;
-const BLOCKED = debitsBlocked | creditsBlocked | amountBlocked;
 /** Another runner or the customer has come between the read and the chain. */
 const RACES = /^(exists|pending_transfer_already|debit_account_already_closed|exceeds_credits)/;
 
@@ -44,9 +46,17 @@ export function isDue({ contract, rules }: Deposit, account: Account, day: Day):
   // Savings that were closed just after the cut have earned one day more.
   if (contract.maturity === null)
     return isClosed ? hasMoney : isPostingDay(contract, rules, day + 1);
-  return (
-    isPostingDay(contract, rules, day + 1) || (day >= contract.maturity && (hasMoney || !isClosed))
-  );
+  if (!isClosed || isPostingDay(contract, rules, day + 1)) return true;
+  // A posting that a block has held up does not wait for a whole term.
+  return hasMoney && (contract.renew ? partsOf(day + 1).date === 1 : day >= contract.maturity);
+}
+
+/** True if a term deposit runs on this day, and its account takes and pays money. */
+export function lacksLock({ contract }: Deposit, { flags }: Account, day: Day): boolean {
+  const { maturity, renew } = contract;
+  if (maturity === null || flags & closed) return false;
+  // From a renewal on, a block keeps the account open for the creditor.
+  return day < maturity || (renew !== undefined && (flags & BLOCKED) === 0);
 }
 
 /** For savings that are not due: another program may have emptied and closed them, and left their interest. */
@@ -55,8 +65,8 @@ export function mayBeOwed({ contract, rules }: Deposit, day: Day): boolean {
 }
 
 /**
- * Posts the interest of all days up to `last`, which must be closed, and pays out the term deposits that
- * mature by the day after. Gives for each deposit the number of chains that this call has booked, or why
+ * Posts the periods that end by `last`, which must be closed, pays out or renews the term deposits that
+ * mature by the day after, and sets the locks that are missing. Gives for each deposit the number of chains that this call has booked, or why
  * none can be. Any number of runners may do this at any time.
  *
  * The deposits must be of one unit, and fit one call.
@@ -120,38 +130,71 @@ export async function send(
 async function worksOf(
   readings: readonly Reading[],
   last: Day,
-  { terms }: Present,
+  present: Present,
 ): Promise<(Work | null)[]> {
   const hasMatured = ({ deposit }: Reading) =>
-    (deposit.contract.maturity ?? Number.POSITIVE_INFINITY) <= last + 1;
+    !deposit.contract.renew && (deposit.contract.maturity ?? Number.POSITIVE_INFINITY) <= last + 1;
   const ids = readings.filter(hasMatured).map(({ deposit }) => deposit.account('current'));
   const currents =
     ids.length === 0 ? [] : await readings[0]!.deposit.institution.client.lookupAccounts(ids);
   return readings.map((reading) => {
-    const { deposit, hasEnded, lock } = reading;
-    const due = postingAfter(reading, last, terms);
-    // A deposit that has ended earns nothing more, unless it ended just after a cut.
-    const posting = hasEnded && !hasEarnings(reading) ? null : due;
-    const isLast =
-      posting === null || postingAfter({ ...reading, posted: posting.next }, last, terms) === null;
+    const { deposit, hasEnded, account } = reading;
+    if (reading.opened === null && !hasEnded) {
+      if (!(account.flags & closed))
+        return { transfers: shutOf(reading), once: null, isLast: false };
+      // A repeat of an import completes it, with the interest of all days since its figures.
+      if (deposit.contract.start !== undefined) return null;
+    }
+    const due = duePostingsOf(reading, last, present.terms);
+    const [posting = null] = due;
+    const isLast = due.length <= 1;
     const isPaidOut = hasEnded || deposit.rules.payOut;
     const to = deposit.account(isPaidOut ? 'current' : 'principal');
     const transfers = posting === null ? [] : transfersOfPosting(deposit, posting, to);
     const added = posting === null || isPaidOut ? 0n : posting.net;
+    const unlock = () => transfers.splice(posting === null ? 0 : 1, 0, ...unlockOf(reading));
     if (hasMatured(reading) && !hasEnded) {
-      transfers.splice(posting === null ? 0 : 1, 0, ...unlockOf(reading));
+      unlock();
       const current = currents.find(({ id }) => id === deposit.account('current'));
       if (isLast) transfers.push(...payOutOf(reading, current, added));
-    } else if (lock !== null && added > 0n) {
-      // A blocked account could not be closed again. The posting waits, and earns from its day all the same.
-      if (reading.account.flags & BLOCKED) return null;
-      transfers.splice(1, 0, ...unlockOf(reading));
-      transfers.push(lockOf(deposit));
+    } else if (!hasEnded && (deposit.contract.maturity !== null || reading.lock !== null)) {
+      const step = lockingOf(reading, due, added, present.today);
+      if (step === 'wait') return null;
+      if (step !== 'none') unlock();
+      if (step === 'lock' || step === 'hold') transfers.push(lockOf(deposit, step === 'hold'));
     }
     return transfers.length === 0
       ? null
       : { transfers, once: posting && onceOf(deposit, posting.first), isLast };
   });
+}
+
+/** A deposit that has ended earns nothing more, unless it ended just after a cut. Others get whole periods. */
+function duePostingsOf(reading: Reading, last: Day, terms: readonly Terms[]): Posting[] {
+  const { deposit, hasEnded } = reading;
+  if (hasEnded && !hasEarnings(reading)) return [];
+  return postingsUpTo(reading, last, terms).postings.filter(
+    ({ next }) => hasEnded || isPostingDay(deposit.contract, deposit.rules, next.through + 1),
+  );
+}
+
+/** Says what the next chain of a running term deposit does with its lock. `added` is what its posting adds. */
+function lockingOf(
+  { deposit, account }: Reading,
+  due: readonly Posting[],
+  added: bigint,
+  today: Day,
+): 'none' | 'wait' | 'lock' | 'hold' {
+  const { flags } = account;
+  const moves = added > 0n || (due[0]?.taken ?? 0n) > 0n;
+  if ((flags & BLOCKED) === 0) return moves || lacksLock(deposit, account, today) ? 'lock' : 'none';
+  // The creditor of a blocked amount can be paid from a maturity on, so then only the rest is held.
+  const isOpened = !(flags & closed) || (flags & amountBlocked && due.some((one) => one.renews));
+  if (isOpened && !(flags & debitsBlocked) && due.length > 0) return 'hold';
+  // A blocked account could not be closed again. The posting waits, and earns from its day all the same.
+  if (flags & closed) return moves ? 'wait' : 'none';
+  // The ledger refuses this lock, and so the work names the deposit.
+  return due.length === 0 && lacksLock(deposit, account, today) ? 'lock' : 'none';
 }
 
 /** True if the deposit had money at the end of a day that is not posted. */

@@ -349,7 +349,7 @@ const EMPTY = { debitsPosted: 0n, creditsPosted: 0n };
 const LOANS_AT_ONCE = 128;
 
 /** Gives what an import on that day would have rested on. */
-function presentOn({ firstDay }: Institution, present: Present, day: Day): Present {
+export function presentOn({ firstDay }: Institution, present: Present, day: Day): Present {
   if (!isWithin(day, firstDay, present.today))
     refuse(
       'as-of',

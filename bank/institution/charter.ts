@@ -6,7 +6,7 @@ import { BankError } from '../basics/error.ts';
 import { termsEntries } from '../diary/entries.ts';
 import { DAY_COUNTS, dayCountName } from '../interest/day-count.ts';
 import { assertFits, assertRules, codesIn } from '../interest/deposit-product.ts';
-import { COMPOUNDINGS, POSTINGS } from '../interest/deposit-rules.ts';
+import { COMPOUNDINGS, type PenaltyRule, POSTINGS } from '../interest/deposit-rules.ts';
 import { formatRate, parseRate } from '../interest/rate.ts';
 import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
 import { assertClass, BANK_CHART, type ChartCode, CODE_CLASSES, NEWER_CODES } from './chart.ts';
@@ -65,6 +65,16 @@ const depositSchema = z.strictObject({
   bands: z.boolean().default(false),
   tax: z.string().default('0%'),
   surcharges: z.array(z.string()).default([]),
+  graceDays: z.int().min(0).max(GRACE_DAYS_MAX).exactOptional(),
+  penalty: z
+    .strictObject({
+      days: z.int().min(0).max(GRACE_DAYS_MAX).default(0),
+      ofAmount: z.string().default('0%'),
+      ofInterest: z.string().default('0%'),
+      fee: z.string().default('0'),
+      sparesPrincipal: z.boolean().default(false),
+    })
+    .exactOptional(),
 });
 
 const loanSchema = z.strictObject({
@@ -191,7 +201,7 @@ export function writtenOf(terms: Terms, scale: number): WrittenTerms {
       lateFeeDays: late?.feeDays ?? 0,
       nonAccrualDays: late?.nonAccrualDays ?? 0,
     } satisfies Record<Exclude<keyof z.input<typeof loanSchema>, 'kind'>, unknown>;
-  const { codes, post, compound, payOut, bands } = deposit;
+  const { codes, post, compound, payOut, bands, penalty } = deposit;
   return {
     ...{ kind: 'deposit', ...shared, rounding, post, compound, payOut, bands },
     codes: { ...codes, tax: codes.tax || undefined },
@@ -201,7 +211,15 @@ export function writtenOf(terms: Terms, scale: number): WrittenTerms {
     })),
     tax: formatRate(deposit.tax),
     surcharges: deposit.surcharges.map(formatRate),
+    graceDays: terms.graceDays ?? null,
+    penalty: penalty ? writtenPenalty(penalty, scale) : null,
   } satisfies Record<keyof z.input<typeof depositSchema>, unknown>;
+}
+
+function writtenPenalty(rule: PenaltyRule, scale: number): object {
+  const [ofAmount, ofInterest] = [formatRate(rule.ofAmount), formatRate(rule.ofInterest)];
+  const { days, sparesPrincipal } = rule;
+  return { days, ofAmount, ofInterest, fee: formatAmount(rule.fee, scale), sparesPrincipal };
 }
 
 function termsIn(
@@ -241,8 +259,16 @@ function termsIn(
   }));
   const tax = parseRate(`${path}tax`, written.tax);
   const surcharges = written.surcharges.map((text, i) => parseRate(`${path}surcharges.${i}`, text));
-  const deposit = { codes, post, compound, payOut, tiers, bands, tax, surcharges };
-  const terms = { product, from, rate, dayCount, rounding, repayment: DEBTS, deposit };
+  const penalty = written.penalty && {
+    ...written.penalty,
+    ofAmount: parseRate(`${path}penalty.ofAmount`, written.penalty.ofAmount),
+    ofInterest: parseRate(`${path}penalty.ofInterest`, written.penalty.ofInterest),
+    fee: amountIn(`${path}penalty.fee`, written.penalty.fee, scale),
+  };
+  const rules = { codes, post, compound, payOut, tiers, bands, tax, surcharges };
+  const deposit = penalty && Object.values(penalty).some(Boolean) ? { ...rules, penalty } : rules;
+  const grace = written.graceDays !== undefined && { graceDays: written.graceDays };
+  const terms = { product, from, rate, dayCount, rounding, repayment: DEBTS, deposit, ...grace };
   assertRules(path, terms);
   return terms;
 }

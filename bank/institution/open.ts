@@ -11,7 +11,7 @@ import { type Charter, withKept, writtenOf } from './charter.ts';
 import { assertUnitsAnswer, Institution } from './institution.ts';
 import { changesOf, differences, type FieldChange } from './left-out.ts';
 import { enterOpening } from './own-accounts.ts';
-import { createCoded, enterVersion2, reviseSchedules } from './version.ts';
+import { createCoded, enterVersion2, requireVersion3, reviseSchedules } from './version.ts';
 
 export interface Opened {
   readonly institution: Institution;
@@ -148,6 +148,8 @@ async function addTerms(
     const isBackdated = ({ from }: Terms) => from < today;
     if (codes.length > 0 || added.some((one) => one.late || isBackdated(one)))
       await enterVersion2(institution);
+    // Release 0.4.0 would close deposits without their penalty.
+    if (added.some(({ deposit }) => deposit?.penalty)) await requireVersion3(institution);
     await createCoded(
       institution,
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),

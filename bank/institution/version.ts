@@ -75,12 +75,17 @@ export async function enterVersion2(institution: Institution): Promise<void> {
 
 /** Must precede what programs of release 0.4.0 would overlook, and so get wrong. */
 export async function needVersion3(institution: Institution): Promise<void> {
+  await requireVersion3(institution);
+  await institution.fixFirstDay();
+}
+
+/** Works as `needVersion3` for terms, under which the first day can still be corrected. */
+export async function requireVersion3(institution: Institution): Promise<void> {
   if (!(await enterVersion3(institution)))
     throw new BankError(
       'release_too_old',
       `institution: this needs cluster version ${CLUSTER_VERSION_FOR_3}; upgrade all servers first`,
     );
-  await institution.fixFirstDay();
 }
 
 /**

@@ -2,18 +2,22 @@ import { type Day, partsOf } from '../basics/dates.ts';
 import { divide, type Principal, UNIT_PARTS } from './accrual.ts';
 import { partsBetween } from './day-count.ts';
 import type { DepositRules, Tier } from './deposit-rules.ts';
-import { dueDay, indexOn, isDueOn, type Timing } from './periods.ts';
+import { type Renewal, termOn } from './deposit-term.ts';
+import { dueDay, indexOn, type Timing } from './periods.ts';
 import { type Terms, termsOn } from './terms.ts';
 
 /** What a deposit was opened with. */
 export interface DepositContract {
   readonly product: number;
-  /** This is the first day that earns interest. */
+  /** This is the first day that earns interest here. */
   readonly firstDay: Day;
-  /** A term deposit is paid out on this day, which earns nothing. Savings have null. */
+  /** Only an imported deposit has this: the day on which it, or its term, began in the other system. */
+  readonly start?: Day;
+  /** The first term ends on this day. Unless the deposit renews, it is paid out and earns nothing then. Savings have null. */
   readonly maturity: Day | null;
-  /** The deposit has this yearly rate, in millionths, in place of its product's rates. */
+  /** The first term has this yearly rate, in millionths, in place of the product's rates. */
   readonly fixedRate: number | null;
+  readonly renew?: Renewal;
 }
 
 /** A product has these rules on a day, whose length is in parts of a year. */
@@ -55,10 +59,14 @@ function slicesOf(
   const positive = balance > 0n ? balance : 0n;
   if (fixedRate !== null || !rules.bands)
     return [[positive, BigInt(fixedRate ?? tierOf(tiers, balance).rate) * length]];
+  return bandsOf(tiers, positive).map(([amount, rate]) => [amount, rate * length]);
+}
+
+function bandsOf(tiers: readonly Tier[], balance: bigint): [amount: bigint, rate: bigint][] {
   return tiers.map(({ above, rate }, i) => {
-    const top = tiers[i + 1]?.above ?? positive;
-    const amount = (positive < top ? positive : top) - above;
-    return [amount > 0n ? amount : 0n, BigInt(rate) * length];
+    const top = tiers[i + 1]?.above ?? balance;
+    const amount = (balance < top ? balance : top) - above;
+    return [amount > 0n ? amount : 0n, BigInt(rate)];
   });
 }
 
@@ -67,14 +75,40 @@ export function tierOf(tiers: readonly Tier[], balance: bigint): Tier {
   return tiers.findLast(({ above }) => balance > above) ?? tiers[0]!;
 }
 
-/** Gives the parts that a day's total has for a deposit. It knows only the balance that is posted. */
+/** Gives the product's yearly rate for an amount on a day. With bands it is their mean, rounded down. */
+export function rateOf(terms: readonly Terms[], product: number, amount: bigint, day: Day): number {
+  const { rules, tiers } = productDay(terms, product, day);
+  if (!rules.bands || amount <= 0n) return tierOf(tiers, amount).rate;
+  const yearly = bandsOf(tiers, amount).reduce((sum, [slice, rate]) => sum + slice * rate, 0n);
+  return Number(yearly / amount);
+}
+
+/** Gives the term that has a day as a contract of its own. A renewal fixes the product's rate for `amount`. */
+export function contractOn(
+  terms: readonly Terms[],
+  contract: DepositContract,
+  amount: bigint,
+  day: Day,
+): DepositContract {
+  if (contract.renew === undefined) return contract;
+  const { start, maturity, isRenewed } = termOn(contract, day);
+  if (!isRenewed) return contract;
+  const { product } = contract;
+  const fixedRate = contract.fixedRate === null ? null : rateOf(terms, product, amount, start);
+  return { product, firstDay: start, maturity, fixedRate };
+}
+
+/**
+ * Gives the parts that a day's total has for a deposit. It knows only the balance that is posted, and takes
+ * that for the amount with which a term has renewed.
+ */
 export function accruedOn(
   terms: readonly Terms[],
   contract: DepositContract,
   balance: bigint,
   day: Day,
 ): bigint {
-  return slicesOf(terms, contract, balance, day).reduce(
+  return slicesOf(terms, contractOn(terms, contract, balance, day), balance, day).reduce(
     (sum, [amount, parts]) => sum + amount * parts,
     0n,
   );
@@ -95,7 +129,7 @@ export function accruedOver(
 }
 
 /**
- * Gives the parts that a deposit earns on these days, with nothing unposted before them. A posting
+ * Gives the parts that a deposit earns on these days of one term, with those that an import has `brought`. A posting
  * counts from the day after its period, however late it was booked. With bands, what a band has earned
  * goes on earning that band's rate. Interest on interest is rounded down to whole parts each day.
  */
@@ -105,14 +139,17 @@ export function earnedOver(
   principal: Principal,
   first: Day,
   last: Day,
+  brought = 0n,
 ): bigint {
-  const earned: bigint[] = [];
+  const earned = [brought];
   let earning: readonly bigint[] = [];
   for (const [i, balance] of balancesOf(principal, 'countsFrom', first, last).entries()) {
     const day = first + i;
     const { compound } = productDay(terms, contract.product, day).rules;
     if (compound === 'daily' || (compound === 'monthly' && partsOf(day).date === 1))
       earning = [...earned];
+    else if (compound === 'monthly' && i === 0 && brought > 0n)
+      earning = [beforeMonth(terms, contract, balance, brought, day)];
     const slices = slicesOf(terms, contract, balance, day);
     // New terms may have fewer bands.
     for (
@@ -126,6 +163,20 @@ export function earnedOver(
     }
   }
   return earned.reduce((sum, parts) => sum + parts, 0n);
+}
+
+/** Gives those of the parts `accrued` by a day's morning that were earned before its month, at that day's rate. */
+function beforeMonth(
+  terms: readonly Terms[],
+  contract: DepositContract,
+  balance: bigint,
+  accrued: bigint,
+  day: Day,
+): bigint {
+  if (balance <= 0n) return 0n;
+  const month = accruedOn(terms, contract, balance, day) * BigInt(partsOf(day).date - 1);
+  const whole = balance * UNIT_PARTS;
+  return accrued > month ? ((accrued - month) * whole) / (whole + month) : 0n;
 }
 
 function balancesOf(
@@ -155,22 +206,19 @@ export function taxesOn(gross: bigint, { tax, surcharges }: DepositRules): bigin
   return taxes;
 }
 
-/** Savings are posted by the calendar, and a term deposit by the months since its first day. */
-function timingOf({ firstDay, maturity }: DepositContract, { post }: DepositRules): Timing | null {
-  if (post === 'maturity') return null;
-  return { start: maturity === null ? 0 : firstDay, count: 0, every: MONTHS[post], step: 'months' };
-}
-
-/** Gives the day on which the period that has `day` is posted. */
-export function postingDayAfter(contract: DepositContract, rules: DepositRules, day: Day): Day {
-  const timing = timingOf(contract, rules);
-  const next =
-    timing === null ? Number.POSITIVE_INFINITY : dueDay(timing, indexOn(timing, day) + 1);
-  return Math.min(next, contract.maturity ?? next);
+/**
+ * Gives the day on which the period that has `day` is posted. Savings are posted by the calendar, and a
+ * term deposit by the months since its term began.
+ */
+export function postingDayAfter(contract: DepositContract, { post }: DepositRules, day: Day): Day {
+  const term = termOn(contract, day);
+  const end = term.maturity ?? Number.POSITIVE_INFINITY;
+  if (post === 'maturity') return end;
+  const start = term.maturity === null ? 0 : term.start;
+  const timing: Timing = { ...term, start, count: 0, every: MONTHS[post], step: 'months' };
+  return Math.min(dueDay(timing, indexOn(timing, day) + 1), end);
 }
 
 export function isPostingDay(contract: DepositContract, rules: DepositRules, day: Day): boolean {
-  if (contract.maturity !== null && day >= contract.maturity) return day === contract.maturity;
-  const timing = timingOf(contract, rules);
-  return timing !== null && day > contract.firstDay && isDueOn(timing, day);
+  return day > contract.firstDay && postingDayAfter(contract, rules, day - 1) === day;
 }

@@ -28,7 +28,7 @@ export function codesIn(terms: readonly Terms[]): [role: CodeRole, code: number]
 
 /** Throws `bad_input` with the first field that is wrong, after `path`. */
 export function assertRules(path: string, { rate, dayCount, deposit }: Terms): void {
-  const { tiers, tax, surcharges, codes } = deposit!;
+  const { tiers, tax, surcharges, codes, penalty } = deposit!;
   const refuse = (text: string) => new BankError('bad_input', `${path}${text}`);
   const isRate = (value: number, max: number) =>
     Number.isInteger(value) && value >= 0 && value <= max;
@@ -46,6 +46,10 @@ export function assertRules(path: string, { rate, dayCount, deposit }: Terms): v
   if (!isRate(tax, ALL)) throw refuse('tax: must be 0% to 100%');
   if (surcharges.length > SURCHARGES_MAX || !surcharges.every((one) => isRate(one, ALL)))
     throw refuse(`surcharges: at most ${SURCHARGES_MAX}, each 0% to 100% of the tax`);
+  for (const share of ['ofAmount', 'ofInterest'] as const)
+    if (!isRate(penalty?.[share] ?? 0, ALL)) throw refuse(`penalty.${share}: must be 0% to 100%`);
+  if (penalty && (penalty.fee < 0n || penalty.fee > 10n ** 21n))
+    throw refuse('penalty.fee: must be 0 to 10^21 minor units');
   for (const [role, code] of Object.entries(codes))
     if (code === blockAccount(1).code)
       throw refuse(`codes.${role}: ${code} is the code of blocks; take another`);
@@ -73,7 +77,7 @@ export function assertFits(path: string, terms: Terms, others: readonly Terms[])
     const field = LASTING.find((one) => !isDeepStrictEqual(ours[one], theirs[one]));
     if (field !== undefined)
       throw refuse(
-        `${field}: differs from the other terms of product ${product}; only rates, tiers and tax can change, so take a new product`,
+        `${field}: differs from the other terms of product ${product}; only rates, tiers, tax, penalty and days of grace can change, so take a new product`,
       );
   }
   const known = codesIn([terms, ...others]);

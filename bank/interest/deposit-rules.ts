@@ -18,6 +18,19 @@ export interface Tier {
   readonly rate: number;
 }
 
+/** Closing a term deposit early costs the sum of these. Shares are in millionths. */
+export interface PenaltyRule {
+  /** The simple interest of so many days on the amount with which the term began. */
+  readonly days: number;
+  /** A share of that amount. */
+  readonly ofAmount: number;
+  /** A share of the interest that the term has earned, before tax. */
+  readonly ofInterest: number;
+  readonly fee: bigint;
+  /** The penalty is at most the term's interest after tax. */
+  readonly sparesPrincipal: boolean;
+}
+
 /** The terms of a deposit product have these beside their rate, which is that of the lowest tier. */
 export interface DepositRules {
   /** The deposits, their accrued interest, its expense and the tax have these account codes. `tax` may be 0. */
@@ -35,6 +48,7 @@ export interface DepositRules {
   readonly tax: number;
   /** Each of these is withheld on top, in millionths of the tax. */
   readonly surcharges: readonly number[];
+  readonly penalty?: PenaltyRule;
 }
 
 /** A control record has this much of the rules. */
@@ -43,7 +57,7 @@ interface Part {
   readonly userData128: bigint;
 }
 
-const PartKind = { rules: 0, tier: 1, surcharge: 2 } as const;
+const PartKind = { rules: 0, tier: 1, surcharge: 2, penalty: 3 } as const;
 const FIELDS = {
   deposit: 16,
   accrued: 16,
@@ -56,6 +70,9 @@ const FIELDS = {
   taxRate: 24,
 } as const;
 const RATE_BITS = 24n;
+/** The fee stands above these. */
+const PENALTY_FIELDS = { days: 14, ofAmount: 20, ofInterest: 20, sparesPrincipal: 1 } as const;
+const FEE_SHIFT = 55n;
 
 export function partsOfRules(rules: DepositRules): Part[] {
   const first = pack(FIELDS, {
@@ -75,6 +92,10 @@ export function partsOfRules(rules: DepositRules): Part[] {
       userData32: PartKind.surcharge,
       userData128: BigInt(rate),
     })),
+    ...(rules.penalty ? [rules.penalty] : []).map((rule) => ({
+      userData32: PartKind.penalty,
+      userData128: (rule.fee << FEE_SHIFT) | pack(PENALTY_FIELDS, rule),
+    })),
   ];
 }
 
@@ -85,6 +106,7 @@ export function rulesIn(parts: readonly Part[]): DepositRules {
   );
   const values = (kind: number) =>
     parts.filter(({ userData32 }) => userData32 === kind).map(({ userData128 }) => userData128);
+  const [penalty] = values(PartKind.penalty).map(penaltyIn);
   return {
     codes,
     post: POSTINGS[post]!,
@@ -97,5 +119,11 @@ export function rulesIn(parts: readonly Part[]): DepositRules {
     bands: bands !== 0,
     tax: taxRate,
     surcharges: values(PartKind.surcharge).map(Number),
+    ...(penalty && { penalty }),
   };
+}
+
+function penaltyIn(value: bigint): PenaltyRule {
+  const { sparesPrincipal, ...rule } = unpack(PENALTY_FIELDS, value);
+  return { ...rule, fee: value >> FEE_SHIFT, sparesPrincipal: sparesPrincipal !== 0 };
 }

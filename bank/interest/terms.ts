@@ -33,6 +33,7 @@ export interface Terms {
   /**
    * A borrower who is more days past due than this, on any loan, can't draw on one of this product.
    * The default is 0, except that a borrower's credit line 0 may then always be drawn.
+   * A deposit closes without a penalty for so many days after it has renewed, by default 7.
    */
   readonly graceDays?: number;
   /** Only a product for deposits has these. */

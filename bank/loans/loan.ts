@@ -232,15 +232,22 @@ export function isWithinLimits(
   throw refused(what, results);
 }
 
+/** Between a deposit's two accounts, these count from the day that they name. */
+const DATED_CODES: readonly number[] = [
+  TransferCode.interest,
+  TransferCode.interestTaken,
+  TransferCode.depositImported,
+];
+
 /** `row` is a transfer of the account for the principal, which was booked on `day`. */
 export function movementOf(loan: Bearer, row: AccountTransfer, day: Day): Movement {
   const isPosted = (row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;
   const amount = row.debitAccountId === loan.account('principal') ? row.amount : -row.amount;
   const movement = { day, countsFrom: day, amount: isPosted ? amount : 0n };
   if (
-    row.code === TransferCode.interest &&
-    row.debitAccountId === loan.account('interestDue') &&
-    loan.chargedSide === 'credits'
+    loan.chargedSide === 'credits' &&
+    DATED_CODES.includes(row.code) &&
+    [row.debitAccountId, row.creditAccountId].includes(loan.account('interestDue'))
   )
     return { ...movement, countsFrom: row.userData32 };
   if (!isCorrection(loan, row)) return movement;

@@ -92,6 +92,9 @@ const DEPOSIT_WORDS: Readonly<
   [TransferCode.deposited]: ['Paid in', IdEnd.deposit, false],
   [TransferCode.penalty]: ['Penalty for closing early', IdEnd.deposit, true],
   [TransferCode.paidOut]: ['Paid out', IdEnd.deposit, true],
+  [TransferCode.interestTaken]: ['Interest paid out', IdEnd.deposit, true],
+  [TransferCode.interestPaidOut]: ['Interest paid out', IdEnd.interest, true],
+  [TransferCode.depositImported]: ['Imported', IdEnd.deposit, false],
 };
 
 /** A transfer with one of these codes names its day, if it passes this account of the institution. */

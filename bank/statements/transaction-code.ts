@@ -16,6 +16,9 @@ const OF_DEPOSITS: Readonly<Record<number, string>> = {
   [TransferCode.deposited]: 'DPST',
   [TransferCode.penalty]: 'CHRG',
   [TransferCode.paidOut]: 'RPMT',
+  [TransferCode.interestTaken]: 'INTR',
+  [TransferCode.interestPaidOut]: 'INTR',
+  [TransferCode.depositImported]: 'DPST',
 };
 
 /** The id of a reversal by docs/recipes/reversal.ts differs from the original's in this bit. */

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { DEPOSIT_NUMBER_MAX } from '../../bank/deposits/deposit.ts';
 import {
+  type ClosingPreview,
   Deposit,
   type DepositStanding,
   depositStandingOf,
@@ -29,6 +30,7 @@ import { withFlagName } from './schedule-flags.ts';
 interface Flags extends InstitutionFlags {
   readonly deposit?: string;
   readonly penalty?: string;
+  readonly preview?: true;
 }
 
 interface OpenFlags extends Flags {
@@ -37,6 +39,7 @@ interface OpenFlags extends Flags {
   readonly until?: string;
   readonly rate?: string;
   readonly variable?: true;
+  readonly renew?: string | true;
 }
 
 export function register(program: Command): void {
@@ -50,7 +53,11 @@ export function register(program: Command): void {
     withNumber('open', '1')
       .requiredOption('--product <n>', 'the number of the deposit product')
       .option('--amount <amount>', 'take this much from the current account')
-      .option('--until <date>', 'make it a term deposit, which is paid out on this day')
+      .option('--until <date>', 'make it a term deposit, which is paid out or renewed on this day')
+      .option(
+        '--renew [what]',
+        'renew it at each maturity: all (default), or the principal without its interest',
+      )
       .option('--rate <rate>', "a fixed yearly rate, in place of the product's")
       .option(
         '--variable',
@@ -64,10 +71,12 @@ export function register(program: Command): void {
     (customer: string, flags: Flags) => withDeposit(customer, flags, (found) => show(found, flags)),
   );
   withInstitution(
-    withNumber('close', "the customer's only one").option(
-      '--penalty <amount>',
-      'keep this much as a fee for closing early',
-    ),
+    withNumber('close', "the customer's only one")
+      .option(
+        '--penalty <amount>',
+        "keep this much as a fee for closing early, in place of the product's penalty",
+      )
+      .option('--preview', 'print what closing today would book, and book nothing'),
   ).action((customer: string, flags: Flags) =>
     withDeposit(customer, flags, (found) => close(found, flags)),
   );
@@ -114,6 +123,7 @@ function open(customer: string, flags: OpenFlags): Promise<void> {
     until: flags.until === undefined ? undefined : formatDay(parseDay('--until', flags.until)),
     rate: flags.rate === undefined ? undefined : formatRate(parseRate('--rate', flags.rate)),
     variable: flags.variable,
+    renew: flags.renew === true ? 'all' : flags.renew,
   };
   return withCustomer(customer, flags, async (institution, party) => {
     const amount = parseAmount(flags.amount ?? '0', institution.ledger, '--amount');
@@ -135,18 +145,27 @@ function open(customer: string, flags: OpenFlags): Promise<void> {
 
 async function close(deposit: Deposit, flags: Flags): Promise<void> {
   const { institution, party, number } = deposit;
-  const penalty = parseAmount(flags.penalty ?? '0', institution.ledger, '--penalty');
-  const request = { ledger: institution.ledger.number, customer: party, deposit: number, penalty };
-  const { status, ending } = await done(institution.client.bank.closeDeposit(request));
-  const [day, paidOut] = [ending!.day, BigInt(ending!.paidOut)];
-  const facts = {
-    ...namesOf(institution),
+  const asked =
+    flags.penalty === undefined
+      ? undefined
+      : parseAmount(flags.penalty, institution.ledger, '--penalty');
+  const names = { ...namesOf(institution), customer: party, deposit: number };
+  const request = {
+    ledger: institution.ledger.number,
     customer: party,
     deposit: number,
-    day,
-    penalty,
-    paidOut,
+    penalty: asked,
   };
+  if (flags.preview) {
+    const { day, ...amounts } = (await done(institution.client.bank.previewCloseDeposit(request)))
+      .closing!;
+    const text = `${nameOf(deposit)}: closing on ${day} ${closingText(institution, amounts)}`;
+    console.log(flags.json ? toJson({ ...names, day, ...amounts, ok: true }) : text);
+    return;
+  }
+  const { status, ending } = await done(institution.client.bank.closeDeposit(request));
+  const [day, penalty, paidOut] = [ending!.day, BigInt(ending!.penalty), BigInt(ending!.paidOut)];
+  const facts = { ...names, day, penalty, paidOut };
   const kept = penalty > 0n ? `, after a penalty of ${moneyText(institution, penalty)}` : '';
   console.log(
     flags.json
@@ -155,9 +174,17 @@ async function close(deposit: Deposit, flags: Flags): Promise<void> {
   );
 }
 
+function closingText(
+  institution: Institution,
+  closing: Readonly<Record<Exclude<keyof ClosingPreview, 'day'>, bigint | string>>,
+): string {
+  const money = (name: keyof typeof closing) => moneyText(institution, BigInt(closing[name]));
+  return `pays out ${money('paidOut')}: interest ${money('interest')}, tax ${money('tax')}, penalty ${money('penalty')}`;
+}
+
 async function show(deposit: Deposit, { json }: Flags): Promise<void> {
   const standing = await depositStandingOf(deposit);
-  const { postings, ending, nextPosting } = standing;
+  const { postings, ending, nextPosting, renewedOn, graceUntil, closing } = standing;
   if (json) {
     console.log(toJson({ ...factsOf(deposit, standing), postings: postings.map(postingFacts) }));
     return;
@@ -179,9 +206,13 @@ async function show(deposit: Deposit, { json }: Flags): Promise<void> {
     [
       `${nameOf(deposit)} of ${deposit.institution.ledger.currency} on ${formatDay(standing.today)}`,
       `  ${termsText(deposit, standing)}`,
+      ...(renewedOn === null
+        ? []
+        : [`  renewed on ${formatDay(renewedOn)}, with grace until ${formatDay(graceUntil!)}`]),
       ending === null
         ? amounts
         : `  closed on ${formatDay(ending.day)}; ${money(ending.paidOut)} went to the current account`,
+      ...(closing ? [`  closing today ${closingText(deposit.institution, closing)}`] : []),
       ...(postings.length > 0 ? ['', postingsTable(postings, money)] : []),
     ].join('\n'),
   );
@@ -199,7 +230,7 @@ async function list(institution: Institution, party: bigint, { json }: Flags): P
     const amounts = [standing.balance, standing.accrued].map((minor) =>
       moneyText(institution, minor),
     );
-    const state = facts.ending === null ? '' : `closed on ${facts.ending.day}`;
+    const state = facts.ending === null ? renewalText(deposit) : `closed on ${facts.ending.day}`;
     rows.push([
       `${deposit.number}`,
       `${facts.product}`,
@@ -214,25 +245,28 @@ async function list(institution: Institution, party: bigint, { json }: Flags): P
     console.log(rows.length > 1 ? table(rows, [4, 5, 6]) : `customer ${party} has no deposit`);
 }
 
-function factsOf(
-  deposit: Deposit,
-  { balance, available, accrued, rate, nextPosting, ending }: DepositStanding,
-) {
-  const { product, firstDay, maturity, fixedRate } = deposit.contract;
+function factsOf(deposit: Deposit, standing: DepositStanding) {
+  const { balance, available, accrued, rate, nextPosting, ending, closing } = standing;
+  const { product, firstDay, start = firstDay, fixedRate, renew = null } = deposit.contract;
+  const dayText = (day: number | null) => (day === null ? null : formatDay(day));
   return {
     ...namesOf(deposit.institution),
     customer: deposit.party,
     deposit: deposit.number,
     product,
     accountId: deposit.account('principal'),
-    firstDay: formatDay(firstDay),
-    until: maturity === null ? null : formatDay(maturity),
+    firstDay: formatDay(start),
+    until: dayText(standing.maturity),
     rate: formatRate(rate),
     isFixed: fixedRate !== null,
     balance,
     available,
     accrued,
-    nextPosting: nextPosting === null ? null : formatDay(nextPosting),
+    nextPosting: dayText(nextPosting),
+    renew,
+    renewedOn: dayText(standing.renewedOn),
+    graceUntil: dayText(standing.graceUntil),
+    closing: closing && { ...closing, day: formatDay(closing.day) },
     ending: ending && { ...ending, day: formatDay(ending.day) },
   };
 }
@@ -241,12 +275,18 @@ function nameOf({ number, party }: Deposit): string {
   return `deposit ${number} of customer ${party}`;
 }
 
-function termsText({ contract, rules }: Deposit, { rate }: DepositStanding): string {
-  const { product, firstDay, maturity, fixedRate } = contract;
+function termsText(deposit: Deposit, { rate, maturity, ending }: DepositStanding): string {
+  const { contract, rules } = deposit;
+  const { product, firstDay, start = firstDay, fixedRate, renew } = contract;
   const kind =
     maturity === null
-      ? `savings since ${formatDay(firstDay)}`
-      : `a term deposit from ${formatDay(firstDay)} until ${formatDay(maturity)}`;
+      ? `savings since ${formatDay(start)}`
+      : `a term deposit from ${formatDay(start)} until ${formatDay(maturity)}`;
   const posted = rules.post === 'maturity' ? 'at maturity' : rules.post;
-  return `product ${product}: ${kind}, ${formatRate(rate)} ${fixedRate === null ? 'at present' : 'fixed'}, ${rules.payOut ? 'paid out' : 'posted'} ${posted}`;
+  const renewal = renew && ending === null ? `; ${renewalText(deposit)}` : '';
+  return `product ${product}: ${kind}, ${formatRate(rate)} ${fixedRate === null ? 'at present' : 'fixed'}, ${rules.payOut ? 'paid out' : 'posted'} ${posted}${renewal}`;
+}
+
+function renewalText({ contract: { renew } }: Deposit): string {
+  return renew === undefined ? '' : `renews ${renew === 'all' ? 'with' : 'without'} its interest`;
 }

@@ -265,9 +265,10 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'deposit open': [
     'open savings or a term deposit',
-    'Open savings, which ordinary transfers pay into and out of, or with --until a term deposit, which takes and pays nothing until that day. The customer needs a current account. It is safe to repeat.',
+    'Open savings, which ordinary transfers pay into and out of, or with --until a term deposit, which takes and pays nothing until that day. With --renew it then begins again for the same term, at the rate that the product has then. The customer needs a current account. It is safe to repeat.',
     'deposit open 7 --product 10 --amount 500',
     'deposit open 7 --deposit 2 --product 11 --amount 10,000.00 --until 2027-01-01',
+    'deposit open 7 --deposit 3 --product 11 --amount 10,000.00 --until 2027-01-01 --renew principal',
   ],
   'deposit list': [
     "list a customer's deposits",
@@ -276,12 +277,13 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'deposit show': [
     'show a deposit',
-    'Show the terms of a deposit, its balance, the interest that is not posted yet, and all postings with their tax.',
+    'Show the terms of a deposit, its balance, the interest that is not posted yet, its renewal, what closing it today would pay, and all postings with their tax.',
     'deposit show 7 --deposit 2',
   ],
   'deposit close': [
     'close a deposit',
-    'Post the interest of all closed days, take a penalty if one is given, pay the rest into the current account, and close the deposit. It is safe to repeat.',
+    'Post the interest of all closed days, take the penalty that is given or else that of the product, pay the rest into the current account, and close the deposit. It is safe to repeat.',
+    'deposit close 7 --deposit 2 --preview',
     'deposit close 7 --deposit 2 --penalty 25.00',
   ],
   day: [

@@ -117,7 +117,7 @@ export const TransferCode = {
   /** A deposit's interest after tax. It counts from the day in `userData32`. A posting begins with a `charge`. */
   interest: 25,
   tax: 26,
-  /** The opening of a deposit begins with this transfer of 0, whose `userData128` is the amount paid in. */
+  /** The opening of a deposit begins with this transfer of 0, whose `userData128` is the amount paid in, or an import's principal. */
   depositOpened: 27,
   deposited: 28,
   /** This hold closes the account of a term deposit while it runs. */
@@ -147,6 +147,11 @@ export const TransferCode = {
   takenOver: 44,
   /** Follows the mark of an import, with one of its figures. */
   importDetail: 45,
+  /** At a renewal these two take the interest from a deposit to the current account, as of the day in `userData32`. */
+  interestTaken: 65,
+  interestPaidOut: 66,
+  /** Brings a deposit and its accrued interest from another system, as of the day in `userData32`. */
+  depositImported: 67,
   // The rest are control records. diary/entries.ts has the layout of each.
   opening: 9001,
   timeZone: 9002,

@@ -1,6 +1,7 @@
 // What the access log says of a lender's decisions. Draws, repayments and fees are payments, and are
 // left out like all others. No line has an amount or a note: its id leads to them in the books.
 import { type DescMethod, fromBinary, toJson } from '@bufbuild/protobuf';
+import { RENEWALS } from '../../../bank/interest/deposit-term.ts';
 import { formatRate, parseRate } from '../../../bank/interest/rate.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { NUMBERED_CODES, TransferCode } from '../../../proto/bank/codes.ts';
@@ -34,7 +35,7 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
   [Bank.method.closeYear, ['ledger', 'year', 'into']],
   [
     Bank.method.openDeposit,
-    ['ledger', 'customer', 'deposit', 'product', 'until', 'rate', 'variable'],
+    ['ledger', 'customer', 'deposit', 'product', 'until', 'rate', 'variable', 'renew'],
   ],
   [Bank.method.closeDeposit, ['ledger', 'customer', 'deposit']],
 ]);
@@ -93,6 +94,7 @@ function shown(fields: object, names: readonly string[]): object {
     .map(([name, value]) => {
       if (typeof value === 'object') return [name, shown(value, names)];
       if (typeof value !== 'string' || name === 'kind') return [name, value];
+      if (name === 'renew') return [name, RENEWALS.find((one) => one === value) ?? '?'];
       if (name === 'rate' || name === 'margin') return [name, rateShown(value)];
       const text = name === 'day' ? value : value.replace(/^0+(?=\d)/, '');
       return [name, NUMBER_OR_DAY.test(text) ? text : '?'];

@@ -68,6 +68,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     claimName: ['lender', 'writer'],
     getCustomer: ['lender', 'reader'],
     getDeposit: ['lender', 'reader'],
+    previewCloseDeposit: ['lender', 'reader'],
     getStatement: ['lender', 'reader'],
     getLoan: ['lender', 'reader'],
     listLoans: ['lender', 'reader'],

@@ -2,6 +2,7 @@ import { inParallel } from '../../../bank/basics/in-parallel.ts';
 import { findCurrent } from '../../../bank/customers/current.ts';
 import {
   BankError,
+  type ClosingPreview,
   closeDeposit,
   Deposit,
   depositStandingOf,
@@ -12,6 +13,8 @@ import {
   openDeposit,
   parseName,
   parseRate,
+  previewClose,
+  type Renewal,
   readStatement,
   resolveNames,
 } from '../../../bank/index.ts';
@@ -80,6 +83,7 @@ export const CUSTOMER_CALLS = {
       maturity: dayIn('until', request.until),
       fixedRate: request.rate === '' ? undefined : parseRate('rate', request.rate),
       isVariable: request.variable,
+      renew: (request.renew || undefined) as Renewal | undefined,
     };
     const opened = await openDeposit(await context.institution(), asked);
     return {
@@ -93,9 +97,15 @@ export const CUSTOMER_CALLS = {
   },
 
   async closeDeposit(request, context) {
-    const penalty = amountIn('penalty', request.penalty);
+    const penalty = penaltyIn(request);
     const ending = await closeDeposit(await depositIn(request, context), { penalty });
     return { status: statusOfWrite(ending), ending: endingMessage(ending) };
+  },
+
+  async previewCloseDeposit(request, context) {
+    const penalty = penaltyIn(request);
+    const closing = await previewClose(await depositIn(request, context), { penalty });
+    return { closing: closingMessage(closing) };
   },
 
   async getStatement(request, context) {
@@ -148,6 +158,10 @@ function amountIn(field: string, text: string): bigint {
   return text === '' ? 0n : numberIn(field, text);
 }
 
+function penaltyIn({ penalty }: { readonly penalty: string }): bigint | undefined {
+  return penalty === '' ? undefined : numberIn('penalty', penalty);
+}
+
 async function accountNamed(
   name: string,
   { institutions, ledgers: [ledger] }: Context,
@@ -169,21 +183,26 @@ async function depositIn(
 }
 
 async function depositMessages(deposit: Deposit) {
-  const { number, product, firstDay, maturity, fixedRate } = deposit.contract;
+  const { number, product, firstDay, start = firstDay, fixedRate, renew = '' } = deposit.contract;
+  const dayText = (day: number | null) => (day === null ? '' : formatDay(day));
   const standing = await depositStandingOf(deposit);
   return {
     deposit: {
       number,
       product,
       accountId: `${deposit.account('principal')}`,
-      firstDay: formatDay(firstDay),
-      until: maturity === null ? '' : formatDay(maturity),
+      firstDay: formatDay(start),
+      until: dayText(standing.maturity),
       rate: formatRate(standing.rate),
       fixed: fixedRate !== null,
       balance: `${standing.balance}`,
       available: `${standing.available}`,
       accrued: `${standing.accrued}`,
-      nextPostingDay: standing.nextPosting === null ? '' : formatDay(standing.nextPosting),
+      nextPostingDay: dayText(standing.nextPosting),
+      renew,
+      renewedDay: dayText(standing.renewedOn),
+      graceUntil: dayText(standing.graceUntil),
+      ...(standing.closing && { closing: closingMessage(standing.closing) }),
       ...(standing.ending && { ending: endingMessage(standing.ending) }),
     },
     postings: standing.postings.map(({ from, to, gross, tax }) => ({
@@ -193,6 +212,10 @@ async function depositMessages(deposit: Deposit) {
       tax: `${tax}`,
     })),
   };
+}
+
+function closingMessage(closing: ClosingPreview) {
+  return { ...endingMessage(closing), interest: `${closing.interest}`, tax: `${closing.tax}` };
 }
 
 function endingMessage({ day, penalty, paidOut }: Ending) {

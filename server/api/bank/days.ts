@@ -258,13 +258,21 @@ export function termsMessage({ from, rate, repayment, graceDays, deposit, late, 
   };
 }
 
-function depositMessage({ codes, tiers, tax, surcharges, ...rules }: DepositRules) {
+function depositMessage({ codes, tiers, tax, surcharges, penalty, ...rules }: DepositRules) {
   return {
     ...rules,
     code: codes.deposit,
     tiers: tiers.map(({ above, rate }) => ({ above: `${above}`, rate: formatRate(rate) })),
     tax: formatRate(tax),
     surcharges: surcharges.map(formatRate),
+    ...(penalty && {
+      penalty: {
+        ...penalty,
+        ofAmount: formatRate(penalty.ofAmount),
+        ofInterest: formatRate(penalty.ofInterest),
+        fee: `${penalty.fee}`,
+      },
+    }),
   };
 }
 

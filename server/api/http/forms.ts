@@ -49,6 +49,7 @@ const REQUIRED = [
   'OpenDepositRequest.product',
   'GetDepositRequest.deposit',
   'CloseDepositRequest.deposit',
+  'PreviewCloseDepositRequest.deposit',
   'CloseYearRequest.year',
   'CloseYearRequest.into',
   'WaiveRequest.debt',
@@ -74,6 +75,7 @@ const SCHEDULE_AMOUNTS = [
 const OPTIONAL = [
   'OpenDepositRequest.amount',
   'CloseDepositRequest.penalty',
+  'PreviewCloseDepositRequest.penalty',
   'GetStatementRequest.account_id',
   'OpenLoanRequest.limit',
   'PreviewChangeRequest.amount',

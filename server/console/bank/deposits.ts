@@ -73,7 +73,7 @@ function depositSections(
   answer: GetDepositResponse,
 ): Markup {
   const deposit = answer.deposit!;
-  const { ending, nextPostingDay } = deposit;
+  const { ending, closing, nextPostingDay, renewedDay, graceUntil } = deposit;
   const columns: Column<InterestPosting>[] = [
     { name: 'Days', cell: ({ fromDay, toDay }) => `${fromDay} to ${toDay}` },
     { name: 'Interest', isNumber: true, cell: ({ gross }) => money(gross) },
@@ -103,6 +103,9 @@ function depositSections(
         ['Product', deposit.product],
         ['Yearly rate', `${deposit.rate}, ${deposit.fixed ? 'fixed' : 'variable'}`],
         ['First day', deposit.firstDay],
+        ['Last renewed', renewedDay ? `${renewedDay}, with grace until ${graceUntil}` : null],
+        ['Closing today pays', closing ? money(closing.paidOut) : null],
+        ['Penalty today', closing && closing.penalty !== '0' ? money(closing.penalty) : null],
         ['Paid out', ending ? `${money(ending.paidOut)} on ${ending.day}` : null],
         ['Penalty', ending && ending.penalty !== '0' ? money(ending.penalty) : null],
       ]),
@@ -118,8 +121,10 @@ function depositSections(
   ];
 }
 
-function kindOf({ until }: DepositInfo): string {
-  return until === '' ? 'savings' : `term deposit until ${until}`;
+function kindOf({ until, renew, ending }: DepositInfo): string {
+  if (until === '') return 'savings';
+  const renewal = `, renews ${renew === 'all' ? 'with' : 'without'} its interest`;
+  return `term deposit until ${until}${renew && !ending ? renewal : ''}`;
 }
 
 function stateOf({ ending }: DepositInfo): Markup {
