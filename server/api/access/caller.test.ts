@@ -232,6 +232,14 @@ it("logs no feed's report, which comes every second, even if its caller is an au
   expect(Buffer.from(lines).toString()).not.toContain('Cluster/ReportFeed');
 });
 
+it('reads the access log from a time on', async () => {
+  await cluster.grant('cert:latecomer', 'reader');
+  const timestampMin = BigInt(Date.now() - 3_600_000) * 1_000_000n;
+  const request = { chain: 'calls', timestampMin };
+  const { lines } = await bank.call(AccessLog.method.readAccessLog, request);
+  expect(Buffer.from(lines).toString()).toContain('cert:latecomer');
+});
+
 it('ends a stream with its token, and says that a new one will do', async () => {
   await cluster.grant('token:feed', 'reader');
   const watch = await watching(await cluster.as('token:feed'));

@@ -108,7 +108,9 @@ function checkValue(reader: Reader, field: DescField, textBytesMax?: number): vo
       reader.fixed64(new Uint32Array(2), 0);
       break;
     case ScalarType.UINT64:
-      reader.uint53();
+      // Nanoseconds since 1970 need all bits. Any other such field becomes a number.
+      if (field.name.startsWith('timestamp')) reader.skipVarint();
+      else reader.uint53();
       break;
     default: {
       const value = reader.varint();

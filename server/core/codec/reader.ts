@@ -202,7 +202,7 @@ export class Reader {
       const field = this.#tag >>> 3;
       switch (this.#tag & 7) {
         case 0:
-          this.#skipVarint();
+          this.skipVarint();
           break;
         case 1:
           this.#skipBytes(8);
@@ -226,7 +226,7 @@ export class Reader {
     } while (groups.length > 0);
   }
 
-  #skipVarint(): void {
+  skipVarint(): void {
     for (let i = 0; i < 10; i += 1) {
       if (this.pos >= this.end) this.fail('truncated');
       this.pos += 1;
