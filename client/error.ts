@@ -109,6 +109,11 @@ function refusalOf({ code, details, horizon }: CallEnd, address: string): Client
     case GrpcStatus.invalidArgument:
     case GrpcStatus.outOfRange:
       return new ClientError('invalid_argument', details);
+    case GrpcStatus.resourceExhausted:
+      // gRPC has one status for a busy server and for a request that no server will take.
+      return details.startsWith('Received message larger than max')
+        ? new ClientError('invalid_argument', `the request is too large; split it (${details})`)
+        : null;
     case GrpcStatus.failedPrecondition:
       return new ClientError('failed_precondition', details);
     case GrpcStatus.alreadyExists:

@@ -60,6 +60,12 @@ it('sends an order again as it was, and gives its status as a word', async () =>
   expect(await draw()).toMatchObject({ status: 'refused', ok: false });
 });
 
+it('refuses a request that is too large for any server at once', async () => {
+  const bank = await bankOf((_, reply) => reply(null, answerOf(BankStatus.CREATED)), 2_000);
+  const opening = bank.openInstitution({ ledger: 1, file: ' '.repeat(5 << 20) });
+  await expect(opening).rejects.toThrow('[invalid_argument] the request is too large');
+});
+
 it('lets long work outlast the retry window, unless the call has a timeout', async () => {
   const windowMs = 2_000;
   const bank = await bankOf(
