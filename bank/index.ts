@@ -4,6 +4,7 @@ export {
   BorrowerCode,
   LaterBorrowerCode,
   LaterOwnCode,
+  OverdraftCode,
   OwnCode,
   TransferCode,
 } from './basics/chart.ts';
@@ -101,6 +102,12 @@ export {
   waive,
   writeOff,
 } from './orders.ts';
+export {
+  type NewOverdraft,
+  type OverdraftStanding,
+  overdraftOf,
+  setOverdraft,
+} from './overdrafts/set.ts';
 export { type Journal, type JournalLine, journal } from './reports/journal.ts';
 export {
   type BalanceSheet,

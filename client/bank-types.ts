@@ -33,12 +33,15 @@ type Methods = typeof Bank.method;
 type Word<Enum> = Exclude<Lowercase<keyof Enum & string>, 'unspecified'>;
 type OfCodec = '$typeName' | '$unknown';
 /** A request that has one of these fields is refused without it. */
-type Needed = 'ledger' | 'id' | 'borrower' | 'customer';
+type Needed<Message> =
+  Message extends MessageShape<Methods['setOverdraft']['input']>
+    ? 'ledger' | 'customer' | 'limit'
+    : 'ledger' | 'id' | 'borrower' | 'customer';
 
 type Given<Message> = {
-  readonly [Name in keyof Message as Name & Needed]: GivenValue<Message[Name]>;
+  readonly [Name in keyof Message as Name & Needed<Message>]: GivenValue<Message[Name]>;
 } & {
-  readonly [Name in keyof Message as Exclude<Name, OfCodec | Needed>]?:
+  readonly [Name in keyof Message as Exclude<Name, OfCodec | Needed<Message>>]?:
     | (Name extends 'note' ? Note : GivenValue<NonNullable<Message[Name]>>)
     | undefined;
 };

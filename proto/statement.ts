@@ -5,7 +5,8 @@ import { bankCodeOf, SPREAD_PARTY } from './bank/ids.ts';
 
 const [CASH, CURRENT, DEPOSIT]: number[] = [OwnCode.cash, BorrowerCode.current, IdEnd.deposit];
 /** The id of every limit account ends with these 32 bits. Books rest on both numbers. */
-const LIMIT_MARK = 0xba4d_0001n;
+export const LIMIT_WORD = 0xba4d_0001;
+const LIMIT_MARK = BigInt(LIMIT_WORD);
 const LIMIT_HASH = 0x9e37_79b9_7f4a_7c15n;
 
 /**

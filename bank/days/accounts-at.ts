@@ -5,7 +5,7 @@ import {
   type EvenkeelClient,
   TransferFlag,
 } from '../../client/index.ts';
-import { BorrowerCode, hasBankId, hasIdEnd, IdEnd } from '../basics/chart.ts';
+import { BorrowerCode, hasBankId, hasIdEnd, IdEnd, OverdraftCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { Institution } from '../institution/institution.ts';
@@ -15,7 +15,7 @@ const PAGE_ROWS = 768;
 /** A runner reads this many units at once, and the others wait. */
 const UNITS_AT_ONCE = 16;
 const ACCOUNTS_AT_ONCE = 16;
-const KEPT_ENDS = [IdEnd.deposit, IdEnd.accrued];
+const KEPT_ENDS = [IdEnd.deposit, IdEnd.accrued, OverdraftCode.overdraftInterest];
 
 interface Scan {
   readonly day: Day;

@@ -7,6 +7,7 @@ import type { Present } from '../institution/institution.ts';
 import { chargeThrough } from '../loans/charge.ts';
 import type { Loan } from '../loans/loan.ts';
 import { unchargedOf } from '../loans/uncharged.ts';
+import { Overdraft } from '../overdrafts/overdraft.ts';
 import type { Turns } from './pace.ts';
 import type { Strays } from './strays.ts';
 
@@ -41,7 +42,12 @@ export class Outcomes {
     return this.strays.apart(batch, work, (item, error) => this.refuse(item, error));
   }
 
-  refuse(of: Loan | Deposit, { message }: Error): void {
+  refuse(of: Loan | Deposit | Overdraft, { message }: Error): void {
+    if (of instanceof Overdraft) {
+      this.refusals.count += 1;
+      this.refusals.first ||= `customer ${of.party}, overdraft: ${message}`;
+      return;
+    }
     const { party, number } = of;
     const [who, what] = of instanceof Deposit ? ['customer', 'deposit'] : ['borrower', 'loan'];
     this.refusals.count += 1;

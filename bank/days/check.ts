@@ -9,6 +9,7 @@ import { termsOn } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
 import { inBatches, principalsSince } from '../loans/uncharged.ts';
 import { forAccountsAt } from './accounts-at.ts';
+import { checkOverdrafts, overdraftsAmong } from './overdrafts.ts';
 import { type Accrued, Payable } from './payable.ts';
 import { chargedAt, type NamedStrays, Strays } from './strays.ts';
 import { isInterestBooked, productsOn, totalsOf } from './totals.ts';
@@ -29,6 +30,9 @@ export interface DayCheck {
   readonly strays?: NamedStrays;
 }
 
+/** So many overdrafts are named whose use is noted wrongly. */
+const MISNOTED_MAX = 20;
+
 /**
  * Compares each code's sum over single accounts with what the day's cut kept, and the accrued interest
  * with what all loans owed then and had not been charged, and likewise for deposits. Both must agree exactly.
@@ -47,6 +51,7 @@ export async function checkDay(
   const accruedId = institution.own('accrued');
   const strays = new Strays(institution, present, day);
   const payable = new Payable(institution, present, day, accrued, strays);
+  const misnoted: string[] = [];
   const archived = await forAccountsAt(institution, { day }, async (accounts) => {
     for (const account of accounts)
       sums.set(account.code, (sums.get(account.code) ?? 0n) + debitBalance(account));
@@ -59,6 +64,11 @@ export async function checkDay(
       seen.owedParts += parts;
     }
     seen.loans += loans.length;
+    for await (const found of overdraftsAmong({ institution, present, day }, accounts, strays)) {
+      const checked = await checkOverdrafts({ institution, present, day }, found, accrued);
+      seen.owedParts += checked.parts;
+      misnoted.push(...checked.wrong.slice(0, MISNOTED_MAX - misnoted.length));
+    }
     const deposits = await payable.add(accounts);
     seen.deposits += deposits;
     // Every unit lists its part of a spread account.
@@ -88,7 +98,7 @@ export async function checkDay(
     wrong.push(
       `accrued interest is ${amount(seen.accrued)}, and the loans owe ${amount(owedParts / UNIT_PARTS)} of it`,
     );
-  wrong.push(...payable.differences());
+  wrong.push(...payable.differences(), ...misnoted);
   const counted = present.terms.some(({ deposit }) => deposit) && { deposits: seen.deposits };
   const skipped = archived.size > 0 && { archivedCodes: [...archived].sort((a, b) => a - b) };
   await strays.addRecords();

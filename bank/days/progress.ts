@@ -15,7 +15,14 @@ import { LOANS_A_BATCH, type Outcomes } from './charging.ts';
 import type { WorkPace } from './pace.ts';
 
 /** The work reads accounts in this order, and within a stage by code and unit. Notes keep these numbers. */
-export const Stage = { repricing: 0, loans: 1, deposits: 2, instalments: 3, arrears: 4 } as const;
+export const Stage = {
+  repricing: 0,
+  loans: 1,
+  deposits: 2,
+  instalments: 3,
+  arrears: 4,
+  overdrafts: 5,
+} as const;
 
 /** No day has this page of the diary. */
 const PROGRESS_PAGE = 0xffff_fffd;

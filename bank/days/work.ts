@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import type { Account } from '../../client/index.ts';
-import { BorrowerCode, debitBalance, LaterBorrowerCode, TransferCode } from '../basics/chart.ts';
+import {
+  BorrowerCode,
+  debitBalance,
+  LaterBorrowerCode,
+  OverdraftCode,
+  TransferCode,
+} from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
 import type { Deposit } from '../deposits/deposit.ts';
@@ -14,6 +20,7 @@ import type { Loan } from '../loans/loan.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { Batches, chargeLines, LOANS_A_BATCH, Outcomes, postDeposits } from './charging.ts';
 import { Collecting } from './collecting.ts';
+import { overdraftsAmong, workOverdrafts } from './overdrafts.ts';
 import type { WorkPace } from './pace.ts';
 import { Progress, Stage } from './progress.ts';
 import { repriceAmong, repriceRefused } from './repricing.ts';
@@ -99,6 +106,8 @@ async function workDay(work: Work): Promise<WorkedDay> {
   for (const code of new Set(codes.sort((a, b) => a - b))) await workDeposits(work, code);
   // What a deposit pays out is there for the instalments of the same day.
   await collectInstalments(work);
+  // Money that was paid in for an instalment goes there before an overdraft's interest can take it.
+  await chargeOverdrafts(work);
   await interest.addCorrections(institution, outcomes.strays);
   await outcomes.strays.addRecords(day);
   const { loans, deposits: count, charges, postings, refusals, strays } = outcomes;
@@ -190,6 +199,17 @@ async function collectInstalments(work: Work): Promise<void> {
     await progress.scan(Stage.arrears, overdue, (some) =>
       collecting.addArrears(some).then(collect),
     );
+}
+
+/** Only accounts that an order has given a limit are read, by their accounts for interest due. */
+async function chargeOverdrafts(work: Work): Promise<void> {
+  const code = OverdraftCode.overdraftInterest;
+  const { balances } = await work.institution.diary.closed(work.day);
+  if (work.institution.version < 3 || !balances.some((one) => one.code === code)) return;
+  await work.progress.scan(Stage.overdrafts, code, async (accounts) => {
+    for await (const found of overdraftsAmong(work, accounts, work.outcomes.strays))
+      await workOverdrafts(work, found);
+  });
 }
 
 /** A reader whose grant leaves out the code sees no account, and would book a total of 0 for good. */

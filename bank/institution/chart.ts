@@ -4,6 +4,7 @@ import {
   LaterBorrowerCode,
   LaterOwnCode,
   NameCode,
+  OverdraftCode,
   OwnCode,
   TransferCode,
 } from '../basics/chart.ts';
@@ -35,12 +36,16 @@ const BANK_CODES = {
   ...NameCode,
   ...LaterOwnCode,
   ...LaterBorrowerCode,
+  ...OverdraftCode,
 };
 const BANK_NAMES: Readonly<Record<keyof typeof BANK_CODES, readonly [string, CodeClass]>> = {
   cash: ['Cash', 'asset'],
   principal: ['Loans to customers', 'asset'],
   interestDue: ['Interest due', 'asset'],
   feesDue: ['Fees due', 'asset'],
+  overdraftInterest: ['Overdraft interest due', 'asset'],
+  overdrawn: ['Overdrawn accounts', 'asset'],
+  overdraftLimit: ['Overdraft limits', 'memo'],
   accrued: ['Accrued interest', 'asset'],
   corrections: ['Corrections in transit', 'asset'],
   current: ['Current accounts', 'liability'],
@@ -74,6 +79,7 @@ export const BANK_CHART: Chart = new Map(
 export const NEWER_CODES: readonly number[] = [
   LaterBorrowerCode.suspense,
   LaterBorrowerCode.ownTerms,
+  ...Object.values(OverdraftCode),
 ];
 
 /** No day has this page of the diary, so earlier releases never read it. */

@@ -6,7 +6,7 @@ import type { Day } from '../basics/dates.ts';
 import { type Booked, bookOnce, derivedId, type Once } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
-import { chargeableOf, endOfCharge, rounded } from '../interest/accrual.ts';
+import { chargeableOf, endOfCharge, type Pricing, rounded } from '../interest/accrual.ts';
 import { roundingOn, type Terms } from '../interest/terms.ts';
 import { type Charged, chargedSoFar, userDataOf } from './charged.ts';
 import { fundedRefund } from './funds.ts';
@@ -104,8 +104,13 @@ export function afterCharges(balances: LoanBalances, charges: readonly Charge[])
   return { ...balances, interest, current };
 }
 
-function chargeAfter(
-  { loan: { contract }, principal, charged }: Uncharged,
+/** Gives the next charge of a credit line or an overdraft. */
+export function chargeAfter(
+  {
+    loan: { contract },
+    principal,
+    charged,
+  }: Pick<Uncharged, 'principal' | 'charged'> & { readonly loan: { readonly contract: Pricing } },
   last: Day,
   terms: readonly Terms[],
 ): Charge {

@@ -11,6 +11,7 @@ import {
   LaterOwnCode,
   LOAN_NUMBER_MAX,
   NUMBERED_CODES,
+  OverdraftCode,
   OwnCode,
   TransferCode,
 } from '../basics/chart.ts';
@@ -37,6 +38,7 @@ export type Booking = Pick<
 
 const { current, principal, interestDue, feesDue, undrawn } = BorrowerCode;
 const { cash, accrued, corrections, interestIncome, losses } = OwnCode;
+const { overdraftInterest } = OverdraftCode;
 
 /**
  * The words for the bank's bookings, by transfer code and by the code of an account that the transfer
@@ -52,7 +54,7 @@ const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
     [interestDue]: 'Interest',
     [feesDue]: 'Fee',
   },
-  [TransferCode.charge]: { [interestDue]: 'Interest' },
+  [TransferCode.charge]: { [interestDue]: 'Interest', [overdraftInterest]: 'Overdraft interest' },
   [TransferCode.refund]: { [accrued]: 'Interest refunded', [interestIncome]: 'Interest refunded' },
   [TransferCode.total]: { [interestIncome]: 'Interest accrued' },
   [TransferCode.backdatedDraw]: { [cash]: 'Loan drawn' },
@@ -76,6 +78,7 @@ const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   [TransferCode.lateCharge]: { [feesDue]: 'Late fee and penalty interest' },
   [TransferCode.suspended]: { [LaterBorrowerCode.suspense]: 'Interest in suspense' },
   [TransferCode.takenOver]: { [principal]: 'Loan imported', [feesDue]: 'Fees imported' },
+  [TransferCode.overdraftInterest]: { [overdraftInterest]: 'Overdraft interest' },
   [TransferCode.memo]: {
     [LaterBorrowerCode.ownTerms]: 'Owed under changed terms',
     [LaterBorrowerCode.overdue]: 'Due and unpaid',
@@ -139,7 +142,7 @@ export function loanNumberOf(booking: Booking): number | null {
   const { ledger, debitAccountId, creditAccountId, userData64 } = booking;
   const isSeen = [debitAccountId, creditAccountId].some((id) => hasBankId(id, ledger, current));
   const isOfLoan = isSeen && userData64 <= LOAN_NUMBER_MAX && plainWordsOf(booking) !== null;
-  return isOfLoan ? Number(userData64) : null;
+  return isOfLoan && booking.code !== TransferCode.overdraftInterest ? Number(userData64) : null;
 }
 
 /** A credit line with a number begins some orders with a higher code. */

@@ -1,4 +1,10 @@
-import { BorrowerCode, NUMBERED_CODES, OwnCode, TransferCode } from '../basics/chart.ts';
+import {
+  BorrowerCode,
+  NUMBERED_CODES,
+  OverdraftCode,
+  OwnCode,
+  TransferCode,
+} from '../basics/chart.ts';
 import { type Booking, bankAccountOf, depositWordsOf } from './line.ts';
 
 /** The subfamilies of loans, by the code of the account that tells what a booking is. */
@@ -47,6 +53,7 @@ export function transactionCodeOf(
 ): [domain: string, family: string, subfamily: string] {
   if (depositWordsOf(booking) !== null) return ['LDAS', 'FTDP', OF_DEPOSITS[booking.code]!];
   const account = bankAccountOf(booking);
+  if (account === OverdraftCode.overdraftInterest) return ['ACMT', 'MDOP', 'INTR'];
   if (account === OwnCode.corrections) return ['LDAS', 'CSLN', isCredit ? 'CAJT' : 'DAJT'];
   if (account !== null && account !== OwnCode.cash) {
     const isDraw = account === BorrowerCode.principal && booking.code === TransferCode.draw;

@@ -6,11 +6,13 @@ import { done } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { addAccountCommands } from '../ledger/account.ts';
 import { type InstitutionFlags, institutionOf, namesOf, withInstitution } from './institutions.ts';
+import { addOverdraft } from './overdraft.ts';
 
 export function register(program: Command): void {
   const account = program.command('account');
   addAccountCommands(account);
   withInstitution(account.command('open <customer> [name...]')).action(open);
+  addOverdraft(account);
 }
 
 function open(customer: string, words: string[], flags: InstitutionFlags): Promise<void> {

@@ -33,8 +33,15 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'account open': [
     "open a customer's current account",
-    "Open the current account of an institution's customer, which cannot be overdrawn, and give it an IBAN or account number. The customer is a party number. Loans and deposits use this account. It is safe to repeat.",
+    "Open the current account of an institution's customer, which cannot be overdrawn without a limit, and give it an IBAN or account number. The customer is a party number. Loans and deposits use this account. It is safe to repeat.",
     'account open 7 DE89 3704 0044 0532 0130 00',
+  ],
+  'account overdraft': [
+    "set or show a current account's overdraft limit",
+    "Let a customer overdraw the current account up to a limit, or end the limit with 0. What is used bears the interest of a loan product, by the day, and that is posted monthly. It is safe to repeat. Without a limit, show the account's overdraft.",
+    'account overdraft 7 2,000.00',
+    'account overdraft 7 500 --product 3',
+    'account overdraft 7',
   ],
   'account create': [
     'create an account',

@@ -23,6 +23,13 @@ export const LaterBorrowerCode = {
   ownTerms: 9031,
 } as const;
 
+/** A current account gets the first two with its first overdraft. Only reports have the third. */
+export const OverdraftCode = {
+  overdraftLimit: 9050,
+  overdraftInterest: 1140,
+  overdrawn: 1141,
+} as const;
+
 /** The institution's own accounts are spread. Each has a code of its own, so a cut has its balance. */
 export const OwnCode = {
   cash: 1010,
@@ -147,6 +154,13 @@ export const TransferCode = {
   takenOver: 44,
   /** Follows the mark of an import, with one of its figures. */
   importDetail: 45,
+  /** An order for an overdraft begins with this transfer of 0, whose `userData128` is the new limit. */
+  overdraftOrder: 50,
+  overdraftLimit: 51,
+  /** Notes what an overdraft has used. overdrafts/use.ts has the layout. */
+  overdraftUse: 52,
+  /** Takes an overdraft's interest from the current account. */
+  overdraftInterest: 53,
   /** At a renewal these two take the interest from a deposit to the current account, as of the day in `userData32`. */
   interestTaken: 65,
   interestPaidOut: 66,

@@ -6,6 +6,7 @@ import {
   LaterBorrowerCode,
   LaterOwnCode,
   NameCode,
+  OverdraftCode,
   OwnCode,
 } from './codes.ts';
 
@@ -24,6 +25,7 @@ const SPARE_MARK = 0xba4c;
 const CUSTOMER_ENDS: ReadonlySet<number> = new Set([
   ...Object.values(BorrowerCode),
   ...Object.values(LaterBorrowerCode),
+  OverdraftCode.overdraftInterest,
   IdEnd.deposit,
   IdEnd.interest,
 ]);
@@ -36,6 +38,7 @@ const RESERVED_ENDS: ReadonlySet<number> = new Set([
   ...Object.values(BorrowerCode).filter((code) => code !== BorrowerCode.current),
   ...Object.values(LaterBorrowerCode),
   ...Object.values(NameCode),
+  OverdraftCode.overdraftInterest,
   OwnCode.accrued,
   OwnCode.corrections,
   OwnCode.granted,

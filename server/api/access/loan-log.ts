@@ -8,6 +8,7 @@ import { NUMBERED_CODES, TransferCode } from '../../../proto/bank/codes.ts';
 import { endOf, isMarked, SPREAD_PARTY } from '../../../proto/bank/ids.ts';
 import { isBanksTransfer } from '../../../proto/bank/transfers.ts';
 import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { LIMIT_WORD } from '../../../proto/statement.ts';
 import { isBarred, type Rights } from '../../core/access/rights.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { transferFieldsAt } from '../../core/gateway/bank-rights.ts';
@@ -17,6 +18,7 @@ const ORDER = ['ledger', 'borrower', 'loan', 'id'];
 /** These calls of the service Bank are logged, each with these fields of its request. */
 const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
   [Bank.method.openAccount, ['ledger', 'customer']],
+  [Bank.method.setOverdraft, ['ledger', 'customer', 'product', 'id']],
   [Bank.method.claimName, ['ledger', 'accountId']],
   [Bank.method.openLoan, [...ORDER, 'product', 'margin', 'rate']],
   [Bank.method.setLimit, ORDER],
@@ -47,6 +49,7 @@ const LOANS_PER_LINE = 16;
 /** The bank library books the same decisions as plain transfers, which begin with these codes. */
 const DECISIONS = new Map<number, string>([
   [TransferCode.newLimit, 'set the limit'],
+  [TransferCode.overdraftOrder, 'set the overdraft limit'],
   [TransferCode.backdatedDraw, 'backdate a draw'],
   [TransferCode.backdatedRepayment, 'backdate a repayment'],
   [TransferCode.reversal, 'reverse a repayment'],
@@ -118,7 +121,8 @@ export function detailOfLoanTransfer(
   rights: Rights,
 ): string | null {
   const { debitAccountId: debit, creditAccountId: credit, codeAndFlags } = TransferWord;
-  if (!isMarked(records[at + debit]!) || !isMarked(records[at + credit]!)) return null;
+  const isBanks = (word: number) => isMarked(word) || word === LIMIT_WORD;
+  if (!isMarked(records[at + debit]!) || !isBanks(records[at + credit]!)) return null;
   const code = records[at + codeAndFlags]! & 0xffff;
   const what =
     DECISIONS.get(code) ??

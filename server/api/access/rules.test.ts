@@ -26,6 +26,7 @@ const TABLE = `
   Ledger/WatchEvents           .      .     x      .      .        .       .             .      .      .
   Ledger/EraseNotes            .      .     .      .      .        .       .             .      .      x
   Bank/OpenAccount             .      .     .      x      .        .       .             .      x      .
+  Bank/SetOverdraft            .      .     .      x      .        .       .             .      x      .
   Bank/OpenDeposit             .      .     .      x      .        .       .             .      x      .
   Bank/CloseDeposit            .      .     .      x      .        .       .             .      x      .
   Bank/CloseYear               .      .     .      x      .        .       .             .      x      .

@@ -44,6 +44,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
   // In a reserved ledger only a lender may make the calls that book.
   ...rows(Bank, {
     openAccount: ['lender', 'writer'],
+    setOverdraft: ['lender', 'writer'],
     openDeposit: ['lender', 'writer'],
     closeDeposit: ['lender', 'writer'],
     closeYear: ['lender', 'writer'],

@@ -17,6 +17,7 @@ import {
   type Renewal,
   readStatement,
   resolveNames,
+  setOverdraft,
 } from '../../../bank/index.ts';
 import { AccountFlag, availableOf, formatId } from '../../../client/index.ts';
 import { limitAccountId } from '../../../proto/statement.ts';
@@ -26,6 +27,7 @@ import {
   type Answerers,
   type Context,
   numberIn,
+  optionalNumberIn,
   pageRowsIn,
   partyIn,
   statusOfWrite,
@@ -70,6 +72,24 @@ export const CUSTOMER_CALLS = {
       balance: `${balance}`,
       available: `${current.flags & AccountFlag.debitsBlocked ? 0n : availableOf(current)}`,
       deposits,
+    };
+  },
+
+  async setOverdraft(request, context) {
+    const asked = {
+      party: partyIn('customer', request.customer),
+      limit: numberIn('limit', request.limit),
+      product: request.product || undefined,
+      id: optionalNumberIn('id', request.id),
+    };
+    const set = await setOverdraft(await context.institution(), asked);
+    return {
+      status: statusOfWrite(set),
+      accountId: `${set.accountId}`,
+      limit: `${set.limit}`,
+      balance: `${set.balance}`,
+      product: set.product ?? 0,
+      interest: `${set.interest}`,
     };
   },
 

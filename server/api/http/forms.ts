@@ -77,6 +77,7 @@ const OPTIONAL = [
   'CloseDepositRequest.penalty',
   'PreviewCloseDepositRequest.penalty',
   'GetStatementRequest.account_id',
+  'SetOverdraftRequest.id',
   'OpenLoanRequest.limit',
   'PreviewChangeRequest.amount',
   'WaiveRequest.amount',

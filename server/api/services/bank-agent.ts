@@ -36,7 +36,7 @@ export class BankAgent extends Caller {
     // Without a ledger, lists and searches are merely empty, but a preview would do all its work.
     if (this.ledgers.length === 0 && this.rule.call === 'Bank/PreviewSchedule')
       throw this.#denied('any ledger');
-    const roles: Role[] = isWrite(this.rule) ? ['reader', 'writer'] : ['reader'];
+    const roles: Role[] = isWrite(this.rule) ? ['reader', 'writer', 'lender'] : ['reader'];
     const grants = this.ledgers.flatMap((one) =>
       roles.map((role) => ({ ...unlimitedGrant(principal.name, role), ledger: one })),
     );

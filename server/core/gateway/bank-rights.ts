@@ -5,9 +5,11 @@ import { isUnnamed } from '../../../ledger/doubt.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { copy, isZero, toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
+import { OverdraftCode } from '../../../proto/bank/codes.ts';
 import {
   bankCodeOf,
   hasDerivedForm,
+  hasIdEnd,
   isDepositId,
   isMarked,
   isReservedId,
@@ -18,6 +20,7 @@ import {
   isBanksTransfer,
   type TransferFields,
 } from '../../../proto/bank/transfers.ts';
+import { isLimitId, LIMIT_WORD, limitAccountId } from '../../../proto/statement.ts';
 import { isBarred, type Rights } from '../access/rights.ts';
 
 const { closingDebit, closingCredit, postPendingTransfer, voidPendingTransfer } = TransferFlag;
@@ -27,17 +30,21 @@ export function isBarredAccount(rights: Rights, records: Uint32Array, at: number
   const ledger = records[at + AccountWord.ledger]!;
   if (!isBarred(rights, ledger)) return false;
   const id = toBigInt(records, at + AccountWord.id);
-  return isReservedId(id) || bankCodeOf(id, ledger) !== null;
+  return isReservedId(id) || isLimitId(id) || bankCodeOf(id, ledger) !== null;
 }
 
 /**
- * True if the transfer or row is the bank's, or closes a deposit, in a ledger that is barred. Blocks
+ * True if the transfer or row is the bank's, changes an overdraft limit or closes a deposit, in a ledger that is barred. Blocks
  * have a role of their own. A customer's payment is told from these by a few of its words.
  */
 export function isBarredTransfer(rights: Rights, records: Uint32Array, at: number): boolean {
   const codeAndFlags = records[at + TransferWord.codeAndFlags]!;
   const flags = codeAndFlags >>> 16;
+  const isOfLimit =
+    records[at + TransferWord.debitAccountId] === LIMIT_WORD ||
+    records[at + TransferWord.creditAccountId] === LIMIT_WORD;
   const isInDoubt =
+    isOfLimit ||
     isReservedWord(records[at + TransferWord.debitAccountId]!) ||
     isReservedWord(records[at + TransferWord.creditAccountId]!) ||
     (flags & (closingDebit | closingCredit)) !== 0 ||
@@ -47,7 +54,18 @@ export function isBarredTransfer(rights: Rights, records: Uint32Array, at: numbe
   const closesDeposit =
     ((flags & closingDebit) !== 0 && isDepositId(transfer.debitAccountId)) ||
     ((flags & closingCredit) !== 0 && isDepositId(transfer.creditAccountId));
-  return isBarred(rights, transfer.ledger) && (closesDeposit || isBanksTransfer(transfer));
+  return (
+    isBarred(rights, transfer.ledger) && (isOfLimit || closesDeposit || isBanksTransfer(transfer))
+  );
+}
+
+/** A lender needs no role `overdrawer` to take an overdraft's interest or its limit from the customer's account. */
+export function isLendersDebit({ lends }: Rights, records: Uint32Array, at: number): boolean {
+  const { debitAccountId: debit, creditAccountId: credit, ledger } = transferFieldsAt(records, at);
+  const isOfOverdraft =
+    credit === limitAccountId(debit) ||
+    (hasIdEnd(credit, OverdraftCode.overdraftInterest) && credit >> 64n === debit >> 64n);
+  return isOfOverdraft && lends.touches(ledger);
 }
 
 /** A row that is no hold may only share its id with the writer's own hold in another unit. */

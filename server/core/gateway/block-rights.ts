@@ -11,6 +11,7 @@ import { toBigInt } from '../../../ledger/u128.ts';
 import { BLOCK_ACCOUNT_MARK, BLOCK_CODE } from '../../../proto/block.ts';
 import type { Rights } from '../access/rights.ts';
 import type { Scope } from '../access/scope.ts';
+import { isLendersDebit } from './bank-rights.ts';
 
 /** A transfer with any other flag may credit less than its amount, or nothing yet. */
 const OF_SURE_CREDITS = TransferFlag.linked | TransferFlag.noted | TransferFlag.overdrawing;
@@ -64,12 +65,15 @@ function flagsAt(records: Uint32Array, at: number): number {
 
 /** Finds the first transfer that needs a role which the caller lacks altogether. */
 export function firstWithoutRole(
-  { roles }: Rights,
+  rights: Rights,
   records: Uint32Array,
   count: number,
 ): { readonly event: number; readonly what: string } | null {
+  const { roles } = rights;
   const [mayBlock, mayBook] = [roles.has('compliance'), roles.has('writer')];
-  const overdraft = roles.has('overdrawer') ? undefined : overdraftsIn(records, count)[0];
+  const overdraft = roles.has('overdrawer')
+    ? undefined
+    : overdraftsIn(records, count).find((at) => !isLendersDebit(rights, records, at));
   for (let event = 0, at = 0; event < count; event += 1, at += RECORD_WORDS) {
     if (isBlocking(records, at)) {
       if (!mayBlock)

@@ -25,6 +25,7 @@ import {
   isBarredAccount,
   isBarredHold,
   isBarredTransfer,
+  isLendersDebit,
   pinToRow,
 } from './bank-rights.ts';
 import {
@@ -329,6 +330,7 @@ export class ScopedGateway implements LedgerGateway {
   #overdrawsOutside(records: Uint32Array, at: number, isInside: IsInside): boolean {
     const { overdraws } = this.#rights;
     if (overdraws.isAll || !isOverdrawing(records, at)) return false;
+    if (isLendersDebit(this.#rights, records, at)) return false;
     return isInside(overdraws, records, at + TransferWord.debitAccountId) !== true;
   }
 

@@ -1,0 +1,174 @@
+import {
+  type Account,
+  AccountFlag,
+  ClientError,
+  limitAccountId,
+  type NewTransfer,
+  TransferFlag,
+} from '../../client/index.ts';
+import { debitBalance, hasIdEnd, OverdraftCode } from '../basics/chart.ts';
+import { type Day, formatDay } from '../basics/dates.ts';
+import { bookOnce, type Once } from '../basics/derived-id.ts';
+import { BankError, refused } from '../basics/error.ts';
+import { isOfOneCustomer } from '../basics/own-fault.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import { dueDatesOn, interestOf } from '../interest/accrual.ts';
+import { chargedSoFar } from '../loans/charged.ts';
+import { chargeOf, chargesOf, paymentOf } from '../overdrafts/interest.ts';
+import { Overdraft } from '../overdrafts/overdraft.ts';
+import {
+  notedUses,
+  noteOf,
+  OVERDRAFTS_A_CALL,
+  principalOf,
+  usedAtCut,
+  usedOn,
+  usesThrough,
+} from '../overdrafts/use.ts';
+import type { Outcomes } from './charging.ts';
+import type { Accrued } from './payable.ts';
+import type { Strays } from './strays.ts';
+import type { DayInterest } from './totals.ts';
+
+/** The work or the check of a closed day. */
+interface OfDay {
+  readonly institution: Institution;
+  readonly present: Present;
+  readonly day: Day;
+}
+
+/** An overdraft with its current account as it is now, and the interest that was due at the day's end. */
+interface Found {
+  readonly overdraft: Overdraft;
+  readonly current: Account;
+  readonly due: bigint;
+}
+
+/** Yields the overdrafts among one unit's accounts of a closed day, as many as fit one call. */
+export async function* overdraftsAmong(
+  { institution, present, day }: OfDay,
+  accounts: readonly Account[],
+  strays: Strays,
+): AsyncGenerator<Found[]> {
+  const own = accounts.filter(({ id }) => hasIdEnd(id, OverdraftCode.overdraftInterest));
+  for (let at = 0; at < own.length; at += OVERDRAFTS_A_CALL) {
+    const some = own.slice(at, at + OVERDRAFTS_A_CALL);
+    const cut = await institution.diary.cutOf(day, institution.unitOf(some[0]!.id));
+    const ids = some.flatMap(({ userData128: id }) => (id === 0n ? [] : [id, limitAccountId(id)]));
+    const others = ids.length === 0 ? [] : await institution.client.lookupAccounts(ids);
+    const find = (id: bigint) =>
+      others.find((one) => one.id === id && one.ledger === some[0]!.ledger && one.timestamp <= cut);
+    const found = some.flatMap((account) => {
+      const overdraft = Overdraft.of(institution, present, account);
+      const current = find(account.userData128);
+      if (overdraft && current && find(limitAccountId(current.id)))
+        return { overdraft, current, due: debitBalance(account) };
+      strays.addAccount(account.id, 'is no overdraft of the bank');
+      return [];
+    });
+    if (found.length > 0) yield found;
+  }
+}
+
+/** Adds up and notes what overdrafts have used on a day, and after a month's last day posts their interest. */
+export async function workOverdrafts(
+  work: OfDay & { readonly interest: DayInterest; readonly outcomes: Outcomes },
+  found: readonly Found[],
+): Promise<void> {
+  const { institution, present, day, interest, outcomes } = work;
+  const overdrafts = found.map(({ overdraft }) => overdraft);
+  const isDue = dueDatesOn(day + 1).includes(1);
+  const charged = isDue || found.some(({ due }) => due > 0n) ? await chargedSoFar(overdrafts) : [];
+  const firsts = overdrafts.map((_, i) => Math.min(day, (charged[i]?.through ?? day) + 1));
+  const [noted, amounts] = await Promise.all([
+    notedUses(overdrafts, firsts, isDue ? undefined : 1),
+    usedAtCut(overdrafts, day, present.today),
+  ]);
+  const notes: [Once, NewTransfer][] = [];
+  const postings = found.map(({ overdraft, current }, i) => {
+    const use = { day, amount: amounts?.[i] ?? usedOn(noted[i]!, day) };
+    if (amounts === null) outcomes.refuse(overdraft, archived(day));
+    if (use.amount !== usedOn(noted[i]!, day)) notes.push(noteOf(overdraft, use));
+    interest.addLoan(overdraft.contract, use.amount);
+    const uses = [...noted[i]!.filter((one) => one.day < day), use];
+    const charges = isDue ? chargesOf(overdraft, charged[i]!, uses, day, present.terms) : [];
+    const before = charged[i] ? debitBalance(charged[i].account) : 0n;
+    const due = charges.reduce((sum, { amount }) => sum + amount, before);
+    return { overdraft, current, due, charges: charges.map((one) => chargeOf(overdraft, one)) };
+  });
+  // All later interest rests on the notes, so the day's work fails without them.
+  const results =
+    notes.length === 0 ? [] : await institution.client.createTransfers(notes.map(([, one]) => one));
+  for (const [i, [once, note]] of notes.entries())
+    if (!results[i]!.ok) await bookOnce(institution, once, note);
+  await Promise.all(
+    postings.map(async ({ overdraft, current, due, charges }) => {
+      try {
+        for (const [once, charge] of charges) {
+          const booked = await bookOnce(institution, once, charge);
+          if (booked === 'created') outcomes.charges += 1;
+        }
+        if (due > 0n) await take(overdraft, current, due);
+      } catch (error) {
+        if (!isOfOneCustomer(error)) throw error;
+        outcomes.refuse(overdraft, error);
+      }
+    }),
+  );
+}
+
+/** Takes interest from the current account, past its limit if need be. Only that needs the role `lender`. */
+async function take(overdraft: Overdraft, current: Account, amount: bigint): Promise<void> {
+  const { client } = overdraft.institution;
+  const what = "the overdraft's interest";
+  if (current.flags & AccountFlag.debitsBlocked)
+    throw new BankError('account_blocked', `${what} is due, and is taken when the block is lifted`);
+  let result = await client.transfer(paymentOf(overdraft, amount));
+  if (result.status === 'exceeds_credits')
+    result = await client
+      .transfer(paymentOf(overdraft, amount, TransferFlag.overdrawing))
+      .catch((error: unknown) => {
+        if (!(error instanceof ClientError) || error.code !== 'permission_denied') throw error;
+        throw new BankError(
+          'refused',
+          `${what} goes past the limit; give the runner the role lender`,
+        );
+      });
+  if (!result.ok) throw refused(what, [result]);
+}
+
+function archived(day: Day): BankError {
+  const text = `${formatDay(day)} was archived before its work, so the use of the day before counts`;
+  return new BankError('archived', text);
+}
+
+/**
+ * Gives the parts of the accrued interest that overdrafts owed at a day's cut, and a line for each whose
+ * use is noted otherwise than its accounts have it.
+ */
+export async function checkOverdrafts(
+  { institution, present: { terms, today }, day }: OfDay,
+  found: readonly Found[],
+  accrued: Accrued,
+): Promise<{ parts: bigint; wrong: string[] }> {
+  const overdrafts = found.map(({ overdraft }) => overdraft);
+  const cut = await institution.diary.cutOf(day, overdrafts[0]!.unit);
+  const charges = await chargedSoFar(overdrafts, cut);
+  const totalled = overdrafts.map(({ contract }) => accrued.get(contract.product)?.through ?? 0);
+  const firsts = charges.map(({ through }, i) => Math.min(through, totalled[i]!) + 1);
+  const uses = await usesThrough(overdrafts, firsts, day, today);
+  const amounts = await usedAtCut(overdrafts, day, today);
+  const checked = { parts: 0n, wrong: [] as string[] };
+  for (const [i, { contract, party }] of overdrafts.entries()) {
+    const { through, carried, dropped } = charges[i]!;
+    const last = Math.max(through, totalled[i]!);
+    const parts = interestOf(terms, contract, principalOf(uses[i]!), firsts[i]!, last);
+    checked.parts += carried + dropped + (totalled[i]! > through ? parts : -parts);
+    const noted = usedOn(uses[i]!, day);
+    if (amounts !== null && amounts[i] !== noted)
+      checked.wrong.push(
+        `customer ${party} has used ${institution.amountText(amounts[i]!)} of an overdraft, and bears interest on ${institution.amountText(noted)}`,
+      );
+  }
+  return checked;
+}

@@ -1,0 +1,102 @@
+/**
+ * This folder keeps the overdrafts of current accounts. A limit is a credit from the account
+ * `limitAccountId(account)`, the lender, so the ledger keeps it with no rule of its own, and what the
+ * ledger finds available is what the customer can spend. The customer's own money is the ledger's
+ * balance less the limit. A limit that docs/recipes/overdraft.ts has made is stored in the same way.
+ * docs/develop/overdrafts.md states the rules for users.
+ */
+import {
+  type Account,
+  AccountFlag,
+  AMOUNT_ALL,
+  ArchivedError,
+  limitAccountId,
+  type NewTransfer,
+  pending,
+  TransferFlag,
+  voidOf,
+} from '../../client/index.ts';
+import { debitBalance, TransferCode } from '../basics/chart.ts';
+import type { Institution } from '../institution/institution.ts';
+import { min } from '../schedule/size.ts';
+
+/** An account and its lender, as of one moment. */
+export interface Funds {
+  readonly account: Account;
+  readonly lender: Account | undefined;
+  readonly limit: bigint;
+  /** The customer's own money, which is below 0 while the account is overdrawn. */
+  readonly balance: bigint;
+}
+
+/** Reads accounts that exist. Each lies in one unit with its lender. */
+export async function readFunds(
+  { client, ledger }: Institution,
+  ids: readonly bigint[],
+): Promise<Funds[]> {
+  const found = await client.lookupAccounts(ids.flatMap((id) => [id, limitAccountId(id)]));
+  const own = found.filter((one) => one.ledger === ledger.number);
+  const byId = new Map(own.map((one) => [one.id, one]));
+  return ids.map((id) => {
+    const [account, lender] = [byId.get(id)!, byId.get(limitAccountId(id))];
+    const limit = lender === undefined ? 0n : debitBalance(lender);
+    return { account, lender, limit, balance: -debitBalance(account) - limit };
+  });
+}
+
+/**
+ * Gives how much of the limit is used, also by holds. A blocked amount keeps the own money that was
+ * there or has come since, so what the customer has spent meanwhile came out of the limit.
+ */
+export async function usedOf({ client }: Institution, funds: Funds): Promise<bigint> {
+  const { account, lender, balance } = funds;
+  let free = balance - account.debitsPending;
+  if (lender !== undefined && account.flags & AccountFlag.amountBlocked) {
+    const { transfers } = await client.accountTransfers(account.id, { blocks: true });
+    const blocks = transfers.filter(({ amount }) => amount > 0n);
+    const blocked = blocks.reduce((sum, { amount }) => sum + amount, 0n);
+    const from = blocks.reduce((first, one) => min(first, one.bookedTimestamp), 2n ** 63n - 1n);
+    let kept = balance;
+    try {
+      for await (const row of client.statement(account.id, { from, side: 'debits' })) {
+        const isPosted = !(row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer));
+        if (isPosted && row.creditAccountId !== lender.id) kept += row.amount;
+      }
+    } catch (error) {
+      if (!(error instanceof ArchivedError)) throw error;
+      kept = blocked;
+    }
+    free += blocked - min(blocked, kept > 0n ? kept : 0n);
+  }
+  return free < 0n ? -free : 0n;
+}
+
+/** Raises an account's limit by the amount, or lowers it by one below 0. */
+export function changeOf({ clock }: Institution, account: Account, amount: bigint): NewTransfer {
+  const lender = limitAccountId(account.id);
+  return {
+    id: clock.newId(),
+    debitAccountId: amount > 0n ? lender : account.id,
+    creditAccountId: amount > 0n ? account.id : lender,
+    amount: amount > 0n ? amount : -amount,
+    ledger: account.ledger,
+    code: TransferCode.overdraftLimit,
+  };
+}
+
+/** Takes back all of the limit, also if it has changed since it was read. This fails while any of it is used. */
+export function endOfLimit(institution: Institution, { account, lender }: Funds): NewTransfer[] {
+  if (lender === undefined) return [];
+  return [{ ...changeOf(institution, account, -AMOUNT_ALL), flags: TransferFlag.balancingCredit }];
+}
+
+/** Holds the limit while these transfers of a chain are booked, so that they find only the customer's own money. */
+export function fromOwnMoney(
+  institution: Institution,
+  funds: Funds,
+  transfers: readonly NewTransfer[],
+): NewTransfer[] {
+  const [hold] = endOfLimit(institution, funds).map((one) => pending(one));
+  if (hold === undefined) return [...transfers];
+  return [hold, ...transfers, voidOf(hold, { id: institution.clock.newId() })];
+}

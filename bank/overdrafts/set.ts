@@ -1,0 +1,191 @@
+import {
+  type Account,
+  AccountFlag,
+  availableOf,
+  formatId,
+  isChainDone,
+  limitAccountId,
+  type NewTransfer,
+  TransferFlag,
+} from '../../client/index.ts';
+import { blockOn } from '../basics/blocked.ts';
+import { OverdraftCode, TransferCode } from '../basics/chart.ts';
+import { createSpare, createUnlessTaken } from '../basics/create-accounts.ts';
+import { sendOnce } from '../basics/derived-id.ts';
+import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { assertParty, findCurrent, idsTaken } from '../customers/current.ts';
+import { businessDay } from '../institution/calendar.ts';
+import type { Institution, Present } from '../institution/institution.ts';
+import { needVersion3 } from '../institution/version.ts';
+import { termsOn } from '../interest/terms.ts';
+import { assertAmount, isWithinLimits } from '../loans/loan.ts';
+import { termsToOpenWith } from '../loans/open.ts';
+import { assertId } from '../loans/order.ts';
+import { untilBooked } from '../loans/version.ts';
+import { endingOfOverdraft } from './interest.ts';
+import { changeOf, type Funds, readFunds, usedOf } from './limit.ts';
+import { Overdraft } from './overdraft.ts';
+
+export interface NewOverdraft {
+  /** The customer's party number. The customer must have a current account. */
+  readonly party: bigint;
+  /** The account may be overdrawn by this much from now on. 0 ends the limit. */
+  readonly limit: bigint;
+  /** The loan product whose terms give the interest. The default is the account's, or else the only one. */
+  readonly product?: number | undefined;
+  /** With an id, a repeat changes nothing even after a later order. */
+  readonly id?: bigint | undefined;
+}
+
+export interface OverdraftStanding {
+  readonly accountId: bigint;
+  readonly limit: bigint;
+  /** The customer's own money, which is below 0 while the account is overdrawn. */
+  readonly balance: bigint;
+  /** Null if no order has given the account a limit. One that the recipe has made bears no interest. */
+  readonly product: number | null;
+  /** The interest of closed days that has not been taken from the account yet. */
+  readonly interest: bigint;
+}
+
+const WHAT = 'the overdraft limit';
+
+export async function overdraftOf(
+  institution: Institution,
+  party: bigint,
+): Promise<OverdraftStanding> {
+  const [present, funds] = await Promise.all([institution.present(), fundsOf(institution, party)]);
+  const overdraft = await Overdraft.find(institution, present, party);
+  const { interest } = await endingOfOverdraft(institution, present, funds);
+  const { account, limit, balance } = funds;
+  const product = overdraft?.contract.product ?? null;
+  return { accountId: account.id, limit, balance, product, interest };
+}
+
+/** Gives a current account a limit, changes it or ends it. `isNew` is false for a repeat, which changes nothing. */
+export async function setOverdraft(
+  institution: Institution,
+  asked: NewOverdraft,
+): Promise<OverdraftStanding & { readonly isNew: boolean }> {
+  const { party, limit, id } = asked;
+  if (limit < 0n) throw new BankError('bad_input', 'limit: must be 0 or more');
+  if (limit > 0n) assertAmount('limit', limit);
+  if (id !== undefined) assertId('id', id);
+  const isNew = await untilBooked(WHAT, () => book(institution, asked));
+  return { ...(await overdraftOf(institution, party)), isNew };
+}
+
+/** Gives null if others have changed the account since it was read. */
+async function book(institution: Institution, asked: NewOverdraft): Promise<boolean | null> {
+  const { client, clock, ledger } = institution;
+  const { party, limit, id } = asked;
+  const [present, funds] = await Promise.all([institution.present(), fundsOf(institution, party)]);
+  const { account, lender } = funds;
+  const head = {
+    id: id ?? clock.newId(),
+    debitAccountId: institution.own('granted'),
+    creditAccountId: limitAccountId(account.id),
+    amount: 0n,
+    ledger: ledger.number,
+    code: TransferCode.overdraftOrder,
+    userData128: limit,
+  };
+  const known = await Overdraft.find(institution, present, party);
+  const product = productOf(institution, present, known, asked);
+  const [booked] = id === undefined ? [] : await client.lookupTransfers([id]);
+  if (booked?.creditAccountId === head.creditAccountId && booked.userData128 === limit)
+    return false;
+  if (booked !== undefined)
+    throw new BankError(
+      'id_used',
+      `id: ${formatId(id!)} was used for something else; use a new one`,
+    );
+  if (limit === funds.limit && product === null && id === undefined) return false;
+  const change = await checkedChange(institution, funds, limit);
+  if (product !== null) await needVersion3(institution);
+  if (lender === undefined) await createLender(institution, account);
+  if (product !== null) {
+    const made = Overdraft.newAccount(institution, account.id, product, present.today);
+    await createSpare(client, "the overdraft's account", [made]);
+  }
+  // The lender's sums only grow, so of two orders that have read the same limit the ledger books one.
+  const name = `the limit of account ${account.id} after ${lender?.debitsPosted ?? 0}/${lender?.creditsPosted ?? 0}`;
+  const once = { day: 0, name, account: head.creditAccountId };
+  const mark = { ...head, code: TransferCode.overdraftLimit, userData128: 0n };
+  if (change === null) return isWithinLimits(WHAT, head.id, [await client.transfer(head)]);
+  const results = await sendOnce(institution, once, [head, mark, change], 1);
+  const isOvertaken = !isChainDone(results) && /^exists($|_with)/.test(reasonOf(results));
+  return !isOvertaken && isWithinLimits(WHAT, head.id, results) ? true : null;
+}
+
+async function fundsOf(institution: Institution, party: bigint): Promise<Funds> {
+  assertParty('customer', party);
+  const current = await findCurrent(institution, party);
+  if (current !== undefined) return (await readFunds(institution, [current.id]))[0]!;
+  throw new BankError(
+    'account_unknown',
+    `customer: ${formatId(party)} has no current account with ${institution.ledger.currency}, and only such an account can have a limit; 'evenkeel account open' makes one`,
+  );
+}
+
+/** Gives the product of the overdraft that the order begins, or null if it begins none. */
+function productOf(
+  institution: Institution,
+  present: Present,
+  known: Overdraft | null,
+  { limit, product }: NewOverdraft,
+): number | null {
+  const refuse = (text: string) => new BankError('product_unknown', `product: ${text}`);
+  if (known !== null && product !== undefined && product !== known.contract.product)
+    throw new BankError(
+      'account_differs',
+      `product: the account's overdraft has product ${known.contract.product} for good; leave it out`,
+    );
+  if (known !== null || limit === 0n) return null;
+  const day = businessDay(institution, present.today);
+  const fitting = [...new Set(present.terms.map((one) => one.product))].filter((one) => {
+    const terms = termsOn(present.terms, one, day);
+    return terms !== undefined && !terms.deposit && terms.dayCount !== 'MONTH/12';
+  });
+  if (product !== undefined) {
+    termsToOpenWith(institution, present, product);
+    if (fitting.includes(product)) return product;
+    throw refuse(`${product} counts by MONTH/12, and an overdraft by the day; take another`);
+  }
+  if (fitting.length === 1) return fitting[0]!;
+  throw refuse(
+    fitting.length === 0
+      ? "an overdraft takes its rate from a loan product, and there is none; add one with 'evenkeel bank open'"
+      : `missing; name the one of the loan products ${fitting.join(', ')} whose rate the overdraft bears`,
+  );
+}
+
+/** Gives the transfer that brings the limit about, or null if it is there. Throws if the account can't take it. */
+async function checkedChange(
+  institution: Institution,
+  funds: Funds,
+  limit: bigint,
+): Promise<NewTransfer | null> {
+  const { account } = funds;
+  if (limit > 0n && account.flags & AccountFlag.closed)
+    throw refused(WHAT, [{ status: 'credit_account_already_closed' }]);
+  if (limit === funds.limit) return null;
+  const change = changeOf(institution, account, limit - funds.limit);
+  const block = blockOn(WHAT, [change], [account]);
+  if (block !== null) throw block;
+  if (limit > funds.limit || change.amount <= availableOf(account)) return change;
+  const used = await usedOf(institution, funds);
+  // A blocked amount that is more than the account has stands in the way, and uses nothing.
+  if (used <= limit) return { ...change, flags: TransferFlag.overdrawing };
+  throw new BankError(
+    'over_limit',
+    `limit: ${institution.amountText(used)} are used, with holds; take at least that, or have ${institution.amountText(used - limit)} paid in first`,
+  );
+}
+
+async function createLender({ client }: Institution, { id, ledger }: Account): Promise<void> {
+  const flags = AccountFlag.creditsMustNotExceedDebits;
+  const lender = { id: limitAccountId(id), ledger, code: OverdraftCode.overdraftLimit, flags };
+  if (!(await createUnlessTaken(client, "the limit's account", [lender], { isSpare: false })))
+    idsTaken(id >> 64n);
+}

@@ -1,0 +1,113 @@
+// The payments of a current account are many, and get archived. So the day's work notes what an overdraft
+// has used whenever that differs from the day before, and interest rests on these notes. One is a transfer
+// of 0 with the day in `userData32` and the amount in `userData128`.
+import { ArchivedError, limitAccountId, type NewTransfer } from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
+import { type Day, daysFrom } from '../basics/dates.ts';
+import { derivedId, isDerivedFrom, type Once } from '../basics/derived-id.ts';
+import type { Principal } from '../interest/accrual.ts';
+import type { Bearer } from '../loans/charged.ts';
+import { principalsSince } from '../loans/uncharged.ts';
+import type { Overdraft } from './overdraft.ts';
+
+/** So much was used at the end of this day, and of those after it. Lists of these ascend by day. */
+export interface Use {
+  readonly day: Day;
+  readonly amount: bigint;
+}
+
+/** Each has two accounts to read, and one call takes 256. */
+export const OVERDRAFTS_A_CALL = 128;
+
+export function usedOn(uses: readonly Use[], day: Day): bigint {
+  return uses.findLast((one) => one.day <= day)?.amount ?? 0n;
+}
+
+export function principalOf(uses: readonly Use[]): Principal {
+  const movements = uses.map(({ day, amount }, i) => {
+    return { day, countsFrom: day, amount: amount - (uses[i - 1]?.amount ?? 0n) };
+  });
+  return { opening: 0n, movements };
+}
+
+export function noteOf(overdraft: Overdraft, { day, amount }: Use): [Once, NewTransfer] {
+  const account = overdraft.account('interestDue');
+  const name = `the use of account ${account}`;
+  const note = overdraft.transfer(TransferCode.overdraftUse, derivedId(day, name, 0), 0n);
+  return [
+    { day, name, account },
+    { ...note, userData32: day, userData128: amount },
+  ];
+}
+
+/** Reads the notes of one unit's overdrafts, back to those that tell of these days. */
+export async function notedUses(
+  overdrafts: readonly Overdraft[],
+  firsts: readonly Day[],
+  limit = 32,
+): Promise<Use[][]> {
+  const { client } = overdrafts[0]!.institution;
+  const ids = overdrafts.map((one) => one.account('interestDue'));
+  const query = { code: TransferCode.overdraftUse, reversed: true, limit };
+  const all: Use[][] = [];
+  for (const [i, first] of (await client.statementPages(ids, query)).entries()) {
+    const uses: Use[] = [];
+    for (let page = first; ; ) {
+      for (const { id, userData32: day, userData128: amount } of page.transfers)
+        if (day > 0 && isDerivedFrom(id, day)) uses.push({ day, amount });
+      const pageToken = page.nextPageToken;
+      if (pageToken === null || uses.some(({ day }) => day <= firsts[i]!)) break;
+      page = await client.accountTransfers(ids[i]!, { ...query, limit: 256, pageToken });
+    }
+    all.push(uses.sort((a, b) => a.day - b.day));
+  }
+  return all;
+}
+
+/**
+ * Works out from their accounts what one unit's overdrafts had used at the end of a closed day. That
+ * includes what went beyond a limit, and is 0 without one. Gives null if the day is archived.
+ */
+export async function usedAtCut(
+  overdrafts: readonly Overdraft[],
+  day: Day,
+  today: Day,
+): Promise<bigint[] | null> {
+  const { institution, unit } = overdrafts[0]!;
+  const cut = await institution.diary.cutOf(day, unit);
+  const bearers = overdrafts.flatMap((one): Bearer[] => {
+    const { contract, chargedSide } = one;
+    const lender = limitAccountId(one.account('principal'));
+    return [one, { institution, unit, contract, chargedSide, account: () => lender }];
+  });
+  try {
+    const balances = await principalsSince(bearers, [day + 1], today);
+    return overdrafts.map(({ timestamp }, i) => {
+      const limit = balances[2 * i + 1]!.opening;
+      const used = balances[2 * i]!.opening + limit;
+      return timestamp <= cut && limit > 0n && used > 0n ? used : 0n;
+    });
+  } catch (error) {
+    if (error instanceof ArchivedError) return null;
+    throw error;
+  }
+}
+
+/** Works as `notedUses` through the closed day `last`, also if the day's work has not come that far. */
+export async function usesThrough(
+  overdrafts: readonly Overdraft[],
+  firsts: readonly Day[],
+  last: Day,
+  today: Day,
+): Promise<Use[][]> {
+  const { institution } = overdrafts[0]!;
+  const worked = (await institution.diary.newest(TransferCode.worked)) ?? institution.firstDay - 1;
+  const noted = await notedUses(overdrafts, firsts);
+  const all = noted.map((uses) => uses.filter(({ day }) => day <= worked));
+  for (const day of daysFrom(worked + 1, last)) {
+    const amounts = await usedAtCut(overdrafts, day, today);
+    for (const [i, uses] of all.entries())
+      uses.push({ day, amount: amounts?.[i] ?? usedOn(noted[i]!, day) });
+  }
+  return all;
+}

@@ -1,0 +1,274 @@
+import { describe, expect, it } from 'vitest';
+import {
+  checkDay,
+  Institution,
+  OverdraftCode,
+  openInstitution,
+  overdraftOf,
+  parseCharter,
+  readStatement,
+  setOverdraft,
+  TransferCode,
+  workDays,
+} from '../bank/index.ts';
+import { endingOfOverdraft } from '../bank/overdrafts/interest.ts';
+import { readFunds } from '../bank/overdrafts/limit.ts';
+import {
+  AccountFlag,
+  block,
+  blockAccount,
+  blockAmount,
+  chain,
+  id,
+  isChainDone,
+  liftOf,
+  limitAccountId,
+  TransferFlag,
+} from '../client/index.ts';
+import { changeLimit } from '../docs/recipes/overdraft.ts';
+import { startGuarded } from './bank-guarded.ts';
+import { FIRST, newBank, refusal, SAVINGS, TERMS } from './bank-setup.ts';
+
+const { root, clientOf, callsOf } = await startGuarded();
+/** The runner has no role `overdrawer`. */
+const client = await clientOf('runner', ['operator', 'reader', 'writer', 'lender', 'compliance']);
+const cards = await clientOf('cards', ['reader', 'writer', 'overdrawer']);
+const clerk = await clientOf('clerk', ['reader', 'lender']);
+const message = (asked: Promise<unknown>) => asked.then(String, (error: Error) => error.message);
+let ledgers = 10_000;
+
+/** Its days count from 2024-01-01, and it begins on that of `start`. */
+async function bankOf(terms: object[] = [TERMS, SAVINGS], start = 27) {
+  const ledger = ++ledgers;
+  const firstDay = `2024-01-${`${start + 1}`.padStart(2, '0')}`;
+  const dated = terms.map((one) => ({ ...one, from: firstDay }));
+  const bank = await newBank(client, ledger, { terms: dated, firstDay });
+  const { institution } = bank;
+  const cash = institution.own('cash');
+  await client.createAccounts([blockAccount(ledger)]);
+  const customer = async (money: bigint, limit: bigint, unit = 1) => {
+    const { party, accountId } = await bank.customer(money, unit);
+    const set = (to: bigint, more = {}) => setOverdraft(institution, { party, limit: to, ...more });
+    if (limit > 0n) await set(limit);
+    return {
+      ...{ party, accountId, set },
+      spend: (amount: bigint, more = {}) => bank.pay(accountId, cash, amount, more),
+      payIn: (amount: bigint) => bank.pay(cash, accountId, amount),
+      standing: () => overdraftOf(institution, party),
+    };
+  };
+  const byRecipe = async (account: bigint, amount: bigint) => {
+    const [limit, flags] = [limitAccountId(account), AccountFlag.creditsMustNotExceedDebits];
+    await client.createAccounts([{ id: limit, ledger, code: 201, flags }]);
+    expect(await changeLimit(client, { account, limit, ledger }, id(), amount)).toBe(true);
+  };
+  const overdraw = (debitAccountId: bigint, amount: bigint) =>
+    cards.transfer({
+      ...{ id: id(), debitAccountId, creditAccountId: cash, amount, ledger, code: 99 },
+      flags: TransferFlag.overdrawing,
+    });
+  return { ...bank, ledger, customer, byRecipe, overdraw };
+}
+
+describe('a limit', () => {
+  it('can be spent to the last cent, is changed once by each order, and ends with 0', async () => {
+    const one = await (await bankOf()).customer(100_00n, 0n);
+    const order = { id: id() };
+    expect(await one.set(2_000_00n, order)).toMatchObject({ isNew: true, balance: 100_00n });
+    expect(await one.set(2_000_00n)).toMatchObject({ isNew: false, limit: 2_000_00n, product: 1 });
+    expect([await one.spend(2_100_01n), await one.spend(600_00n)]).toEqual([
+      'exceeds_credits',
+      'created',
+    ]);
+    expect(await one.spend(50_00n, { flags: TransferFlag.pending, timeout: 0 })).toBe('created');
+    expect(await message(one.set(0n))).toMatch(/^limit: 550\.00 .* are used.*550\.00 .* paid in/);
+    expect(await refusal(one.set(549_99n))).toBe('over_limit');
+    expect(await one.set(550_00n)).toMatchObject({ limit: 550_00n, balance: -500_00n });
+    expect(await one.set(2_000_00n, order)).toMatchObject({ isNew: false, limit: 550_00n });
+    expect(await refusal(one.set(3_000_00n, order))).toBe('id_used');
+    await one.payIn(550_00n);
+    expect(await one.set(0n)).toMatchObject({ isNew: true, limit: 0n, balance: 50_00n });
+    expect(await one.spend(1n)).toBe('exceeds_credits');
+  });
+
+  it('is that of one of the orders that come at once', async () => {
+    const one = await (await bankOf()).customer(0n, 0n);
+    const limits = [100n, 1_000n, 10_000n, 100n];
+    await Promise.all(limits.map((limit) => one.set(limit)));
+    expect(limits).toContain((await one.standing()).limit);
+  });
+
+  it('needs a product beyond doubt, and a refusal leaves nothing behind', async () => {
+    const bank = await bankOf([TERMS, { ...TERMS, product: 2 }, SAVINGS]);
+    const one = await bank.customer(0n, 0n);
+    expect(await message(one.set(1n))).toMatch(/^product: missing; .* 1, 2 whose/);
+    expect(await message(one.set(1n, { product: 7 }))).toMatch(/^product: 7 is for deposits/);
+    expect(await message(one.set(-1n))).toMatch(/^limit:/);
+    expect(await message(setOverdraft(bank.institution, { party: 5n, limit: 1n }))).toMatch(
+      /^customer: .* no current account/,
+    );
+    expect(await one.set(0n)).toMatchObject({ isNew: false });
+    expect(bank.institution.version).toBe(2);
+    expect(await client.lookupAccounts([limitAccountId(one.accountId)])).toEqual([]);
+    await one.set(1n, { product: 2 });
+    expect(bank.institution.version).toBe(3);
+    expect(await one.set(2n)).toMatchObject({ product: 2 });
+    expect(await refusal(one.set(3n, { product: 1 }))).toBe('account_differs');
+  });
+
+  it("of the recipe's bears no interest until an order takes it over", async () => {
+    const bank = await bankOf();
+    const one = await bank.customer(0n, 0n);
+    await bank.byRecipe(one.accountId, 2_000_00n);
+    await one.spend(1_000_00n);
+    await bank.close(27);
+    expect(await one.set(2_000_00n)).toMatchObject({ isNew: true, interest: 0n });
+    await bank.work();
+    await bank.liveThrough(30);
+    expect(await one.standing()).toMatchObject({ limit: 2_000_00n, balance: -1_003_00n });
+  });
+
+  it('is lowered under a blocked amount, but not below what was spent meanwhile', async () => {
+    const bank = await bankOf();
+    const [spender, idle] = [
+      await bank.customer(1_000_00n, 2_000_00n),
+      await bank.customer(100_00n, 2_000_00n),
+    ];
+    const garnish = (accountId: bigint, amount: bigint) =>
+      client.transfer(
+        blockAmount({ id: id(), accountId, ledger: bank.ledger, amount, reason: 'M' }),
+      );
+    await garnish(spender.accountId, 1_000_00n);
+    await garnish(idle.accountId, 5_000_00n);
+    expect(await spender.spend(2_000_01n)).toBe('exceeds_credits');
+    await spender.spend(600_00n);
+    expect(await message(spender.set(599_99n))).toMatch(/^limit: 600\.00 .* are used/);
+    expect(await spender.set(600_00n)).toMatchObject({ limit: 600_00n });
+    expect(await idle.set(0n)).toMatchObject({ limit: 0n, balance: 100_00n });
+  });
+
+  it('is given by a lender alone in a reserved ledger, and logged', async () => {
+    const bank = await bankOf();
+    const { ledger, institution } = bank;
+    await root.reserveLedger({ ledger });
+    const [one, other] = [await bank.customer(0n, 0n), await bank.customer(0n, 0n)];
+    const request = { ledger, customer: one.party, limit: 500_00n };
+    expect(await refusal(cards.bank.setOverdraft(request))).toBe('permission_denied');
+    expect(await clerk.bank.setOverdraft(request)).toMatchObject({ status: 'created' });
+    expect(await clerk.bank.setOverdraft(request)).toMatchObject({ status: 'exists' });
+    expect((await callsOf('clerk')).at(-1)).toMatchObject({ call: 'Bank/SetOverdraft' });
+    const account = { account: one.accountId, limit: limitAccountId(one.accountId), ledger };
+    const lender = { id: limitAccountId(other.accountId), ledger, code: 201 };
+    const asked = [
+      changeLimit(cards, account, id(), 1n),
+      changeLimit(cards, account, id(), -1n),
+      cards.createAccounts([lender]),
+      bank.pay(one.accountId, institution.own('cash'), 1n, { flags: TransferFlag.overdrawing }),
+    ];
+    for (const code of await Promise.all(asked.map(refusal)))
+      expect(code).toBe('permission_denied');
+    await other.set(1n);
+    expect((await callsOf('runner')).at(-1)!.detail).toMatch(/^set the overdraft limit by/);
+  });
+});
+
+describe('interest', () => {
+  // https://rechneronline.de/geld/dispo.php: 500 EUR for 20 days at 11.5 % cost 3.19 EUR, with 360 days a year.
+  it('is that of a published example', async () => {
+    const bank = await bankOf([{ ...TERMS, rate: '11.5%', rounding: 'nearest' }], 9);
+    const one = await bank.customer(100_00n, 2_000_00n);
+    await one.spend(600_00n);
+    await bank.liveThrough(28);
+    await one.payIn(600_00n);
+    await bank.liveThrough(30);
+    const asked = { accountId: one.accountId, from: FIRST, limit: 10 };
+    const { lines, ...statement } = await readStatement(bank.institution, asked);
+    expect(statement).toMatchObject({ closing: 96_81n, overdraftLimit: 2_000_00n });
+    expect(lines.map(({ amount }) => amount)).toEqual([100_00n, -600_00n, 600_00n, -3_19n]);
+    expect(lines.at(-1)).toMatchObject({
+      description: 'Overdraft interest',
+      bookingDay: '2024-02-01',
+    });
+    await bank.liveThrough(31);
+  });
+
+  it('follows the end of each day and each rate, and is posted once by runners that are late', async () => {
+    const bank = await bankOf();
+    const later = { ...TERMS, from: '2024-01-31', rate: '72%' };
+    const negative = { ...TERMS, from: '2024-02-01', rate: '-36%' };
+    await openInstitution(client, parseCharter({ ...bank.file, terms: [later, negative] }));
+    const [one, idle] = [await bank.customer(0n, 5_000_00n), await bank.customer(0n, 5_000_00n, 2)];
+    for (const [i, change] of [1_000_00n, 2_000_00n, -3_500_00n, 1_500_00n, 0n].entries()) {
+      await one.spend(1_000_00n);
+      await one.payIn(1_000_00n);
+      await (change < 0n ? one.payIn(-change) : one.spend(change));
+      await bank.close(27 + i);
+    }
+    expect(await one.standing()).toMatchObject({ balance: -1_000_00n, interest: 6_00n });
+    const other = await Institution.load(client, bank.institution.ledger);
+    const resumed = Array.fromAsync(workDays(other, undefined, undefined, { resumes: true }));
+    const [days] = await Promise.all([bank.work(), resumed]);
+    const totals = new Map([1_00n, 3_00n, 0n, 2_00n, 0n].map((sum, i) => [FIRST + 27 + i, sum]));
+    for (const { day, totals: own } of days) expect(own[0]!.amount).toBe(totals.get(day));
+    await bank.liveThrough(32);
+    for (const day of totals.keys()) expect((await checkDay(other, day)).wrong).toEqual([]);
+    expect(await one.standing()).toMatchObject({ balance: -1_006_00n, interest: 0n });
+    expect(await idle.standing()).toMatchObject({ balance: 0n, interest: 0n });
+    expect(await bank.balance(bank.institution.own('interestIncome'))).toBe(6_00n);
+  });
+
+  it('is posted at the limit and under blocks', async () => {
+    const bank = await bankOf();
+    const { ledger } = bank;
+    const all = await Promise.all([1, 2, 1].map((unit) => bank.customer(0n, 1_000_00n, unit)));
+    for (const one of all) await one.spend(1_000_00n);
+    const garnished = { id: id(), accountId: all[1]!.accountId, ledger, reason: 'Court' };
+    const frozen = block({ ...garnished, id: id(), accountId: all[2]!.accountId, sides: 'debits' });
+    await client.createTransfers([blockAmount({ ...garnished, amount: 9_000_00n }), frozen]);
+    await bank.liveThrough(29);
+    await bank.close(30);
+    const [worked] = await bank.work();
+    expect(worked).toMatchObject({ charges: 3, refusals: { count: 1 } });
+    expect(worked!.refusals.first).toMatch(/overdraft: .* when the block is lifted/);
+    const balances = () => Promise.all(all.map(async (one) => (await one.standing()).balance));
+    expect(await balances()).toEqual([-1_004_00n, -1_004_00n, -1_000_00n]);
+    await client.transfer(liftOf(frozen, { id: id() }));
+    await bank.liveThrough(31);
+    expect(await balances()).toEqual([-1_004_00n, -1_004_00n, -1_004_00n]);
+  });
+
+  it('is all posted by the transfers that end an overdraft, also before the work of its days', async () => {
+    const bank = await bankOf();
+    const { institution } = bank;
+    const one = await bank.customer(0n, 2_000_00n);
+    await one.spend(1_000_00n);
+    await bank.liveThrough(28);
+    for (const day of [29, 30, 31]) await bank.close(day);
+    await one.payIn(1_100_00n);
+    const [funds] = await readFunds(institution, [one.accountId]);
+    const ending = await endingOfOverdraft(institution, await institution.present(), funds!);
+    expect(ending.interest).toBe(5_00n);
+    expect(isChainDone(await client.createTransfers(chain(ending.transfers)))).toBe(true);
+    await bank.close(32);
+    expect(await bank.wrong()).toEqual([]);
+    await bank.work();
+    await bank.liveThrough(33);
+    expect(await one.standing()).toMatchObject({ limit: 0n, balance: 95_00n, interest: 0n });
+  });
+
+  it('is checked against the accounts', async () => {
+    const bank = await bankOf();
+    const { institution, ledger } = bank;
+    await (await bank.customer(0n, 2_000_00n)).spend(1_000_00n);
+    await bank.liveThrough(28);
+    const code = OverdraftCode.overdraftInterest;
+    const [due] = await Array.fromAsync(client.queryAccounts({ ledger, code }));
+    const [note] = await Array.fromAsync(client.statement(due!.id));
+    const forged = { id: note!.id + (86_400_000n << 80n), code: TransferCode.overdraftUse };
+    const used = { ...forged, userData32: FIRST + 28, userData128: 700_00n };
+    await bank.pay(due!.id, institution.own('accrued'), 0n, used);
+    expect(await bank.wrong()).toEqual([expect.stringMatching(/used 1000\.00 .* on 700\.00/)]);
+    await bank.close(29);
+    expect(await bank.wrong()).toEqual(['accrued interest is 2.00, and the loans owe 1.70 of it']);
+  });
+});
