@@ -70,7 +70,7 @@ export { openLoan } from './loans/open.ts';
 export type { Order, OrderNote, Receipt } from './loans/order.ts';
 export { dayOfOpening, dayOfOrder } from './loans/order-day.ts';
 export { payOffOfLine } from './loans/standing.ts';
-export type { Waiver } from './loans/waiver.ts';
+export type { FeeRefund, Waiver } from './loans/waiver.ts';
 export { type Claim, claimName } from './names/claim.ts';
 export {
   allNames,
@@ -92,6 +92,7 @@ export {
   draw,
   previewChange,
   previewRepayment,
+  refundFee,
   repay,
   reverseRepayment,
   type Standing,
@@ -121,6 +122,7 @@ export { type ClosedYear, closeYear } from './reports/year-end.ts';
 export type { Agreement, Schedule } from './schedule/agreement.ts';
 export type { Change } from './schedule/change.ts';
 export type { Instalment } from './schedule/course.ts';
+export type { Fee } from './schedule/fees.ts';
 export { type NewSchedule, type Plan, type PlanRequest, planLoan } from './schedule/plan.ts';
 export { formatEvery, parseDayCount, parseEvery, parseRounding } from './schedule/text.ts';
 export {

@@ -20,6 +20,7 @@ import {
   changeOrder,
   type NewTerms,
   paidOut,
+  refundStep,
   repriceStep,
   type Undoing,
   undoStep,
@@ -46,7 +47,7 @@ import { type Repaid, repaidBy, repayLine } from './loans/repay.ts';
 import { repriceLine } from './loans/reprice.ts';
 import { type Reversal, reverseOnLine } from './loans/reverse.ts';
 import { type LineStanding, standingOfLine } from './loans/standing.ts';
-import { type Waiver, waiveOnLine } from './loans/waiver.ts';
+import { type FeeRefund, refundOnLine, type Waiver, waiveOnLine } from './loans/waiver.ts';
 import { undoWriteOffOfLine, type WriteOff, writeOffLine } from './loans/write-off.ts';
 
 export interface Standing extends LineStanding {
@@ -201,12 +202,23 @@ export async function waive(
   loan: Loan,
   waiver: Waiver,
 ): Promise<Receipt & { readonly amount: bigint }> {
-  assertOrder({ ...waiver, amount: waiver.amount ?? 1n });
   if (waiver.debt !== 'fees' && waiver.debt !== 'interest')
     throw new BankError('bad_input', 'debt: must be fees or interest');
-  if (!waiver.note?.text?.trim())
-    throw new BankError('bad_input', 'reason: missing; a waiver needs one');
+  if (waiver.debt === 'interest' && waiver.fee !== undefined)
+    throw new BankError('bad_input', 'fee: a waiver of interest has none; leave it out');
+  assertRelief(loan, waiver, 'a waiver');
   return (isLine(loan) ? waiveOnLine : waiveStep)(loan, waiver);
+}
+
+/** Gives fees that were paid, late charges too, back to the current account. The receipt has the amount. */
+export async function refundFee(
+  loan: Loan,
+  refund: FeeRefund,
+): Promise<Receipt & { readonly amount: bigint }> {
+  if (refund.amount === undefined && !refund.all)
+    throw new BankError('bad_input', 'amount: missing; give it, or all');
+  assertRelief(loan, refund, 'a refund');
+  return (isLine(loan) ? refundOnLine : refundStep)(loan, refund);
 }
 
 /** Cancels a loan that was never paid out. A credit line gets the limit 0. */
@@ -219,7 +231,7 @@ export async function cancelLoan(loan: Loan, order: WriteOff): Promise<Receipt> 
   return setLimitOfLine(loan, { id: order.id, limit: 0n }, order.note);
 }
 
-/** Takes back a write-off, or on an instalment loan also new terms or a waiver. */
+/** Takes back a write-off, or on an instalment loan also new terms, a waiver or a refund. */
 export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> {
   assertId('id', undoing.id);
   assertId('order', undoing.orderId ?? 1n);
@@ -282,6 +294,19 @@ function assertSchedule(loan: Loan, field: string): void {
     throw new BankError(
       'bad_input',
       `${field}: loan ${loan.number} is a credit line, and has no schedule; change its limit, or its product's rate`,
+    );
+}
+
+function assertRelief(loan: Loan, order: FeeRefund, what: string): void {
+  assertOrder({ ...order, amount: order.amount ?? 1n });
+  if (order.all && order.amount !== undefined)
+    throw new BankError('bad_input', 'amount: give either this or all');
+  if (!order.note?.text?.trim())
+    throw new BankError('bad_input', `reason: missing; ${what} needs one`);
+  if (order.fee !== undefined && isLine(loan))
+    throw new BankError(
+      'bad_input',
+      "fee: a credit line's fees have no names; give an amount alone",
     );
 }
 

@@ -31,6 +31,7 @@ export type BankErrorCode =
   | 'loan_ended'
   | 'loan_paid_out'
   | 'more_than_owed'
+  | 'more_than_paid'
   | 'order_unknown'
   | 'id_used'
   | 'id_too_old'

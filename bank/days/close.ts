@@ -8,6 +8,7 @@ import type { ClosedDay } from '../diary/diary.ts';
 import { balanceEntry, type Cut, closedEntry, cutEntry, type Entry } from '../diary/entries.ts';
 import { isRehearsed, MS_NS } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
+import { amendForTerms } from '../institution/version.ts';
 import {
   assertShown,
   cutsOfDates,
@@ -225,6 +226,7 @@ async function closeDates(
     assert(first <= last && last <= sealedDate(institution, balance), 'a date has not begun');
     assertShown(institution, balance);
     await institution.fixOpening(first);
+    await amendForTerms(institution);
   });
   const closed: Closed[] = [];
   const cut = await withCuts(fixed, balance, refuse, tell);

@@ -9,7 +9,7 @@ import {
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { readPricings } from '../instalments/accruals.ts';
-import { collect, withFunds } from '../instalments/collect.ts';
+import { collect, collectTimely, withFunds } from '../instalments/collect.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
@@ -30,6 +30,11 @@ export class Collecting {
   readonly #loans = new Map<number, Map<bigint, Loan[]>>();
   /** The ids of the principals of the loans that have terms of their own. */
   readonly #ownTerms = new Set<bigint>();
+
+  /** These are the ids of the principals of the loans that had arrears, and whose current accounts have money. */
+  readonly #funded = new Set<bigint>();
+  /** Only a part of the loans was seen, so any may be among those. */
+  #isUnsure = false;
 
   /** `day` is the closed day. */
   constructor(institution: Institution, present: Present, day: Day, pace: WorkPace | undefined) {
@@ -79,6 +84,7 @@ export class Collecting {
     const unpaid = accounts.filter((account) => debitBalance(account) > 0n);
     const loans = unpaid.flatMap((account) => Loan.ofMemo(this.#institution, account) ?? []);
     const funded = new Set(loans.length === 0 ? [] : await withFunds(loans));
+    for (const loan of funded) this.#funded.add(loan.account('principal'));
     const strict = new Set(
       this.#present.terms.flatMap(({ product, late }) => (late ? product : [])),
     );
@@ -91,6 +97,7 @@ export class Collecting {
 
   /** Must precede `finish` if only a part of the loans was seen, since a borrower's lower numbers come first. */
   async addLowerNumbers(): Promise<void> {
+    this.#isUnsure = await this.hasAny(LaterBorrowerCode.overdue);
     const loans = [...this.#loans.values()].flatMap((byParty) => [...byParty.values()].flat());
     const ids = loans.flatMap((loan) =>
       Array.from({ length: loan.number - 1 }, (_, i) =>
@@ -120,18 +127,35 @@ export class Collecting {
     this.#loans.clear();
     await inParallel(batches, BATCHES_AT_ONCE, async (borrowers) => {
       for (const own of borrowers) own.sort((a, b) => a.number - b.number);
-      for (let place = 0; ; place += 1) {
-        const loans = borrowers.flatMap((own) => own[place] ?? []);
-        if (loans.length === 0) return;
-        await this.#pace?.charges.wait(loans.length);
-        await outcomes.apart(loans, async (some) => {
-          for (const [i, collected] of (await collect(some, this.#day + 1)).entries()) {
-            if (typeof collected === 'boolean') outcomes.charges += Number(collected);
-            else outcomes.refuse(some[i]!, collected);
-          }
-        });
-      }
+      const unpaid = borrowers.map((own) =>
+        own.filter((loan) => this.#isUnsure || this.#funded.has(loan.account('principal'))),
+      );
+      await this.#inTurn(unpaid, outcomes, async (some) => {
+        // The next collection meets the same refusals, and reports them.
+        for (const one of await collectTimely(some, this.#day))
+          outcomes.charges += Number(one === true);
+      });
+      await this.#inTurn(borrowers, outcomes, async (some) => {
+        for (const [i, collected] of (await collect(some, this.#day + 1)).entries()) {
+          if (typeof collected === 'boolean') outcomes.charges += Number(collected);
+          else outcomes.refuse(some[i]!, collected);
+        }
+      });
     });
+  }
+
+  /** Serves the first loan of each borrower, then the second, and so on. */
+  async #inTurn(
+    borrowers: readonly Loan[][],
+    outcomes: Outcomes,
+    serve: (loans: readonly Loan[]) => Promise<void>,
+  ): Promise<void> {
+    for (let place = 0; ; place += 1) {
+      const loans = borrowers.flatMap((own) => own[place] ?? []);
+      if (loans.length === 0) return;
+      await this.#pace?.charges.wait(loans.length);
+      await outcomes.apart(loans, serve);
+    }
   }
 
   #add(loan: Loan): void {

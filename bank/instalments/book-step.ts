@@ -3,7 +3,14 @@ import { formatId, type NewTransfer } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { BankError } from '../basics/error.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
-import { needVersion2, reviseSchedules } from '../institution/version.ts';
+import {
+  asAmended,
+  enterVersion3,
+  needVersion2,
+  needVersion3,
+  reviseSchedules,
+  termsNeedAmendment,
+} from '../institution/version.ts';
 import { claimIn, createMemoAccounts, writtenOff } from '../loans/claim.ts';
 import { withinFunds } from '../loans/funds.ts';
 import { isWithinLimits, type Loan, unreservedOf } from '../loans/loan.ts';
@@ -37,6 +44,8 @@ export interface StepOrder {
   readonly mayFollowWriteOff?: boolean;
   /** Programs of release 0.3.0 would overlook the order. */
   readonly needsVersion2?: boolean;
+  /** So would those of release 0.4.0. */
+  readonly needsVersion3?: boolean;
   /** The course stands at today. */
   readonly decide: (reading: Reading, course: Course) => NewStep | BankError;
   /** Gives the order's own transfers, which come before those that settle the loan, and after them. */
@@ -78,6 +87,10 @@ export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Re
       if (await isCurrent(reading)) throw chain;
       return null;
     }
+    if (order.needsVersion3 && !Number.isFinite(reading.amendedOn)) {
+      await needVersion3(institution);
+      return null;
+    }
     if (order.needsVersion2 && institution.version < 2) {
       await needVersion2(institution);
       return null;
@@ -86,6 +99,7 @@ export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Re
       await reviseSchedules(institution);
       return null;
     }
+    if (needsAmendment(reading, chain.step) && (await enterVersion3(institution))) return null;
     await createMemoAccounts(loan, chain.transfers, reading.accounts);
     const transfers = withNote(loan, chain.transfers, note, chain.step.day);
     const { version } = reading.history;
@@ -101,7 +115,7 @@ export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Re
 /** Gives the schedule that the loan would have after the order, or throws the order's refusal. Nothing is booked. */
 export function previewStep(loan: Loan, order: StepOrder): Promise<LoanSchedule> {
   return untilBooked(order.what, async () => {
-    const read = await readLoan(loan);
+    const read = await asAmended(loan.institution, await readLoan(loan));
     const reading = { ...read, revisedOn: Math.min(read.revisedOn, read.today) };
     const chain = chainOf(reading, order);
     if (!(chain instanceof BankError)) {
@@ -124,6 +138,15 @@ function needsRevision(reading: Reading, step: NewStep): boolean {
   if (Number.isFinite(reading.revisedOn)) return false;
   const revised = courseAfter({ ...reading, revisedOn: reading.today }, step);
   return !isDeepStrictEqual(revised.finish(), courseAfter(reading, step).finish());
+}
+
+/** True if the books lack version 3, and its rules matter to the loan after the step. */
+function needsAmendment(reading: Reading, step: NewStep): boolean {
+  if (Number.isFinite(reading.amendedOn)) return false;
+  if (step.kind === 'waiver of fees' || termsNeedAmendment(reading)) return true;
+  if (stepsAfter(reading, step).every(({ change }) => change === undefined)) return false;
+  const amended = courseAfter({ ...reading, amendedOn: reading.today }, step);
+  return !isDeepStrictEqual(amended.finish(), courseAfter(reading, step).finish());
 }
 
 function chainOf(

@@ -13,6 +13,7 @@ export interface LoanChange {
   readonly kind:
     | 'new terms'
     | 'waiver'
+    | 'refund'
     | 'backdated rate'
     | 'write-off'
     | 'cancellation'
@@ -22,7 +23,7 @@ export interface LoanChange {
   readonly bookedOn: Day;
   /** Says in words what it is, without its amount. */
   readonly description: string;
-  /** This much was waived, written off or imported. Other kinds have null. */
+  /** This much was waived, refunded, written off or imported. Other kinds have null. */
   readonly amount: bigint | null;
   readonly terms: Change | null;
   /** The text of the order's note. */
@@ -33,6 +34,7 @@ export interface LoanChange {
 const KINDS: Partial<Record<Step['kind'], readonly [LoanChange['kind'], string]>> = {
   'waiver of fees': ['waiver', 'fees waived'],
   'waiver of interest': ['waiver', 'interest waived'],
+  refund: ['refund', 'fees refunded'],
   'write-off': ['write-off', 'written off'],
   cancellation: ['cancellation', 'cancelled'],
   import: ['import', 'imported from another system'],

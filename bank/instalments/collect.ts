@@ -11,6 +11,7 @@ import { createSpare } from '../basics/create-accounts.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused, unseen } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
+import { enterVersion3, termsNeedAmendment } from '../institution/version.ts';
 import { isRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
 import { withinFunds } from '../loans/funds.ts';
@@ -22,10 +23,13 @@ import { pricingOf } from './accruals.ts';
 import { isCurrent, readLoan } from './book-step.ts';
 import { completed, lastDayOf, readNewestSteps, replay } from './history.ts';
 import { memoTransfer, type Reading, type Settlement, settle } from './settle.ts';
-import { STEP_AMOUNT_MAX, userDataOfStep } from './steps.ts';
+import { STEP_AMOUNT_MAX, standingIn, userDataOfStep } from './steps.ts';
+import { hasCollectedSince, timelyMoneyOf } from './timely.ts';
 
 /** Says whether a step was booked for a loan, or why none can be. */
 export type Collected = boolean | BankError;
+
+type Plan = (reading: Reading) => Settlement | BankError | null;
 
 const WHAT = 'the collection';
 
@@ -38,7 +42,40 @@ const WHAT = 'the collection';
  */
 export async function collect(loans: readonly Loan[], day: Day): Promise<Collected[]> {
   const readings = await readLoans(loans);
-  const settlements = readings.map((reading) => collectionOf(reading, day));
+  if (readings.some(needsAmendment) && (await enterVersion3(loans[0]!.institution)))
+    return collect(loans, day);
+  return book(readings, (reading) => collectionOf(reading, day));
+}
+
+/**
+ * Works as `collect` for instalments that fell due on a closed day, with the money that has come during
+ * that day. It must precede the collection of the next day.
+ */
+export async function collectTimely(loans: readonly Loan[], day: Day): Promise<Collected[]> {
+  const readings = await readLoans(loans);
+  const money = await timelyMoneyOf(readings, day);
+  const isAmended = Number.isFinite(readings[0]!.amendedOn);
+  if (money.size > 0 && !isAmended && (await enterVersion3(loans[0]!.institution)))
+    return collectTimely(loans, day);
+  return book(readings, (reading) => {
+    const most = isAmended ? money.get(reading.history.loan) : undefined;
+    // Another runner may have been first.
+    const isDone = most === undefined || hasCollectedSince(reading.history, day);
+    return isDone ? null : collectionOf(reading, day, most);
+  });
+}
+
+/** True if the books lack version 3, and its rules may matter to the loan before any order comes. */
+function needsAmendment(reading: Reading): boolean {
+  const { history, today, amendedOn } = reading;
+  if (Number.isFinite(amendedOn)) return false;
+  const hasComingTerms = standingIn(history.steps).some(({ change, day }) => change && day > today);
+  return hasComingTerms || termsNeedAmendment(reading);
+}
+
+async function book(readings: readonly Reading[], plan: Plan): Promise<Collected[]> {
+  const loans = readings.map(({ history }) => history.loan);
+  const settlements = readings.map(plan);
   const memos: NewAccount[] = [];
   const chains = settlements.map((settled, i) => {
     if (settled === null || settled instanceof BankError) return [];
@@ -58,7 +95,7 @@ export async function collect(loans: readonly Loan[], day: Day): Promise<Collect
   for (const [i, { length }] of chains.entries()) {
     const isBooked = length > 0 && results[at]!.status === 'created';
     const isDone = isBooked || settlements[i] === null;
-    collected.push(isDone ? isBooked : await collectAlone(loans[i]!, day));
+    collected.push(isDone ? isBooked : await collectAlone(loans[i]!, plan));
     at += length;
   }
   return collected;
@@ -73,10 +110,10 @@ export async function withFunds(loans: readonly Loan[]): Promise<Loan[]> {
 }
 
 /** The batch has met another runner or a customer's order. */
-function collectAlone(loan: Loan, day: Day): Promise<Collected> {
+function collectAlone(loan: Loan, plan: Plan): Promise<Collected> {
   return untilBooked<Collected>(WHAT, async () => {
     const reading = await readLoan(loan);
-    const settled = collectionOf(reading, day);
+    const settled = plan(reading);
     if (settled === null) return false;
     if (settled instanceof BankError)
       return (await isCurrent(reading)) ? postponed(reading, settled) : null;
@@ -157,7 +194,7 @@ async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
   });
 }
 
-function collectionOf(reading: Reading, day: Day): Settlement | BankError | null {
+function collectionOf(reading: Reading, day: Day, most = STEP_AMOUNT_MAX): ReturnType<Plan> {
   const { history, accounts, today } = reading;
   const { loan, steps } = history;
   const bookedOn = lastDayOf(history);
@@ -166,7 +203,7 @@ function collectionOf(reading: Reading, day: Day): Settlement | BankError | null
   const current = accounts.find(({ id }) => id === loan.account('current'))!;
   const settled = settle(reading, ({ payable }, isBehind) => {
     const then = day === today ? payable : replay(history, reading, steps, day).course.payable;
-    const amount = [then, payable, STEP_AMOUNT_MAX].reduce(min, fundsOn(current));
+    const amount = [then, payable, most].reduce(min, fundsOn(current));
     return amount > 0n || isBehind ? { kind: 'collection', day, amount } : null;
   });
   if (settled === null || settled instanceof BankError) return settled;

@@ -14,7 +14,6 @@ import { agreementOf, ratesOf } from './agreement.ts';
 import {
   type Imported,
   isPayment,
-  type NewStep,
   payoutIn,
   principalCheckOf,
   type Step,
@@ -94,6 +93,7 @@ export function replay(
   const beginning = {
     checkpoint: resumed?.checkpoint,
     revisedOn: present.revisedOn,
+    amendedOn: present.amendedOn,
     coming: standing
       .filter(isAhead)
       .flatMap(({ change }) => change ?? [])
@@ -120,16 +120,20 @@ export function replay(
 }
 
 /** Applies a step of the course's present day, and gives what a payment has paid. */
-export function take(course: Course, step: NewStep): Debts | null {
-  const { kind, amount, change } = step;
+export function take(course: Course, step: Step): Debts | null {
+  const { kind, amount, change, shares, isAmended } = step;
+  if (isAmended) course.amend();
   if (kind === 'fee') course.chargeFee(amount);
   if (kind === 'write-off') course.writeOff();
-  if (kind === 'waiver of fees') course.waive('fees', amount);
-  if (kind === 'waiver of interest') course.waive('interest', amount);
+  // A waiver of release 0.4.0 takes whichever fees are owed.
+  if (kind === 'waiver of fees')
+    course.relieve('waived', shares ?? course.fees.sharesOf('waived', amount));
+  if (kind === 'refund') course.relieve('refunded', shares!);
+  if (kind === 'waiver of interest') course.waiveInterest(amount);
   const paid = isPayment(step) ? course.pay(amount) : null;
   // So a backdated payment takes a late fee away, and nothing that is backdated adds one for the past.
   if (kind === 'collection') course.chargeLateFees();
-  if (change !== undefined) course.change(change);
+  if (change !== undefined) course.change(change, isAmended);
   return paid;
 }
 

@@ -1,9 +1,11 @@
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
+import { asAmended } from '../institution/version.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Agreement } from '../schedule/agreement.ts';
 import { Course, type Debts, type Instalment } from '../schedule/course.ts';
+import type { Fee } from '../schedule/fees.ts';
 import { ratesOf } from './agreement.ts';
 import { changesIn, type LoanChange, withReasons } from './changes.ts';
 import { type History, lastDayOf, type Payment, readHistory, replay } from './history.ts';
@@ -25,12 +27,14 @@ export interface LoanSchedule {
   readonly lastDue: Day;
   /** These stand, in the order of the days from which they count. */
   readonly payments: readonly Pick<Payment, 'id' | 'kind' | 'day' | 'amount' | keyof Debts>[];
+  /** These have been charged by the day, the oldest first. */
+  readonly fees: readonly Fee[];
   /** `interest` is what has fallen due, and `running` what has not. */
   readonly owed: Debts & { readonly running: bigint };
   /** Instalments that have fallen due lack this much. */
   readonly due: bigint;
   readonly daysPastDue: number;
-  /** This amount ends the loan on the day, if nothing else is paid until then. */
+  /** This amount ends the loan on the day, with the late charges up to then if nothing else is paid. */
   readonly payOff: bigint;
   /** The books have the loan's interest through this day. */
   readonly chargedThrough: Day;
@@ -63,7 +67,9 @@ export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> 
         : `day: loan ${loan.number} is a credit line, and has no schedule for other days; leave it out`,
     );
   const history = await readHistory(loan);
-  const schedule = scheduleFrom(history, await institution.present(), on);
+  const now = await institution.present();
+  const present = (on ?? 0) > now.today ? await asAmended(institution, now) : now;
+  const schedule = scheduleFrom(history, present, on);
   return { ...schedule, changes: await withReasons(loan, schedule.changes) };
 }
 
@@ -81,13 +87,15 @@ export function scheduleFrom(history: History, present: Present, on?: Day): Loan
   }
   const writeOff = standing.find((step) => isWriteOff(step) && step.day <= (on ?? today));
   const day = writeOff?.day ?? on ?? today;
-  const { course, payments } = replay(history, present, steps, day);
+  const { course, payments } = replay(history, present, steps, Math.min(day, today));
+  course.advanceUnpaidTo(day);
   const { owed, running, due, payOff, unpaidSince, lateness } = course;
   const suspended = course.suspended.fees + course.suspended.interest;
   const figures = {
     owed: { ...owed, running },
     due,
     payOff,
+    fees: course.fees.all,
     lateCharges: lateness.charged,
     suspended,
   };

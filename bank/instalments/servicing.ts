@@ -9,10 +9,18 @@ import { claimIn, closingOfClaim, refusalToUndo, writtenOff } from '../loans/cla
 import { readCredit } from '../loans/credit.ts';
 import type { Loan } from '../loans/loan.ts';
 import { type OrderNote, type Receipt, recordOf } from '../loans/order.ts';
-import { amountToWaive, headOfWaiver, type Waiver } from '../loans/waiver.ts';
+import {
+  amountToRefund,
+  amountToWaive,
+  type FeeRefund,
+  headOfRefund,
+  headOfWaiver,
+  type Waiver,
+} from '../loans/waiver.ts';
 import { LAST_DAY, refuse } from '../schedule/agreement.ts';
 import { assertChange, type Change } from '../schedule/change.ts';
 import type { Course } from '../schedule/course.ts';
+import type { Relief } from '../schedule/fees.ts';
 import { bookStep, repricingOf, type StepOrder } from './book-step.ts';
 import { readHistory, replay } from './history.ts';
 import { lapseOf } from './orders.ts';
@@ -29,7 +37,7 @@ export interface NewTerms extends Omit<Change, 'day'> {
 
 export interface Undoing {
   readonly id: bigint;
-  /** The id of new terms, a waiver or a write-off. The default is the write-off. */
+  /** The id of new terms, a waiver, a refund or a write-off. The default is the write-off. */
   readonly orderId?: bigint | undefined;
   readonly note?: OrderNote | undefined;
 }
@@ -38,8 +46,11 @@ const UNDOABLE: readonly Step['kind'][] = [
   'change',
   'waiver of fees',
   'waiver of interest',
+  'refund',
   'write-off',
 ];
+/** A waiver or refund has a row for each of its fees, and must fit into one chain. */
+const SHARES_MAX = 4_000;
 
 export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms): StepOrder {
   // All that does not depend on the day must hold before it is packed.
@@ -83,25 +94,65 @@ export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms):
   return { what: 'the change', head, note, graceMs: 0, needsVersion2: true, decide };
 }
 
-export async function waiveStep(
+export function waiveStep(
   loan: Loan,
   waiver: Waiver,
 ): Promise<Receipt & { readonly amount: bigint }> {
-  const { id, debt, note } = waiver;
-  const decide = ({ today }: Reading, { owed, running }: Course): NewStep | BankError => {
-    const amount = amountToWaive(loan, waiver, owed[debt] + (debt === 'interest' ? running : 0n));
+  const { debt, fee, note } = waiver;
+  const decide = ({ today, amendedOn }: Reading, course: Course): NewStep | BankError => {
+    const amountOf = (owed: bigint) => amountToWaive(loan, waiver, owed);
+    if (debt === 'fees' && (Number.isFinite(amendedOn) || fee !== undefined))
+      return stepOfRelief('waived', today, course, fee, amountOf);
+    const amount = amountOf(course.owed[debt] + (debt === 'interest' ? course.running : 0n));
     return amount instanceof BankError ? amount : { kind: `waiver of ${debt}`, day: today, amount };
   };
+  const versions = { needsVersion2: true, needsVersion3: fee !== undefined };
   const head = headOfWaiver(loan, waiver);
-  const { isNew, day } = await bookStep(loan, {
-    what: 'the waiver',
-    head,
-    note,
-    graceMs: 0,
-    needsVersion2: true,
-    decide,
-  });
-  const { amount } = (await readHistory(loan)).steps.find((step) => step.id === id)!;
+  return bookRelief(loan, { what: 'the waiver', head, note, ...versions, decide });
+}
+
+export function refundStep(
+  loan: Loan,
+  refund: FeeRefund,
+): Promise<Receipt & { readonly amount: bigint }> {
+  const { fee, note } = refund;
+  const decide = ({ today }: Reading, course: Course) =>
+    stepOfRelief('refunded', today, course, fee, (paid) => amountToRefund(loan, refund, paid));
+  const head = headOfRefund(loan, refund);
+  return bookRelief(loan, { what: 'the refund', head, note, needsVersion3: true, decide });
+}
+
+/** `amountOf` is told how much can be given up of all fees, or of the one with this name. */
+function stepOfRelief(
+  relief: Relief,
+  day: Day,
+  { fees }: Course,
+  name: string | undefined,
+  amountOf: (most: bigint) => bigint | BankError,
+): NewStep | BankError {
+  if (name !== undefined && !fees.all.some((one) => one.name === name))
+    return new BankError(
+      'bad_input',
+      "fee: the loan has none of that name; 'evenkeel loan show' lists them",
+    );
+  const all = fees.sharesOf(relief, undefined, name);
+  const amount = amountOf(all.reduce((sum, one) => sum + one.amount, 0n));
+  if (amount instanceof BankError) return amount;
+  const shares = fees.sharesOf(relief, amount, name);
+  if (shares.length > SHARES_MAX)
+    return new BankError(
+      'bad_input',
+      `amount: is for more than ${SHARES_MAX} fees; give it in parts`,
+    );
+  return { kind: relief === 'waived' ? 'waiver of fees' : 'refund', day, amount, shares };
+}
+
+async function bookRelief(
+  loan: Loan,
+  order: StepOrder,
+): Promise<Receipt & { readonly amount: bigint }> {
+  const { isNew, day } = await bookStep(loan, { ...order, graceMs: 0 });
+  const { amount } = (await readHistory(loan)).steps.find(({ id }) => id === order.head.id)!;
   return { isNew, day, amount };
 }
 
@@ -151,7 +202,7 @@ export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing):
           )
         : new BankError(
             'order_unknown',
-            `order: ${nameOf(loan)} has no new terms, waiver or write-off ${formatId(orderId)}; 'evenkeel loan show' lists them, and 'evenkeel loan reverse' takes a repayment back`,
+            `order: ${nameOf(loan)} has no new terms, waiver, refund or write-off ${formatId(orderId)}; 'evenkeel loan show' lists them, and 'evenkeel loan reverse' takes a repayment back`,
           );
     if (claimIn(loan, accounts) !== claim)
       return new BusyError('the claim has changed meanwhile; ask again');

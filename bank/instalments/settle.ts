@@ -10,13 +10,20 @@ import { claimTransfer } from '../loans/claim.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from '../loans/loan.ts';
 import { balanceOf, type Uncharged } from '../loans/uncharged.ts';
 import { markOf } from '../loans/version.ts';
-import { INCOME_OF_DEBT, waivedTransfer } from '../loans/waiver.ts';
+import { INCOME_OF_DEBT, refundTransfers, waivedTransfer } from '../loans/waiver.ts';
 import type { Course, Debts } from '../schedule/course.ts';
 import type { Earnings } from '../schedule/lateness.ts';
 import { accrualTransfer } from './accruals.ts';
 import { ratesOf } from './agreement.ts';
 import { type History, lastDayOf, replay, take } from './history.ts';
-import { type NewStep, principalCheckOf, type Step, standingIn, userDataOfStep } from './steps.ts';
+import {
+  type NewStep,
+  principalCheckOf,
+  rowsOfFigures,
+  type Step,
+  standingIn,
+  userDataOfStep,
+} from './steps.ts';
 
 /** A step rests on this. All but the history were read after it. */
 export interface Reading extends Present {
@@ -38,10 +45,11 @@ export interface Settlement {
 const KEPT_MAX = 2n ** 50n;
 
 /** The books follow these figures of a course. Each only grows, unless something is taken back. */
-interface Tally extends Record<'paid' | 'waived' | 'lost', Debts> {
+interface Tally extends Record<'paid' | 'shifted' | 'waived' | 'lost', Debts> {
   /** Interest counts as charged once it has fallen due, or is settled ahead. */
   readonly interest: bigint;
   readonly lateCharges: bigint;
+  readonly refunded: bigint;
   readonly capitalised: bigint;
   /** This much was taken out of the income, and so much of that was written off. */
   readonly suspended: Earnings;
@@ -70,19 +78,23 @@ export function settle(
   if (mismatch !== null) return mismatch;
   const [was, { nextDue }] = [tallyOf(course), course];
   course.advanceTo(today);
-  const hasNews = course.nextDue !== nextDue || course.capitalised.interest !== was.capitalised;
+  const hasNews =
+    course.nextDue !== nextDue ||
+    course.capitalised.interest !== was.capitalised ||
+    course.shifted.fees !== was.shifted.fees;
   const isBehind = hasNews || course.owesLateFee || accrualOf(reading, steps, course).length > 0;
   const step = decide(course, isBehind && course.payOff > 0n);
   if (step === null || step instanceof BankError) return step;
-  if (step.day === today && !REPLAYED.includes(step.kind)) take(course, step);
-  else course = courseAfter(reading, step);
   const after = stepsAfter(reading, step);
+  if (step.day === today && !REPLAYED.includes(step.kind)) take(course, after.at(-1)!);
+  else course = courseAfter(reading, step);
   const accrual = accrualOf(reading, after, course);
   const isChanged = standingIn(after).some(({ change }) => change !== undefined);
   const hasOwnRate = (accrual[0]?.userData64 ?? BigInt((accruals.at(-1)?.rate ?? -1) + 1)) !== 0n;
   const is = tallyOf(course);
   const capitalised = is.capitalised - was.capitalised;
   const all = [
+    ...rowsOfFigures(loan, TransferCode.feeShare, step.shares ?? []),
     // It lowers one debt and raises another, so it stands between all that do either.
     ...nonZero([
       loan.transfer(
@@ -108,8 +120,7 @@ export function settle(
   const checkpoint =
     step.kind === 'collection' && step.day === today && isPlain ? course.checkpoint : null;
   const userData = userDataOfStep({
-    ...step,
-    bookedOn: today,
+    ...after.at(-1)!,
     ...(checkpoint && {
       checkpoint: { ...checkpoint, principalCheck: principalCheckOf(course.owed.principal) },
     }),
@@ -126,13 +137,16 @@ export function courseAfter(reading: Reading, step: NewStep): Course {
   return replay(reading.history, reading, stepsAfter(reading, step), reading.today).course;
 }
 
-export function stepsAfter({ history, today }: Reading, step: NewStep): Step[] {
-  return [...history.steps, { ...step, id: 0n, version: history.version.number, bookedOn: today }];
+export function stepsAfter({ history, today, amendedOn }: Reading, step: NewStep): Step[] {
+  const booking = { bookedOn: today, isAmended: Number.isFinite(amendedOn) };
+  return [...history.steps, { ...step, id: 0n, version: history.version.number, ...booking }];
 }
 
 function tallyOf({
   owed,
   paid,
+  shifted,
+  refunded,
   waived,
   lost,
   capitalised,
@@ -141,9 +155,10 @@ function tallyOf({
   suspended: { fees, interest },
 }: Course): Tally {
   return {
-    ...{ paid: { ...paid }, waived: { ...waived }, lost: { ...lost } },
+    ...{ paid: { ...paid }, shifted: { ...shifted }, waived: { ...waived }, lost: { ...lost } },
     interest: [owed, paid, waived, lost, capitalised].reduce((sum, one) => sum + one.interest, 0n),
     lateCharges: lateness.charged,
+    refunded,
     capitalised: capitalised.interest,
     suspended: { fees: fees + lostSuspended.fees, interest: interest + lostSuspended.interest },
     lostSuspended: { ...lostSuspended },
@@ -155,8 +170,12 @@ function transfersBetween(loan: Loan, was: Tally, is: Tally, { day }: NewStep): 
   const own = (name: Parameters<Institution['own']>[0]) => loan.institution.own(name);
   const lost = DEBTS.map((debt) => is.lost[debt] - was.lost[debt]);
   const ofDebts = DEBTS.flatMap((debt, i) => {
-    const [account, paid] = [loan.account(ACCOUNT_OF_DEBT[debt]), is.paid[debt] - was.paid[debt]];
+    const account = loan.account(ACCOUNT_OF_DEBT[debt]);
+    const shifted = is.shifted[debt] - was.shifted[debt];
+    const paid = is.paid[debt] - was.paid[debt] - shifted;
     return [
+      // The current account may be blocked or overdrawn, and has no part in this.
+      loan.transfer(TransferCode.shifted, own('feeIncome'), account, shifted),
       loan.transfer(paid < 0n ? returned : payment, loan.account('current'), account, paid),
       loan.transfer(loss, own('losses'), account, lost[i]!),
       // Statements show this as the value date.
@@ -186,6 +205,7 @@ function transfersBetween(loan: Loan, was: Tally, is: Tally, { day }: NewStep): 
       is.lateCharges - was.lateCharges,
     ),
     ...ofDebts,
+    ...refundTransfers(loan, is.refunded - was.refunded),
     ...EARNINGS.map((debt) => waivedTransfer(loan, debt, is.waived[debt] - was.waived[debt])),
     ...ofSuspense.sort((a, b) => isDebit(a) - isDebit(b)),
     claimTransfer(

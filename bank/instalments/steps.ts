@@ -14,8 +14,9 @@ import type { Loan } from '../loans/loan.ts';
 import { recordOf } from '../loans/order.ts';
 import { ARREARS_RULES, type Change } from '../schedule/change.ts';
 import type { Checkpoint } from '../schedule/course.ts';
+import type { Share } from '../schedule/fees.ts';
 
-/** Marks keep the place in this list, so new ones go to its end. */
+/** Marks keep the place in this list, which has filled their four bits. */
 const KINDS = [
   'checkpoint',
   'draw',
@@ -32,6 +33,7 @@ const KINDS = [
   'repricing',
   'import',
   'cancellation',
+  'refund',
 ] as const;
 
 export interface NewStep {
@@ -47,6 +49,8 @@ export interface NewStep {
   readonly change?: Change;
   /** An import has this in the rows that follow its mark. Its amount is all principal. */
   readonly imported?: Imported;
+  /** A refund has these in the rows that follow its mark, and so has a waiver of fees from version 3 on. */
+  readonly shares?: readonly Share[];
 }
 
 /** The rows of an import keep the place in this list. */
@@ -65,6 +69,8 @@ export interface Step extends NewStep {
   readonly version: number;
   /** The step took the books to the start of this business day, which was open. */
   readonly bookedOn: Day;
+  /** The books had version 3 by then. A checkpoint does not say so, and is the same in all versions. */
+  readonly isAmended?: boolean;
   /** A collection that has left the loan on plan lets the next one skip all earlier steps. */
   readonly checkpoint?: Checkpoint & { readonly principalCheck: number };
 }
@@ -72,6 +78,8 @@ export interface Step extends NewStep {
 /** The amount is above these in `userData128`, and `userData64` is the day of booking. */
 const FIELDS = { kind: 4, day: 22 } as const;
 const AMOUNT_SHIFT = 26n;
+/** This bit stands beside the day of booking. */
+const AMENDED = 1n << 32n;
 /** No order has more, but a debt may grow beyond it. */
 export const STEP_AMOUNT_MAX = 2n ** (128n - AMOUNT_SHIFT) - 1n;
 /** `userData64` has the parts that are carried. */
@@ -129,33 +137,34 @@ function changeIn({ code, userData64, userData128 }: AccountTransfer, day: Day):
 }
 
 /** These must follow the mark at once. A figure of 0 has none. */
+export function rowsOfFigures(loan: Loan, code: number, figures: readonly Share[]): NewTransfer[] {
+  return figures
+    .filter(({ amount }) => amount > 0n)
+    .map(({ key, amount }) => ({
+      ...recordOf(loan, code, loan.institution.clock.newId(), amount),
+      userData32: key,
+    }));
+}
+
+function figuresAfter(rows: readonly AccountTransfer[], mark: number, code: number): Share[] {
+  const follows = (i: number) =>
+    rows[i]?.code === code && rows[i].timestamp === rows[i - 1]!.timestamp + 1n;
+  const figures: Share[] = [];
+  for (let i = mark + 1; follows(i); i += 1)
+    figures.push({ key: rows[i]!.userData32, amount: rows[i]!.userData128 });
+  return figures;
+}
+
 export function rowsOfImport(loan: Loan, imported: Imported): NewTransfer[] {
-  return IMPORT_DETAILS.flatMap((name, userData32) =>
-    imported[name] === 0n
-      ? []
-      : {
-          ...recordOf(
-            loan,
-            TransferCode.importDetail,
-            loan.institution.clock.newId(),
-            imported[name],
-          ),
-          userData32,
-        },
-  );
+  const figures = IMPORT_DETAILS.map((name, key) => ({ key, amount: imported[name] }));
+  return rowsOfFigures(loan, TransferCode.importDetail, figures);
 }
 
 function importedAfter(rows: readonly AccountTransfer[], mark: number): Imported {
-  const own = rows
-    .slice(mark + 1, mark + 1 + IMPORT_DETAILS.length)
-    .filter(
-      (row, i) =>
-        row.code === TransferCode.importDetail &&
-        row.timestamp === rows[mark]!.timestamp + BigInt(1 + i),
-    );
+  const own = figuresAfter(rows, mark, TransferCode.importDetail);
   const figures = IMPORT_DETAILS.map((name, i) => [
     name,
-    own.find((row) => row.userData32 === i)?.userData128 ?? 0n,
+    own.find(({ key }) => key === i)?.amount ?? 0n,
   ]);
   return Object.fromEntries(figures) as Imported;
 }
@@ -176,7 +185,7 @@ export function userDataOfStep(
   }
   const kind = KINDS.indexOf(step.kind);
   const userData128 = (amount << AMOUNT_SHIFT) | pack(FIELDS, { kind, day });
-  return { userData128, userData64: BigInt(bookedOn) };
+  return { userData128, userData64: BigInt(bookedOn) | (step.isAmended ? AMENDED : 0n) };
 }
 
 /** `rows` are those of the account for undrawn credit, the oldest first. */
@@ -187,7 +196,9 @@ export function stepsIn(loan: Loan, rows: readonly AccountTransfer[]): Step[] {
     if (row.code !== TransferCode.turn || !isDerivedFrom(row.id, loan.openedOn)) continue;
     const head = rows[i - 1];
     const step = stepOf(row, head?.timestamp === row.timestamp - 1n ? head : undefined);
-    steps.push(step.kind === 'import' ? { ...step, imported: importedAfter(rows, i) } : step);
+    const shares = figuresAfter(rows, i, TransferCode.feeShare);
+    if (step.kind === 'import') steps.push({ ...step, imported: importedAfter(rows, i) });
+    else steps.push(shares.length > 0 ? { ...step, shares } : step);
   }
   return steps;
 }
@@ -217,7 +228,8 @@ function stepOf(mark: AccountTransfer, head: AccountTransfer | undefined): Step 
     day,
     ...(change && { change }),
     amount: userData128 >> AMOUNT_SHIFT,
-    bookedOn: Number(userData64),
+    bookedOn: Number(userData64 % AMENDED),
+    isAmended: userData64 >= AMENDED,
   };
 }
 

@@ -11,7 +11,13 @@ import { type Charter, withKept, writtenOf } from './charter.ts';
 import { assertUnitsAnswer, Institution } from './institution.ts';
 import { changesOf, differences, type FieldChange } from './left-out.ts';
 import { enterOpening } from './own-accounts.ts';
-import { createCoded, enterVersion2, requireVersion3, reviseSchedules } from './version.ts';
+import {
+  amendForTerms,
+  createCoded,
+  enterVersion2,
+  requireVersion3,
+  reviseSchedules,
+} from './version.ts';
 
 export interface Opened {
   readonly institution: Institution;
@@ -169,6 +175,7 @@ async function addTerms(
     // The client's own retry finds them too.
     if (booked === 'exists') entered = { addedTerms: added.length, changes };
     if (booked !== 'created') continue;
+    await amendForTerms(institution);
     const now = await institution.present();
     const lateTerms = added.filter(
       (one) =>

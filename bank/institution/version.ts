@@ -4,7 +4,8 @@ import { BorrowerCode, borrowerAccountId, LaterOwnCode } from '../basics/chart.t
 import { createSpare } from '../basics/create-accounts.ts';
 import { BankError } from '../basics/error.ts';
 import { GUARD_PRODUCT, guardEntry, noticeEntries, versionEntry } from '../diary/entries.ts';
-import type { Institution } from './institution.ts';
+import { termsOn } from '../interest/terms.ts';
+import type { Institution, Present } from './institution.ts';
 
 /** From this cluster version on, the service Bank of every server knows books of version 3. */
 const CLUSTER_VERSION_FOR_3 = 26;
@@ -94,13 +95,39 @@ export async function requireVersion3(institution: Institution): Promise<void> {
  */
 export async function enterVersion3(institution: Institution): Promise<boolean> {
   if (institution.version >= 3) return true;
-  const { units } = await institution.client.topology();
-  if (!units.some(({ ruleVersion }) => ruleVersion >= CLUSTER_VERSION_FOR_3)) return false;
+  if (!(await mayEnterVersion3(institution))) return false;
   await enterVersion2(institution);
   const { today } = await institution.present();
   await institution.diary.enter(0, 'version 3', [versionEntry(3, today)]);
   await institution.present();
   return true;
+}
+
+async function mayEnterVersion3({ client }: Institution): Promise<boolean> {
+  return (await client.topology()).units.some((one) => one.ruleVersion >= CLUSTER_VERSION_FOR_3);
+}
+
+/** Gives the books as they will be once a corrected rule has mattered, for a preview or a quote. */
+export async function asAmended<Read extends Present>(
+  institution: Institution,
+  read: Read,
+): Promise<Read> {
+  const isComing = !Number.isFinite(read.amendedOn) && (await mayEnterVersion3(institution));
+  return isComing ? { ...read, amendedOn: read.today } : read;
+}
+
+/** True if some terms have late charges, or will lower the rate of loans. */
+export function termsNeedAmendment({ terms, today }: Present): boolean {
+  return terms.some(({ product, from, rate, late, deposit }) => {
+    if (late !== undefined && (late.fee > 0n || late.penaltyRate > 0)) return true;
+    return !deposit && from >= today && rate < (termsOn(terms, product, from - 1)?.rate ?? rate);
+  });
+}
+
+/** Enters version 3 if the institution may have instalment loans, and its terms call for that. */
+export async function amendForTerms(institution: Institution): Promise<void> {
+  if (institution.version === 0 || institution.version >= 3) return;
+  if (termsNeedAmendment(await institution.present())) await enterVersion3(institution);
 }
 
 /** Creates the institution's accounts with these purposes and codes, unless they are there. */

@@ -45,7 +45,10 @@ export function courseOf(
         const debt = DEBT_OF_KIND[kind];
         owed[debt] += amount;
         // What was waived, or paid by another program, may be more than this course owes.
-        if (owed[debt] < 0n) owed[debt] = 0n;
+        if (owed[debt] >= 0n) continue;
+        // A waiver stays with its fee, which no repayment has paid then.
+        if (debt === 'fees') paid.fees += owed.fees;
+        owed[debt] = 0n;
         continue;
       }
       const parts = allocate(

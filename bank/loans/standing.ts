@@ -1,9 +1,9 @@
 import { debitBalance } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { chargeableOf, correctedOn, rounded } from '../interest/accrual.ts';
+import { chargeableOf, correctedOn, dueDatesOn, rounded } from '../interest/accrual.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { chargesDue } from './charge.ts';
+import { afterCharges, chargesDue } from './charge.ts';
 import { creditAfter, readCredit } from './credit.ts';
 import { limitsOf } from './limit.ts';
 import type { Loan, LoanBalances } from './loan.ts';
@@ -38,12 +38,13 @@ export async function payOffOfLine(loan: Loan, day: Day): Promise<bigint> {
       `day: a credit line has a pay-off figure from ${formatDay(today)} to ${formatDay(today + DAYS_AHEAD_MAX)}; take one of these days`,
     );
   if (day === today) return (await standingOfLine(loan)).owed;
-  const [{ principal, fees }, [read]] = await Promise.all([
-    loan.balances(),
-    unchargedOf([loan], today),
-  ]);
-  const owed = principal + fees + debitBalance(read!.interestDue);
-  return chargesDue(read!, day - 1, terms).reduce((sum, { amount }) => sum + amount, owed);
+  const [balances, [read]] = await Promise.all([loan.balances(), unchargedOf([loan], today)]);
+  const charges = chargesDue(read!, day - 1, terms);
+  // What a due day credits beyond the interest goes to the current account, and lowers no debt.
+  const running = dueDatesOn(day).includes(loan.contract.dueDate) ? 0n : charges.pop()!.amount;
+  const interest = debitBalance(read!.interestDue);
+  const owed = afterCharges({ ...balances, interest }, charges);
+  return owed.principal + owed.fees + owed.interest + running;
 }
 
 export async function standingOfLine(loan: Loan): Promise<LineStanding> {

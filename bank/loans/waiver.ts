@@ -1,29 +1,63 @@
-import { formatId, type NewTransfer } from '../../client/index.ts';
+import { crc32 } from 'node:zlib';
+import { formatId, type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
-import { needVersion2 } from '../institution/version.ts';
+import { needVersion2, needVersion3 } from '../institution/version.ts';
 import { DEBTS } from '../interest/terms.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
-import { type Basis, bookOffer } from './offer.ts';
+import { type Basis, bookOffer, type Offer } from './offer.ts';
 import { type OrderNote, type Receipt, recordOf } from './order.ts';
 
 export interface Waiver {
   readonly id: bigint;
   /** Late fees and penalty interest are among the fees. */
   readonly debt: 'fees' | 'interest';
-  /** Without this, all that is owed of the debt is waived. */
+  /** Give this or `all`. With neither, all is waived too, but that form is deprecated. */
   readonly amount?: bigint | undefined;
+  readonly all?: boolean | undefined;
+  /** Only the fee of this name in an instalment loan's schedule is meant. */
+  readonly fee?: string | undefined;
   /** Its text is the reason, and must be given. */
   readonly note: OrderNote;
 }
 
+/** It needs an `amount`, or `all`. */
+export type FeeRefund = Omit<Waiver, 'debt'>;
+
 /** What is waived lowers the income that it was. */
 export const INCOME_OF_DEBT = { fees: 'feeIncome', interest: 'interestIncome' } as const;
 
-export function headOfWaiver(loan: Loan, { id, debt, amount = 0n }: Waiver): NewTransfer {
-  return { ...recordOf(loan, TransferCode.waiver, id, amount), userData32: DEBTS.indexOf(debt) };
+export function headOfWaiver(loan: Loan, { id, debt, amount = 0n, fee }: Waiver): NewTransfer {
+  const head = recordOf(loan, TransferCode.waiver, id, amount);
+  return { ...head, userData32: DEBTS.indexOf(debt), userData64: BigInt(crc32(fee ?? '')) };
+}
+
+/** The head has the note too, since reasons are read from there. */
+export function headOfRefund(loan: Loan, refund: FeeRefund): NewTransfer {
+  const head = headOfWaiver(loan, { ...refund, debt: 'fees' });
+  return { ...head, code: TransferCode.feeRefund, note: refund.note };
+}
+
+/** The fee is owed again, and waived. */
+export function refundTransfers(loan: Loan, amount: bigint): NewTransfer[] {
+  const [fees, current] = [loan.account('feesDue'), loan.account('current')];
+  const refunded = loan.transfer(TransferCode.feeRefunded, fees, current, amount);
+  return [refunded, waivedTransfer(loan, 'fees', amount)];
+}
+
+/** Gives the amount to refund, if so much of the fees is paid and not refunded. */
+export function amountToRefund(
+  loan: Loan,
+  { amount }: FeeRefund,
+  paid: bigint,
+): bigint | BankError {
+  if (paid > 0n && (amount ?? paid) <= paid) return amount ?? paid;
+  return new BankError(
+    'more_than_paid',
+    `amount: ${loan.institution.amountText(paid)} of these fees are paid and not refunded; refund no more, and waive what is still owed`,
+  );
 }
 
 export function waivedTransfer(loan: Loan, debt: Waiver['debt'], amount: bigint): NewTransfer {
@@ -62,14 +96,51 @@ export async function waiveOnLine(
     await needVersion2(institution);
     return [{ ...waivedTransfer(loan, debt, amount), userData128: id }];
   };
-  const offer = { what: 'the waiver', head: headOfWaiver(loan, waiver), note, sequel };
+  return bookRelief(loan, debt, {
+    what: 'the waiver',
+    head: headOfWaiver(loan, waiver),
+    note,
+    sequel,
+  });
+}
+
+/** A credit line has no late charges, so none of its fees ever goes away, and they need no names. */
+export function refundOnLine(
+  loan: Loan,
+  refund: FeeRefund,
+): Promise<Receipt & { readonly amount: bigint }> {
+  const { institution } = loan;
+  const sequel = async () => {
+    const payers = [loan.account('current'), institution.own('corrections')];
+    let paid = 0n;
+    for await (const row of institution.client.statement(loan.account('feesDue'))) {
+      if ((row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) !== 0) continue;
+      if (payers.includes(row.debitAccountId)) paid += row.amount;
+      if (payers.includes(row.creditAccountId)) paid -= row.amount;
+    }
+    const amount = amountToRefund(loan, refund, paid < 0n ? 0n : paid);
+    if (amount instanceof BankError) return amount;
+    await needVersion3(institution);
+    return refundTransfers(loan, amount).map((one) => ({ ...one, userData128: refund.id }));
+  };
+  const head = headOfRefund(loan, refund);
+  return bookRelief(loan, 'fees', { what: 'the refund', head, note: refund.note, sequel });
+}
+
+/** Books an offer, and reads how much of the debt it has given up. */
+async function bookRelief(
+  loan: Loan,
+  debt: Waiver['debt'],
+  offer: Offer,
+): Promise<Receipt & { readonly amount: bigint }> {
+  const { institution } = loan;
   const { isNew, timestamp, today } = await bookOffer(loan, offer);
   const query = { code: TransferCode.waived, from: timestamp };
   const waived = await findRow(
     institution.client,
     loan.account(ACCOUNT_OF_DEBT[debt]),
     query,
-    (row) => row.userData128 === id,
+    (row) => row.userData128 === offer.head.id,
   );
   return {
     isNew,

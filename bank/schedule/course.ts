@@ -13,8 +13,9 @@ import { DEBTS, type Debt, type LateRules } from '../interest/terms.ts';
 import type { Agreement, Rate } from './agreement.ts';
 import { type Change, isRescheduling } from './change.ts';
 import { ExactInterest } from './exact.ts';
+import { Fees, type Relief, type Share } from './fees.ts';
 import { type Earnings, Lateness } from './lateness.ts';
-import { keptSizesOf, max, min, sizesOf } from './size.ts';
+import { type Balance, balanceAfter, keptSizesOf, max, min, sizesOf } from './size.ts';
 
 export type Debts = Record<Debt, bigint>;
 
@@ -65,12 +66,19 @@ export interface Beginning {
    * instalments never rise, and money stays with the instalment that it has filled.
    */
   readonly revisedOn?: Day;
+  /**
+   * Before this day, and on it until `amend` is called, the rules are those of release 0.4.0: late charges
+   * are paid like other fees, and new terms and rates take no heed of what was paid or due before.
+   */
+  readonly amendedOn?: Day;
   /** These changes were agreed ahead. They ascend by day, and each is made when its day has begun. */
   readonly coming?: readonly Change[];
   readonly takenOver?: TakenOver | undefined;
 }
 
 const nothing = (): Debts => ({ fees: 0n, interest: 0n, principal: 0n });
+const isUnpaid = ({ principal, interest, paid }: Row): boolean =>
+  principal + interest > paid.principal + paid.interest;
 
 export class Course {
   /** `interest` is what has fallen due and is not paid. */
@@ -83,6 +91,11 @@ export class Course {
   /** This much of what was written off had never been income. */
   readonly lostSuspended: Earnings = { fees: 0n, interest: 0n };
   readonly lateness: Lateness;
+  readonly fees: Fees = new Fees();
+  /** This much of the fees that are paid was given back. */
+  refunded = 0n;
+  /** `paid` has changed by this because money has gone from late charges to instalments. */
+  readonly shifted = nothing();
   /** New terms change its numbers of instalments, which count from the loan's first. */
   #agreement: Agreement;
   /** The due days of the instalments from the index `#base` on. */
@@ -98,6 +111,9 @@ export class Course {
   /** The days from the first of each pair until before the second cost nothing. */
   readonly #pauses: [Day, Day][] = [];
   readonly #revisedOn: Day;
+  #amendedOn: Day;
+  /** Terms of this day follow the amended rules, although it may be an earlier one. */
+  #concededOn: Day | null = null;
   readonly #lateFrom: Day;
   /** The instalments that are not due have these sizes, by their index. */
   #sizes: bigint[] = [];
@@ -128,10 +144,11 @@ export class Course {
     rates: readonly Rate[],
     day: Day,
     principal: bigint,
-    { checkpoint, revisedOn = 0, coming = [], takenOver }: Beginning = {},
+    { checkpoint, revisedOn = 0, amendedOn = 0, coming = [], takenOver }: Beginning = {},
   ) {
     // The former rules have never charged an imported loan.
     this.#revisedOn = takenOver === undefined ? revisedOn : 0;
+    this.#amendedOn = amendedOn;
     this.#agreement = agreement;
     this.#timing = agreement;
     this.#exact = new ExactInterest(agreement);
@@ -181,6 +198,13 @@ export class Course {
     return this.#oldest < this.#index ? this.#row(this.#oldest).due : null;
   }
 
+  /** True if an instalment has fallen due today, and is not paid. */
+  get lacksTodays(): boolean {
+    return (this.#rows.slice(this.#oldest, this.#index) as Row[]).some(
+      (row) => row.due === this.#day && isUnpaid(row),
+    );
+  }
+
   get nextDue(): Day {
     return this.#dueOf(this.#index);
   }
@@ -211,6 +235,14 @@ export class Course {
   }
 
   get checkpoint(): Checkpoint | null {
+    return this.fees.reclaimable === 0n ? this.#stateOnPlan : null;
+  }
+
+  get #isAmended(): boolean {
+    return this.#day > this.#amendedOn;
+  }
+
+  get #stateOnPlan(): Checkpoint | null {
     const isClear = this.due + this.owed.fees + this.#waiting === 0n;
     const isOnDueDay = this.#index > this.#base && this.#day === this.#dueOf(this.#index - 1);
     const isOnPlan = this.#rows.length <= this.#index && isOnDueDay;
@@ -223,11 +255,13 @@ export class Course {
   advanceTo(day: Day): void {
     while (this.#day < day) {
       this.#takeRates();
+      if (this.#day >= this.#amendedOn && this.#oldest < this.#index) this.#reclaimLateCharges();
       const due = this.nextDue;
       const turns = [
         this.#rates[0]?.from,
         this.#coming[0]?.day,
         this.#lateFrom,
+        this.#amendedOn,
         this.#suspendedFrom(this.#late),
       ];
       const to = Math.min(day, due, ...turns.filter((one): one is Day => (one ?? 0) > this.#day));
@@ -242,25 +276,57 @@ export class Course {
     }
   }
 
-  /** Makes a change today. A new rate must be among the course's rates. */
-  change(change: Change): void {
+  /** Works as `advanceTo`, with the late fees that the work of each day charges if nothing is paid. */
+  advanceUnpaidTo(day: Day): void {
+    // Until the terms change, a fee is the same on whichever day it is charged.
+    const ends = [
+      ...this.#rates.map(({ from }) => from),
+      ...this.#coming.map((one) => one.day - 1),
+    ];
+    for (const end of [...ends, day].sort((a, b) => a - b)) {
+      if (end <= this.#day || end > day) continue;
+      this.advanceTo(end);
+      this.chargeLateFees();
+    }
+  }
+
+  /** Says that what follows was booked after the amendment, which matters on its own day. */
+  amend(): void {
+    if (this.#day === this.#amendedOn) this.#amendedOn -= 1;
+  }
+
+  /**
+   * Makes a change today. A new rate must be among the course's rates. A change that `isNew`, booked after
+   * the amendment, follows the amended rules on any day.
+   */
+  change(change: Change, isNew = false): void {
+    if (isNew) this.#concededOn = this.#day;
     if (change.pauseUntil !== undefined) this.#pauses.push([this.#day, change.pauseUntil + 1]);
     if (!isRescheduling(change) || this.payOff === this.owed.fees) return;
+    const heedsAhead = (isNew || this.#isAmended) && !change.lowersInstalment;
+    // A new count of instalments leaves no place for those that were paid from the end.
+    const isRecounted = change.count !== undefined && this.#agreement.early === 'last';
+    if (heedsAhead && isRecounted) this.#lowerBalloon();
+    const ahead = this.#ahead.principal + this.#ahead.interest;
+    const keepsAhead = heedsAhead && !isRecounted && ahead > 0n;
     const { count, interestOnly, sizedOver } = this.#agreement;
-    const planned = (change.lowersInstalment ? count : this.#end + 1) - this.#index;
+    const planned = (change.lowersInstalment || keepsAhead ? count : this.#end + 1) - this.#index;
     const left = change.count ?? Math.max(1, planned);
+    const paidFromEnd = keepsAhead ? Math.max(0, count - 1 - this.#end) : 0;
+    const covered = keepsAhead ? this.#coveredSizes().slice(0, left - 1) : [];
     const withoutPrincipal = Math.min(Math.max(0, interestOnly - this.#index), left - 1);
     const next = timingFrom(this.#timing, this.#index - this.#base + 1 + (change.holiday ?? 0));
     if (change.withoutInterest) this.#pauses.push([this.nextDue, next.firstDue!]);
     if (change.arrears !== undefined) this.#deferArrears(change.arrears === 'capitalise');
-    this.#settleAhead();
+    if (keepsAhead) this.#gatherAhead(this.#index + left - 1);
+    else this.#settleAhead();
     this.#moved = this.#waiting;
     const { start, every, step } = next;
     const timing =
       change.nextDue === undefined ? next : { start, every, step, firstDue: change.nextDue };
     this.#timing = { ...timing, count: left };
     this.#base = this.#index;
-    this.#end = this.#index + left - 1;
+    this.#end = this.#index + left - 1 - paidFromEnd;
     this.#agreement = {
       ...this.#agreement,
       count: this.#index + left,
@@ -268,25 +334,42 @@ export class Course {
       sizedOver: sizedOver && this.#index + left + sizedOver - count,
     };
     [this.#carried, this.#cost, this.#isRescheduled] = [this.#parts, 0n, true];
-    this.#resize();
+    this.#resize(0n, covered);
   }
 
   /** Each instalment that is late enough by yesterday's terms costs their fee, once. */
   chargeLateFees(): void {
     for (const row of this.#lateRows()) {
       row.hasLateFee = true;
-      this.owed.fees += this.#late!.fee;
+      this.#charge('late', this.#late!.fee, row.due);
       this.lateness.charged += this.#late!.fee;
     }
   }
 
+  /** Waives or refunds these shares of fees. One whose fee is gone is gone too. */
+  relieve(relief: Relief, shares: readonly Share[]): void {
+    let money = 0n;
+    for (const share of shares) {
+      const { given, freed } = this.fees.relieve(relief, share);
+      if (relief === 'refunded') this.refunded += given;
+      else {
+        this.waived.fees += given;
+        this.owed.fees -= given - freed;
+        money += freed;
+      }
+    }
+    this.paid.fees -= money;
+    if (money > 0n) this.pay(money);
+    this.#limitSuspended();
+  }
+
   /** Waives up to this amount. Interest that is due goes first, the oldest first, and then that up to today. */
-  waive(debt: keyof Earnings, amount: bigint): void {
-    const waived = min(amount, this.owed[debt] + (debt === 'interest' ? this.running : 0n));
-    const due = min(waived, this.owed[debt]);
-    this.waived[debt] += waived;
-    this.owed[debt] -= due;
-    for (let i = this.#oldest, left = due; debt === 'interest' && left > 0n; i += 1) {
+  waiveInterest(amount: bigint): void {
+    const waived = min(amount, this.owed.interest + this.running);
+    const due = min(waived, this.owed.interest);
+    this.waived.interest += waived;
+    this.owed.interest -= due;
+    for (let i = this.#oldest, left = due; left > 0n; i += 1) {
       const row = this.#row(i);
       const part = min(left, row.interest - row.paid.interest);
       row.interest -= part;
@@ -306,20 +389,21 @@ export class Course {
   }
 
   chargeFee(amount: bigint): void {
-    this.owed.fees += amount;
+    this.#charge('fee', amount);
   }
 
   /** Gives what the amount has paid. What is more than the whole debt pays nothing. */
   pay(amount: bigint): Debts {
     const before = { ...this.paid };
     const feesFirst = this.#agreement.repayment[0] === 'fees';
-    let left = feesFirst ? this.#payFees(amount) : amount;
+    let left = feesFirst ? this.#payFees(amount, !this.#isAmended) : amount;
     left = this.#payDue(left);
-    left = this.#payFees(left);
+    left = this.#payFees(left, true);
     if (left > 0n) this.#payEarly(left);
     this.#limitSuspended();
-    const since = (debt: Debt) => this.paid[debt] - before[debt];
-    return { fees: since('fees'), interest: since('interest'), principal: since('principal') };
+    // Release 0.4.0 may have booked a checkpoint here, which knows of no earlier fee.
+    if (!this.#isAmended && this.fees.reclaimable > 0n && this.#stateOnPlan) this.fees.finalise();
+    return this.#paidSince(before);
   }
 
   /**
@@ -346,6 +430,27 @@ export class Course {
     const amounts = () => ({ principal: 0n, interest: 0n });
     this.#rows[index] ??= { due: 0, hasLateFee: false, ...amounts(), paid: amounts() };
     return this.#rows[index];
+  }
+
+  #paidSince(before: Debts): Debts {
+    const since = (debt: Debt) => this.paid[debt] - before[debt];
+    return { fees: since('fees'), interest: since('interest'), principal: since('principal') };
+  }
+
+  #charge(kind: Parameters<Fees['charge']>[0], amount: bigint, due?: Day): void {
+    this.owed.fees += amount;
+    this.fees.charge(kind, this.#day, amount, due);
+  }
+
+  /** No instalment is late for lack of money that has paid late charges. These are owed again instead. */
+  #reclaimLateCharges(): void {
+    const [amount, before] = [this.fees.reclaim(this.due), { ...this.paid }];
+    if (amount === 0n) return;
+    this.owed.fees += amount;
+    this.paid.fees -= amount;
+    this.#payDue(amount);
+    this.#limitSuspended();
+    for (const debt of DEBTS) this.shifted[debt] += this.#paidSince(before)[debt];
   }
 
   #dueOf(index: number): Day {
@@ -380,7 +485,7 @@ export class Course {
     const penalty = this.lateness.addPenalty(
       overdue * this.#costOf(this.#late.penaltyRate, this.#day, to),
     );
-    this.owed.fees += penalty;
+    this.#charge('penalty', penalty, this.#row(this.#index - 1).due);
     if (this.#day < this.#suspendedFrom(this.#late)) return;
     this.lateness.suspend(cost * this.owed.principal, penalty);
   }
@@ -393,10 +498,7 @@ export class Course {
     if (!this.#late?.fee) return [];
     const unpaid = this.#rows.slice(this.#oldest, Math.min(this.#index, this.#agreement.count));
     return (unpaid as Row[]).filter(
-      ({ due, hasLateFee, principal, interest, paid }) =>
-        !hasLateFee &&
-        this.#day - due > this.#late!.feeDays &&
-        principal + interest > paid.principal + paid.interest,
+      (row) => !row.hasLateFee && this.#day - row.due > this.#late!.feeDays && isUnpaid(row),
     );
   }
 
@@ -431,13 +533,43 @@ export class Course {
     this.#payDue(0n);
   }
 
+  /** Gives the sizes of the coming equal instalments that early payments cover in full. */
+  #coveredSizes(): bigint[] {
+    if (this.#agreement.early !== 'next' || !this.#isLevel(this.#index)) return [];
+    const sizes: bigint[] = [];
+    let left = this.#ahead.principal + this.#ahead.interest;
+    for (const size of this.#sizes.slice(this.#index, this.#end)) {
+      left -= size;
+      if (left >= 0n) sizes.push(size);
+    }
+    return sizes;
+  }
+
+  /** This instalment becomes the last one, and takes what was paid on later ones. */
+  #gatherAhead(last: number): void {
+    const { paid } = this.#row(last);
+    for (const row of this.#rows.splice(last + 1)) {
+      paid.principal += row?.paid.principal ?? 0n;
+      paid.interest += row?.paid.interest ?? 0n;
+    }
+  }
+
+  /** Extra payments have gone to the balloon first, also to one that is left by sizing over more periods. */
+  #lowerBalloon(): void {
+    const { count, sizedOver, balloon } = this.#agreement;
+    if (this.#ahead.principal === 0n) return;
+    const whole = sizedOver > 0 ? this.#sizeOf(count - 1) - this.#sizeOf(count - 2) : balloon;
+    const rest = max(0n, whole - this.#ahead.principal);
+    this.#agreement = { ...this.#agreement, sizedOver: 0, balloon: rest };
+  }
+
   #takeOver({ arrears, fees, size }: TakenOver): void {
     for (const row of arrears) {
       this.#rows.push({ ...row, hasLateFee: true, paid: { principal: 0n, interest: 0n } });
       this.#notDue -= row.principal;
       this.owed.interest += row.interest;
     }
-    this.owed.fees = fees;
+    this.#charge('fee', fees);
     const { count } = this.#agreement;
     this.#agreement = { ...this.#agreement, count: count + arrears.length };
     [this.#index, this.#base, this.#end] = [
@@ -464,11 +596,20 @@ export class Course {
     while ((this.#rates[0]?.from ?? Number.POSITIVE_INFINITY) <= this.#day)
       ({ rate: this.#rate, late: this.#late } = this.#rates.shift()!);
     const isLevel = this.#agreement.method === 'equal-instalments';
-    if (this.#rate !== was && isLevel && this.#index < this.#agreement.count) this.#resize();
+    if (this.#rate === was || !isLevel || this.#index >= this.#agreement.count) return;
+    const before = this.#sizes;
+    this.#resize();
+    // After late payments the last instalment has grown, and a lower rate must not bring that forward.
+    if (this.#rate < was && (this.#day >= this.#amendedOn || this.#day === this.#concededOn))
+      for (let i = this.#index; i < this.#agreement.count - 1; i += 1)
+        this.#sizes[i] = min(this.#sizes[i]!, before[i]!);
   }
 
-  /** What was paid ahead plays no part. Instalments get the size that is `wanted`, if that fits. */
-  #resize(wanted = 0n): void {
+  /**
+   * What was paid ahead plays no part. Instalments get the size that is `wanted`, if that fits, and the
+   * first ones the sizes that are `kept`.
+   */
+  #resize(wanted = 0n, kept: readonly bigint[] = []): void {
     const agreement = this.#agreement;
     const costs: bigint[] = [];
     const balance = {
@@ -490,9 +631,13 @@ export class Course {
       }
       [from, soFar] = [due, 0n];
     }
-    const sizes =
-      keptSizesOf(agreement, this.#exact, balance, costs, wanted, this.owed.principal) ??
-      sizesOf(agreement, this.#exact, balance, costs, this.#day >= this.#revisedOn);
+    let rest: Balance = balance;
+    for (const size of kept)
+      rest = { ...rest, ...balanceAfter(this.#exact, rest, costs.splice(0, 1), size) };
+    const sizes = kept.concat(
+      keptSizesOf(agreement, this.#exact, rest, costs, wanted, this.owed.principal) ??
+        sizesOf(agreement, this.#exact, rest, costs, this.#day >= this.#revisedOn),
+    );
     this.#sizes = [...Array<bigint>(agreement.count - sizes.length).fill(0n), ...sizes];
   }
 
@@ -552,8 +697,8 @@ export class Course {
     }
   }
 
-  #payFees(amount: bigint): bigint {
-    const paid = min(amount, this.owed.fees);
+  #payFees(amount: bigint, withLate: boolean): bigint {
+    const paid = this.owed.fees === 0n ? 0n : this.fees.pay(amount, withLate);
     this.owed.fees -= paid;
     this.paid.fees += paid;
     return amount - paid;

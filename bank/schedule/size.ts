@@ -168,7 +168,8 @@ function lastOf(
   return principal + waiting + exact.round(principal * costs.at(-1)! + carried);
 }
 
-function balanceAfter(
+/** Gives what is left after instalments of this size in periods with these costs. */
+export function balanceAfter(
   exact: ExactInterest,
   { principal, waiting, carried }: Balance,
   costs: readonly bigint[],

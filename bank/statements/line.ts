@@ -74,6 +74,12 @@ const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   [TransferCode.recovery]: { [LaterOwnCode.recoveries]: 'Repayment after write-off' },
   [TransferCode.repriced]: { [interestDue]: 'Interest at a backdated rate' },
   [TransferCode.waived]: { [interestDue]: 'Interest waived', [feesDue]: 'Fee waived' },
+  [TransferCode.feeRefunded]: { [feesDue]: 'Fee refunded' },
+  [TransferCode.shifted]: {
+    [feesDue]: 'Late charges owed again',
+    [interestDue]: 'Paid in place of late charges',
+    [principal]: 'Paid in place of late charges',
+  },
   [TransferCode.capitalised]: { [principal]: 'Interest added to the principal' },
   [TransferCode.lateCharge]: { [feesDue]: 'Late fee and penalty interest' },
   [TransferCode.suspended]: { [LaterBorrowerCode.suspense]: 'Interest in suspense' },

@@ -9,6 +9,7 @@ import {
 } from '../../bank/index.ts';
 import { INSTALMENTS_MAX } from '../../bank/schedule/agreement.ts';
 import { ARREARS_RULES, HOLIDAY_MAX } from '../../bank/schedule/change.ts';
+import type { Ledger } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
@@ -34,7 +35,11 @@ interface ChangeFlags
   readonly preview?: true;
 }
 
-interface WaiveFlags extends ReasonFlags {
+interface FeeFlags extends ReasonFlags {
+  readonly fee?: string;
+}
+
+interface WaiveFlags extends FeeFlags {
   readonly fees?: string;
   readonly interest?: string;
 }
@@ -47,6 +52,7 @@ const REASON = [
   '--reason <text>',
   "why; it is kept with the order, and 'loan show' lists it",
 ] as const;
+const FEE = ['--fee <name>', "only the fee that 'loan show' lists under this name"] as const;
 
 export function addChanges(loan: Command): void {
   const reasoned = (command: Command) =>
@@ -80,8 +86,10 @@ export function addChanges(loan: Command): void {
           "so much of the fees and penalty interest, or 'all'",
         ).conflicts('interest'),
       )
-      .option('--interest <amount>', "so much of the interest, or 'all'"),
+      .option('--interest <amount>', "so much of the interest, or 'all'")
+      .option(...FEE),
   ).action(waiveDebt);
+  reasoned(loan.command('refund <borrower> <amount>').option(...FEE)).action(refund);
   reasoned(loan.command('cancel <borrower>')).action((borrower: string, flags: ReasonFlags) =>
     book('cancellation', borrower, noted(flags), (bank, order) => done(bank.cancelLoan(order))),
   );
@@ -137,11 +145,20 @@ function waiveDebt(borrower: string, flags: WaiveFlags): Promise<void> {
   if (text === undefined)
     throw new MisuseError("waive takes --fees or --interest, with an amount or 'all'");
   if (!flags.reason?.trim()) throw new MisuseError('--reason is missing: a waiver needs one');
-  return book('waiver', borrower, noted(flags), (bank, order, ledger) => {
-    const part =
-      text === 'all' ? { all: true } : { amount: parseAmount(text, ledger, `--${debt}`) };
-    return done(bank.waive({ ...order, debt, ...part }));
-  });
+  return book('waiver', borrower, noted(flags), (bank, order, ledger) =>
+    done(bank.waive({ ...order, debt, fee: flags.fee, ...partOf(text, ledger, `--${debt}`) })),
+  );
+}
+
+function refund(borrower: string, amount: string, flags: FeeFlags): Promise<void> {
+  if (!flags.reason?.trim()) throw new MisuseError('--reason is missing: a refund needs one');
+  return book('refund', borrower, noted(flags), (bank, order, ledger) =>
+    done(bank.refundFee({ ...order, fee: flags.fee, ...partOf(amount, ledger, 'amount') })),
+  );
+}
+
+function partOf(text: string, ledger: Ledger, field: string): { all: true } | { amount: bigint } {
+  return text === 'all' ? { all: true } : { amount: parseAmount(text, ledger, field) };
 }
 
 export function showPreview(
@@ -164,7 +181,7 @@ export function showPreview(
         ? toJson({ ...facts, ...scheduleFacts(schedule), isPreview: true })
         : [
             `${loanName(loan)} would have this schedule; nothing is booked`,
-            ...scheduleLines(loan, { ...schedule, payments: [], changes: [] }),
+            ...scheduleLines(loan, { ...schedule, payments: [], fees: [], changes: [] }),
           ].join('\n'),
     );
   });

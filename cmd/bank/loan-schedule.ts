@@ -33,6 +33,7 @@ export function scheduleFacts(schedule: LoanSchedule): object {
     writtenOffOn: writtenOffOn === null ? null : formatDay(writtenOffOn),
     schedule: schedule.instalments.map((row) => ({ ...row, due: formatDay(row.due) })),
     payments: schedule.payments.map((row) => ({ ...row, day: formatDay(row.day) })),
+    charges: schedule.fees.map((row) => ({ ...row, day: formatDay(row.day) })),
     changes: schedule.changes.map(({ day, bookedOn, terms, ...change }) => ({
       ...change,
       day: formatDay(day),
@@ -98,6 +99,12 @@ export function scheduleLines({ institution }: Loan, schedule: LoanSchedule): st
     formatId(id),
   ]);
   const paidHead = ['  paid on', 'amount', 'principal', 'interest', 'fees', 'kind', 'id'];
+  const fees = schedule.fees.map(({ name, day, amount, paid, waived, refunded }) => [
+    `  ${formatDay(day)}`,
+    name,
+    ...[amount, paid, waived, refunded].map(money),
+  ]);
+  const feesHead = ['  charged on', 'fee', 'amount', 'paid', 'waived', 'refunded'];
   // A reason is the user's text, and comes last.
   const changes = schedule.changes.map(({ id, day, description, amount, reason, isUndone }) => [
     `  ${formatDay(day)}`,
@@ -110,6 +117,7 @@ export function scheduleLines({ institution }: Loan, schedule: LoanSchedule): st
   return [
     ...(rows.length === 0 ? [] : ['', title, table([head, ...rows], [0, 2, 3, 4, 5])]),
     ...(paid.length === 0 ? [] : ['', table([paidHead, ...paid], [1, 2, 3, 4])]),
+    ...(fees.length === 0 ? [] : ['', table([feesHead, ...fees], [2, 3, 4, 5])]),
     ...(changes.length === 0
       ? []
       : ['', table([['  from', 'order', 'change', 'reason'], ...changes])]),

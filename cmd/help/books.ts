@@ -238,13 +238,18 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'Waive fees, with late fees and penalty interest, or interest, in part or whole. It lowers the income.',
     "loan waive 7 --fees all --reason 'First time late'",
   ],
+  'loan refund': [
+    'give back a fee that was paid',
+    "Give fees that were paid, late charges too, back to the current account. The amount may be 'all'. It lowers the income.",
+    "loan refund 7 15.00 --reason 'Our mistake'",
+  ],
   'loan cancel': [
     'cancel a loan that was never paid out',
     'Cancel a loan that was never paid out, so that it cannot be drawn. A credit line gets the limit 0.',
     'loan cancel 7 --loan 2',
   ],
   'loan undo': [
-    'undo a write-off, new terms or a waiver',
+    'undo a write-off, new terms, a waiver or a refund',
     'Take back an order that was a mistake. Without the id of an order, this is the write-off. An instalment loan then stands as if the order had never been given.',
     "loan undo 7 --loan 1 --reason 'Wrong borrower'",
   ],

@@ -154,6 +154,14 @@ export const TransferCode = {
   takenOver: 44,
   /** Follows the mark of an import, with one of its figures. */
   importDetail: 45,
+  /** The refund of a fee begins with this transfer of 0. `userData128` is the amount, or 0 for all. */
+  feeRefund: 46,
+  /** Gives a fee that was paid back to the current account. `userData128` is the refund's id. */
+  feeRefunded: 47,
+  /** Follows the mark of a waiver or refund, with its amount for the fee whose key is in `userData32`. */
+  feeShare: 48,
+  /** Takes what has paid late charges to an instalment, by way of the fee income. */
+  shifted: 49,
   /** An order for an overdraft begins with this transfer of 0, whose `userData128` is the new limit. */
   overdraftOrder: 50,
   overdraftLimit: 51,

@@ -80,6 +80,7 @@ const MEMBER_CODES: readonly number[] = [
   TransferCode.returned,
   TransferCode.paidIn,
   TransferCode.recovery,
+  TransferCode.feeRefunded,
 ];
 
 /**

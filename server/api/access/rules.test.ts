@@ -43,6 +43,7 @@ const TABLE = `
   Bank/WriteOff                .      .     .      x      .        .       .             .      x      .
   Bank/ChangeLoan              .      .     .      x      .        .       .             .      x      .
   Bank/Waive                   .      .     .      x      .        .       .             .      x      .
+  Bank/RefundFee               .      .     .      x      .        .       .             .      x      .
   Bank/CancelLoan              .      .     .      x      .        .       .             .      x      .
   Bank/UndoOrder               .      .     .      x      .        .       .             .      x      .
   Bank/ImportLoan              .      .     .      x      .        .       .             .      x      .

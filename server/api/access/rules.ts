@@ -58,6 +58,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     writeOff: ['lender', 'writer'],
     changeLoan: ['lender', 'writer'],
     waive: ['lender', 'writer'],
+    refundFee: ['lender', 'writer'],
     cancelLoan: ['lender', 'writer'],
     undoOrder: ['lender', 'writer'],
     importLoan: ['lender', 'writer'],

@@ -3,6 +3,7 @@ import {
   BankError,
   cancelLoan,
   changeLoan,
+  type FeeRefund,
   LoanImport,
   type NewTerms,
   parseDay,
@@ -11,6 +12,7 @@ import {
   previewChange,
   previewRepayment,
   type RunningLoan,
+  refundFee,
   undoOrder,
   type Waiver,
   waive,
@@ -20,6 +22,8 @@ import {
   type ImportLoanRequest,
   type NewLoanTerms,
   NewLoanTermsSchema,
+  type RefundFeeRequest,
+  type WaiveRequest,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import {
@@ -59,14 +63,14 @@ export const SERVICING_CALLS = {
   },
 
   async waive(request, context) {
-    if (request.all && request.amount !== '') throw invalid('amount: give either this or all');
-    const waiver = {
-      id: numberIn('id', request.id),
-      debt: request.debt as Waiver['debt'],
-      amount: optionalNumberIn('amount', request.amount),
-      note: context.note() ?? {},
-    };
+    const waiver = { ...reliefIn(request, context), debt: request.debt as Waiver['debt'] };
     const receipt = await waive(await loanIn(request, context), waiver).catch(ofRequest);
+    return { ...receiptMessage(receipt), amount: `${receipt.amount}` };
+  },
+
+  async refundFee(request, context) {
+    const refund = reliefIn(request, context);
+    const receipt = await refundFee(await loanIn(request, context), refund).catch(ofRequest);
     return { ...receiptMessage(receipt), amount: `${receipt.amount}` };
   },
 
@@ -128,6 +132,17 @@ async function importAll(
     nextInstalment: `${next}`,
     lastInstalment: `${last}`,
   }));
+}
+
+function reliefIn(request: WaiveRequest | RefundFeeRequest, context: Context): FeeRefund {
+  if (request.all && request.amount !== '') throw invalid('amount: give either this or all');
+  return {
+    id: numberIn('id', request.id),
+    amount: optionalNumberIn('amount', request.amount),
+    all: request.all,
+    fee: request.fee || undefined,
+    note: context.note() ?? {},
+  };
 }
 
 function termsIn(terms: NewLoanTerms | undefined): Omit<NewTerms, 'id'> {

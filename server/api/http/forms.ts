@@ -81,6 +81,7 @@ const OPTIONAL = [
   'OpenLoanRequest.limit',
   'PreviewChangeRequest.amount',
   'WaiveRequest.amount',
+  'RefundFeeRequest.amount',
   'UndoOrderRequest.order_id',
   ...FURTHER_AMOUNTS,
 ];

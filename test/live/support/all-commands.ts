@@ -45,6 +45,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   'day close': '2024-01-01 --institution 99',
   'loan open': '99 --product 99 --limit 99',
   'loan correct': '99 --day 2024-01-01 --draw 1',
+  'loan refund': '99 all --reason why',
   'loan waive': '99 --fees all --reason why',
   replay: 'book.csv',
   compare: 'balances.csv --ledger 99',
