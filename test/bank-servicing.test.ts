@@ -1,4 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
+import { BorrowerCode, numberedId, siblingId } from '../bank/basics/chart.ts';
+import { derivedId } from '../bank/basics/derived-id.ts';
+import { principalIdsOf } from '../bank/customers/current.ts';
 import {
   BankError,
   bookRepayment,
@@ -7,6 +10,7 @@ import {
   chargeFee,
   correct,
   draw,
+  formatDay,
   Institution,
   Loan,
   LoanImport,
@@ -16,6 +20,7 @@ import {
   openInstitution,
   openLoan,
   parseCharter,
+  parseDay,
   previewChange,
   previewRepayment,
   profitAndLoss,
@@ -618,6 +623,62 @@ describe('an imported loan', () => {
     expect(principal).toBe(both[0] === 'done' ? 100_00n : 200_00n);
   });
 
+  it('is booked once although another writer has taken its ids', async () => {
+    const bank = await newBank([EVEN], { chart });
+    const { institution } = bank;
+    const importing = await LoanImport.against(institution, 2990);
+    for (const count of [1, 2]) {
+      const { party, accountId } = await bank.customer(0n);
+      const running = { ...ASKED, party, nextDue: FIRST + 3 };
+      const undrawn = numberedId(principalIdsOf(institution, party)[1], 1);
+      const name = `the import of account ${siblingId(undrawn, BorrowerCode.undrawn)}`;
+      for (const source of [name, `${institution.secret}/${name}`].slice(0, count)) {
+        const taken = { id: derivedId(FIRST, source, 0) };
+        expect(await bank.pay(institution.own('cash'), accountId, 1n, taken)).toBe('created');
+      }
+      expect([await importing.book([running]), await importing.book([running])]).toEqual([
+        [true],
+        [false],
+      ]);
+      expect((await standingOf(await Loan.load(institution, party, 1))).principal).toBe(3_000_00n);
+    }
+  });
+
+  it('shares no code with a product, whichever comes first', async () => {
+    const { institution, file } = await newBank([EVEN, SAVINGS], { chart });
+    for (const code of [2010, 2020, 2030, 2040])
+      expect(await message(LoanImport.against(institution, code))).toMatch(
+        /against: .*(own|product 7)/,
+      );
+    await (await LoanImport.against(institution, 2990)).book([
+      { ...ASKED, party: 7n, nextDue: FIRST },
+    ]);
+    const terms = [{ ...SAVINGS, product: 8, codes: { ...SAVINGS.codes, deposit: 2990 } }];
+    expect(await message(openInstitution(client, parseCharter({ ...file, terms })))).toMatch(
+      /codes.deposit: imports were booked against 2990/,
+    );
+  });
+
+  it('keeps its due day if the old core has moved the next one off a holiday', async () => {
+    const { institution } = await newBank([EVEN], { chart });
+    const importing = await LoanImport.against(institution, 2990);
+    const monthly = { ...RUNNING, every: 1, step: 'months', principal: 900_00n, count: 2 } as const;
+    for (const [i, [dayOfMonth, nextDue, dues]] of (
+      [
+        [14, '2024-01-15', '2024-01-14 2024-02-14'],
+        [31, '2024-04-02', '2024-03-31 2024-04-30'],
+        [1, '2024-05-31', '2024-06-01 2024-07-01'],
+      ] as const
+    ).entries()) {
+      const number = i + 1;
+      await importing.book([
+        { ...monthly, number, margin: 0, dayOfMonth, nextDue: parseDay('day', nextDue) },
+      ]);
+      const { instalments } = await readSchedule(await Loan.load(institution, 7n, number));
+      expect(instalments.map(({ due }) => formatDay(due)).join(' ')).toBe(dues);
+    }
+  });
+
   it('is collected at once if it is due on the open day', async () => {
     const bank = await newBank([{ ...EVEN, penaltyRate: '36%' }], { chart });
     const { party } = await bank.customer(5_000_00n);
@@ -647,6 +708,7 @@ describe('an imported loan', () => {
     const refusals = await importing.check([
       { ...monthly, nextDue: FIRST - 1 },
       { ...monthly, arrears: 1n },
+      { ...monthly, arrearsSince: FIRST - 9 },
       { ...monthly, arrears: 900_01n, arrearsSince: FIRST - 9 },
       { ...monthly, dayOfMonth: 15 },
       { ...monthly, product: 9 },
@@ -657,6 +719,7 @@ describe('an imported loan', () => {
     expect(fields).toEqual([
       'next-due',
       'arrears-since',
+      'arrears',
       'arrears',
       'due-day',
       'product',

@@ -8,10 +8,11 @@ import { withDay } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { createCurrent, currentIdsOf } from '../customers/current.ts';
-import { LoanImport, presentOn } from '../instalments/import.ts';
+import { presentOn } from '../instalments/import.ts';
 import { dayOfImport, enterImport } from '../instalments/import-day.ts';
 import { staleDay } from '../institution/calendar.ts';
 import type { Institution, Present } from '../institution/institution.ts';
+import { assertAgainst } from '../institution/migration.ts';
 import { createCoded, needVersion3 } from '../institution/version.ts';
 import { UNIT_PARTS } from '../interest/accrual.ts';
 import { userDataOf } from '../loans/charged.ts';
@@ -87,7 +88,7 @@ export async function importDeposits(
   deposits: readonly RunningDeposit[],
   { against, key, isDryRun = false }: DepositImportOptions,
 ): Promise<(ImportedDeposit | BankError)[]> {
-  await LoanImport.against(institution, against);
+  await assertAgainst(institution, against);
   const present = await institution.present();
   const begunOn = key === undefined ? undefined : await dayOfImport(institution, key);
   const accounts = await accountsOf(institution, deposits);

@@ -15,7 +15,6 @@ import {
   BorrowerCode,
   LOAN_NUMBER_MAX,
   numberedId,
-  OwnCode,
   siblingId,
   TransferCode,
 } from '../basics/chart.ts';
@@ -26,8 +25,8 @@ import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { assertParty, createCurrent, currentIdsOf, principalIdsOf } from '../customers/current.ts';
 import { staleDay } from '../institution/calendar.ts';
-import { BANK_CHART, chartOf } from '../institution/chart.ts';
 import type { Institution, Present } from '../institution/institution.ts';
+import { assertAgainst } from '../institution/migration.ts';
 import { createCoded, needVersion2 } from '../institution/version.ts';
 import { costOfDays, type Pricing, UNIT_PARTS } from '../interest/accrual.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
@@ -36,7 +35,7 @@ import { missingMemoAccounts } from '../loans/claim.ts';
 import { assertAmount, assertNumber, Loan } from '../loans/loan.ts';
 import { ownAccountsOf, termsToOpenWith } from '../loans/open.ts';
 import { recordOf } from '../loans/order.ts';
-import { sendMark } from '../loans/version.ts';
+import { sendMark, type Version } from '../loans/version.ts';
 import {
   type Agreement,
   assertAgreement,
@@ -98,6 +97,8 @@ export interface ImportPlan {
   /** The figures count as those of this day. */
   readonly asOf: Day;
   readonly count: number;
+  /** This differs from the other system's if that has moved it off `dayOfMonth`. */
+  readonly nextDue: Day;
   /** The sizes of the next instalment and of the last. */
   readonly next: bigint;
   readonly last: bigint;
@@ -109,6 +110,8 @@ export interface ImportPlan {
 export const IMPORT_BATCH = 512;
 /** A last instalment may be this much larger than the others, in place of one more that is tiny. */
 const LAST_SHARE_MORE = 0.05;
+/** A weekend with holidays moves a due day by up to so many days. */
+const MOVED_DAYS_MAX = 4;
 
 /** Imports one file, in batches. */
 export class LoanImport {
@@ -123,14 +126,7 @@ export class LoanImport {
    * text that only this file has, such as a hash. A run with the same key goes on as of the first one's day.
    */
   static async against(institution: Institution, code: number, key?: string): Promise<LoanImport> {
-    const found = (await chartOf(institution)).get(code);
-    if (found === undefined || !['asset', 'liability', 'equity'].includes(found.class))
-      refuse(
-        'against',
-        `${code} is no code of an asset, a liability or equity; add one for the migration to the chart with 'evenkeel bank open'`,
-      );
-    if (BANK_CHART.has(code) && code !== OwnCode.cash)
-      refuse('against', `${code} is one of the bank's own codes; take another`);
+    await assertAgainst(institution, code);
     const importing = new LoanImport(institution, code, key);
     if (key !== undefined) importing.#begunOn = await dayOfImport(institution, key);
     return importing;
@@ -152,18 +148,20 @@ export class LoanImport {
       try {
         const { reading, step, isKnown } = this.#prepare(asked, present, accounts);
         const { history } = reading;
+        const nextDue = dueDay(history.agreement, 1);
         const { course } = replay(
           history,
           present,
           stepsAfter(reading, step),
-          Math.min(step.day, asked.nextDue - 1),
+          Math.min(step.day, nextDue - 1),
         );
         const { running, due, last } = course;
-        course.advanceTo(asked.nextDue);
+        course.advanceTo(nextDue);
         return {
           isKnown,
           asOf: step.day,
           count: history.agreement.count,
+          nextDue,
           next: course.due - due,
           last: last.size,
           running,
@@ -216,24 +214,8 @@ export class LoanImport {
     if (!isKnown) await this.#create(loan, accounts);
     for (const memo of missingMemoAccounts(loan, settled.transfers, []))
       await createSpare(client, `the borrower's account ${memo.code}`, [memo]);
-    // By this id a salvage knows an import that was repeated.
-    const id = derivedId(
-      loan.contract.firstDay,
-      `the import of account ${loan.account('undrawn')}`,
-      0,
-    );
-    const head = recordOf(loan, TransferCode.imported, id, 0n);
-    const transfers = [
-      head,
-      settled.mark,
-      ...rowsOfImport(loan, step.imported!),
-      ...debts,
-      ...settled.transfers,
-    ];
-    const results = await sendMark(loan, version, transfers, 1);
-    const reason = reasonOf(results);
-    if (reason === 'created' || reason.startsWith('exists')) return reason === 'created';
-    throw refused('the import', results);
+    const rest = [...rowsOfImport(loan, step.imported!), ...debts, ...settled.transfers];
+    return sendImport(loan, version, settled.mark, rest);
   }
 
   /** Another import may have come first, with other figures. */
@@ -297,7 +279,7 @@ export class LoanImport {
     const asOf = known?.contract.firstDay ?? asked.asOf ?? this.#begunOn ?? present.today;
     const agreement = known
       ? agreementOf(known, undrawn!)
-      : agreementFor(institution, asked, presentOn(institution, present, asOf));
+      : agreementFor(institution, onDueDay(asked), presentOn(institution, present, asOf));
     const [usual, spare] = currentIdsOf(institution, party);
     const loan =
       known ??
@@ -347,6 +329,39 @@ interface Prepared {
 
 const EMPTY = { debitsPosted: 0n, creditsPosted: 0n };
 const LOANS_AT_ONCE = 128;
+
+/**
+ * Gives false if the loan has its first step already. Only the mark can tell that, since another writer
+ * may have taken the head's id. That is derived while it can be, so that a salvage knows a repeat.
+ */
+async function sendImport(
+  loan: Loan,
+  version: Version,
+  mark: NewTransfer,
+  rest: readonly NewTransfer[],
+): Promise<boolean> {
+  const { secret, clock } = loan.institution;
+  const name = `the import of account ${loan.account('undrawn')}`;
+  const ids = [name, `${secret}/${name}`].map((one) => derivedId(loan.contract.firstDay, one, 0));
+  for (let tries = 0; ; tries += 1) {
+    const head = recordOf(loan, TransferCode.imported, ids[tries] ?? clock.newId(), 0n);
+    const results = await sendMark(loan, version, [head, mark, ...rest], 1);
+    if (reasonOf(results) === 'created') return true;
+    if (results[1]!.status.startsWith('exists')) return false;
+    const isTaken = /^(exists|id_already_failed)/.test(results[0]!.status);
+    if (!isTaken || tries > ids.length) throw refused('the import', results);
+  }
+}
+
+/** An old core may have moved one due day off a holiday. The loan here has no such days, and keeps its own. */
+function onDueDay(asked: RunningLoan): RunningLoan {
+  const { nextDue, dayOfMonth, step } = asked;
+  if (dayOfMonth === undefined || step !== 'months') return asked;
+  const timing = { start: 0, count: 1, every: 1, step, firstDue: nextDue, dayOfMonth };
+  const near = [0, 1, 2].map((number) => dueDay(timing, number));
+  const own = near.find((day) => Math.abs(day - nextDue) <= MOVED_DAYS_MAX);
+  return { ...asked, nextDue: own ?? nextDue };
+}
 
 /** Gives what an import on that day would have rested on. */
 export function presentOn({ firstDay }: Institution, present: Present, day: Day): Present {
@@ -458,7 +473,7 @@ function agreementFor(institution: Institution, asked: RunningLoan, present: Pre
   if (nextDue < today)
     refuse(
       'next-due',
-      `lies before ${formatDay(today)}, the day of the import; give the next day that is to come, and what is unpaid as arrears`,
+      `${asked.dayOfMonth ? `its due day ${formatDay(nextDue)} ` : ''}lies before ${formatDay(today)}, the day of the import; give the next day that is to come, and what is unpaid as arrears`,
     );
   for (const [field, amount] of Object.entries({
     instalment,
@@ -467,6 +482,8 @@ function agreementFor(institution: Institution, asked: RunningLoan, present: Pre
     fees: asked.fees,
   }))
     if (amount) assertAmount(field, amount);
+  if (asked.arrears === undefined && arrearsSince !== undefined)
+    refuse('arrears', 'missing, although they have a first day; give what is overdue, or 0');
   if (arrearsInterest > arrears)
     refuse('arrears-interest', 'is more than the arrears, of which it is a part');
   if (arrears - arrearsInterest > principal)

@@ -10,6 +10,7 @@ import { assertClasses, chartOf, enterChart } from './chart.ts';
 import { type Charter, withKept, writtenOf } from './charter.ts';
 import { assertUnitsAnswer, Institution } from './institution.ts';
 import { changesOf, differences, type FieldChange } from './left-out.ts';
+import { assertNoneImported } from './migration.ts';
 import { enterOpening } from './own-accounts.ts';
 import {
   amendForTerms,
@@ -76,7 +77,7 @@ export async function openInstitution(
     institution = (await Institution.find(client, ledger, units))!;
   }
   if (!isNew) await assertClasses(institution, charter);
-  if (!isNew) await assertNoneImported(institution, charter);
+  if (!isNew) await assertNoneImported(institution, charter.terms);
   const corrected = await correctOpening(institution, charter);
   const known = isNew || !charter.chart ? null : await chartOf(institution);
   const terms = await addTerms(institution, charter, backdates);
@@ -86,20 +87,6 @@ export async function openInstitution(
   );
   const changes = [...terms.changes, ...renamed];
   return { institution, isNew, corrected, ...terms, chartedCodes, changes };
-}
-
-/** A product must not take a code that imports were booked against, unless it has had it before. */
-async function assertNoneImported(institution: Institution, { terms }: Charter): Promise<void> {
-  const used = codesIn((await institution.present()).terms).map(([, code]) => code);
-  for (const [code, role] of new Map(codesIn(terms).map(([role, code]) => [code, role]))) {
-    if (used.includes(code)) continue;
-    const found = await institution.client.lookupAccounts([institution.coded('migration', code)]);
-    if (found.length > 0)
-      throw new BankError(
-        'bad_input',
-        `codes.${role}: imports were booked against ${code}; take another code`,
-      );
-  }
 }
 
 async function correctOpening(

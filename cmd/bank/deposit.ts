@@ -18,6 +18,7 @@ import { done } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { parseBorrower, partyOf } from './borrower-arg.ts';
 import { addPlan, postingFacts, postingsTable } from './deposit-plan.ts';
+import { addImport } from './import.ts';
 import {
   type InstitutionFlags,
   institutionOf,
@@ -49,6 +50,7 @@ export function register(program: Command): void {
       .command(`${name} <customer>`)
       .option('--deposit <n>', `the deposit's number, up to 999 (default: ${otherwise})`);
   addPlan(deposit);
+  addImport(deposit);
   withInstitution(
     withNumber('open', '1')
       .requiredOption('--product <n>', 'the number of the deposit product')

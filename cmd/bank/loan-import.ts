@@ -1,54 +1,89 @@
-import { type Command, Option } from 'commander';
-import { type InstitutionFlags, withInstitution } from './institutions.ts';
+import {
+  formatDay,
+  formatEvery,
+  type ImportPlan,
+  LoanImport,
+  type RunningLoan,
+} from '../../bank/index.ts';
+import { LOANS } from '../../tools/migrate/balances/loans.ts';
+import { table } from '../../tools/terminal/show.ts';
+import { dayField, rateField } from '../cluster/bank-calls.ts';
+import { type Checked, type Kind, sumOf } from './import-run.ts';
+import { counted } from './institutions.ts';
 
-export interface ImportFlags extends InstitutionFlags {
-  readonly against: string;
-  readonly product?: string;
-  readonly asOf?: string;
-  readonly column?: readonly string[];
-  readonly encoding?: string;
-  readonly decimal?: 'point' | 'comma';
-  readonly dateOrder?: 'dmy' | 'mdy' | 'ymd';
-  readonly minorUnits?: true;
-  readonly dryRun?: true;
-}
+/** A last instalment is listed if it is larger than the old core's by more than one part in so many. */
+const LAST_WITHIN = 20n;
 
-export function addImport(loan: Command): void {
-  const learnt = '(default: detected, if the file leaves no doubt)';
-  withInstitution(
-    loan
-      .command('import <file>')
-      .requiredOption(
-        '--against <code>',
-        'the account code against which the debts are booked, such as that of a migration account',
-      )
-      .option('--product <n>', 'the product of rows that name none')
-      .option(
-        '--as-of <date>',
-        "the day of the file's figures (default: that on which its import began, or the open day)",
-      )
-      .option(
-        '--column <ours=theirs>',
-        "the file's name for a column, such as principal=Balance; may be repeated",
-        (text: string, given: string[] | undefined) => [...(given ?? []), text],
-      )
-      .option('--encoding <name>', `such as gbk or windows-1250 ${learnt}`)
-      .addOption(
-        new Option('--decimal <mark>', `the decimal mark ${learnt}`).choices(['point', 'comma']),
-      )
-      .addOption(
-        new Option('--date-order <order>', `how to read a date such as 01/02/26 ${learnt}`).choices(
-          ['dmy', 'mdy', 'ymd'],
-        ),
-      )
-      .option('--minor-units', 'amounts count minor units, such as cents')
-      .option(
-        '--dry-run',
-        'check the file, list the loans whose instalments would differ, and book nothing',
-      ),
-  ).action(async (file: string, flags: ImportFlags) => {
-    // No other loan command needs the parser of CSV.
-    const { runImport } = await import('./loan-import-run.ts');
-    await runImport(file, flags);
-  });
+export const KIND: Kind<RunningLoan, ImportPlan> = {
+  layout: LOANS,
+
+  async checker(institution, { against, key }) {
+    const importing = await LoanImport.against(institution, against, key);
+    return (loans) => importing.check(loans);
+  },
+
+  send(client, items, { key, ...shared }) {
+    const loans = items.map(({ party, number, fixedRate, nextDue, ...loan }) => {
+      const { product, principal, count, instalment, balloon, arrears, arrearsInterest, fees } =
+        loan;
+      return {
+        ...{ ...shared, borrower: party, loan: number, product },
+        ...{ principal, count, instalment, balloon, arrears, arrearsInterest, fees },
+        rate: rateField(fixedRate),
+        margin: rateField(loan.margin),
+        every: formatEvery(loan),
+        equalPrincipal: loan.method === 'equal-principal',
+        dueDay: loan.dayOfMonth,
+        nextDueDay: formatDay(nextDue),
+        interestFromDay: dayField(loan.interestFrom),
+        arrearsSinceDay: dayField(loan.arrearsSince),
+      };
+    });
+    return client.bank.importLoans({ ledger: shared.ledger, loans, key });
+  },
+
+  report(checked, money, isDryRun) {
+    const moved = checked
+      .filter(({ item, plan }) => plan.nextDue !== item.nextDue)
+      .map(({ line, plan }) => ({ line, nextDue: formatDay(plan.nextDue) }));
+    const differing = checked
+      .filter(differs)
+      .map(({ line, item, plan: { count, next, last } }) => ({
+        ...{ line, borrower: item.party, loan: item.number },
+        ...{ instalment: item.instalment!, next, last, count },
+      }));
+    const rows = differing.map(({ line, borrower, loan, instalment, next, last, count }) => [
+      ...[line, borrower, loan, count].map(String),
+      ...[instalment, next, last].map(money),
+    ]);
+    const head = ['line', 'borrower', 'loan', 'instalments', 'old core', 'next', 'last'];
+    const verdict = `${counted(differing.length, 'loan')} would have another next instalment than in the old core, or a much larger last one`;
+    const list = isDryRun
+      ? `:\n${table([head, ...rows], [0, 2, 3, 4, 5, 6])}`
+      : '; --dry-run lists them';
+    const remarks = differing.length === 0 ? [] : [`${verdict}${list}`];
+    if (moved.length > 0)
+      remarks.push(
+        `${counted(moved.length, 'loan')} will be due on the due_day, off which the old core has moved next_due: that of line ${moved[0]!.line} on ${moved[0]!.nextDue}`,
+      );
+    const totals = [
+      ['principal', 'principal', sumOf(checked, ({ item }) => item.principal)],
+      ['arrears', 'arrears', sumOf(checked, ({ item }) => item.arrears)],
+      [
+        'arrearsInterest',
+        '  of which interest',
+        sumOf(checked, ({ item }) => item.arrearsInterest),
+      ],
+      ['fees', 'fees', sumOf(checked, ({ item }) => item.fees)],
+      ['accruedInterest', 'interest accrued', sumOf(checked, ({ plan }) => plan.running)],
+      ['nextInstalments', 'next instalments', sumOf(checked, ({ plan }) => plan.next)],
+    ] as const;
+    return { totals, facts: { differing, moved }, remarks };
+  },
+};
+
+function differs({ item, plan: { next, last } }: Checked<RunningLoan, ImportPlan>): boolean {
+  const { instalment, balloon = 0n } = item;
+  if (!instalment) return false;
+  return next !== instalment || (last - balloon - instalment) * LAST_WITHIN > instalment;
 }

@@ -5,10 +5,10 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId } from '../../tools/terminal/parse.ts';
 import { done } from '../cluster/bank-calls.ts';
 import type { LoanFlags } from './borrower-arg.ts';
+import { addImport } from './import.ts';
 import { withInstitution } from './institutions.ts';
 import { addChanges, PREVIEW, showPreview } from './loan-change.ts';
 import { type CostFlags, pricesOf, showCost, withPrices } from './loan-cost.ts';
-import { addImport } from './loan-import.ts';
 import { listLoans } from './loan-list.ts';
 import { addOpen } from './loan-open.ts';
 import {

@@ -282,6 +282,11 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'deposit open 7 --deposit 2 --product 11 --amount 10,000.00 --until 2027-01-01',
     'deposit open 7 --deposit 3 --product 11 --amount 10,000.00 --until 2027-01-01 --renew principal',
   ],
+  'deposit import': [
+    'bring running deposits from another system',
+    'Read savings and term deposits from a CSV file with the columns customer, amount and start, and for a term until and rate. docs/operate/migrate.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
+    'deposit import deposits.csv --against 2990 --product 10 --dry-run',
+  ],
   'deposit list': [
     "list a customer's deposits",
     'List the deposits of a customer, with their rates and balances.',

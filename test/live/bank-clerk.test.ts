@@ -64,6 +64,7 @@ test('a lender who is only a reader does a whole day, and the log names each dec
   await (await cluster.as(ROOT)).call(Access.method.reserveLedger, { ledger });
   const clerk = await staff('clerk', ['lender', 'reader'], { ledgers: [ledger] });
   const book = saved('book.csv', 'borrower,principal,rate,next_due,count\n51,100,9%,2024-01-15,12');
+  const savings = saved('savings.csv', 'customer,amount,start\n52,100,2020-01-01');
   const current = (await client.bank.openAccount({ ledger, customer: 6n })).accountId;
   const on = (borrower: number, more: string) =>
     `{"ledger":${ledger},"borrower":"${borrower}",${more}}`;
@@ -86,6 +87,10 @@ test('a lender who is only a reader does a whole day, and the log names each dec
     [
       `loan import ${book} --against 2990 --product 1`,
       `ImportLoans {"ledger":${ledger},"loans":[{"borrower":"51","loan":1,"product":1,"rate":"9%","asOfDay":"${from}"}]}`,
+    ],
+    [
+      `deposit import ${savings} --against 2990 --product 7`,
+      `ImportDeposits {"ledger":${ledger},"asOfDay":"${from}","deposits":[{"customer":"52","deposit":1,"product":7}]}`,
     ],
     [
       'loan change 51 --rate 0% --id 8',
@@ -221,6 +226,35 @@ test('ImportLoans books all loans or none, and the log has each', async () => {
     loans
       .slice(0, 512)
       .map(({ borrower }) => ({ borrower: `${borrower}`, loan: 999, product: 1, rate: '9.8765%' })),
+  );
+});
+
+test('ImportDeposits books all deposits or none, and the log has each', async () => {
+  const ledger = ++ledgers;
+  await newBank(client, ledger, { chart: [MIGRATION], terms: [SAVINGS] });
+  const deposits = Array.from({ length: 513 }, (_, i) => ({
+    ...{ customer: 2n ** 63n + BigInt(i), deposit: 999, product: 7, amount: 100_00n },
+    ...{ startDay: '2023-07-01', until: '2024-07-01', rate: '9.8765%', accrued: 4_00n },
+  }));
+  const [first, second] = [deposits[0]!, deposits[1]!];
+  const send = (some: typeof deposits, against = MIGRATION.code) =>
+    client.bank.importDeposits({ ledger, against, deposits: some });
+  await expect(send([])).rejects.toThrow(/deposits: missing/);
+  await expect(send(deposits)).rejects.toThrow(/deposits: 513, at most 512/);
+  await expect(send([first], 2020)).rejects.toThrow(/against: 2020 is a code of product 7/);
+  await expect(send([first, first])).rejects.toThrow(/deposits\[1\]\.deposit: .* twice/);
+  await expect(send([first, { ...second, startDay: '2024-02-01' }])).rejects.toThrow(
+    /deposits\[1\]\.start_day: /,
+  );
+  expect(await send([second])).toMatchObject({ status: 'created' });
+  const { results } = await send(deposits.slice(0, 40));
+  expect(results.slice(0, 3).map((one) => one.status)).toEqual(['created', 'exists', 'created']);
+  const logged = (await stored(cluster.path('data-1'), 'calls'))
+    .filter(({ call, outcome }) => `${call} ${outcome}` === 'Bank/ImportDeposits ok')
+    .flatMap(({ detail }) => JSON.parse(detail).deposits);
+  const terms = { deposit: 999, product: 7, until: '2024-07-01', rate: '9.8765%' };
+  expect(logged.slice(1)).toEqual(
+    deposits.slice(0, 40).map(({ customer }) => ({ customer: `${customer}`, ...terms })),
   );
 });
 

@@ -2,6 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import {
+  Deposit,
+  depositStandingOf,
   draw,
   formatDay,
   Loan,
@@ -13,7 +15,7 @@ import {
 } from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
-import { FIRST, MIGRATION, startBanks, TERMS } from '../bank-setup.ts';
+import { FIRST, MIGRATION, SAVINGS, startBanks, TERMS } from '../bank-setup.ts';
 import { Command, run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 
@@ -29,6 +31,16 @@ const argsOf = ({ file }: Bank, line: string) => [
 async function say(bank: Bank, line: string): Promise<string> {
   const end = await run(defer, argsOf(bank, line));
   return `${end.code} ${end.stdout}${end.stderr}`;
+}
+async function killAtFirst(bank: Bank, line: string): Promise<void> {
+  const killed = new Command(defer, argsOf(bank, line));
+  const migration = bank.institution.coded('migration', MIGRATION.code);
+  await until('the first bookings', 120_000, async () => {
+    const [account] = await client.lookupAccounts([migration]);
+    return account !== undefined && account.creditsPosted + account.debitsPosted > 0n;
+  });
+  killed.signalGroup('SIGKILL');
+  expect((await killed.ended).signal).toBe('SIGKILL');
 }
 function saved(name: string, text: string | Buffer): string {
   writeFileSync(join(folder, name), text);
@@ -166,12 +178,9 @@ describe('loan import', () => {
     expect(await refusal('1501,12.5x,9%,2024-01-15,12')).toMatch(/^2 .*1502.*principal/s);
     expect(await refusal('1501,12.50,9%,2023-12-15,12')).toMatch(/^2 .*1502.*next_due/s);
     expect(await refusal('7,12.50,9%,2024-01-15,12')).toMatch(/^2 .*1502.*also in line 8/s);
-    const misnamed = saved(
-      'misnamed.csv',
-      `${HEAD.replace('rate', 'Interest rate')}\n${rowsOf(1)[0]}`,
-    );
+    const misnamed = saved('misnamed.csv', `${HEAD.replace('rate', 'Zins')}\n${rowsOf(1)[0]}`);
     expect(await say(bank, `loan import ${misnamed} ${IMPORT}`)).toMatch(
-      /^2 .*--column rate=NAME/s,
+      /^2 .*are not read: "Zins".*--ignore-column 'Zins'/s,
     );
     const german =
       'Kunde;Saldo;rate;next_due;count;instalment\r\n7;1.000,00;12 %;15.01.2024;2;400,00\r\n';
@@ -216,17 +225,56 @@ describe('loan import', () => {
     await bank.liveThrough(20);
   });
 
+  it("takes the manual's deposits, after refusing each with its line and column", async () => {
+    const page = readFileSync(new URL('../../docs/operate/migrate.md', import.meta.url), 'utf8');
+    const [, csv, lines] = /## Running deposits.*?```csv\n(.*?)```.*?```sh\n(.*?)\n```/s.exec(
+      page,
+    )!;
+    const firstDay = '2026-03-01';
+    const bank = await importing({ firstDay }, { ...SAVINGS, product: 10, from: firstDay });
+    const [dry, real] = lines!.split('\n').map((line) => line.replace('evenkeel ', ''));
+    const run = (line: string, text = csv!) =>
+      say(bank, line.replace('deposits.csv', saved('deposits.csv', text)));
+    expect(await run(real!, `${csv}9,1,5.00,2025-01-01,2026-01-01,1%,,\n`)).toMatch(
+      /^2 .*csv:4: column until: must be after 2026-03-01/s,
+    );
+    expect(await run(real!.replace('2990', '2020'))).toMatch(/^2 .*--against: .*product 10/s);
+    expect(await run(dry!)).toMatch(/^0 deposits +2\n.*10,512\.40.*43\.99.*nothing is booked/s);
+    expect(await run(real!)).toMatch(/^0 .*2 deposits imported, and 0 before/s);
+    expect(await run(`${real} --json`)).toMatch(/^0 .*"created":0,"existed":2/s);
+    const deposit = await Deposit.load(bank.institution, 7n, 1);
+    expect(deposit.contract).toMatchObject({ fixedRate: 35_000, renew: 'all' });
+    expect(await depositStandingOf(deposit)).toMatchObject({
+      balance: 10_000_00n,
+      accrued: 43_15n,
+    });
+  });
+
+  it('of deposits goes on after a kill and a close, as of its first day', async () => {
+    const bank = await importing({}, SAVINGS);
+    const rows = Array.from({ length: 1_200 }, (_, i) => `${i + 1},1000.00,2023-05-01,2.00`);
+    const file = saved('savings.csv', ['customer,balance,start,accrued', ...rows].join('\n'));
+    const line = `deposit import ${file} --against ${MIGRATION.code} --product ${SAVINGS.product}`;
+    await killAtFirst(bank, line);
+    await bank.close(0);
+    expect(await say(bank, line)).toMatch(
+      /^0 .*as of +2024-01-01.*\n[1-9]\d* deposits imported, and [1-9]/s,
+    );
+    await bank.work();
+    await bank.liveThrough(1);
+    expect(await bank.balance(bank.institution.coded('migration', MIGRATION.code))).toBe(
+      -1_200n * 1_002_00n,
+    );
+    for (const party of [1n, 1_200n])
+      expect(
+        (await depositStandingOf(await Deposit.load(bank.institution, party, 1))).accrued,
+      ).toBe(4_00n);
+  });
+
   it('goes on after a kill', async () => {
     const bank = await importing();
     const line = `loan import ${saved('many.csv', [HEAD, ...rowsOf(1_500)].join('\n'))} ${IMPORT}`;
-    const killed = new Command(defer, argsOf(bank, line));
-    const migration = bank.institution.coded('migration', MIGRATION.code);
-    await until('the first loans', 120_000, async () => {
-      const [account] = await client.lookupAccounts([migration]);
-      return (account?.creditsPosted ?? 0n) > 0n;
-    });
-    killed.signalGroup('SIGKILL');
-    expect((await killed.ended).signal).toBe('SIGKILL');
+    await killAtFirst(bank, line);
     expect(await say(bank, line)).toMatch(/^0 .*loans imported, and [1-9]\d* before/s);
     expect(await say(bank, line)).toMatch(/^0 .*0 loans imported, and 1500 before/s);
     await bank.liveThrough(0);

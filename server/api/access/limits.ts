@@ -15,5 +15,5 @@ export const TOKEN_CHECKS_WAITING_MAX = 2_048;
 /** Streams that are over their name's transfers a second are looked at this often. */
 export const ALLOWANCE_LOOK_MS = 10;
 
-/** The log names each loan of a call of ImportLoans, which may have so many. */
+/** The log names each loan or deposit of an import, whose calls may have so many. */
 export const IMPORT_LOANS_MAX = 512;

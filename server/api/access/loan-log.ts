@@ -32,6 +32,10 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
   [Bank.method.undoOrder, [...ORDER, 'orderId']],
   [Bank.method.importLoan, [...ORDER, 'product', 'margin', 'rate', 'dryRun', 'asOfDay']],
   [Bank.method.importLoans, ['borrower', 'loan', 'product', 'margin', 'rate', 'dryRun', 'asOfDay']],
+  [
+    Bank.method.importDeposits,
+    ['customer', 'deposit', 'product', 'until', 'rate', 'variable', 'renew', 'dryRun', 'asOfDay'],
+  ],
   [Bank.method.openInstitution, ['ledger', 'backdate']],
   [Bank.method.workDays, ['ledger']],
   [Bank.method.closeDay, ['ledger', 'day', 'withMissed']],
@@ -44,7 +48,7 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
 ]);
 /** The request is not checked yet, and other text might be somebody's name. */
 const NUMBER_OR_DAY = /^[\d.%+-]{1,40}$/;
-/** So many imported loans fit into the detail of one line. */
+/** So many imported loans or deposits fit into the detail of one line. */
 const LOANS_PER_LINE = 16;
 
 /** The bank library books the same decisions as plain transfers, which begin with these codes. */
@@ -74,22 +78,24 @@ const WITH_DAY = new Map<number, string>([
 export function detailsOfBankCall(method: DescMethod, request: Buffer): string[] {
   const names = LOGGED_FIELDS.get(method);
   if (names === undefined) return [];
-  let fields: { readonly ledger?: number; readonly loans?: readonly object[] };
+  let fields: { readonly ledger?: number } & Partial<Record<'loans' | 'deposits', object[]>>;
   try {
     const message = fromBinary(method.input, request, { readUnknownFields: false });
     fields = toJson(method.input, message) as object;
   } catch {
     throw invalid(`the request is no valid ${method.input.name}`);
   }
-  const { ledger, loans } = fields;
-  if (loans === undefined) return [JSON.stringify(shown(fields, names))];
-  if (loans.length > IMPORT_LOANS_MAX)
+  const { ledger, loans, deposits, ...shared } = fields;
+  const [list, items] = loans ? ['loans', loans] : ['deposits', deposits];
+  if (items === undefined) return [JSON.stringify(shown(fields, names))];
+  if (items.length > IMPORT_LOANS_MAX)
     throw invalid(
-      `loans: ${loans.length}, at most ${IMPORT_LOANS_MAX}; send them in several calls`,
+      `${list}: ${items.length}, at most ${IMPORT_LOANS_MAX}; send them in several calls`,
     );
-  return Array.from({ length: Math.ceil(loans.length / LOANS_PER_LINE) }, (_, i) => {
-    const some = loans.slice(i * LOANS_PER_LINE, (i + 1) * LOANS_PER_LINE);
-    return JSON.stringify({ ledger, loans: some.map((loan) => shown(loan, names)) });
+  return Array.from({ length: Math.ceil(items.length / LOANS_PER_LINE) }, (_, i) => {
+    const some = items.slice(i * LOANS_PER_LINE, (i + 1) * LOANS_PER_LINE);
+    const listed = some.map((item) => shown(item, names));
+    return JSON.stringify({ ledger, ...shown(shared, names), [list]: listed });
   });
 }
 

@@ -48,6 +48,7 @@ const TABLE = `
   Bank/UndoOrder               .      .     .      x      .        .       .             .      x      .
   Bank/ImportLoan              .      .     .      x      .        .       .             .      x      .
   Bank/ImportLoans             .      .     .      x      .        .       .             .      x      .
+  Bank/ImportDeposits          .      .     .      x      .        .       .             .      x      .
   Bank/WorkDays                .      .     .      x      .        .       .             .      x      .
   Bank/OpenInstitution         .      .     .      x      .        .       .             .      x      .
   Bank/CloseDay                .      .     .      x      .        .       .             .      x      .

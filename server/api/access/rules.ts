@@ -63,6 +63,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     undoOrder: ['lender', 'writer'],
     importLoan: ['lender', 'writer'],
     importLoans: ['lender', 'writer'],
+    importDeposits: ['lender', 'writer'],
     // It needs the role operator too.
     openInstitution: ['lender', 'writer'],
     closeDay: ['lender', 'writer'],

@@ -14,6 +14,7 @@ import type { Ask } from '../jobs/serve.ts';
 import { CUSTOMER_CALLS } from './customers.ts';
 import { DAY_CALLS } from './days.ts';
 import { type Answerer, type Answerers, noteIn } from './fields.ts';
+import { IMPORT_CALLS } from './imports.ts';
 import { Institutions } from './institutions.ts';
 import { LOAN_READS } from './loan-reads.ts';
 import { LOAN_CALLS } from './loans.ts';
@@ -32,6 +33,7 @@ const CALLS: Answerers = {
   ...LOAN_CALLS,
   ...LOAN_READS,
   ...SERVICING_CALLS,
+  ...IMPORT_CALLS,
   ...DAY_CALLS,
   ...NAME_CALLS,
 };

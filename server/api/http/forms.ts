@@ -56,11 +56,15 @@ const REQUIRED = [
   'ImportLoanRequest.product',
   'ImportLoanRequest.against',
   'ImportLoanRequest.next_due_day',
+  'ImportDepositsRequest.against',
+  ...['deposit', 'product', 'start_day'].map((name) => `ImportDepositRequest.${name}`),
   'OpenInstitutionRequest.file',
 ];
 
 const FURTHER_AMOUNTS = [
   'ScheduleTerms.balloon',
+  'ImportDepositRequest.accrued',
+  'ImportDepositRequest.principal',
   ...['fee', 'instalment_fee', 'final_fee'].map((name) => `PreviewScheduleRequest.${name}`),
   ...['instalment', 'balloon', 'arrears', 'arrears_interest', 'fees'].map(
     (name) => `ImportLoanRequest.${name}`,

@@ -51,6 +51,7 @@ const RELAY_MS_MAX = 60_000;
 
 const LARGER_REQUESTS = new Map<DescMethod, number>([
   [Bank.method.importLoans, IMPORT_REQUEST_BYTES_MAX],
+  [Bank.method.importDeposits, IMPORT_REQUEST_BYTES_MAX],
   [Bank.method.openInstitution, OPENING_REQUEST_BYTES_MAX],
 ]);
 

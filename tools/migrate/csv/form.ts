@@ -2,6 +2,8 @@
 export interface Wanted {
   /** Its name, or its number from 1 on. */
   readonly name: string;
+  /** Knows its other names. The first column with one stands in if none has `name`. */
+  readonly isSpelled?: ((name: string) => boolean) | undefined;
   /** Says what to do if it is missing. */
   readonly hint: string;
   /** Each row has a number in a key column. A total has an amount, but no key. */

@@ -69,7 +69,10 @@ function cutOf(text: string, line: number, delimiter: string, form: Form): Cut {
   const names = cells.map(comparable);
   const places = isNumbered(form)
     ? form.columns.map(({ name }) => (Number(name) <= cells.length ? Number(name) - 1 : -1))
-    : form.columns.map(({ name }) => names.indexOf(comparable(name)));
+    : form.columns.map(({ name, isSpelled }) => {
+        const place = names.indexOf(comparable(name));
+        return place < 0 && isSpelled ? cells.findIndex(isSpelled) : place;
+      });
   return { line, delimiter, cells, places };
 }
 

@@ -1,0 +1,39 @@
+import { BankError, formatDay, importDeposits, type RunningDeposit } from '../../bank/index.ts';
+import { DEPOSITS } from '../../tools/migrate/balances/deposits.ts';
+import { dayField, rateField } from '../cluster/bank-calls.ts';
+import { type Kind, type Plan, sumOf } from './import-run.ts';
+import { counted } from './institutions.ts';
+
+export const KIND: Kind<RunningDeposit, Plan> = {
+  layout: DEPOSITS,
+
+  checker: async (institution, options) => async (deposits) => {
+    const results = await importDeposits(institution, deposits, { ...options, isDryRun: true });
+    return results.map((one) =>
+      one instanceof BankError ? one : { isKnown: !one.isNew, asOf: one.deposit.contract.firstDay },
+    );
+  },
+
+  send(client, items, shared) {
+    const deposits = items.map(({ party, product, amount, accrued, principal, renew, ...one }) => ({
+      ...{ customer: party, deposit: one.number, product, amount, accrued, principal, renew },
+      startDay: formatDay(one.start),
+      until: dayField(one.maturity),
+      rate: rateField(one.fixedRate),
+      variable: one.isVariable,
+    }));
+    return client.bank.importDeposits({ ...shared, deposits });
+  },
+
+  report(checked) {
+    const fixedSavings = checked.filter(
+      ({ item }) => item.maturity === undefined && item.fixedRate !== undefined,
+    ).length;
+    const remark = `${counted(fixedSavings, 'deposit')} without a term will have a fixed rate for good; leave it empty for savings that follow their product`;
+    const totals = [
+      ['amount', 'balances', sumOf(checked, ({ item }) => item.amount)],
+      ['accruedInterest', 'interest accrued', sumOf(checked, ({ item }) => item.accrued)],
+    ] as const;
+    return { totals, facts: { fixedSavings }, remarks: fixedSavings > 0 ? [remark] : [] };
+  },
+};

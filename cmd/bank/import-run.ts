@@ -1,0 +1,178 @@
+import { createHash } from 'node:crypto';
+import { renamed } from '../../bank/basics/error.ts';
+import {
+  BankError,
+  type Day,
+  formatDay,
+  IMPORT_BATCH,
+  type Institution,
+  parseDay,
+} from '../../bank/index.ts';
+import { type BankResponse, ClientError, type EvenkeelClient } from '../../client/index.ts';
+import {
+  type Contract,
+  type Layout,
+  readContracts,
+} from '../../tools/migrate/balances/contracts.ts';
+import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
+import { FileError } from '../../tools/migrate/csv/file-error.ts';
+import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { Progress } from '../../tools/terminal/progress.ts';
+import { table, toJson } from '../../tools/terminal/show.ts';
+import { done } from '../cluster/bank-calls.ts';
+import { withClient } from '../cluster/connect.ts';
+import type { ImportFlags } from './import.ts';
+import { counted, institutionOf, moneyText, namesOf } from './institutions.ts';
+import { withFlagName } from './schedule-flags.ts';
+
+export interface Plan {
+  /** An earlier import has begun the contract. */
+  readonly isKnown: boolean;
+  readonly asOf: Day;
+}
+
+export interface Checked<Item, Planned> {
+  readonly line: number;
+  readonly item: Item;
+  readonly plan: Planned;
+}
+
+interface Run {
+  readonly against: number;
+  readonly key: string;
+}
+
+/** What the import of loans and that of deposits do differently. */
+export interface Kind<Item extends Contract, Planned extends Plan> {
+  readonly layout: Layout<Item>;
+  /** Gives a function that checks a batch, and books nothing. */
+  checker(
+    institution: Institution,
+    run: Run,
+  ): Promise<(items: readonly Item[]) => Promise<(Planned | BankError)[]>>;
+  send(
+    client: EvenkeelClient,
+    items: readonly Item[],
+    shared: Run & { readonly ledger: number; readonly asOfDay: string },
+  ): Promise<BankResponse<'importLoans' | 'importDeposits'>>;
+  /** JSON has the facts, and text the remarks. */
+  report(
+    checked: readonly Checked<Item, Planned>[],
+    money: (minor: bigint) => string,
+    isDryRun: boolean,
+  ): {
+    readonly totals: readonly (readonly [key: string, label: string, sum: bigint])[];
+    readonly facts: object;
+    readonly remarks: readonly string[];
+  };
+}
+
+/** Checks all rows, and only then books any. */
+export function runImport<Item extends Contract, Planned extends Plan>(
+  kind: Kind<Item, Planned>,
+  file: string,
+  flags: ImportFlags,
+): Promise<void> {
+  const { noun, columns } = kind.layout;
+  const against = parseWhole('--against', flags.against, 65_535, 1);
+  const dated = flags.asOf !== undefined && { asOf: parseDay('--as-of', flags.asOf) };
+  const form = {
+    names: new Map((flags.column ?? []).map((text) => columnIn(text, Object.keys(columns)))),
+    ignored: flags.ignoreColumn ?? [],
+    product:
+      flags.product === undefined
+        ? undefined
+        : parseWhole('--product', flags.product, 0xffff_ffff, 1),
+    encoding: parseEncoding(flags.encoding),
+    decimal: flags.decimal,
+    dateOrder: flags.dateOrder,
+    isMinorUnits: flags.minorUnits === true,
+  };
+  const progress = new Progress({ plain: true });
+  return withClient(flags, async (client) => {
+    const institution = await institutionOf(client, flags);
+    const { ledger } = institution;
+    progress.step('checking the file');
+    const { rows, names, notes } = await readContracts(file, kind.layout, { ...form, ledger });
+    if (rows.length === 0) throw new FileError(file, null, `has no ${noun}s`);
+    // A file that was saved again has the same key, and one with further rows has another.
+    const digest = createHash('sha256');
+    for (const { item } of rows) digest.update(toJson(item));
+    const run = { against, key: digest.digest('hex') };
+    const check = await kind.checker(institution, run).catch(withFlagName);
+    const checked: Checked<Item, Planned>[] = [];
+    for (const batch of batchesOf(rows)) {
+      const plans = await check(batch.map(({ item }) => ({ ...item, ...dated }))).catch(
+        withFlagName,
+      );
+      for (const [i, plan] of plans.entries()) {
+        if (plan instanceof BankError)
+          throw new FileError(file, batch[i]!.line, withColumn(plan, names));
+        checked.push({ ...batch[i]!, plan });
+      }
+      progress.update(`${checked.length} of ${rows.length} ${noun}s are checked`);
+    }
+    for (const note of notes) console.error(note);
+    const asOf = formatDay((checked.find(({ plan }) => !plan.isKnown) ?? checked[0]!).plan.asOf);
+    const money = (minor: bigint) => moneyText(institution, minor);
+    const { totals, facts, remarks } = kind.report(checked, money, flags.dryRun === true);
+    const lines = totals.map(([, label, sum]) => [label, money(sum)]);
+    const text = table([[`${noun}s`, `${rows.length}`], ['as of', asOf], ...lines], [1]);
+    if (!flags.json) console.log([text, ...remarks].join('\n'));
+    let created = 0;
+    if (!flags.dryRun) progress.step('importing');
+    const shared = { ...run, ledger: ledger.number, asOfDay: asOf };
+    for (const [i, batch] of (flags.dryRun ? [] : batchesOf(rows)).entries()) {
+      const items = batch.map(({ item }) => item);
+      const { results } = await done(kind.send(client, items, shared)).catch(brokeOff);
+      created += results.filter(({ status }) => status === 'created').length;
+      progress.update(`${i * IMPORT_BATCH + batch.length} of ${rows.length} ${noun}s are imported`);
+    }
+    const sums = Object.fromEntries(totals.map(([key, , sum]) => [key, sum]));
+    const summary = { [`${noun}s`]: rows.length, asOf, ...sums, ...facts };
+    const outcome = flags.dryRun ? { isDryRun: true } : { created, existed: rows.length - created };
+    if (flags.json)
+      console.log(toJson({ ...namesOf(institution), ...summary, ...outcome, ok: true }));
+    else if (flags.dryRun) console.log('a dry run: nothing is booked');
+    else console.log(`${counted(created, noun)} imported, and ${rows.length - created} before`);
+  });
+}
+
+export function sumOf<Row>(
+  rows: readonly Row[],
+  amountOf: (row: Row) => bigint | undefined,
+): bigint {
+  return rows.reduce((sum, row) => sum + (amountOf(row) ?? 0n), 0n);
+}
+
+function columnIn(text: string, columns: readonly string[]): [string, string] {
+  const [, ours, theirs] = /^([^=]*)=(.+)$/s.exec(text) ?? [];
+  const column = columns.find((one) => one === ours?.replaceAll('-', '_'));
+  if (column !== undefined) return [column, theirs!];
+  throw new MisuseError(
+    `--column: write it as ${columns[1]}=Balance, with one of ${columns.join(', ')}`,
+  );
+}
+
+function batchesOf<Row>(rows: readonly Row[]): Row[][] {
+  return Array.from({ length: Math.ceil(rows.length / IMPORT_BATCH) }, (_, i) =>
+    rows.slice(i * IMPORT_BATCH, (i + 1) * IMPORT_BATCH),
+  );
+}
+
+function withColumn(error: BankError, names: ReadonlyMap<string, string>): string {
+  return renamed(error, (field) => {
+    if (field === 'as-of') return '--as-of';
+    const column = field.replace('first-due', 'next_due').replaceAll('-', '_');
+    return `column ${names.get(column) ?? column}`;
+  }).message;
+}
+
+function brokeOff(error: unknown): never {
+  if (!(error instanceof ClientError)) throw error;
+  throw new FailedError(error.message, {
+    hint: 'repeat this command; it goes on where it broke off',
+    cause: error,
+  });
+}

@@ -1,0 +1,163 @@
+import { renamed, requestField } from '../../../bank/basics/error.ts';
+import {
+  BankError,
+  formatDay,
+  importDeposits,
+  LoanImport,
+  parseDay,
+  parseEvery,
+  parseRate,
+  type Renewal,
+  type RunningDeposit,
+  type RunningLoan,
+} from '../../../bank/index.ts';
+import {
+  BankStatus,
+  type ImportDepositRequest,
+  type ImportLoanRequest,
+} from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { invalid } from '../../core/codec/reader.ts';
+import { dayIn } from './days.ts';
+import {
+  type Answerers,
+  type Context,
+  numberIn,
+  optionalNumberIn,
+  partyIn,
+  statusOfWrite,
+} from './fields.ts';
+
+/** The calls that bring running loans and deposits from another system. */
+export const IMPORT_CALLS = {
+  async importLoan(request, context) {
+    return (await importAll([request], context, () => ''))[0]!;
+  },
+
+  async importLoans({ ledger, loans, key }, context) {
+    const [first] = loans;
+    if (first === undefined) throw invalid('loans: missing; give at least one');
+    const other = loans.findIndex(
+      (one) =>
+        one.ledger !== ledger || one.against !== first.against || one.dryRun !== first.dryRun,
+    );
+    if (other >= 0)
+      throw invalid(
+        `loans[${other}]: must have the call's ledger, and against and dry_run as the first loan has them`,
+      );
+    return withStatus(await importAll(loans, context, (i) => `loans[${i}].`, key || undefined));
+  },
+
+  async importDeposits({ deposits: requests, against, key, asOfDay, dryRun }, context) {
+    if (requests.length === 0) throw invalid('deposits: missing; give at least one');
+    const placeOf = (i: number) => `deposits[${i}].`;
+    const asOf = dayIn('as_of_day', asOfDay);
+    const deposits = requests.map((one, i) => ({ ...runningDepositIn(one, placeOf(i)), asOf }));
+    assertOnce('deposit', deposits, placeOf);
+    const institution = await context.institution();
+    const run = async (isDryRun: boolean) => {
+      const options = { against, key: key || undefined, isDryRun };
+      return withoutRefusal(await importDeposits(institution, deposits, options), placeOf);
+    };
+    const checked = await run(true);
+    const results = (dryRun ? checked : await run(false)).map((one) => ({
+      status: dryRun ? BankStatus.OK : statusOfWrite(one),
+      accountId: `${one.deposit.account('principal')}`,
+    }));
+    return withStatus(results);
+  },
+} satisfies Partial<Answerers>;
+
+/** Checks all loans, and only then books any. A refusal names its field after the loan's `placeOf`. */
+async function importAll(
+  requests: readonly ImportLoanRequest[],
+  context: Context,
+  placeOf: (i: number) => string,
+  key?: string,
+) {
+  const loans = requests.map((request, i) => runningLoanIn(request, placeOf(i)));
+  assertOnce('loan', loans, placeOf);
+  const { against, dryRun } = requests[0]!;
+  const importing = await LoanImport.against(await context.institution(), against, key);
+  const plans = withoutRefusal(await importing.check(loans), placeOf);
+  const booked = dryRun ? null : await importing.book(loans);
+  return plans.map(({ count, nextDue, next, last }, i) => ({
+    status: booked === null ? BankStatus.OK : statusOfWrite({ isNew: booked[i]! }),
+    count,
+    nextDueDay: formatDay(nextDue),
+    nextInstalment: `${next}`,
+    lastInstalment: `${last}`,
+  }));
+}
+
+function assertOnce(
+  noun: string,
+  contracts: readonly (RunningLoan | RunningDeposit)[],
+  placeOf: (i: number) => string,
+): void {
+  const names = new Set<string>();
+  const i = contracts.findIndex(
+    ({ party, number }, i) => names.add(`${party}/${number}`).size <= i,
+  );
+  if (i >= 0) throw invalid(`${placeOf(i)}${noun}: the call has this ${noun} twice; give it once`);
+}
+
+function withoutRefusal<Result>(
+  results: readonly (Result | BankError)[],
+  placeOf: (i: number) => string,
+): Result[] {
+  return results.map((one, i) => {
+    if (one instanceof BankError) throw renamed(one, (own) => placeOf(i) + requestField(own));
+    return one;
+  });
+}
+
+function withStatus<Result extends { readonly status: BankStatus }>(results: Result[]) {
+  const { status } = results.find((one) => one.status === BankStatus.CREATED) ?? results[0]!;
+  return { status, results };
+}
+
+function runningDepositIn(request: ImportDepositRequest, place: string): RunningDeposit {
+  return {
+    party: partyIn(`${place}customer`, request.customer),
+    number: request.deposit,
+    product: request.product,
+    amount: numberIn(`${place}amount`, request.amount),
+    start: parseDay(`${place}start_day`, request.startDay),
+    maturity: dayIn(`${place}until`, request.until),
+    fixedRate: request.rate === '' ? undefined : parseRate(`${place}rate`, request.rate),
+    isVariable: request.variable,
+    renew: (request.renew || undefined) as Renewal | undefined,
+    accrued: optionalNumberIn(`${place}accrued`, request.accrued),
+    principal: optionalNumberIn(`${place}principal`, request.principal),
+  };
+}
+
+function runningLoanIn(request: ImportLoanRequest, place: string): RunningLoan {
+  const { rate, margin, count, dueDay, interestFromDay, arrearsSinceDay, asOfDay } = request;
+  const amount = (field: string, text: string) => optionalNumberIn(place + field, text) ?? 0n;
+  return {
+    party: partyIn(`${place}borrower`, request.borrower),
+    number: request.loan,
+    product: request.product,
+    principal: numberIn(`${place}principal`, request.principal),
+    nextDue: parseDay(`${place}next_due_day`, request.nextDueDay),
+    ...parseEvery(`${place}every`, request.every || '1m'),
+    method: request.equalPrincipal ? 'equal-principal' : 'equal-instalments',
+    instalment: amount('instalment', request.instalment),
+    balloon: amount('balloon', request.balloon),
+    ...(request.arrears !== '' && { arrears: amount('arrears', request.arrears) }),
+    arrearsInterest: amount('arrears_interest', request.arrearsInterest),
+    fees: amount('fees', request.fees),
+    ...(rate !== '' && { fixedRate: parseRate(`${place}rate`, rate) }),
+    ...(margin !== '' && { margin: parseRate(`${place}margin`, margin) }),
+    ...(asOfDay !== '' && { asOf: parseDay(`${place}as_of_day`, asOfDay) }),
+    ...(count > 0 && { count }),
+    ...(dueDay > 0 && { dayOfMonth: dueDay }),
+    ...(interestFromDay !== '' && {
+      interestFrom: parseDay(`${place}interest_from_day`, interestFromDay),
+    }),
+    ...(arrearsSinceDay !== '' && {
+      arrearsSince: parseDay(`${place}arrears_since_day`, arrearsSinceDay),
+    }),
+  };
+}

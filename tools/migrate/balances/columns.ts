@@ -1,0 +1,136 @@
+// An import can't be undone, so a column is left out only if it is harmless, or if the user says so.
+import { FileError, shown } from '../csv/file-error.ts';
+import type { Header, Wanted } from '../csv/form.ts';
+import { comparable, findHeader } from '../csv/header.ts';
+import { BLANK } from './row-cells.ts';
+
+export interface Column {
+  readonly type?: 'key' | 'amount' | 'day';
+  readonly isNeeded?: true;
+  /** Its usual names, in lower case and with letters only. None may have a second meaning. */
+  readonly spellings?: RegExp;
+}
+
+/** What the command line says of a file's columns. */
+export interface Naming {
+  /** The file's own names for some of ours. */
+  readonly names: ReadonlyMap<string, string>;
+  readonly ignored: readonly string[];
+  readonly encoding?: string | undefined;
+}
+
+export const CUSTOMER: Column = {
+  type: 'key',
+  isNeeded: true,
+  spellings: /^(borrower|customer|client|member|party|cust|cif)(id|no|nr|number)?$/,
+};
+export const RATE: Column = {
+  spellings: /^(annual|nominal|current|note)?(int|interest)?rate(pa)?$/,
+};
+
+const TERMS =
+  /(^|_)(rate|term|fee|due|apr|dpd|emi|upb|type|method|status|count|every|until|ccy|tax)s?(_|$)|interest|principal|balance|amount|payment|instal|arrear|overdue|delinq|frequen|period|matur|margin|balloon|penalt|charge|accru|grace|amorti[sz]|product|currency|renew|roll_?over|variable|floating|zins|tilgung|laufzeit|währung|利|息|期|还款|币种/u;
+const HARMLESS =
+  /(^|_)(id|no|nr|number|ref|reference|code|age|dob|zip|iban|account|contract)$|name|address|street|post_?(al|code)|phone|mobile|birth|branch|officer|income|score/;
+const FIGURE =
+  /^\P{L}*[1-9]\P{L}*$|\d[.,]\d\d|\d{4}|\d ?%|\d[- ]?[a-z]{3}[- ]?\d|(week|month|quarter|year|annual)(s|ly)\b/iu;
+
+/** Finds the file's name for each of our columns that it has. `signs` may stand beside a name, as in Fees (EUR). */
+export function findColumns(
+  path: string,
+  head: Buffer,
+  columns: Readonly<Record<string, Column>>,
+  { names, ignored, encoding }: Naming,
+  signs: RegExp,
+): Map<string, Wanted> {
+  const wanted = Object.entries(columns).map(([ours, { type, isNeeded, spellings }]) => {
+    const isSpelled = (cell: string) =>
+      !isAmong(cell, [...ignored, ...names.values()]) &&
+      [cell, cell.replace(signs, '')]
+        .map((text) => comparable(text).replace(/[^\p{L}\d]/gu, ''))
+        .some((text) => text === ours.replace('_', '') || spellings?.test(text));
+    const column: Wanted = {
+      name: names.get(ours) ?? ours,
+      hint: `name the right one by --column ${ours}=NAME`,
+      role: type === 'day' ? undefined : type,
+      mayBeEmpty: !isNeeded,
+      isSpelled: names.has(ours) ? undefined : isSpelled,
+    };
+    return [ours, column] as const;
+  });
+  const needed = wanted.map(([, one]) => one).filter(({ mayBeEmpty }) => !mayBeEmpty);
+  const header = findHeader(path, head, { columns: needed, isRowPerLine: false, encoding });
+  const { cells, line } = header;
+  const unknown = ignored.find((name) => !isAmong(name, namesIn(header)));
+  if (unknown !== undefined)
+    throw new FileError(path, line, `--ignore-column: there is no column ${shown(unknown)}`);
+  return new Map(
+    wanted.flatMap(([ours, { isSpelled, ...column }]) => {
+      if (isSpelled === undefined || line === 0) return isSpelled ? [] : [[ours, column]];
+      const found = cells.filter(isSpelled);
+      const name = found.find((cell) => comparable(cell) === ours) ?? found[0];
+      if (name !== undefined) return [[ours, { ...column, name }]];
+      return column.mayBeEmpty ? [] : [[ours, column]];
+    }),
+  );
+}
+
+/** Watches the columns that are not read. */
+export class Unread {
+  readonly #names: Map<number, string>;
+  /** The first cell of each column that looks like a term. */
+  readonly #doubts = new Map<number, string>();
+  readonly #suspects: (readonly [place: number, isTerm: boolean])[];
+  readonly #signs: RegExp;
+
+  constructor(header: Header, { ignored }: Naming, signs: RegExp) {
+    const { cells, places } = header;
+    const unread = [...namesIn(header).entries()].filter(
+      ([place, name]) => !places.includes(place) && !isAmong(name, ignored),
+    );
+    this.#names = new Map(unread.filter(([place]) => cells[place] !== ''));
+    this.#suspects = unread.flatMap(([place, name]) => {
+      const words = comparable(name.replace(/(?<=[a-z])(?=[A-Z])|[^\p{L}\d]+/gu, ' '));
+      return TERMS.test(words) || !HARMLESS.test(words)
+        ? [[place, TERMS.test(words)] as const]
+        : [];
+    });
+    this.#signs = signs;
+  }
+
+  /** A column says nothing while it has only blanks, zeros, or the ledger's currency. */
+  add(cells: readonly string[]): void {
+    for (const [place, isTerm] of this.#suspects) {
+      if (this.#doubts.has(place)) continue;
+      const cell = (cells[place] ?? '').replace(this.#signs, '').trim();
+      if (BLANK.test(cell) || /^[-0.,/ %]+$/.test(cell) || !(isTerm || FIGURE.test(cell))) continue;
+      this.#doubts.set(place, cells[place]!);
+    }
+  }
+
+  /** Throws if a column looks like terms, and else gives a note on those that are left out. */
+  end(path: string, noun: string): string[] {
+    const names = [...this.#names.values()].map(shown).join(', ');
+    if (this.#doubts.size === 0)
+      return names === '' ? [] : [`${path}: these columns are not read: ${names}`];
+    const doubts = [...this.#doubts].map(
+      ([place, cell]) => [this.#names.get(place) ?? `${place + 1}`, cell] as const,
+    );
+    const list = doubts.map(([name, cell]) => `${shown(name)} (${shown(cell)})`).join(', ');
+    const flags = doubts.map(([name]) => `'${name.replaceAll("'", "'\\''")}'`).join(' ');
+    throw new FileError(
+      path,
+      null,
+      `these columns look like a ${noun}'s terms, and are not read: ${list}; say what one is by --column OURS=NAME, or leave them out by --ignore-column ${flags}`,
+    );
+  }
+}
+
+/** A column without a name goes by its number. */
+function namesIn({ cells, line }: Header): string[] {
+  return cells.map((name, place) => (line > 0 && name) || `${place + 1}`);
+}
+
+function isAmong(name: string, names: readonly string[]): boolean {
+  return names.some((one) => comparable(one) === comparable(name));
+}
