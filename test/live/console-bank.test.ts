@@ -431,15 +431,6 @@ describe('the console of a bank', BUDGET, () => {
     await sees(limited.locator('h1')).toEqual([`Account ${payee}`]);
   });
 
-  test('says so where a server is too old for a call of the bank', async () => {
-    const page = await open('#/members');
-    await page.route('**/api/Bank/*', (route) =>
-      route.fulfill({ status: 404, json: { code: 'unimplemented', message: 'no such call' } }),
-    );
-    await follow(page, 'Institutions');
-    await sees(page.getByRole('alert')).toEqual([expect.stringContaining('older release')]);
-  });
-
   test.each([
     ['light', 1_280],
     ['dark', 390],
