@@ -10,6 +10,7 @@ import {
   Deposit,
   depositStandingOf,
   type Institution,
+  importDeposit,
   Loan,
   LoanImport,
   openDeposit,
@@ -287,6 +288,29 @@ it('pays no interest twice, and leaves the closing of a deposit to be asked for 
   );
   expect(standings.map(({ postings }) => postings.length)).toEqual([1, 1, 1, 0]);
   await bank.endDay(31);
+  expect(await bank.wrong()).toEqual([]);
+});
+
+it.each([true, false])('has a lost renewal and import once (repeated: %s)', async (isRepeated) => {
+  const bank = await startBank([SAVINGS]);
+  const { party, accountId } = await bank.customer(1_000_00n, 2);
+  const term = { party, product: SAVINGS.product, amount: 1_000_00n, maturity: FIRST + 2 };
+  await openDeposit(bank.current(), { ...term, number: 1, renew: 'principal' });
+  const running = { ...term, number: 2, start: FIRST - 9, maturity: FIRST + 4, fixedRate: 360_000 };
+  const bring = () =>
+    importDeposit(
+      bank.current(),
+      { ...running, accrued: 11_00n, asOf: FIRST + 2 },
+      { against: 1010 },
+    );
+  await bank.endDay(0);
+  await bank.lose(() => bank.endDay(1).then(bring));
+  await bank.endDay(1);
+  if (isRepeated) await bring();
+  await bank.salvage();
+  await bring();
+  for (const day of [2, 3]) await bank.endDay(day);
+  expect(await bank.balance(accountId)).toBe(4_00n + 1_013_00n);
   expect(await bank.wrong()).toEqual([]);
 });
 

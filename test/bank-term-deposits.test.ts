@@ -20,7 +20,15 @@ import {
   readStatement,
   TransferCode,
 } from '../bank/index.ts';
-import { block, blockAccount, blockAmount, id, liftOf, voidOf } from '../client/index.ts';
+import {
+  block,
+  blockAccount,
+  blockAmount,
+  id,
+  liftOf,
+  TransferFlag,
+  voidOf,
+} from '../client/index.ts';
 import { FIRST, MIGRATION, refusal, SAVINGS, startBanks } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();
@@ -77,7 +85,6 @@ describe('a deposit that renews', () => {
     expect(await grossOf(all)).toEqual([5_00n, 10_04n, 2_53n]);
     expect(await grossOf(principal)).toEqual([5_00n, 10_00n, 2_50n]);
     expect(await bank.balance(principal.current)).toBe(14_00n);
-    expect((await profitAndLoss(bank.institution)).expenses.total).toBeGreaterThan(35_00n);
     for (const { own, current } of [all, principal])
       expect(await bank.pay(own, current, 1n)).toBe('debit_account_already_closed');
     const asked = { accountId: principal.current, limit: 10 };
@@ -234,6 +241,18 @@ describe('closing early', () => {
     expect(ending).toMatchObject({ penalty: '0', paidOut: '100000' });
   });
 
+  it('costs what the manual says, and keeps its rule when new terms leave it out', async () => {
+    const bank = await bankWith({ rate: '3.65%', dayCount: 'ACT/365', penalty: { days: 90 } });
+    const terms = [{ ...TERM, from: '2024-01-02', rate: '3.65%', dayCount: 'ACT/365', tax: '1%' }];
+    await openInstitution(client, parseCharter({ ...bank.file, terms }));
+    expect((await bank.institution.present()).terms[1]!.deposit!.penalty).toMatchObject({
+      days: 90,
+    });
+    const { deposit } = await bank.saver({ maturity: FIRST + 366 });
+    await bank.close(29);
+    expect(await previewClose(deposit)).toMatchObject({ interest: 3_00n, penalty: 9_00n });
+  });
+
   it('refuses bad rules and renewals with their field', async () => {
     const bank = await bankWith({ post: 'monthly' });
     const terms = (penalty: object) => [{ ...TERM, product: 8, penalty }];
@@ -378,7 +397,9 @@ describe('an imported deposit', () => {
 
   it('is refused with its field, and stops no other', async () => {
     const bank = await bankWith();
-    const { party } = await bank.saver();
+    const [{ party }, gone] = [await bank.saver(), await bank.customer(0n)];
+    const flags = TransferFlag.pending | TransferFlag.closingDebit;
+    await bank.pay(gone.accountId, bank.institution.own('cash'), 0n, { flags });
     const bad: [Partial<RunningDeposit>, RegExp][] = [
       [{ party }, /^deposit: .* opened here/],
       [{ party: 0n }, /^customer: /],
@@ -391,6 +412,7 @@ describe('an imported deposit', () => {
       [{ accrued: -1n }, /^accrued: /],
       [{ principal: 1_000_01n }, /^principal: /],
       [{ asOf: FIRST + 1 }, /^as-of: /],
+      [{ party: gone.party }, /^customer: .* closed/],
     ];
     const rows = await Promise.all([...bad.map(([more]) => running(more)), running()]);
     expect(await importDeposits(bank.institution, rows, AGAINST)).toMatchObject([

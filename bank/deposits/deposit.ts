@@ -51,7 +51,7 @@ export class Deposit {
   readonly institution: Institution;
   readonly party: bigint;
   readonly contract: StoredDeposit;
-  /** Later terms change only the rates, tiers and tax of these. */
+  /** Later terms change only the rates, tiers, tax and penalty of these. */
   readonly rules: DepositRules;
   readonly chargedSide = 'credits';
   readonly #id: bigint;

@@ -66,8 +66,8 @@ export function mayBeOwed({ contract, rules }: Deposit, day: Day): boolean {
 
 /**
  * Posts the periods that end by `last`, which must be closed, pays out or renews the term deposits that
- * mature by the day after, and sets the locks that are missing. Gives for each deposit the number of chains that this call has booked, or why
- * none can be. Any number of runners may do this at any time.
+ * mature by the day after, and sets the locks that are missing. Gives for each deposit the number of chains
+ * that this call has booked, or why none can be. Any number of runners may do this at any time.
  *
  * The deposits must be of one unit, and fit one call.
  */

@@ -129,9 +129,9 @@ export function accruedOver(
 }
 
 /**
- * Gives the parts that a deposit earns on these days of one term, with those that an import has `brought`. A posting
- * counts from the day after its period, however late it was booked. With bands, what a band has earned
- * goes on earning that band's rate. Interest on interest is rounded down to whole parts each day.
+ * Gives the parts that a deposit earns on these days of one term, with those that an import has `brought`.
+ * A posting counts from the day after its period, however late it was booked. With bands, what a band has
+ * earned goes on earning that band's rate. Interest on interest is rounded down to whole parts each day.
  */
 export function earnedOver(
   terms: readonly Terms[],

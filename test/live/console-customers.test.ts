@@ -89,7 +89,7 @@ test("shows what is available, the holds and blocks, and leads to all of the cus
     .click();
   await seesRows(page, 'Deposits').toEqual([row(/36%.*1,000\.00/)]);
   await region(page, 'Deposits').getByRole('link').first().click();
-  await sees(page.locator('main')).toEqual([row(/2\.00 EUR/)]);
+  await sees(page.locator('main')).toEqual([row(/2\.00 EUR.*Closing today pays.*1,002\.00 EUR/)]);
   expect(await barriersOf(page)).toEqual([]);
 });
 

@@ -2,8 +2,10 @@
 // beside the cases, explains their form.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { workAlone } from '../../bank/deposits/work.ts';
-import { depositStandingOf, openDeposit, parseDay } from '../../bank/index.ts';
+import { onceOf, postingAfter, transfersOfPosting } from '../../bank/deposits/posting.ts';
+import { readDeposit } from '../../bank/deposits/reading.ts';
+import { send } from '../../bank/deposits/work.ts';
+import { type Deposit, depositStandingOf, openDeposit, parseDay } from '../../bank/index.ts';
 import { formatAmount } from '../../client/index.ts';
 import { FIRST, SAVINGS, startBanks } from '../bank-setup.ts';
 
@@ -79,7 +81,7 @@ async function live(terms: CaseTerms, steps: Step[]) {
     await bank.close(day - 1 - FIRST, false);
     await bank.work();
     for (const step of steps.filter(({ on }) => parseDay('on', on) === day)) {
-      if (step.post && !isTerm) await workAlone(deposit, day - 1, await institution.present());
+      if (step.post && !isTerm) await postNow(deposit);
       const moved = BigInt(step.move ?? 0);
       if (moved > 0n) await bank.pay(accountId, own, moved);
       if (moved < 0n) await bank.pay(own, accountId, -moved);
@@ -100,6 +102,16 @@ async function live(terms: CaseTerms, steps: Step[]) {
       expect(await bank.wrong()).toEqual([]);
     }
   }
+}
+
+/** Posts the closed days of a period that is not over, as a closing would. */
+async function postNow(deposit: Deposit): Promise<void> {
+  const { terms, today } = await deposit.institution.present();
+  const posting = postingAfter(await readDeposit(deposit), today - 1, terms);
+  if (posting === null) return;
+  const to = deposit.account(deposit.rules.payOut ? 'current' : 'principal');
+  const transfers = transfersOfPosting(deposit, posting, to);
+  await send(deposit, 'the posting', { transfers, once: onceOf(deposit, posting.first) });
 }
 
 /** A day that has not begun can't be closed. The calendar repeats itself after 28 years. */

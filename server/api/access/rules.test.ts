@@ -32,6 +32,7 @@ const TABLE = `
   Bank/CloseYear               .      .     .      x      .        .       .             .      x      .
   Bank/GetCustomer             .      .     x      .      .        .       .             .      x      .
   Bank/GetDeposit              .      .     x      .      .        .       .             .      x      .
+  Bank/PreviewCloseDeposit     .      .     x      .      .        .       .             .      x      .
   Bank/GetStatement            .      .     x      .      .        .       .             .      x      .
   Bank/OpenLoan                .      .     .      x      .        .       .             .      x      .
   Bank/SetLimit                .      .     .      x      .        .       .             .      x      .
