@@ -1,2 +1,2 @@
 // The bank may import only the client.
-export { isBanksOwn, isCustomers, roleOfParty } from '../proto/statement.ts';
+export { isBanksOwn, isCustomers, isLimitId, roleOfParty } from '../proto/statement.ts';

@@ -27,6 +27,7 @@ import {
   repay,
   reverseRepayment,
   setLimit,
+  setOverdraft,
   standingOf,
   writeOff,
 } from '../bank/index.ts';
@@ -191,6 +192,20 @@ function oldId(): bigint {
   return id() - (86_400_000n << 80n);
 }
 
+/** Has used 1,000.00 of a limit since 28 January, and lacks the work of the 30th. */
+async function oldOverdraft() {
+  const firstDay = '2024-01-28';
+  const bank = await newBank([{ ...TERMS, from: firstDay }], { firstDay });
+  const { party, accountId } = await bank.customer(0n);
+  await setOverdraft(bank.institution, { party, limit: 2_000_00n });
+  await bank.pay(accountId, bank.institution.own('cash'), 1_000_00n);
+  await bank.liveThrough(28);
+  await bank.close(29);
+  await bank.pay(accountId, bank.institution.own('cash'), 0n);
+  return { ...bank, party, report: await journal(bank.institution, { to: FIRST + 28 }) };
+}
+
+const overdrawn = await oldOverdraft();
 const [twin, old] = [await oldBank(), await oldBank()];
 const unused = oldId();
 const expected = await twin.later();
@@ -237,6 +252,17 @@ it('checks the loans of an archived day, and names the codes that it leaves out'
     loans: 4,
     wrong: [],
     archivedCodes: expect.arrayContaining([1010, 2010]),
+  });
+});
+
+it('charges and reports an overdraft whose payments are archived', async () => {
+  const { institution, party, report } = overdrawn;
+  expect(await journal(institution, { to: FIRST + 28 })).toEqual(report);
+  expect((await overdrawn.work())[0]!.refusals.first).toMatch(/2024-01-30 was archived/);
+  await overdrawn.liveThrough(30);
+  expect(await setOverdraft(institution, { party, limit: 1_500_00n })).toMatchObject({
+    limit: 1_500_00n,
+    balance: -1_004_00n,
   });
 });
 

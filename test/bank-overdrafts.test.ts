@@ -1,13 +1,21 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
+  balanceSheet,
   checkDay,
+  closeDeposit,
+  depositStandingOf,
+  draw,
   Institution,
+  journal,
   OverdraftCode,
+  openDeposit,
+  openInstalmentLoan,
   openInstitution,
   overdraftOf,
   parseCharter,
   readStatement,
   setOverdraft,
+  standingOf,
   TransferCode,
   workDays,
 } from '../bank/index.ts';
@@ -25,7 +33,9 @@ import {
   limitAccountId,
   TransferFlag,
 } from '../client/index.ts';
+import { sweepAndClose } from '../docs/recipes/close-account.ts';
 import { changeLimit } from '../docs/recipes/overdraft.ts';
+import { seize } from '../docs/recipes/seizure.ts';
 import { startGuarded } from './bank-guarded.ts';
 import { FIRST, newBank, refusal, SAVINGS, TERMS } from './bank-setup.ts';
 
@@ -270,5 +280,164 @@ describe('interest', () => {
     expect(await bank.wrong()).toEqual([expect.stringMatching(/used 1000\.00 .* on 700\.00/)]);
     await bank.close(29);
     expect(await bank.wrong()).toEqual(['accrued interest is 2.00, and the loans owe 1.70 of it']);
+  });
+});
+
+describe("a limit is not the customer's money", () => {
+  it('in a deposit', async () => {
+    const { institution, customer, balance } = await bankOf();
+    const { party, accountId, standing } = await customer(100_00n, 2_000_00n);
+    const open = (number: number, amount: bigint) =>
+      openDeposit(institution, { party, number, product: 7, amount });
+    expect(await message(open(1, 100_01n))).toMatch(/^amount: .* 100\.00 .* without its overdraft/);
+    const both = await Promise.all([open(1, 70_00n), open(2, 70_00n)].map(refusal));
+    expect(both.sort()).toEqual(['done', 'insufficient_funds']);
+    expect(await standing()).toMatchObject({ balance: 30_00n, limit: 2_000_00n });
+    expect(await balance(accountId)).toBe(2_030_00n);
+  });
+
+  it("on savings, where the recipe's earns nothing and goes back", async () => {
+    const bank = await bankOf();
+    const { party, standing } = await bank.customer(1_000_00n, 0n);
+    const asked = { party, number: 1, product: 7, amount: 1_000_00n };
+    const { deposit } = await openDeposit(bank.institution, asked);
+    await bank.liveThrough(27);
+    await bank.byRecipe(deposit.account('principal'), 9_000_00n);
+    await bank.liveThrough(31);
+    expect(await depositStandingOf(deposit)).toMatchObject({ balance: 1_004_00n, accrued: 1_00n });
+    const { liabilities } = await balanceSheet(bank.institution);
+    expect(liabilities.lines).toContainEqual(
+      expect.objectContaining({ code: 2020, amount: 1_004_00n }),
+    );
+    expect(await closeDeposit(deposit)).toMatchObject({ paidOut: 1_005_00n });
+    await bank.liveThrough(32);
+    expect(await standing()).toMatchObject({ balance: 1_005_00n });
+    expect(await bank.balance(bank.institution.coded('expense', 5010))).toBe(-5_00n);
+  });
+
+  it('for the recipes that close and seize, with the payee in another unit', async () => {
+    const bank = await bankOf();
+    const { ledger } = bank;
+    const payee = await bank.customer(0n, 0n, 2);
+    const withLimit = async (spent: bigint) => {
+      const one = await bank.customer(100_00n, 0n);
+      await bank.byRecipe(one.accountId, 2_000_00n);
+      await one.spend(spent);
+      return one;
+    };
+    const close = ({ accountId: account }: typeof payee, ids = [id(), id()] as const) =>
+      sweepAndClose(client, { account, successor: payee.accountId, ledger, ids });
+    const [leaving, ids] = [await withLimit(0n), [id(), id()] as const];
+    expect([await close(leaving, ids), await close(leaving, ids)]).toEqual([true, true]);
+    expect(await close(await withLimit(100_01n))).toBe(false);
+    expect(await message(close(await bank.customer(5n, 5n)))).toMatch(/account close/);
+    for (const [spent, left] of [
+      [93_00n, 0n],
+      [600_00n, -500_00n],
+    ] as const) {
+      const { accountId, standing } = await withLimit(spent);
+      const order = { id: id(), accountId, ledger, sides: 'debits', reason: 'Court' } as const;
+      await client.transfer(block(order));
+      const seizure = { order, creditor: payee.accountId, amount: 9_000_00n };
+      const asked = { ...seizure, ids: [id(), id(), id()] as const };
+      expect([await seize(client, asked), await seize(client, asked)]).toEqual([true, true]);
+      expect(await standing()).toMatchObject({ balance: left, limit: 2_000_00n });
+    }
+    expect(await bank.balance(payee.accountId)).toBe(107_00n);
+  });
+
+  it('in the reports, where overdrawn accounts are assets', async () => {
+    const bank = await bankOf();
+    const { institution } = bank;
+    const [, user, old, short] = [
+      await bank.customer(100_00n, 2_000_00n),
+      await bank.customer(0n, 2_000_00n, 2),
+      await bank.customer(0n, 0n),
+      await bank.customer(20_00n, 0n, 2),
+    ];
+    await bank.byRecipe(old.accountId, 700_00n);
+    await user.spend(1_000_00n);
+    await old.spend(300_00n);
+    await bank.overdraw(short.accountId, 24_90n);
+    await bank.liveThrough(27);
+    await user.payIn(1_050_00n);
+    await bank.liveThrough(28);
+    const { assets, liabilities, memo } = await balanceSheet(institution, FIRST + 27);
+    expect(
+      [assets, liabilities, memo].map(({ lines }) => lines.map((one) => [one.code, one.amount])),
+    ).toEqual([
+      [
+        [1010, -1_204_90n],
+        [1141, 1_304_90n],
+        [1190, 1_00n],
+      ],
+      [[2010, 100_00n]],
+      [],
+    ]);
+    const { lines } = await journal(institution);
+    const closings = (code: number) =>
+      lines.flatMap((one) => (one.code === code ? one.closing : []));
+    expect([2010, 1141, 9050, 201].map(closings)).toEqual([
+      [-100_00n, -150_00n],
+      [1_304_90n, 304_90n],
+      [],
+      [],
+    ]);
+  });
+});
+
+describe("the day's work", () => {
+  it('collects an instalment that was paid into an overdrawn account, before the interest', async () => {
+    const bank = await bankOf([{ ...TERMS, lateFee: '15.00' }]);
+    const { party, spend, payIn, standing } = await bank.customer(0n, 1_000_00n);
+    const asked = { party, number: 1, product: 1, principal: 1_000_00n, count: 1, every: 4 };
+    const { loan } = await openInstalmentLoan(bank.institution, { ...asked, step: 'days' });
+    await draw(loan, { id: id(), amount: 1_000_00n });
+    await spend(2_000_00n);
+    await bank.liveThrough(29);
+    await bank.close(30);
+    await payIn(1_004_00n);
+    await bank.work();
+    await bank.liveThrough(32);
+    expect(await standingOf(loan)).toMatchObject({ owed: 0n });
+    expect(await standing()).toMatchObject({ balance: -1_004_00n });
+  });
+
+  it('makes no call and reads no row for accounts without an overdraft', async () => {
+    const reads = ['accountPage', 'lookupAccounts', 'statementPages', 'accountTransfers'] as const;
+    const effortOf = async (others: number, limit: bigint) => {
+      const bank = await bankOf([TERMS], 30);
+      await (await bank.customer(0n, limit)).spend(limit);
+      for (let i = 0; i < others; i += 1)
+        await bank.overdraw((await bank.customer(5n, 0n, 1 + (i % 2))).accountId, BigInt(i));
+      await bank.close(30);
+      const spies = [...reads, 'transfer' as const].map((name) => vi.spyOn(client, name));
+      await bank.work();
+      const calls = spies.map(({ mock }) => mock.calls.length);
+      const pages = await Promise.all(
+        spies[0]!.mock.results.map(({ value }) => value as Promise<{ rows: [] }>),
+      );
+      vi.restoreAllMocks();
+      return { calls, rows: pages.flatMap(({ rows }) => rows).length };
+    };
+    const [none, one] = [await effortOf(0, 0n), await effortOf(0, 1_000_00n)];
+    // The second row is the account that stops earlier releases.
+    expect([none.rows, one.rows]).toEqual([0, 2]);
+    expect(await effortOf(20, 0n)).toEqual(none);
+    expect(await effortOf(20, 1_000_00n)).toEqual(one);
+  });
+
+  it('names an account that only looks like an overdraft, and serves the others', async () => {
+    const bank = await bankOf();
+    const one = await bank.customer(0n, 1_000_00n);
+    const code = OverdraftCode.overdraftInterest;
+    const [real] = await Array.fromAsync(client.queryAccounts({ ledger: bank.ledger, code }));
+    const stray = { id: real!.id + (1n << 32n), ledger: bank.ledger, code, userData32: 1 };
+    await client.createAccounts([{ ...stray, userData128: 2n ** 128n - 1n }]);
+    await one.spend(1_000_00n);
+    await bank.close(27);
+    expect(await bank.work()).toMatchObject([
+      { totals: [{ amount: 1_00n }], strays: { count: 1 } },
+    ]);
   });
 });

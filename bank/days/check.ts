@@ -67,6 +67,7 @@ export async function checkDay(
     for await (const found of overdraftsAmong({ institution, present, day }, accounts, strays)) {
       const checked = await checkOverdrafts({ institution, present, day }, found, accrued);
       seen.owedParts += checked.parts;
+      seen.loans += found.length;
       misnoted.push(...checked.wrong.slice(0, MISNOTED_MAX - misnoted.length));
     }
     const deposits = await payable.add(accounts);

@@ -77,6 +77,7 @@ export async function workOverdrafts(
 ): Promise<void> {
   const { institution, present, day, interest, outcomes } = work;
   const overdrafts = found.map(({ overdraft }) => overdraft);
+  outcomes.loans += found.length;
   const isDue = dueDatesOn(day + 1).includes(1);
   const charged = isDue || found.some(({ due }) => due > 0n) ? await chargedSoFar(overdrafts) : [];
   const firsts = overdrafts.map((_, i) => Math.min(day, (charged[i]?.through ?? day) + 1));

@@ -209,6 +209,7 @@ async function chargeOverdrafts(work: Work): Promise<void> {
   await work.progress.scan(Stage.overdrafts, code, async (accounts) => {
     for await (const found of overdraftsAmong(work, accounts, work.outcomes.strays))
       await workOverdrafts(work, found);
+    work.tell();
   });
 }
 

@@ -5,6 +5,7 @@ import { BankError, refused } from '../basics/error.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
 import type { Present } from '../institution/institution.ts';
 import { untilBooked } from '../loans/version.ts';
+import { endOfLimit } from '../overdrafts/limit.ts';
 import type { Deposit } from './deposit.ts';
 import { differs } from './open.ts';
 import {
@@ -166,6 +167,7 @@ function chainOf(
     ...(head === undefined ? [] : [head]),
     ...unlockOf(reading),
     ...interest,
+    ...endOfLimit(institution, reading),
     ...paid.filter(({ amount }) => amount > 0n),
     sweepOf(deposit),
     { ...closingOf(deposit, penalty), id: closingId },

@@ -14,6 +14,7 @@ import { RATE_MAX, type Terms, termsOn } from '../interest/terms.ts';
 import { assertAmount } from '../loans/loan.ts';
 import { termsToOpenWith } from '../loans/open.ts';
 import { untilBooked } from '../loans/version.ts';
+import { type Funds, fromOwnMoney, readFunds } from '../overdrafts/limit.ts';
 import { Deposit } from './deposit.ts';
 import { assertTerm } from './plan.ts';
 import { lockOf, shutOf, unlockOf } from './posting.ts';
@@ -68,7 +69,8 @@ export async function openDeposit(
     });
   if (amount > 0n && current.flags & AccountFlag.debitsBlocked)
     throw refused('the deposit', [{ status: 'debit_account_blocked' }]);
-  if (amount > availableOf(current)) throw lacks(institution, availableOf(current));
+  const funds = (await readFunds(institution, [current.id]))[0]!;
+  if (amount > freeOf(funds)) throw lacks(institution, funds);
   const { maturity } = made.contract;
   if (maturity !== null && maturity <= businessDay(institution, await institution.today()))
     throw new BankError(
@@ -81,7 +83,11 @@ export async function openDeposit(
   if (known !== null && maturity !== null) await shut(deposit);
   const [from, to] = [deposit.account('current'), deposit.account('principal')];
   const paid = () =>
-    amount > 0n ? [deposit.transfer(TransferCode.deposited, from, to, amount)] : [];
+    amount > 0n
+      ? fromOwnMoney(institution, funds, [
+          deposit.transfer(TransferCode.deposited, from, to, amount),
+        ])
+      : [];
   try {
     await assertTier(deposit, asked);
     return { deposit, isNew: await payIn(deposit, { userData128: amount }, paid) };
@@ -220,7 +226,7 @@ export function payIn(
     if (reason.startsWith('exists')) throw differs(deposit, 'amount');
     if (/^(credit_account_already_closed|pending_transfer_already)/.test(reason)) return null;
     if (reason !== 'exceeds_credits') throw refused('the deposit', results);
-    throw lacks(institution, availableOf((await findCurrent(institution, deposit.party))!));
+    throw lacks(institution, (await readFunds(institution, [deposit.account('current')]))[0]!);
   });
 }
 
@@ -235,10 +241,15 @@ async function shut(deposit: Deposit): Promise<void> {
   if (await isOpened()) await book(unlockOf(await readDeposit(deposit)));
 }
 
-function lacks(institution: Institution, available: bigint): BankError {
+/** An overdraft limit is not the customer's to save. */
+function freeOf({ account, limit }: Funds): bigint {
+  return availableOf({ ...account, debitsPending: account.debitsPending + limit });
+}
+
+function lacks(institution: Institution, funds: Funds): BankError {
   return new BankError(
     'insufficient_funds',
-    `amount: more than the ${institution.amountText(available)} that are available on the current account; pay it in first`,
+    `amount: more than the ${institution.amountText(freeOf(funds))} that are available on the current account${funds.limit > 0n ? ' without its overdraft limit' : ''}; pay it in first`,
   );
 }
 

@@ -59,8 +59,13 @@ export function postingAfter(reading: Reading, last: Day, terms: readonly Terms[
   const term = contractOn(terms, contract, amountOfTerm(reading, first), first);
   const earned = posted.carried + earnedOver(terms, term, principal, first, through, brought);
   const { amount: gross, carried } = rounded(earned, rounding);
+  // The daily totals know of no limit, so the posting's adjustment takes its interest out again.
+  const booked = {
+    opening: principal.opening + reading.limit.opening,
+    movements: [...principal.movements, ...reading.limit.movements],
+  };
   const accrued = rounded(
-    posted.dropped + accruedOver(terms, contract, principal, first, through),
+    posted.dropped + accruedOver(terms, contract, booked, first, through),
     'carry',
   );
   const taxes = taxesOn(gross, rulesThen!);

@@ -3,6 +3,7 @@ import {
   AccountFlag,
   type AccountTransfer,
   type AccountTransfersQuery,
+  limitAccountId,
   TransferFlag,
 } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
@@ -13,6 +14,7 @@ import type { Principal } from '../interest/accrual.ts';
 import { termOn } from '../interest/deposit-term.ts';
 import { type Charged, chargedSoFar } from '../loans/charged.ts';
 import { balanceOf, principalsSince } from '../loans/uncharged.ts';
+import { apartFromLimit } from '../overdrafts/limit.ts';
 import type { Deposit } from './deposit.ts';
 
 export const BLOCKED: number =
@@ -26,6 +28,9 @@ export interface Reading {
   /** The balance from the first day that is not posted on, or from the renewal before it. Credits are positive. */
   readonly principal: Principal;
   readonly account: Account;
+  /** The recipe may have given the account an overdraft limit, which is no part of `principal`. */
+  readonly lender: Account | undefined;
+  readonly limit: Principal;
   /**
    * This hold keeps the account of a running term deposit closed, so that nothing is paid in or out, and
    * that of a deposit whose opening was refused. Under a block it only holds the money.
@@ -60,15 +65,34 @@ export async function readDeposits(deposits: readonly Deposit[], today: Day): Pr
   const mayBeLocked = deposits.filter(
     ({ contract }, i) => contract.maturity !== null || contract.start !== undefined || isClosed(i),
   );
-  const [locks, openings] = await Promise.all([locksOf(mayBeLocked), openingsOf(mayBeLocked)]);
+  const lenderIds = balances.map(({ account }) => limitAccountId(account.id));
+  const [locks, openings, lenders] = await Promise.all([
+    locksOf(mayBeLocked),
+    openingsOf(mayBeLocked),
+    deposits[0]!.institution.client.lookupAccounts(lenderIds),
+  ]);
   return deposits.map((deposit, i) => {
-    const { account, ...principal } = balances[i]!;
+    const { account } = balances[i]!;
+    const lender = lenders.find(
+      ({ id, ledger }) => id === lenderIds[i] && ledger === account.ledger,
+    );
+    const [principal, limit] = apartFromLimit(balances[i]!, lender);
     const lock = locks.get(deposit)?.pendingState === 'pending' ? locks.get(deposit)! : null;
     const opened = mayBeLocked.includes(deposit)
       ? (openings.get(deposit)?.userData128 ?? null)
       : undefined;
     const hasEnded = isClosed(i) && lock === null;
-    return { deposit, posted: postings[i]!, principal, account, lock, opened, hasEnded };
+    return {
+      deposit,
+      posted: postings[i]!,
+      principal,
+      account,
+      lender,
+      limit,
+      lock,
+      opened,
+      hasEnded,
+    };
   });
 }
 

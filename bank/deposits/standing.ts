@@ -11,6 +11,7 @@ import { contractOn, postingDayAfter, tierOf } from '../interest/deposit-interes
 import { termOn } from '../interest/deposit-term.ts';
 import { termsOn } from '../interest/terms.ts';
 import { isCharge } from '../loans/charged.ts';
+import { balanceOf } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingsUpTo } from './posting.ts';
 import { type ClosingPreview, endOfGrace, quoteOf } from './quote.ts';
@@ -70,7 +71,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
   const term = termOn(contract, day);
   const amount = amountOfTerm(postingsUpTo(reading, today - 1, terms).after, day);
   const { fixedRate } = contractOn(terms, contract, amount, day);
-  const balance = account.creditsPosted - account.debitsPosted;
+  const balance = balanceOf(reading.principal);
   const { rate, deposit: rulesNow } = termsOn(
     terms,
     contract.product,

@@ -28,6 +28,8 @@ export interface Movement {
   readonly amount: bigint;
   /** A correction has charged so many minor units at once, which the charge of its day leaves out. */
   readonly charged?: bigint;
+  /** The amount is a change of an overdraft limit. */
+  readonly isOfLimit?: true;
 }
 
 /** A loan's principal was `opening` before all of these movements. */

@@ -8,6 +8,7 @@ import {
   type NewTransfer,
   TransferFlag,
 } from '../../client/index.ts';
+import { isLimitId } from '../../client/statement.ts';
 import {
   BORROWER_FLAGS,
   BorrowerCode,
@@ -244,6 +245,8 @@ export function movementOf(loan: Bearer, row: AccountTransfer, day: Day): Moveme
   const isPosted = (row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;
   const amount = row.debitAccountId === loan.account('principal') ? row.amount : -row.amount;
   const movement = { day, countsFrom: day, amount: isPosted ? amount : 0n };
+  if (isLimitId(row.debitAccountId) || isLimitId(row.creditAccountId))
+    return { ...movement, isOfLimit: true };
   if (
     loan.chargedSide === 'credits' &&
     DATED_CODES.includes(row.code) &&

@@ -18,6 +18,7 @@ import {
 } from '../../client/index.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Institution } from '../institution/institution.ts';
+import type { Principal } from '../interest/accrual.ts';
 import { min } from '../schedule/size.ts';
 
 /** An account and its lender, as of one moment. */
@@ -45,29 +46,28 @@ export async function readFunds(
 }
 
 /**
- * Gives how much of the limit is used, also by holds. A blocked amount keeps the own money that was
- * there or has come since, so what the customer has spent meanwhile came out of the limit.
+ * Gives how much of the limit is used, also by holds. A blocked amount keeps the own money that was there
+ * or has come since, and that older ones leave. So what the customer has spent of that came out of the limit.
  */
 export async function usedOf({ client }: Institution, funds: Funds): Promise<bigint> {
   const { account, lender, balance } = funds;
-  let free = balance - account.debitsPending;
+  let [blocked, kept] = [0n, 0n];
   if (lender !== undefined && account.flags & AccountFlag.amountBlocked) {
-    const { transfers } = await client.accountTransfers(account.id, { blocks: true });
-    const blocks = transfers.filter(({ amount }) => amount > 0n);
-    const blocked = blocks.reduce((sum, { amount }) => sum + amount, 0n);
-    const from = blocks.reduce((first, one) => min(first, one.bookedTimestamp), 2n ** 63n - 1n);
-    let kept = balance;
-    try {
-      for await (const row of client.statement(account.id, { from, side: 'debits' })) {
-        const isPosted = !(row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer));
-        if (isPosted && row.creditAccountId !== lender.id) kept += row.amount;
-      }
-    } catch (error) {
-      if (!(error instanceof ArchivedError)) throw error;
-      kept = blocked;
+    const spentBy = async (at: bigint) =>
+      (await client.accountBalance(account.id, at)).debitsPosted -
+      (at < lender.timestamp ? 0n : (await client.accountBalance(lender.id, at)).creditsPosted);
+    const { transfers: blocks } = await client.accountTransfers(account.id, { blocks: true });
+    for (const { amount, bookedTimestamp } of blocks) {
+      const before = await spentBy(bookedTimestamp).catch((error: unknown) => {
+        if (error instanceof ArchivedError) return 0n;
+        throw error;
+      });
+      const left = balance + account.debitsPosted - lender.creditsPosted - before - kept;
+      blocked += amount;
+      if (left > 0n) kept += min(left, amount);
     }
-    free += blocked - min(blocked, kept > 0n ? kept : 0n);
   }
+  const free = balance - kept - (account.debitsPending - blocked);
   return free < 0n ? -free : 0n;
 }
 
@@ -85,7 +85,10 @@ export function changeOf({ clock }: Institution, account: Account, amount: bigin
 }
 
 /** Takes back all of the limit, also if it has changed since it was read. This fails while any of it is used. */
-export function endOfLimit(institution: Institution, { account, lender }: Funds): NewTransfer[] {
+export function endOfLimit(
+  institution: Institution,
+  { account, lender }: Pick<Funds, 'account' | 'lender'>,
+): NewTransfer[] {
   if (lender === undefined) return [];
   return [{ ...changeOf(institution, account, -AMOUNT_ALL), flags: TransferFlag.balancingCredit }];
 }
@@ -99,4 +102,20 @@ export function fromOwnMoney(
   const [hold] = endOfLimit(institution, funds).map((one) => pending(one));
   if (hold === undefined) return [...transfers];
   return [hold, ...transfers, voidOf(hold, { id: institution.clock.newId() })];
+}
+
+/** Splits the course of an account's credits into that of the customer's own money and that of the limit. */
+export function apartFromLimit(
+  { opening, movements }: Principal,
+  lender: Account | undefined,
+): [own: Principal, limit: Principal] {
+  const changes = movements.filter(({ isOfLimit }) => isOfLimit && lender);
+  const first = changes.reduce(
+    (sum, { amount }) => sum - amount,
+    lender ? debitBalance(lender) : 0n,
+  );
+  return [
+    { opening: opening - first, movements: movements.filter((one) => !changes.includes(one)) },
+    { opening: first, movements: changes },
+  ];
 }

@@ -6,6 +6,7 @@ import { isInterestBooked } from '../days/totals.ts';
 import { type CodeClass, chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
 import { type Balances, balancesAfter, combined } from './balances.ts';
+import { withOverdrawn } from './overdrawn.ts';
 import { closedDay } from './reports.ts';
 import { notWorked, yearEndsOf } from './year-end.ts';
 
@@ -55,7 +56,8 @@ export async function journal(
   const [chart, ends] = await Promise.all([chartOf(institution), yearEndsOf(institution)]);
   const balances = new Map<Day, Balances>();
   await inParallel(daysFrom(from - 1, to), DAYS_AT_ONCE, async (day) => {
-    balances.set(day, await balancesAfter(institution, day));
+    const net = await balancesAfter(institution, day);
+    balances.set(day, await withOverdrawn(institution, chart, day, net));
   });
   const linesOf = (
     day: Day,

@@ -5,6 +5,7 @@ import { isInterestBooked } from '../days/totals.ts';
 import { type Chart, type CodeClass, chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
 import { type Balances, balancesAfter, combined } from './balances.ts';
+import { withOverdrawn } from './overdrawn.ts';
 import { yearEndsOf } from './year-end.ts';
 
 export interface ReportLine {
@@ -63,7 +64,8 @@ const [DEBIT, CREDIT] = [1n, -1n];
 /** Gives the balance sheet at the end of a closed day, by default the last. Rejects with `day_not_closed`. */
 export async function balanceSheet(institution: Institution, asked?: Day): Promise<BalanceSheet> {
   const day = await closedDay(institution, 'day', asked);
-  const { chart, changes, after, ...known } = await read(institution, startOfYear(day), day);
+  const { chart, changes, after: net, ...known } = await read(institution, startOfYear(day), day);
+  const after = await withOverdrawn(institution, chart, day, net);
   const memo = sectionOf(linesOf(chart, after, 'memo', DEBIT));
   // What has no class is an asset if it has a debit balance, and a liability otherwise.
   const others = [

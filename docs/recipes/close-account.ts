@@ -3,6 +3,7 @@ import {
   chain,
   type EvenkeelClient,
   isChainDone,
+  limitAccountId,
   pending,
   TransferFlag,
   type TransferResult,
@@ -10,6 +11,8 @@ import {
 } from '../../client/index.ts';
 
 const CLOSING = 600;
+/** The limits that `evenkeel account overdraft` gives have this account code. */
+const BANKS_LIMIT = 9050;
 
 export interface Closing {
   /** An account whose credits exceed its debits, or equal them. */
@@ -24,16 +27,25 @@ export interface Closing {
 /**
  * Moves the whole balance to the successor and closes the account, both or neither. A payment that
  * arrives meanwhile is either swept along or refused. Money that pending transfers have reserved
- * stays in the account, so post or void them first.
+ * stays in the account, so post or void them first. An overdraft limit goes back to the bank, which
+ * fails while any of it is used. The caller must be a reader of the limit's account.
  */
 export async function sweepAndClose(client: EvenkeelClient, closing: Closing): Promise<boolean> {
   const { account, successor, ledger, ids } = closing;
   const way = { debitAccountId: account, creditAccountId: successor, ledger, code: CLOSING };
-  const both = chain([
+  const found = await client.lookupAccounts([limitAccountId(account)]);
+  const lenders = found.filter((one) => one.ledger === ledger);
+  if (lenders[0]?.code === BANKS_LIMIT)
+    throw new Error("the account may owe overdraft interest; use 'evenkeel account close'");
+  const all = chain([
+    ...lenders.map(({ id: creditAccountId }) => ({
+      ...{ id: ids[0] ^ (1n << 78n), ...way, creditAccountId },
+      ...{ amount: AMOUNT_ALL, flags: TransferFlag.balancingCredit },
+    })),
     { id: ids[0], ...way, amount: AMOUNT_ALL, flags: TransferFlag.balancingDebit },
     pending({ id: ids[1], ...way, amount: 0n, flags: TransferFlag.closingDebit }),
   ]);
-  return isChainDone(await client.createTransfers(both));
+  return isChainDone(await client.createTransfers(all));
 }
 
 /** Opens the account again, without its money. `reopenId` from `id()`, kept for every retry. */

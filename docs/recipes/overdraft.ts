@@ -23,10 +23,11 @@ export interface CurrentAccount {
 }
 
 /**
- * An account that can be overdrawn, up to a limit of its own. It may never spend more than was
- * credited to it; the limit is a credit too, from a limit account beside it, which takes no more
- * back than it gave. Both are the same party's, so they live in one unit. A call without an answer
- * is made again: at worst it has left two accounts that nobody knows.
+ * An institution's customers get their limits by `evenkeel account overdraft`, with interest. This is
+ * for other ledgers: an account that can be overdrawn, up to a limit of its own.
+ * It may never spend more than was credited to it; the limit is a credit too, from a limit account
+ * beside it, which takes no more back than it gave. Both are the same party's, so they live in one
+ * unit. A call without an answer is made again: at worst it has left two accounts that nobody knows.
  */
 export async function openCurrentAccount(
   client: EvenkeelClient,

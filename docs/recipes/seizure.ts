@@ -4,8 +4,11 @@ import {
   type EvenkeelClient,
   isChainDone,
   liftOf,
+  limitAccountId,
   type NewBlock,
+  pending,
   TransferFlag,
+  voidOf,
 } from '../../client/index.ts';
 
 const SEIZURE = 700;
@@ -15,7 +18,7 @@ export interface Seizure {
   readonly order: NewBlock;
   /** The account that gets the money. It may be in any unit. */
   readonly creditor: bigint;
-  /** As much of this as the account has is taken. */
+  /** As much of this as the account has is taken, and nothing of an overdraft limit. */
   readonly amount: bigint;
   /** Three from `id()`, kept for every retry. The last is the id of the block from then on. */
   readonly ids: readonly [lift: bigint, payment: bigint, block: bigint];
@@ -24,14 +27,24 @@ export interface Seizure {
 /**
  * Pays a creditor from an account that is blocked for debits. The chain lifts the block, pays and
  * blocks again, so no other debit can come in between. The caller needs the roles `compliance` and
- * `writer`.
+ * `writer`, and must see the account of a limit.
  */
 export async function seize(client: EvenkeelClient, seizure: Seizure): Promise<boolean> {
   const { order, creditor, amount, ids } = seizure;
   const way = { debitAccountId: order.accountId, creditAccountId: creditor, ledger: order.ledger };
+  const payment = { id: ids[1], ...way, amount, code: SEIZURE, flags: TransferFlag.balancingDebit };
+  const lenders = await client.lookupAccounts([limitAccountId(order.accountId)]);
+  // The limit is among the account's credits, so it is held while the creditor is paid.
+  const holds = lenders
+    .filter(({ ledger }) => ledger === order.ledger)
+    .map(({ debitsPosted, creditsPosted }) =>
+      pending({ ...payment, id: ids[1] ^ (1n << 78n), amount: debitsPosted - creditsPosted }),
+    );
   const all = chain([
     liftOf(block(order), { id: ids[0] }),
-    { id: ids[1], ...way, amount, code: SEIZURE, flags: TransferFlag.balancingDebit },
+    ...holds,
+    payment,
+    ...holds.map((hold) => voidOf(hold, { id: ids[1] ^ (1n << 77n) })),
     block({ ...order, id: ids[2] }),
   ]);
   return isChainDone(await client.createTransfers(all));

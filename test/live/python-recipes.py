@@ -141,6 +141,21 @@ class Recipes(unittest.TestCase):
         self.assertEqual(garnishment.pay_creditors("f3", account, {"F": creditor}), "ok")
         self.assertEqual((state(creditor), state(account)), ((100_00, 100_00), (500_00, 0)))
 
+    def test_what_is_spent_under_an_order_comes_out_of_the_limit(self):
+        account, creditors = customer(1_000_00), {case: customer() for case in "HIJ"}
+        number = int(call("Ledger/LookupAccounts", ids=[account])["accounts"][0]["id"])
+        limit = str(number >> 64 << 64 | number * 0x9E3779B97F4A7C15 % 2**64 >> 32 << 32 | 0xBA4D0001)
+        garnishment.garnish("H", EUR, account, 300_00, "Order")
+        garnishment.garnish("I", EUR, account, 200_00, "Order")
+        call("Ledger/CreateAccounts", accounts=[dict(id=limit, ledger=EUR, code=9100)])
+        book(transfer(derived("h1"), limit, account, 2_000_00, EUR, 1))
+        self.assertEqual(book(transfer(derived("h2"), account, own(), 1_100_00, EUR, 1)), "ok")
+        # This order comes too late for any money, and the first has no creditor yet.
+        garnishment.garnish("J", EUR, account, 400_00, "Order")
+        twice(garnishment.pay_creditors, "h3", account, {case: creditors[case] for case in "IJ"})
+        twice(garnishment.pay_creditors, "h4", account, creditors)
+        self.assertEqual([state(one)[0] for one in creditors.values()], [300_00, 200_00, 0])
+
     def test_a_tip_waits_for_the_end_of_a_block(self):
         account = customer(100_00)
         _, hold = cards.authorise("g1", EUR, account, own(), 10_00)

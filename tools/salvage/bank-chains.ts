@@ -7,6 +7,7 @@ import {
   hasBankId,
   hasIdEnd,
   IdEnd,
+  OverdraftCode,
   OwnCode,
   siblingId,
   TransferCode,
@@ -102,6 +103,8 @@ function roleOf(chain: Lost): Role | null {
     return code === limit ? { kind: 'order', reads: [], writes: [loan] } : null;
   }
   if (!isDerived) return null;
+  if (accountOf(chain, OverdraftCode.overdraftInterest) !== undefined)
+    return { kind: 'work', reads: [days], writes: [work] };
   if (code === total && (accountOf(chain, OwnCode.accrued) ?? accountOf(chain, IdEnd.accrued)))
     return { kind: 'work', reads: [days], writes: [days] };
   // An institution that was opened again has another secret, so its loans may have other accounts.

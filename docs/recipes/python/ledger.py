@@ -43,11 +43,17 @@ def spread_id(number):
     return str((2**64 - 2) << 64 | number)
 
 
-def overdraft_limit(account):
-    """Gives what the account's limit, if it has one, has added to its credits."""
+def lender_of(account):
+    """Gives the account that has credited an overdraft limit to this one, or None."""
     party, hashed = int(account) >> 64, int(account) * 0x9E3779B97F4A7C15 % 2**64 >> 32
     found = call("Ledger/LookupAccounts", ids=[str(party << 64 | hashed << 32 | 0xBA4D0001)])
-    return sum(int(one["debitsPosted"]) - int(one["creditsPosted"]) for one in found["accounts"])
+    return next(iter(found["accounts"]), None)
+
+
+def overdraft_limit(account):
+    """Gives what the account's limit, if it has one, has added to its credits."""
+    lender = lender_of(account)
+    return int(lender["debitsPosted"]) - int(lender["creditsPosted"]) if lender else 0
 
 
 def transfer(id, debit, credit, amount, ledger, code, *flags, **more):

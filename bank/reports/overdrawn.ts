@@ -1,0 +1,97 @@
+import { type Account, AccountFlag, ArchivedError, limitAccountId } from '../../client/index.ts';
+import { isLimitId } from '../../client/statement.ts';
+import { BorrowerCode, CLEARING, debitBalance, OverdraftCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { forAccountsAt } from '../days/accounts-at.ts';
+import { overdraftsAmong } from '../days/overdrafts.ts';
+import { Strays } from '../days/strays.ts';
+import { BANK_CHART, type Chart } from '../institution/chart.ts';
+import type { Institution } from '../institution/institution.ts';
+import { notedUses, usedOn } from '../overdrafts/use.ts';
+import type { Balances } from './balances.ts';
+
+const { overdraftLimit, overdrawn } = OverdraftCode;
+
+/**
+ * Gives a closed day's balances as the customers see theirs: limits are taken out, and overdrawn accounts
+ * stand apart from those with money. The accounts tell that, so the day's work needs to read none of them.
+ */
+export async function withOverdrawn(
+  institution: Institution,
+  chart: Chart,
+  day: Day,
+  balances: Balances,
+): Promise<Balances> {
+  let sums = new Map(balances);
+  const lenders = new Map<bigint, Account>();
+  const codes = [...balances.keys()].filter((code) => code !== CLEARING);
+  const owed = codes.filter((code) => chart.get(code)?.class === 'liability');
+  // The recipe's limits have a code of the institution's choice.
+  const mayLend = (code: number) => code === overdraftLimit || !BANK_CHART.has(code);
+  for (const code of codes.filter((one) => mayLend(one) && balances.get(one)! > 0n))
+    await scan(institution, day, code, (one) => isLimitId(one.id) && lenders.set(one.id, one));
+  for (const code of owed) {
+    const before = new Map(sums);
+    const isWhole = await scan(institution, day, code, (account) => {
+      if ((account.flags & AccountFlag.debitsMustNotExceedCredits) === 0) return;
+      const lender = lenders.get(limitAccountId(account.id));
+      const limit = lender === undefined ? 0n : debitBalance(lender);
+      move(sums, lender?.code ?? code, code, limit);
+      const used = debitBalance(account) + limit;
+      if (used > 0n) move(sums, code, overdrawn, used);
+    });
+    if (isWhole) continue;
+    sums = before;
+    if (code === BorrowerCode.current) await moveNoted(institution, day, sums);
+  }
+  return sums;
+}
+
+/** Hands over the accounts with a code, and gives false if some are left out because their rows are archived. */
+async function scan(
+  institution: Institution,
+  day: Day,
+  code: number,
+  take: (account: Account) => void,
+): Promise<boolean> {
+  try {
+    return (
+      (await forAccountsAt(institution, { day, code }, (some) => some.forEach(take))).size === 0
+    );
+  } catch (error) {
+    if (error instanceof ArchivedError) return false;
+    throw error;
+  }
+}
+
+/** Behind the horizon, only the bank's own notes tell what current accounts had used. */
+async function moveNoted(
+  institution: Institution,
+  day: Day,
+  sums: Map<number, bigint>,
+): Promise<void> {
+  const work = { institution, present: await institution.present(), day };
+  const strays = new Strays(institution, work.present, day);
+  move(sums, overdraftLimit, BorrowerCode.current, sums.get(overdraftLimit) ?? 0n);
+  await forAccountsAt(
+    institution,
+    { day, code: OverdraftCode.overdraftInterest },
+    async (accounts) => {
+      for await (const found of overdraftsAmong(work, accounts, strays)) {
+        const overdrafts = found.map(({ overdraft }) => overdraft);
+        for (const uses of await notedUses(
+          overdrafts,
+          overdrafts.map(() => day),
+        ))
+          move(sums, BorrowerCode.current, overdrawn, usedOn(uses, day));
+      }
+    },
+  );
+}
+
+/** Moves a debit balance from one code to another. */
+function move(sums: Map<number, bigint>, from: number, to: number, amount: bigint): void {
+  if (amount === 0n) return;
+  sums.set(from, (sums.get(from) ?? 0n) - amount);
+  sums.set(to, (sums.get(to) ?? 0n) + amount);
+}
