@@ -11,6 +11,7 @@ export {
 export { type Day, formatDay, parseDay } from './basics/dates.ts';
 export { BankError, type BankErrorCode, BusyError } from './basics/error.ts';
 export { KEPT_HISTORY, type KeptRows } from './basics/kept.ts';
+export { type AccountClosing, type ClosedAccount, closeAccount } from './closing/close.ts';
 export {
   type Bill,
   estimate,

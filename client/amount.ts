@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { currencyOf as wordOf } from '../proto/currency.ts';
 import { ClientError } from './error.ts';
-import type { Balances, Ledger } from './types.ts';
+import { AccountFlag, type Balances, type Ledger } from './types.ts';
 
 const SCALE_MAX = 18;
 
@@ -54,9 +54,12 @@ export function currencyOf(ledger: Ledger): string {
 
 /**
  * Gives the available balance: what an ordinary debit can take from an account that must not be
- * overdrawn. Holds and blocked amounts are not available. It is never below 0.
+ * overdrawn. Holds and blocked amounts are not available, and nothing is if the `flags` say that the
+ * account is closed or blocked for debits. It is never below 0.
  */
-export function availableOf({ creditsPosted, debitsPosted, debitsPending }: Balances): bigint {
+export function availableOf(account: Balances & { readonly flags?: number }): bigint {
+  const { creditsPosted, debitsPosted, debitsPending, flags = 0 } = account;
+  if (flags & (AccountFlag.closed | AccountFlag.debitsBlocked)) return 0n;
   const rest = creditsPosted - debitsPosted - debitsPending;
   return rest > 0n ? rest : 0n;
 }

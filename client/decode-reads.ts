@@ -49,15 +49,17 @@ export function decodeAccountBalance(bytes: Uint8Array): AccountBalance {
   let found: Balances | null = null;
   let ledger = 0;
   let final = false;
+  let flags = 0;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
     if (tag === 0x0a) found = balances(reader);
     else if (tag === 0x10) ledger = reader.uint32();
     else if (tag === 0x18) final = reader.bool();
+    else if (tag === 0x28) flags = reader.uint32();
     else reader.skip(tag & 7);
   }
   if (found === null) throw new Error('response without balances');
-  return { ...found, ledger, final };
+  return { ...found, ledger, final, ...(flags !== 0 && { flags }) };
 }
 
 /** All pages have their rows in field 1, and the token of the next page in field 2. */

@@ -105,6 +105,8 @@ export interface AccountBalance extends Balances {
   readonly ledger: number;
   /** Nothing that will be booked later can change this answer. */
   readonly final: boolean;
+  /** The present balance has the account's flags `closed` and `debitsBlocked`, if either is set. */
+  readonly flags?: number;
 }
 
 interface EventBase {

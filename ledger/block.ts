@@ -16,6 +16,9 @@ export const BLOCKED =
 /** The debit account's limit does not hold for a transfer with one of these flags. */
 export const PAST_LIMIT = TransferFlag.overdrawing | TransferFlag.blockingAmount;
 
+/** Nothing is available on an account with one of these flags. */
+export const TAKES_NO_DEBITS = AccountFlag.closed | AccountFlag.debitsBlocked;
+
 /** Gives the blocking flags that these rules know. */
 export function blockingIn(ruleVersion: number): number {
   if (ruleVersion >= RuleVersion.overdrawing) return BLOCKING;

@@ -275,7 +275,10 @@ describe('a writer in a ledger that is not reserved', () => {
     await bank.pay(bad.account('feesDue'), bank.institution.own('cash'), 3n);
     await bank.close(4);
     const { refusals } = (await bank.work()).at(-1)!;
-    expect(refusals).toEqual({ count: 1, first: expect.stringContaining(`borrower ${bad.party}`) });
+    expect(refusals).toMatchObject({
+      count: 1,
+      first: expect.stringContaining(`borrower ${bad.party}`),
+    });
     expect((await good.balances()).principal).toBeLessThan(PLAN.principal);
   });
 

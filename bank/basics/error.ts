@@ -22,6 +22,8 @@ export type BankErrorCode =
   | 'account_unknown'
   | 'name_taken'
   | 'account_blocked'
+  | 'account_closed'
+  | 'account_in_use'
   | 'repayment_unknown'
   | 'already_reversed'
   | 'second_draw'

@@ -13,12 +13,15 @@ import type { Institution } from '../institution/institution.ts';
 import { assertClaimable, claimName } from '../names/claim.ts';
 import { namesOf } from '../names/claims.ts';
 import { parseName } from '../names/name.ts';
+import { assertOpen, closingOf, isClosed, release } from './closed.ts';
 
 export interface NewCurrentAccount {
   /** The customer's party number. All accounts of a customer have it, and so lie in one unit. */
   readonly party: bigint;
   /** An IBAN or account number, as people write it. */
   readonly name?: string | undefined;
+  /** Opens the account again if `closeAccount` has closed it. Without this, a closed account is refused. */
+  readonly reopen?: boolean | undefined;
 }
 
 export interface OpenedAccount {
@@ -38,12 +41,13 @@ const PARTY_MAX = 2n ** 64n - 3n;
  */
 export async function openAccount(
   institution: Institution,
-  { party, name: typed }: NewCurrentAccount,
+  { party, name: typed, reopen }: NewCurrentAccount,
 ): Promise<OpenedAccount> {
   assertParty('customer', party);
   const { client, ledger } = institution;
   const name = typed === undefined ? null : parseName('name', typed);
   const known = await findCurrent(institution, party);
+  if (!reopen) assertOpen('customer', known);
   if (name !== null) {
     const names = known === undefined ? [] : await namesOf(client, known.id);
     if (names.some((one) => one.name !== null) && !names.some((one) => one.name === name))
@@ -59,8 +63,10 @@ export async function openAccount(
     );
   }
   const accountId = known?.id ?? (await createCurrent(institution, party));
+  const closing = known && isClosed(known) ? await closingOf(institution, known) : null;
+  const isReopened = closing !== null && (await release(institution, closing));
   const claim = name === null ? null : await claimName(client, { name: typed!, accountId });
-  return { accountId, name, isNew: known === undefined || claim?.isNew === true };
+  return { accountId, name, isNew: known === undefined || isReopened || claim?.isNew === true };
 }
 
 /** Gives the usual id of a borrower's principal, and the spare one. One borrower's tells no other's. */
@@ -87,6 +93,15 @@ export async function findCurrent(
   const { client, ledger } = institution;
   const accounts = await client.lookupAccounts(currentIdsOf(institution, party));
   return accounts.find((one) => one.ledger === ledger.number && one.code === BorrowerCode.current);
+}
+
+export async function loadCurrent(institution: Institution, party: bigint): Promise<Account> {
+  const current = await findCurrent(institution, party);
+  if (current !== undefined) return current;
+  throw new BankError(
+    'account_unknown',
+    `customer: ${formatId(party)} has no current account with ${institution.ledger.currency}; 'evenkeel account open' makes one`,
+  );
 }
 
 /** Gives the id of the account, which is the spare one if a writer of another ledger has taken the usual. */

@@ -10,6 +10,7 @@ import { unchargedOf } from '../loans/uncharged.ts';
 import { Overdraft } from '../overdrafts/overdraft.ts';
 import type { Turns } from './pace.ts';
 import type { Strays } from './strays.ts';
+import { unpaidAmong } from './unpaid.ts';
 
 /**
  * A batch waits for three answers in turn, so another must be under way to keep the servers busy. More
@@ -19,6 +20,16 @@ export const BATCHES_AT_ONCE = 2;
 /** A server reads a batch's statements in one go, and its customers wait meanwhile. */
 export const LOANS_A_BATCH = 128;
 
+const NAMED_MAX = 100;
+
+/** So many charges, collections, postings and payouts could not be booked. */
+export interface Refusals {
+  count: number;
+  first: string;
+  /** The first 100, each with its customer and reason. It is missing if there are none. */
+  named?: string[];
+}
+
 /** Counts the loans and deposits, and what came of those that needed work. */
 export class Outcomes {
   loans = 0;
@@ -26,8 +37,7 @@ export class Outcomes {
   /** These were booked here, and not by another runner. */
   charges = 0;
   postings = 0;
-  /** The ledger has refused the charges of so many loans. */
-  readonly refusals = { count: 0, first: '' };
+  readonly refusals: Refusals = { count: 0, first: '' };
   readonly strays: Strays;
 
   constructor(strays: Strays) {
@@ -50,8 +60,14 @@ export class Outcomes {
     }
     const { party, number } = of;
     const [who, what] = of instanceof Deposit ? ['customer', 'deposit'] : ['borrower', 'loan'];
+    this.name(`${who} ${party}${number === 0 ? '' : `, ${what} ${number}`}: ${message}`);
+  }
+
+  name(refusal: string): void {
     this.refusals.count += 1;
-    this.refusals.first ||= `${who} ${party}${number === 0 ? '' : `, ${what} ${number}`}: ${message}`;
+    this.refusals.first ||= refusal;
+    this.refusals.named ??= [];
+    if (this.refusals.named.length < NAMED_MAX) this.refusals.named.push(refusal);
   }
 }
 
@@ -125,7 +141,10 @@ export async function postDeposits(
   present: Present,
   outcomes: Outcomes,
 ): Promise<void> {
-  for (const [i, outcome] of (await workDeposits(deposits, day, present)).entries()) {
+  const all = await workDeposits(deposits, day, present);
+  const worked = deposits.filter((_, i) => typeof all[i] === 'number');
+  for (const [deposit, error] of await unpaidAmong(worked, day)) outcomes.refuse(deposit, error);
+  for (const [i, outcome] of all.entries()) {
     if (typeof outcome === 'number') outcomes.postings += outcome;
     else outcomes.refuse(deposits[i]!, outcome);
   }

@@ -1,6 +1,7 @@
 // A note of progress is one chain of control records. The first has the day in `userData32`, and in
 // `userData128` the place, above the timestamp from which to read on. Then come the counts of loans and
 // deposits, the refusals and the strays, each with the first in its note, and two for each product's sum.
+// The named refusals come last, and the record of the refusals has their number in `userData128`.
 // All of it follows from the books at the day's cut, so a note is true whoever has made it.
 import assert from 'node:assert/strict';
 import type { Account } from '../../client/index.ts';
@@ -81,6 +82,8 @@ export class Progress {
     Object.assign(outcomes, seen);
     outcomes.refusals.count = refusals.userData32;
     outcomes.refusals.first = refusals.note?.text ?? '';
+    const named = sums.slice(2 * products, 2 * products + Number(refusals.userData128));
+    if (named.length > 0) outcomes.refusals.named = named.map(({ note }) => note?.text ?? '');
     outcomes.strays.count = strays.userData32;
     if (strays.note?.text) outcomes.strays.named.push(strays.note.text);
     for (let i = 0; i < 2 * products; i += 2) {
@@ -147,12 +150,13 @@ export class Progress {
     await this.#institution.diary.enter(this.#day, `the progress to ${place}/${from}`, [
       entry(this.#day, (place << 64n) | from),
       entry(0, pack(COUNTS, { loans, deposits, products: this.#sums.size })),
-      entry(refusals.count, 0n, refusals.first),
+      entry(refusals.count, BigInt(refusals.named?.length ?? 0), refusals.first),
       entry(strays.count, 0n, strays.named[0]),
       ...[...this.#sums].flatMap(([product, sum]) => [
         entry(product, sum >> 128n),
         entry(product, sum),
       ]),
+      ...(refusals.named ?? []).map((text) => entry(0, 0n, text)),
     ]);
     this.#notedMs = performance.now();
   }

@@ -18,7 +18,14 @@ import { dueDatesOn } from '../interest/accrual.ts';
 import { codesIn } from '../interest/deposit-product.ts';
 import type { Loan } from '../loans/loan.ts';
 import { forAccountsAt } from './accounts-at.ts';
-import { Batches, chargeLines, LOANS_A_BATCH, Outcomes, postDeposits } from './charging.ts';
+import {
+  Batches,
+  chargeLines,
+  LOANS_A_BATCH,
+  Outcomes,
+  postDeposits,
+  type Refusals,
+} from './charging.ts';
 import { Collecting } from './collecting.ts';
 import { overdraftsAmong, workOverdrafts } from './overdrafts.ts';
 import type { WorkPace } from './pace.ts';
@@ -33,8 +40,8 @@ export interface WorkedDay {
   /** This runner has booked so many charges and collections; another one may have booked the others. */
   readonly charges: number;
   readonly totals: readonly Total[];
-  /** The ledger refused the charges of so many loans, as for a closed account. Their next charge has these days too. */
-  readonly refusals: { readonly count: number; readonly first: string };
+  /** These were refused, as for a closed account. Later work makes up for them. */
+  readonly refusals: Readonly<Refusals>;
   /** An institution with deposit products has this. `postings` counts payouts at maturity too. */
   readonly deposits?: {
     readonly count: number;

@@ -7,6 +7,7 @@ import { type Day, formatDay } from '../basics/dates.ts';
 import { withDay } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
+import { assertOpen } from '../customers/closed.ts';
 import { createCurrent, currentIdsOf } from '../customers/current.ts';
 import { presentOn } from '../instalments/import.ts';
 import { dayOfImport, enterImport } from '../instalments/import-day.ts';
@@ -148,6 +149,7 @@ async function check(
 ): Promise<ImportedDeposit> {
   const { party, number, product, start, maturity = null, fixedRate = null, renew } = asked;
   assertFigures(asked);
+  for (const id of currentIdsOf(institution, party)) assertOpen('customer', accounts.get(id));
   const account = accounts.get(depositIdOf(institution, party, number));
   const known = account && Deposit.of(institution, account);
   if (known) {

@@ -4,7 +4,8 @@ import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { sendOnce } from '../basics/derived-id.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
-import { assertParty, currentIdsOf, findCurrent, idsTaken } from '../customers/current.ts';
+import { assertOpen } from '../customers/closed.ts';
+import { assertParty, currentIdsOf, idsTaken, loadCurrent } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
 import { needVersion3 } from '../institution/version.ts';
@@ -46,6 +47,8 @@ export async function openDeposit(
 ): Promise<{ deposit: Deposit; isNew: boolean }> {
   const { party, number, amount = 0n } = asked;
   assertValid(asked);
+  const current = await loadCurrent(institution, party);
+  assertOpen('customer', current);
   const known = await Deposit.find(institution, party, number);
   if (known !== null) {
     assertSame(known, asked);
@@ -53,12 +56,6 @@ export async function openDeposit(
     if (opened?.userData128 === amount) return { deposit: known, isNew: false };
     if (opened !== undefined) throw differs(known, 'amount');
   }
-  const current = await findCurrent(institution, party);
-  if (current === undefined)
-    throw new BankError(
-      'account_unknown',
-      `customer: ${formatId(party)} has no current account with ${institution.ledger.currency}; 'evenkeel account open' makes one`,
-    );
   const hasSpareCurrent = current.id !== currentIdsOf(institution, party)[0];
   const made =
     known ??
@@ -90,6 +87,8 @@ export async function openDeposit(
       : [];
   try {
     await assertTier(deposit, asked);
+    // A closing may have begun before the accounts were there.
+    assertOpen('customer', await loadCurrent(institution, party));
     return { deposit, isNew: await payIn(deposit, { userData128: amount }, paid) };
   } catch (error) {
     if (error instanceof BankError) await shut(deposit);

@@ -1,9 +1,4 @@
-import {
-  AccountFlag,
-  type AccountTransfer,
-  availableOf,
-  TransferFlag,
-} from '../../client/index.ts';
+import { type AccountTransfer, availableOf, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
@@ -81,7 +76,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
   return {
     today,
     balance,
-    available: account.flags & AccountFlag.debitsBlocked ? 0n : availableOf(account),
+    available: availableOf(account),
     rate: fixedRate ?? tierOf([{ above: 0n, rate }, ...rulesNow!.tiers], balance).rate,
     accrued: closing.interest,
     nextPosting: hasEnded || next <= posted.through + 1 ? null : next,

@@ -221,7 +221,9 @@ function payOutOf(
   const debitsPending = account.debitsPending - (lock?.amount ?? 0n);
   const creditsPosted = account.creditsPosted + added;
   const sweep =
-    availableOf({ ...account, debitsPending, creditsPosted }) > 0n ? [sweepOf(deposit)] : [];
+    availableOf({ ...account, debitsPending, creditsPosted, flags: 0 }) > 0n
+      ? [sweepOf(deposit)]
+      : [];
   const isKept = (account.flags & BLOCKED) !== 0 || debitsPending + account.creditsPending > 0n;
   return isKept ? sweep : [sweepOf(deposit), closingOf(deposit, 0n)];
 }

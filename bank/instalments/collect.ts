@@ -44,7 +44,8 @@ export async function collect(loans: readonly Loan[], day: Day): Promise<Collect
   const readings = await readLoans(loans);
   if (readings.some(needsAmendment) && (await enterVersion3(loans[0]!.institution)))
     return collect(loans, day);
-  return book(readings, (reading) => collectionOf(reading, day));
+  const collected = await book(readings, (reading) => collectionOf(reading, day));
+  return collected.map((outcome, i) => uncollectable(readings[i]!) ?? outcome);
 }
 
 /**
@@ -101,12 +102,23 @@ async function book(readings: readonly Reading[], plan: Plan): Promise<Collected
   return collected;
 }
 
-/** Gives those of the loans whose current accounts have something to take. */
+/** Gives those of the loans whose current accounts have something to take, or are closed, which `collect` reports. */
 export async function withFunds(loans: readonly Loan[]): Promise<Loan[]> {
   const ids = loans.map((loan) => loan.account('current'));
   const accounts = await loans[0]!.institution.client.lookupAccounts(ids);
-  const funded = new Set(accounts.filter((one) => fundsOn(one) > 0n).map(({ id }) => id));
+  const isFunded = (one: Account) => availableOf(one) > 0n || one.flags & AccountFlag.closed;
+  const funded = new Set(accounts.filter(isFunded).map(({ id }) => id));
   return loans.filter((_, i) => funded.has(ids[i]!));
+}
+
+function uncollectable(reading: Reading): BankError | null {
+  const { history, accounts, today } = reading;
+  const { loan, steps } = history;
+  const current = accounts.find(({ id }) => id === loan.account('current'))!;
+  if (!(current.flags & AccountFlag.closed)) return null;
+  const { payable } = replay(history, reading, steps, today).course;
+  const text = `${loan.institution.amountText(payable)} are due, and are collected when the current account is opened again`;
+  return payable === 0n ? null : new BankError('account_closed', text);
 }
 
 /** The batch has met another runner or a customer's order. */
@@ -203,7 +215,7 @@ function collectionOf(reading: Reading, day: Day, most = STEP_AMOUNT_MAX): Retur
   const current = accounts.find(({ id }) => id === loan.account('current'))!;
   const settled = settle(reading, ({ payable }, isBehind) => {
     const then = day === today ? payable : replay(history, reading, steps, day).course.payable;
-    const amount = [then, payable, most].reduce(min, fundsOn(current));
+    const amount = [then, payable, most].reduce(min, availableOf(current));
     return amount > 0n || isBehind ? { kind: 'collection', day, amount } : null;
   });
   if (settled === null || settled instanceof BankError) return settled;
@@ -211,9 +223,4 @@ function collectionOf(reading: Reading, day: Day, most = STEP_AMOUNT_MAX): Retur
   const transfers =
     blockOn(WHAT, moving, accounts) ?? withinFunds(loan, -unreservedOf(current), settled.transfers);
   return transfers instanceof BankError ? transfers : { ...settled, transfers };
-}
-
-function fundsOn(current: Account): bigint {
-  const isShut = (current.flags & (AccountFlag.debitsBlocked | AccountFlag.closed)) !== 0;
-  return isShut ? 0n : availableOf(current);
 }

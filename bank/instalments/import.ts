@@ -23,6 +23,7 @@ import { type Day, daysFrom, formatDay } from '../basics/dates.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
+import { assertOpen } from '../customers/closed.ts';
 import { assertParty, createCurrent, currentIdsOf, principalIdsOf } from '../customers/current.ts';
 import { staleDay } from '../institution/calendar.ts';
 import type { Institution, Present } from '../institution/institution.ts';
@@ -281,6 +282,7 @@ export class LoanImport {
       ? agreementOf(known, undrawn!)
       : agreementFor(institution, onDueDay(asked), presentOn(institution, present, asOf));
     const [usual, spare] = currentIdsOf(institution, party);
+    assertOpen('borrower', found.get(usual) ?? found.get(spare));
     const loan =
       known ??
       new Loan(institution, party, {

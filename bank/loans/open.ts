@@ -4,6 +4,7 @@ import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
+import { assertOpen } from '../customers/closed.ts';
 import {
   assertParty,
   createCurrent,
@@ -89,6 +90,7 @@ export async function openContract(
 ): Promise<{ loan: Loan; isNew: boolean }> {
   assertValid(asked);
   const { party, limit, number, ...pricing } = asked;
+  assertOpen('borrower', await findCurrent(institution, party));
   if (number > 0) await allowNumberedLoans(institution);
   else if (needsGuard(asked)) await institution.diary.enter(0, 'the guard', [guardEntry(today)]);
   const contract = { ...pricing, firstDay: today, ...(number > 0 && { number }) };
@@ -100,6 +102,8 @@ export async function openContract(
   }
   const create = number === 0 ? createAccounts : createNumbered;
   const loan = known ?? (await create(institution, party, contract, agreed));
+  // A closing may have begun before the accounts were there.
+  assertOpen('borrower', await findCurrent(institution, party));
   const { once, granting } = grantOf(loan, limit);
   const booked = await bookOnce(institution, once, granting);
   if (booked === 'differs') throw differs(party, agreed ? 'principal' : 'limit');

@@ -13,6 +13,7 @@ import { OverdraftCode, TransferCode } from '../basics/chart.ts';
 import { createSpare, createUnlessTaken } from '../basics/create-accounts.ts';
 import { sendOnce } from '../basics/derived-id.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { assertOpen } from '../customers/closed.ts';
 import { assertParty, findCurrent, idsTaken } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
 import type { Institution, Present } from '../institution/institution.ts';
@@ -101,6 +102,7 @@ async function book(institution: Institution, asked: NewOverdraft): Promise<bool
       `id: ${formatId(id!)} was used for something else; use a new one`,
     );
   if (limit === funds.limit && product === null && id === undefined) return false;
+  assertOpen('customer', account);
   const change = await checkedChange(institution, funds, limit);
   if (product !== null) await needVersion3(institution);
   if (lender === undefined) await createLender(institution, account);

@@ -128,7 +128,11 @@ export async function readStatement(
     isFinal: to < today,
     opening: balanceOf(opening),
     closing: balanceOf(closing),
-    available: availableOf({ ...closing, creditsPosted: closing.creditsPosted + overdraftLimit }),
+    available: availableOf({
+      ...closing,
+      creditsPosted: closing.creditsPosted + overdraftLimit,
+      flags: to < today ? 0 : account.flags,
+    }),
     overdraftLimit,
     lines,
     next: found.length > rows.length ? rows.at(-1)!.bookedTimestamp : null,

@@ -129,6 +129,8 @@ export function wordsOf(booking: Booking): string | null {
   const { debitAccountId: debit, creditAccountId: credit } = booking;
   if (debit === limitAccountId(credit) || credit === limitAccountId(debit))
     return 'Overdraft limit';
+  if (booking.code === TransferCode.accountPaidOut && isBanksTransfer(booking))
+    return 'Balance of a closed account';
   const ofDeposit = depositWordsOf(booking);
   if (ofDeposit !== null) return `${ofDeposit}, deposit ${booking.userData64}`;
   const [words, loan] = [plainWordsOf(booking), loanNumberOf(booking)];

@@ -5,30 +5,75 @@ import { toJson } from '../../tools/terminal/show.ts';
 import { done } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { addAccountCommands } from '../ledger/account.ts';
-import { type InstitutionFlags, institutionOf, namesOf, withInstitution } from './institutions.ts';
+import { accountIdOf, parseAccount } from '../ledger/account-arg.ts';
+import {
+  type InstitutionFlags,
+  institutionOf,
+  moneyText,
+  namesOf,
+  withInstitution,
+} from './institutions.ts';
 import { addOverdraft } from './overdraft.ts';
 
 export function register(program: Command): void {
   const account = program.command('account');
   addAccountCommands(account);
-  withInstitution(account.command('open <customer> [name...]')).action(open);
+  withInstitution(account.command('open <customer> [name...]'))
+    .option('--reopen', 'open the account again if it was closed')
+    .action(open);
+  withInstitution(account.command('close <customer>'))
+    .option('--to <account>', 'pay the money to this account, by id or name (default: cash)')
+    .action(close);
   addOverdraft(account);
 }
 
-function open(customer: string, words: string[], flags: InstitutionFlags): Promise<void> {
+function open(
+  customer: string,
+  words: string[],
+  flags: InstitutionFlags & { readonly reopen?: boolean },
+): Promise<void> {
   const party = parseId('customer', customer, 2n ** 64n - 1n);
   // An IBAN that is pasted without quotes comes in groups.
   const typed = words.length === 0 ? undefined : words.join(' ');
   if (typed !== undefined) parseName('name', typed);
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, flags);
-    const request = { ledger: institution.ledger.number, customer: party, name: typed };
+    const request = {
+      ledger: institution.ledger.number,
+      customer: party,
+      name: typed,
+      reopen: flags.reopen,
+    };
     const { status, ...opened } = await done(client.bank.openAccount(request));
     const [accountId, name] = [BigInt(opened.accountId), opened.name || null];
     console.log(
       flags.json
         ? toJson({ ...namesOf(institution), customer: party, accountId, name, status, ok: true })
         : `customer ${party}: ${status}, with the current account ${formatId(accountId)}${name === null ? '' : `, ${name}`}`,
+    );
+  });
+}
+
+function close(
+  customer: string,
+  flags: InstitutionFlags & { readonly to?: string },
+): Promise<void> {
+  const party = parseId('customer', customer, 2n ** 64n - 1n);
+  const payee = flags.to === undefined ? null : parseAccount('--to', flags.to);
+  return withClient(flags, async (client) => {
+    const institution = await institutionOf(client, flags);
+    const ledger = institution.ledger.number;
+    const named = payee === null ? undefined : await accountIdOf(client, payee, ledger);
+    const closed = await done(client.bank.closeAccount({ ledger, customer: party, to: named }));
+    const [accountId, to] = [BigInt(closed.accountId), BigInt(closed.to)];
+    const [interest, paidOut] = [BigInt(closed.interest), BigInt(closed.paidOut)];
+    const { status, day } = closed;
+    const result = { customer: party, accountId, day, interest, paidOut, to, status, ok: true };
+    const after = interest === 0n ? '' : `, after ${moneyText(institution, interest)} of interest`;
+    console.log(
+      flags.json
+        ? toJson({ ...namesOf(institution), ...result })
+        : `customer ${party}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; ${moneyText(institution, paidOut)} went to ${payee === null ? 'cash' : `account ${formatId(to)}`}${after}`,
     );
   });
 }

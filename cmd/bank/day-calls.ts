@@ -82,7 +82,11 @@ async function workedOf(
     day,
     loans: told.loans,
     charges: told.charges,
-    refusals: { count: told.refusals, first: told.firstRefusal },
+    refusals: {
+      count: told.refusals,
+      first: told.firstRefusal,
+      ...(told.namedRefusals.length > 0 && { named: [...told.namedRefusals] }),
+    },
     totals: all.filter((one) => !isOfDeposits(one)),
     ...(terms.some((one) => one.deposit) && { deposits }),
     ...(told.strays > 0 && { strays: { count: told.strays, named: [told.firstStray] } }),

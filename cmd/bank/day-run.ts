@@ -64,6 +64,7 @@ async function run(
         : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${counted(loans, 'loan')}, ${chargesText(institution, charges)}${depositsText(institution, worked)}`,
     );
     if (!json) warnOfStrays(`${name} ${day}`, worked.strays);
+    if (!json) warnOfRefusals(`${name} ${day}`, refusals);
     days += 1;
     refused.count += refusals.count;
     refused.first ||= refusals.first;
@@ -72,8 +73,14 @@ async function run(
   if (refused.count === 0) return;
   throw new BankError(
     'refused',
-    `${name}: ${counted(refused.count, institution.version === 0 ? 'charge' : 'booking')} refused; the next charge or posting makes up for it. The first was of ${refused.first}`,
+    `${name}: ${counted(refused.count, institution.version === 0 ? 'charge' : 'booking')} refused; later work makes up for it once the cause is gone. The first was of ${refused.first}`,
   );
+}
+
+function warnOfRefusals(name: string, { count, named = [] }: WorkedDay['refusals']): void {
+  if (named.length === 0) return;
+  const more = count > named.length ? [`and ${count - named.length} more`] : [];
+  console.error([`warning: ${name}: not booked`, ...named, ...more].join('\n  '));
 }
 
 function depositsText(institution: Institution, { deposits }: WorkedDay): string {

@@ -43,6 +43,12 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
     'account overdraft 7 500 --product 3',
     'account overdraft 7',
   ],
+  'account close': [
+    "close a customer's current account",
+    "Post the last interest of an overdraft, end its limit, pay out the rest and close the current account of an institution's customer, all at once. It is refused, with the list, while loans, deposits, holds or blocks depend on the account, or it is overdrawn. It is safe to repeat.",
+    'account close 7',
+    'account close 7 --to DE02120300000000202051',
+  ],
   'account create': [
     'create an account',
     'Create an account. The id is a 128-bit number, in decimal or in hex with 0x. Repeating the command with the same values changes nothing.',

@@ -169,6 +169,13 @@ export const TransferCode = {
   overdraftUse: 52,
   /** Takes an overdraft's interest from the current account. */
   overdraftInterest: 53,
+  /** Pays out a current account that is being closed. `userData128` is that account. */
+  accountPaidOut: 60,
+  /**
+   * This hold of 0 closes a current account, with a timeout while the closing is prepared. `userData64` is
+   * the customer, and `userData128` the last interest.
+   */
+  accountClosed: 61,
   /** At a renewal these two take the interest from a deposit to the current account, as of the day in `userData32`. */
   interestTaken: 65,
   interestPaidOut: 66,

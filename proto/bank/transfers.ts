@@ -25,8 +25,12 @@ export interface TransferFields {
   readonly userData32: number;
 }
 
-/** The ends of a transfer's debit and credit accounts, and what else the bank's transfer always has. */
-type Form = readonly [debit: number, credit: number, fits: (transfer: TransferFields) => boolean];
+/** The ends of a transfer's debit and credit accounts, and what else the bank's transfer always has. Null is any account. */
+type Form = readonly [
+  debit: number,
+  credit: number | null,
+  fits: (transfer: TransferFields) => boolean,
+];
 
 const { LINKED, NOTED, BALANCING_DEBIT, OVERDRAWING } = TransferFlag;
 const { current } = BorrowerCode;
@@ -57,6 +61,10 @@ const OPEN_FORMS = new Map<number, readonly Form[]>([
       [current, cash, isMember],
       [recoveries, current, isMember],
     ],
+  ],
+  [
+    TransferCode.accountPaidOut,
+    [[current, null, (one) => flagsOf(one) === LINKED && one.userData128 === one.debitAccountId]],
   ],
   [TransferCode.deposited, [[current, deposit, (one) => isOfDeposit(one, 0, LINKED)]]],
   [TransferCode.penalty, [[deposit, feeIncome, (one) => isOfDeposit(one, LINKED)]]],
@@ -94,7 +102,8 @@ export function isBanksTransfer(transfer: TransferFields): boolean {
   if (forms === undefined || userData64 > LOAN_NUMBER_MAX) return false;
   const ends = [bankCodeOf(debitAccountId, ledger), bankCodeOf(creditAccountId, ledger)];
   return forms.some(
-    ([debit, credit, fits]) => ends[0] === debit && ends[1] === credit && fits(transfer),
+    ([debit, credit, fits]) =>
+      ends[0] === debit && (credit ?? ends[1]) === ends[1] && fits(transfer),
   );
 }
 

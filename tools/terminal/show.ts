@@ -1,5 +1,5 @@
 import { availableOf, currencyOf } from '../../client/amount.ts';
-import type { Balances, Ledger } from '../../client/index.ts';
+import { AccountFlag, type Balances, type Ledger } from '../../client/index.ts';
 import { jsonReplacer } from '../../client/json.ts';
 import { formatMoney } from './money.ts';
 
@@ -22,13 +22,19 @@ export function amountText(
 }
 
 /** Gives the lines that show an account's balances. */
-export function balanceLines(of: Balances, amount: (minor: bigint) => string): string[] {
+export function balanceLines(
+  of: Parameters<typeof availableOf>[0],
+  amount: (minor: bigint) => string,
+): string[] {
+  const stop =
+    ((of.flags ?? 0) & AccountFlag.debitsBlocked && 'debits are blocked') ||
+    ((of.flags ?? 0) & AccountFlag.closed && 'the account is closed');
   return [
     `  debits   posted ${amount(of.debitsPosted)}, pending ${amount(of.debitsPending)}`,
     `  credits  posted ${amount(of.creditsPosted)}, pending ${amount(of.creditsPending)}`,
     `  balance  ${amount(of.creditsPosted - of.debitsPosted)} (credits - debits)`,
-    ...(of.debitsPending > 0n
-      ? [`  available ${amount(availableOf(of))} (less holds and blocked amounts)`]
+    ...(stop || of.debitsPending > 0n
+      ? [`  available ${amount(availableOf(of))} (${stop || 'less holds and blocked amounts'})`]
       : []),
   ];
 }

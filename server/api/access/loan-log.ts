@@ -17,7 +17,8 @@ import { IMPORT_LOANS_MAX } from './limits.ts';
 const ORDER = ['ledger', 'borrower', 'loan', 'id'];
 /** These calls of the service Bank are logged, each with these fields of its request. */
 const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
-  [Bank.method.openAccount, ['ledger', 'customer']],
+  [Bank.method.openAccount, ['ledger', 'customer', 'reopen']],
+  [Bank.method.closeAccount, ['ledger', 'customer', 'to']],
   [Bank.method.setOverdraft, ['ledger', 'customer', 'product', 'id']],
   [Bank.method.claimName, ['ledger', 'accountId']],
   [Bank.method.openLoan, [...ORDER, 'product', 'margin', 'rate']],

@@ -27,6 +27,7 @@ const TABLE = `
   Ledger/EraseNotes            .      .     .      .      .        .       .             .      .      x
   Bank/OpenAccount             .      .     .      x      .        .       .             .      x      .
   Bank/SetOverdraft            .      .     .      x      .        .       .             .      x      .
+  Bank/CloseAccount            .      .     .      x      .        .       .             .      x      .
   Bank/OpenDeposit             .      .     .      x      .        .       .             .      x      .
   Bank/CloseDeposit            .      .     .      x      .        .       .             .      x      .
   Bank/CloseYear               .      .     .      x      .        .       .             .      x      .

@@ -45,6 +45,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
   ...rows(Bank, {
     openAccount: ['lender', 'writer'],
     setOverdraft: ['lender', 'writer'],
+    closeAccount: ['lender', 'writer'],
     openDeposit: ['lender', 'writer'],
     closeDeposit: ['lender', 'writer'],
     closeYear: ['lender', 'writer'],

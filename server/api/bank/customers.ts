@@ -1,8 +1,10 @@
 import { inParallel } from '../../../bank/basics/in-parallel.ts';
+import { isClosed } from '../../../bank/customers/closed.ts';
 import { findCurrent } from '../../../bank/customers/current.ts';
 import {
   BankError,
   type ClosingPreview,
+  closeAccount,
   closeDeposit,
   Deposit,
   depositStandingOf,
@@ -19,7 +21,7 @@ import {
   resolveNames,
   setOverdraft,
 } from '../../../bank/index.ts';
-import { AccountFlag, availableOf, formatId } from '../../../client/index.ts';
+import { availableOf, formatId } from '../../../client/index.ts';
 import { limitAccountId } from '../../../proto/statement.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { dayIn } from './days.ts';
@@ -37,13 +39,27 @@ const DEPOSITS_AT_ONCE = 8;
 
 /** The calls about a customer's current account, deposits and statements. */
 export const CUSTOMER_CALLS = {
-  async openAccount({ customer, name }, context) {
-    const asked = { party: partyIn('customer', customer), name: name || undefined };
+  async openAccount({ customer, name, reopen }, context) {
+    const asked = { party: partyIn('customer', customer), name: name || undefined, reopen };
     const opened = await openAccount(await context.institution(), asked);
     return {
       status: statusOfWrite(opened),
       accountId: `${opened.accountId}`,
       name: opened.name ?? '',
+    };
+  },
+
+  async closeAccount(request, context) {
+    const party = partyIn('customer', request.customer);
+    const to = optionalNumberIn('to', request.to);
+    const closed = await closeAccount(await context.institution(), { party, to });
+    return {
+      status: statusOfWrite(closed),
+      accountId: `${closed.accountId}`,
+      day: formatDay(closed.day),
+      interest: `${closed.interest}`,
+      paidOut: `${closed.paidOut}`,
+      to: `${closed.to}`,
     };
   },
 
@@ -70,7 +86,8 @@ export const CUSTOMER_CALLS = {
     return {
       accountId: `${current.id}`,
       balance: `${balance}`,
-      available: `${current.flags & AccountFlag.debitsBlocked ? 0n : availableOf(current)}`,
+      available: `${availableOf(current)}`,
+      closed: isClosed(current),
       deposits,
     };
   },

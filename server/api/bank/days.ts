@@ -105,6 +105,7 @@ export const DAY_CALLS = {
         interest: `${interest}`,
         ...counts,
         firstRefusal: refusals.first,
+        namedRefusals: refusals.named ?? [],
         strays: strays?.count ?? 0,
         firstStray: strays?.named[0] ?? '',
       });

@@ -26,7 +26,7 @@ const FORMS: Readonly<Partial<Record<ScalarType, Form>>> = {
   [ScalarType.FIXED64]: 'fixed64',
 };
 
-const ID = /(^|_)ids?$|^(borrower|customer)$/;
+const ID = /(^|_)ids?$|^(borrower|customer|to)$/;
 
 /** Only SubmitTransfers uses these fields, and HTTP has no streams. */
 const STREAM_ONLY = [
@@ -77,6 +77,7 @@ const SCHEDULE_AMOUNTS = [
 ];
 /** Only some requests have these amounts and ids. */
 const OPTIONAL = [
+  'CloseAccountRequest.to',
   'OpenDepositRequest.amount',
   'CloseDepositRequest.penalty',
   'PreviewCloseDepositRequest.penalty',

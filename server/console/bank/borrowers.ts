@@ -159,7 +159,7 @@ function borrowerSections(
         {
           name: 'Current account',
           value: money(customer.balance),
-          about: `available: ${money(customer.available)}`,
+          about: customer.closed ? 'closed' : `available: ${money(customer.available)}`,
         },
         ...(deposits.length > 0
           ? [{ name: 'Deposits', value: money(sumOf(deposits, 'balance')) }]

@@ -199,11 +199,17 @@ function balanceTiles(
     about: pending(numberOf(held)),
   });
   const free = postedOf(sums) - numberOf(sums.debitsPending);
+  // The balances of a past time have no flags.
+  const now = 'flags' in sums ? sums.flags : 0;
+  const stop =
+    (now & AccountFlag.DEBITS_BLOCKED && 'debits are blocked') ||
+    (now & AccountFlag.CLOSED && 'the account is closed') ||
+    (free < 0n && `${money(-free)} must come in first`);
   const available = {
     name: 'Available',
-    value: money(free > 0n ? free : 0n),
-    about: free < 0n ? `${money(-free)} must come in first` : 'less holds and blocked amounts',
-    tone: free < 0n ? ('warn' as const) : undefined,
+    value: money(stop ? 0n : free),
+    about: stop || 'less holds and blocked amounts',
+    tone: stop ? ('warn' as const) : undefined,
   };
   return tiles([
     {

@@ -127,11 +127,13 @@ export function encodeStatements(
 
 /** Writes a GetAccountBalanceResponse of BALANCE_WORDS. */
 export function encodeAccountBalance(words: Uint32Array): Buffer {
-  const writer = new Writer(BALANCES_BYTES_MAX + 6 + 2 + 18);
+  const writer = new Writer(BALANCES_BYTES_MAX + 6 + 2 + 18 + 3);
   writeBalances(writer, 0x0a, words, BalanceWord.balances);
   writer.uint32(0x10, words[BalanceWord.ledger]!);
   writer.uint32(0x18, words[BalanceWord.final]!);
-  writeAvailable(writer, 0x22, words, BalanceWord.balances);
+  const flags = words[BalanceWord.flags]!;
+  if (flags === 0) writeAvailable(writer, 0x22, words, BalanceWord.balances);
+  writer.uint32(0x28, flags);
   return writer.finish();
 }
 

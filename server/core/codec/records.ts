@@ -1,3 +1,4 @@
+import { TAKES_NO_DEBITS } from '../../../ledger/block.ts';
 import {
   AccountWord,
   TransferFlag,
@@ -40,7 +41,7 @@ export function writeAccount(
   writer.uint32(AccountTag.code, codeAndFlags & 0xffff);
   writer.uint32(AccountTag.flags, codeAndFlags >>> 16);
   writer.fixed64(AccountTag.timestamp, words, base + AccountWord.timestamp);
-  if (withAvailable)
+  if (withAvailable && !((codeAndFlags >>> 16) & TAKES_NO_DEBITS))
     writeAvailable(writer, AccountTag.available, words, base + AccountWord.debitsPending);
   writer.close(start);
 }

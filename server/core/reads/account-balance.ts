@@ -1,3 +1,4 @@
+import { TAKES_NO_DEBITS } from '../../../ledger/block.ts';
 import { AccountWord, BALANCES_WORDS, RECORD_WORDS } from '../../../ledger/layout.ts';
 import { u64At } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
@@ -17,11 +18,10 @@ export const BALANCE_WORDS = BALANCES_WORDS + 4;
 export const BalanceWord = {
   balances: 0,
   ledger: BALANCES_WORDS,
-  /**
-   * This is 1 if nothing can be booked any more that would change the answer. The other words are
-   * zero.
-   */
+  /** This is 1 if nothing can be booked any more that would change the answer. */
   final: BALANCES_WORDS + 1,
+  /** The present has the account's flags of `TAKES_NO_DEBITS`. The last word is zero. */
+  flags: BALANCES_WORDS + 2,
 } as const;
 
 export function accountBalance(source: Source, query: Uint32Array): Uint32Array {
@@ -37,6 +37,7 @@ export function accountBalance(source: Source, query: Uint32Array): Uint32Array 
   if (timestamp === 0n) {
     const from = AccountWord.debitsPending;
     answer.set(record.subarray(from, from + BALANCES_WORDS));
+    answer[BalanceWord.flags] = (record[AccountWord.codeAndFlags]! >>> 16) & TAKES_NO_DEBITS;
     return answer;
   }
   if (timestamp < u64At(record, AccountWord.timestamp)) return answer.subarray(0, 0);
