@@ -17,6 +17,7 @@ import {
   setOverdraft,
   standingOf,
   TransferCode,
+  WorkPace,
   workDays,
 } from '../bank/index.ts';
 import { endingOfOverdraft } from '../bank/overdrafts/interest.ts';
@@ -425,6 +426,38 @@ describe("the day's work", () => {
     expect([none.rows, one.rows]).toEqual([0, 2]);
     expect(await effortOf(20, 0n)).toEqual(none);
     expect(await effortOf(20, 1_000_00n)).toEqual(one);
+  });
+
+  it('goes on where a runner has died, and counts each overdraft once', async () => {
+    const bank = await bankOf([TERMS], 30);
+    const all = [await bank.customer(0n, 5_000_00n, 1), await bank.customer(0n, 5_000_00n, 2)];
+    for (const one of all) await one.spend(1_000_00n);
+    await bank.close(30);
+    // At this pace a note of progress is due after each unit.
+    const pace = new WorkPace({ readsPerSecondMax: 2, chargesPerSecondMax: 1_000 });
+    const work = (tell?: (day: number, loans: number) => void) =>
+      Array.fromAsync(workDays(bank.institution, tell, pace, { resumes: true }));
+    const dying = work((_, loans) => {
+      if (loans === 2) throw new Error('killed');
+    });
+    await expect(dying).rejects.toThrow('killed');
+    expect(await work()).toMatchObject([{ loans: 2, charges: 0, totals: [{ amount: 2_00n }] }]);
+    for (const one of all) expect(await one.standing()).toMatchObject({ balance: -1_001_00n });
+    await bank.liveThrough(31);
+  });
+
+  it('serves the others if a program has closed the account for interest of one', async () => {
+    const bank = await bankOf();
+    const { institution, ledger } = bank;
+    for (const unit of [1, 1]) await (await bank.customer(0n, 1_000_00n, unit)).spend(1_000_00n);
+    const code = OverdraftCode.overdraftInterest;
+    const [due] = await Array.fromAsync(client.queryAccounts({ ledger, code }));
+    const flags = TransferFlag.pending | TransferFlag.closingDebit;
+    await bank.pay(due!.id, institution.own('cash'), 0n, { flags });
+    await bank.close(27);
+    expect(await bank.work()).toMatchObject([
+      { totals: [{ amount: 1_00n }], refusals: { count: 1 } },
+    ]);
   });
 
   it('names an account that only looks like an overdraft, and serves the others', async () => {

@@ -3,13 +3,13 @@ import {
   AccountFlag,
   ClientError,
   limitAccountId,
-  type NewTransfer,
   TransferFlag,
 } from '../../client/index.ts';
 import { debitBalance, hasIdEnd, OverdraftCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
-import { bookOnce, type Once } from '../basics/derived-id.ts';
+import { bookOnce } from '../basics/derived-id.ts';
 import { BankError, refused } from '../basics/error.ts';
+import { inParallel } from '../basics/in-parallel.ts';
 import { isOfOneCustomer } from '../basics/own-fault.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { dueDatesOn, interestOf } from '../interest/accrual.ts';
@@ -26,6 +26,7 @@ import {
   usesThrough,
 } from '../overdrafts/use.ts';
 import type { Outcomes } from './charging.ts';
+import type { WorkPace } from './pace.ts';
 import type { Accrued } from './payable.ts';
 import type { Strays } from './strays.ts';
 import type { DayInterest } from './totals.ts';
@@ -42,6 +43,8 @@ interface Found {
   readonly overdraft: Overdraft;
   readonly current: Account;
   readonly due: bigint;
+  /** The account for interest due takes no note. */
+  readonly isClosed: boolean;
 }
 
 /** Yields the overdrafts among one unit's accounts of a closed day, as many as fit one call. */
@@ -61,8 +64,9 @@ export async function* overdraftsAmong(
     const found = some.flatMap((account) => {
       const overdraft = Overdraft.of(institution, present, account);
       const current = find(account.userData128);
+      const isClosed = (account.flags & AccountFlag.closed) !== 0;
       if (overdraft && current && find(limitAccountId(current.id)))
-        return { overdraft, current, due: debitBalance(account) };
+        return { overdraft, current, due: debitBalance(account), isClosed };
       strays.addAccount(account.id, 'is no overdraft of the bank');
       return [];
     });
@@ -72,12 +76,15 @@ export async function* overdraftsAmong(
 
 /** Adds up and notes what overdrafts have used on a day, and after a month's last day posts their interest. */
 export async function workOverdrafts(
-  work: OfDay & { readonly interest: DayInterest; readonly outcomes: Outcomes },
+  work: OfDay & {
+    readonly interest: DayInterest;
+    readonly outcomes: Outcomes;
+    readonly pace: WorkPace | undefined;
+  },
   found: readonly Found[],
 ): Promise<void> {
   const { institution, present, day, interest, outcomes } = work;
   const overdrafts = found.map(({ overdraft }) => overdraft);
-  outcomes.loans += found.length;
   const isDue = dueDatesOn(day + 1).includes(1);
   const charged = isDue || found.some(({ due }) => due > 0n) ? await chargedSoFar(overdrafts) : [];
   const firsts = overdrafts.map((_, i) => Math.min(day, (charged[i]?.through ?? day) + 1));
@@ -85,36 +92,34 @@ export async function workOverdrafts(
     notedUses(overdrafts, firsts, isDue ? undefined : 1),
     usedAtCut(overdrafts, day, present.today),
   ]);
-  const notes: [Once, NewTransfer][] = [];
-  const postings = found.map(({ overdraft, current }, i) => {
-    const use = { day, amount: amounts?.[i] ?? usedOn(noted[i]!, day) };
-    if (amounts === null) outcomes.refuse(overdraft, archived(day));
-    if (use.amount !== usedOn(noted[i]!, day)) notes.push(noteOf(overdraft, use));
-    interest.addLoan(overdraft.contract, use.amount);
-    const uses = [...noted[i]!.filter((one) => one.day < day), use];
-    const charges = isDue ? chargesOf(overdraft, charged[i]!, uses, day, present.terms) : [];
-    const before = charged[i] ? debitBalance(charged[i].account) : 0n;
-    const due = charges.reduce((sum, { amount }) => sum + amount, before);
-    return { overdraft, current, due, charges: charges.map((one) => chargeOf(overdraft, one)) };
-  });
-  // All later interest rests on the notes, so the day's work fails without them.
-  const results =
-    notes.length === 0 ? [] : await institution.client.createTransfers(notes.map(([, one]) => one));
-  for (const [i, [once, note]] of notes.entries())
-    if (!results[i]!.ok) await bookOnce(institution, once, note);
-  await Promise.all(
-    postings.map(async ({ overdraft, current, due, charges }) => {
+  outcomes.loans += found.length;
+  if (isDue) await work.pace?.charges.wait(found.length);
+  // The client sends the transfers of all of them together.
+  await inParallel(
+    [...found.entries()],
+    found.length,
+    async ([i, { overdraft, current, isClosed }]) => {
+      const [uses, amount = null, sofar] = [noted[i]!, amounts[i], charged[i]];
+      if (amount === null || isClosed) outcomes.refuse(overdraft, unnoted(day, isClosed));
+      else if (amount !== usedOn(uses, day)) {
+        // All later interest rests on the note, so the day's work fails without it.
+        await bookOnce(institution, ...noteOf(overdraft, { day, amount }));
+        uses.push({ day, amount });
+      }
+      interest.addLoan(overdraft.contract, usedOn(uses, day));
       try {
-        for (const [once, charge] of charges) {
-          const booked = await bookOnce(institution, once, charge);
+        let due = sofar ? debitBalance(sofar.account) : 0n;
+        for (const charge of isDue ? chargesOf(overdraft, sofar!, uses, day, present.terms) : []) {
+          const booked = await bookOnce(institution, ...chargeOf(overdraft, charge));
           if (booked === 'created') outcomes.charges += 1;
+          due += charge.amount;
         }
         if (due > 0n) await take(overdraft, current, due);
       } catch (error) {
         if (!isOfOneCustomer(error)) throw error;
         outcomes.refuse(overdraft, error);
       }
-    }),
+    },
   );
 }
 
@@ -138,9 +143,11 @@ async function take(overdraft: Overdraft, current: Account, amount: bigint): Pro
   if (!result.ok) throw refused(what, [result]);
 }
 
-function archived(day: Day): BankError {
-  const text = `${formatDay(day)} was archived before its work, so the use of the day before counts`;
-  return new BankError('archived', text);
+function unnoted(day: Day, isClosed: boolean): Error {
+  const why = isClosed
+    ? 'another program has closed its account for interest'
+    : `${formatDay(day)} was archived before its work`;
+  return new Error(`${why}, so the use of the day before counts`);
 }
 
 /**
@@ -166,7 +173,7 @@ export async function checkOverdrafts(
     const parts = interestOf(terms, contract, principalOf(uses[i]!), firsts[i]!, last);
     checked.parts += carried + dropped + (totalled[i]! > through ? parts : -parts);
     const noted = usedOn(uses[i]!, day);
-    if (amounts !== null && amounts[i] !== noted)
+    if (amounts[i] !== null && amounts[i] !== noted)
       checked.wrong.push(
         `customer ${party} has used ${institution.amountText(amounts[i]!)} of an overdraft, and bears interest on ${institution.amountText(noted)}`,
       );

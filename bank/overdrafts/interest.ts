@@ -1,5 +1,5 @@
 // Interest is charged to the overdraft's own account, which no block of the current account touches, and
-// taken from the current account in the same chain, or else as soon as its debits are free again.
+// taken from the current account at once, or else as soon as its debits are free again.
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';

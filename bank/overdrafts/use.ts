@@ -66,13 +66,13 @@ export async function notedUses(
 
 /**
  * Works out from their accounts what one unit's overdrafts had used at the end of a closed day. That
- * includes what went beyond a limit, and is 0 without one. Gives null if the day is archived.
+ * includes what went beyond a limit, and is 0 without one. It is null if the day's payments are archived.
  */
 export async function usedAtCut(
   overdrafts: readonly Overdraft[],
   day: Day,
   today: Day,
-): Promise<bigint[] | null> {
+): Promise<(bigint | null)[]> {
   const { institution, unit } = overdrafts[0]!;
   const cut = await institution.diary.cutOf(day, unit);
   const bearers = overdrafts.flatMap((one): Bearer[] => {
@@ -88,8 +88,9 @@ export async function usedAtCut(
       return timestamp <= cut && limit > 0n && used > 0n ? used : 0n;
     });
   } catch (error) {
-    if (error instanceof ArchivedError) return null;
-    throw error;
+    if (!(error instanceof ArchivedError)) throw error;
+    if (overdrafts.length === 1) return [null];
+    return (await Promise.all(overdrafts.map((one) => usedAtCut([one], day, today)))).flat();
   }
 }
 
@@ -107,7 +108,7 @@ export async function usesThrough(
   for (const day of daysFrom(worked + 1, last)) {
     const amounts = await usedAtCut(overdrafts, day, today);
     for (const [i, uses] of all.entries())
-      uses.push({ day, amount: amounts?.[i] ?? usedOn(noted[i]!, day) });
+      uses.push({ day, amount: amounts[i] ?? usedOn(noted[i]!, day) });
   }
   return all;
 }

@@ -50,12 +50,6 @@ def lender_of(account):
     return next(iter(found["accounts"]), None)
 
 
-def overdraft_limit(account):
-    """Gives what the account's limit, if it has one, has added to its credits."""
-    lender = lender_of(account)
-    return int(lender["debitsPosted"]) - int(lender["creditsPosted"]) if lender else 0
-
-
 def transfer(id, debit, credit, amount, ledger, code, *flags, **more):
     sides = {"debitAccountId": debit, "creditAccountId": credit}
     return dict(id=id, **sides, amount=str(amount), ledger=ledger, code=code, flags=flags, **more)

@@ -1,5 +1,5 @@
 import { h } from 'preact';
-import { BorrowerCode } from '../../../proto/bank/codes.ts';
+import { BorrowerCode, OverdraftCode } from '../../../proto/bank/codes.ts';
 import { isDepositId } from '../../../proto/bank/ids.ts';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { readsAllCodes } from '../cluster/bank.ts';
@@ -22,6 +22,7 @@ export function loanFacts(session: Session, account: Account): [string, Markup][
   // A principal that is hidden from the viewer would be taken for loan 0.
   const hasLoan =
     account.code !== BorrowerCode.current &&
+    account.code !== OverdraftCode.overdraftInterest &&
     !isDepositId(numberOf(account.id)) &&
     readsAllCodes(session.viewer, account.ledger);
   return [
