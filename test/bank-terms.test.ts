@@ -99,6 +99,7 @@ describe('a field that new terms leave out', () => {
   const LOANS = { ...TERMS, ...LATE, ...RULES, repayment: ['principal', 'interest', 'fees'] };
   const TIERS = { tiers: [{ above: '1,000.00', rate: '40%' }], bands: true };
   const TAXED = { ...SAVINGS, ...TIERS, tax: '25%', surcharges: ['5.5%'], payOut: true };
+  const EARLY = { graceDays: 7, penalty: { days: 90, fee: '25.00' } };
   const from = '2024-02-01';
   const termsOf = async ({ institution }: { institution: Institution }, product: number) =>
     (await institution.present()).terms.filter((one) => one.product === product);
@@ -107,7 +108,7 @@ describe('a field that new terms leave out', () => {
 
   it.each([
     ['a loan', LOANS, TERMS],
-    ['a deposit', TAXED, SAVINGS],
+    ['a deposit', { ...TAXED, ...EARLY }, SAVINGS],
   ])('keeps its value for %s, with the earlier terms in the file or not', async (_, full, bare) => {
     for (const earlier of [[], [full]]) {
       const bank = await newBank([full]);

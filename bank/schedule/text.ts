@@ -20,7 +20,7 @@ const FREQUENCIES: readonly (readonly [RegExp, string])[] = [
 
 /** Reads `1m`, `14d` or `quarterly`. The agreement checks the range. */
 export function parseEvery(field: string, text: string): Every {
-  const given = text.trim().toLowerCase();
+  const given = text.normalize('NFKC').trim().toLowerCase();
   const plain = FREQUENCIES.find(([words]) => words.test(given))?.[1] ?? given;
   const [, count, unit] = /^(\d{1,9}) ?(m|mo|months?|w|weeks?|d|days?)$/.exec(plain) ?? [];
   if (unit?.[0] === 'w') return { every: 7 * Number(count), step: 'days' };

@@ -250,7 +250,9 @@ test('ImportDeposits books all deposits or none, and the log has each', async ()
   const { results } = await send(deposits.slice(0, 40));
   expect(results.slice(0, 3).map((one) => one.status)).toEqual(['created', 'exists', 'created']);
   const logged = (await stored(cluster.path('data-1'), 'calls'))
-    .filter(({ call, outcome }) => `${call} ${outcome}` === 'Bank/ImportDeposits ok')
+    .filter(
+      ({ who, call, outcome }) => `${who} ${call} ${outcome}` === 'local Bank/ImportDeposits ok',
+    )
     .flatMap(({ detail }) => JSON.parse(detail).deposits);
   const terms = { deposit: 999, product: 7, until: '2024-07-01', rate: '9.8765%' };
   expect(logged.slice(1)).toEqual(

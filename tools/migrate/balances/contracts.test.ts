@@ -134,6 +134,7 @@ describe('a total', () => {
     [['Total,300.00,,', ...rows(1, 2)]],
     [[...rows(1, 2), ',300.00,,3.00']],
     [[...rows(1, 2), 'Records,2,,']],
+    [[...rows(1, 2), 'Total: 300.00,,,', 'Total as of 10.03.26,,,']],
   ])('may agree with its rows: %j', async (lines) => {
     expect((await withTotals(...lines)).notes.join()).toContain('left out');
   });
@@ -141,6 +142,8 @@ describe('a total', () => {
   it.each([
     ['Total,300.01,,', 'column principal: the total differs .* 300.00'],
     ['Total,300.00,,4.00', 'column fees: the total differs .* 3.00'],
+    ['Total: 1 300.00,,,', 'column principal: the total differs'],
+    ['Total,,300.01,', 'column principal: the total differs'],
     ['Records,3,,', 'column principal: the total differs'],
     [',200.00,2026-03-15,', 'the row has no borrower'],
   ])('is refused as %s', async (total, why) => {

@@ -38,6 +38,7 @@ interface Line extends Place {
 
 /** All rows are held in memory, at about half a kilobyte each. */
 export const ROWS_MAX = 1_000_000;
+const AMOUNT_AT_END = /(?<![\d.,])(\d{1,3}([,.' ]\d{3})+|\d+)[.,]\d\d$/;
 
 /** Reads an old core's running loans or deposits. Throws `FileError` for the first fault. */
 export async function readContracts<Item extends Contract>(
@@ -73,6 +74,9 @@ export async function readContracts<Item extends Contract>(
     },
     total: ({ line, fields }, isLabelled) => {
       const figures = fields.map((field) => (/\d/.test(field) ? field : ''));
+      // A total that follows its label, and stands under no amounts, is that of the balances.
+      if (isLabelled && wanted.columns.every(({ role }, i) => role !== 'amount' || !figures[i]))
+        figures[1] = AMOUNT_AT_END.exec(fields.filter(Boolean).slice(0, 2).join('\t'))?.[0] ?? '';
       places.push({ line, fields: figures, kind: isLabelled ? 'total' : 'sum' });
     },
   });
