@@ -19,7 +19,7 @@ const LONG = [
   'server/books/{copy/crash,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
   'sim/scenarios/{copy-loss,log-damage,members,repair}.test.ts',
   'server/audit/{damage,export/dishonest-bank}.test.ts',
-  'test/{backup,bank-neighbour,bank-overdrafts,bank-salvage,salvage}.test.ts',
+  'test/{backup,bank-lives,bank-neighbour,bank-overdrafts,bank-salvage,salvage}.test.ts',
   'test/bank-{closing,overdrawn,term-deposits}.test.ts',
 ];
 

@@ -1,0 +1,174 @@
+import { ok } from 'node:assert/strict';
+import {
+  bookDraw,
+  bookRepayment,
+  closeAccount,
+  closeDeposit,
+  type Deposit,
+  depositStandingOf,
+  type Institution,
+  type Loan,
+  type LoanSchedule,
+  openAccount,
+  openDeposit,
+  openInstalmentLoan,
+  overdraftOf,
+  previewClose,
+  readSchedule,
+  setOverdraft,
+  TransferCode,
+} from '../../bank/index.ts';
+import { blockAmount, chain, id, liftOf, type NewTransfer } from '../../client/index.ts';
+import { OVERDRAFT_PRODUCT, type Plan } from './plan.ts';
+
+/** Says that a promise is broken unless the two are equal. */
+export type Same = (promise: string, found: unknown, expected: unknown) => void;
+
+/** One customer's accounts, and the customer's own notes of what was brought to the bank and taken away. */
+export class Customer {
+  cameIn = 0n;
+  wentOut = 0n;
+  refunded = 0n;
+  /** The own money on the current account at the end of the last closed day. */
+  balance = 0n;
+  /** The sums of what was overdrawn at the end of each day, without a garnishment and with it. */
+  readonly overdrawn = { least: 0n, most: 0n };
+  garnishment: NewTransfer | null = null;
+  accountId!: bigint;
+  loan!: Loan;
+  deposit!: Deposit;
+  readonly institution: Institution;
+  readonly party: bigint;
+
+  constructor(institution: Institution, party: bigint) {
+    this.institution = institution;
+    this.party = party;
+  }
+
+  /** The loan's money is spent at once. */
+  async open({ opening, limit, loan, deposit }: Plan, today: number): Promise<void> {
+    const { institution, party } = this;
+    this.accountId = (await openAccount(institution, { party })).accountId;
+    await this.transfer(opening);
+    await setOverdraft(institution, { party, limit, product: OVERDRAFT_PRODUCT });
+    const { product, amount, days, renew } = deposit;
+    const maturity = days === null ? undefined : today + days;
+    const asked = { party, number: 1, product, amount, maturity, renew };
+    this.deposit = (await openDeposit(institution, asked)).deposit;
+    this.loan = (await openInstalmentLoan(institution, { party, number: 1, ...loan })).loan;
+    await bookDraw(this.loan, { id: id(), amount: loan.principal });
+    ok(await this.transfer(-loan.principal));
+  }
+
+  /** Pays in, or out if the amount is below 0. Gives false if the account lacks the money. */
+  async transfer(amount: bigint): Promise<boolean> {
+    const { status } = await this.institution.client.transfer(this.#transferOf(amount));
+    if (status === 'exceeds_credits') return false;
+    ok(status === 'created', status);
+    if (amount > 0n) this.cameIn += amount;
+    else this.wentOut -= amount;
+    return true;
+  }
+
+  /** Brings the money along, and gives the order's id. */
+  async repay(amount: bigint): Promise<bigint> {
+    const order = { id: id(), amount, paysIn: true };
+    await bookRepayment(this.loan, order);
+    this.cameIn += amount;
+    return order.id;
+  }
+
+  schedule(on?: number): Promise<LoanSchedule> {
+    return readSchedule(this.loan, on);
+  }
+
+  /** A garnishment, and interest beyond the limit, take what comes in. The manual names both exceptions. */
+  async isFree(): Promise<boolean> {
+    if (this.garnishment !== null) return false;
+    const { balance, limit } = await overdraftOf(this.institution, this.party);
+    return balance + limit >= 0n;
+  }
+
+  async garnish(amount: bigint): Promise<void> {
+    const { client, ledger } = this.institution;
+    const order = { id: id(), accountId: this.accountId, amount, reason: 'Court order' };
+    this.garnishment = blockAmount({ ...order, ledger: ledger.number });
+    ok((await client.transfer(this.garnishment)).ok);
+  }
+
+  /** Lifts the garnishment, and pays the creditor in the same chain. Gives false if the money is gone. */
+  async payCreditor(amount: bigint): Promise<boolean> {
+    const { client } = this.institution;
+    const lift = () => liftOf(this.garnishment!, { id: id() });
+    const isPaid =
+      amount > 0n &&
+      (await client.createTransfers(chain([lift(), this.#transferOf(-amount)])))[0]!.ok;
+    if (isPaid) this.wentOut += amount;
+    else ok((await client.transfer(lift())).ok);
+    this.garnishment = null;
+    return isPaid || amount === 0n;
+  }
+
+  async closeDeposit(same: Same): Promise<void> {
+    const { day, penalty, paidOut } = await previewClose(this.deposit);
+    const { isNew: _, ...ending } = await closeDeposit(this.deposit);
+    same('the preview of a closing is booked', ending, { day, penalty, paidOut });
+  }
+
+  /** Pays off the loan and the overdraft, takes the rest away, and gives what the life has cost. */
+  async leave(same: Same): Promise<bigint> {
+    const { institution, party } = this;
+    const { payOff } = await this.schedule();
+    if (payOff > 0n) await this.repay(payOff);
+    const schedule = await this.schedule();
+    same('the pay-off figure ends the loan', schedule.payOff, 0n);
+    await this.closeDeposit(same);
+    const { balance, interest } = await overdraftOf(institution, party);
+    const rest = balance - interest;
+    if (rest < 0n) await this.transfer(-rest);
+    const { paidOut } = await closeAccount(institution, { party });
+    same('the balance less the interest so far is paid out', paidOut, rest < 0n ? 0n : rest);
+    this.wentOut += paidOut;
+
+    const { postings, ending } = await depositStandingOf(this.deposit);
+    const earned = sumOf(postings.map(({ gross, tax }) => gross - tax));
+    const paid = schedule.payments.map(
+      ({ fees, interest, principal }) => fees + interest + principal,
+    );
+    const ofLoan = sumOf(paid) - schedule.drawn!.amount;
+    const ofOverdraft = await this.#overdraftInterest(same);
+    const charges = ofLoan - this.refunded + ofOverdraft + ending!.penalty;
+    same(
+      'what left is what came in, plus interest, less charges',
+      this.wentOut,
+      this.cameIn + earned - charges,
+    );
+    return this.cameIn - this.wentOut;
+  }
+
+  /** Each of the three postings is rounded. */
+  async #overdraftInterest(same: Same): Promise<bigint> {
+    const query = { code: TransferCode.overdraftInterest };
+    const rows = await Array.fromAsync(this.institution.client.statement(this.accountId, query));
+    const interest = sumOf(rows.map(({ amount }) => amount));
+    const [least, most] = [this.overdrawn.least / 1_000n - 2n, this.overdrawn.most / 1_000n + 2n];
+    const nearest = interest < least ? least : interest > most ? most : interest;
+    same('an overdraft costs its rate on what was used', interest, nearest);
+    return interest;
+  }
+
+  #transferOf(amount: bigint): NewTransfer {
+    const sides = [this.institution.own('cash'), this.accountId];
+    const [debitAccountId, creditAccountId] = amount > 0n ? sides : sides.reverse();
+    return {
+      ...{ id: id(), debitAccountId: debitAccountId!, creditAccountId: creditAccountId! },
+      amount: amount > 0n ? amount : -amount,
+      ledger: this.institution.ledger.number,
+      code: 700,
+    };
+  }
+}
+
+export function sumOf(amounts: readonly bigint[]): bigint {
+  return amounts.reduce((sum, amount) => sum + amount, 0n);
+}
