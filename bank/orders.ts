@@ -49,6 +49,7 @@ import { type Reversal, reverseOnLine } from './loans/reverse.ts';
 import { type LineStanding, standingOfLine } from './loans/standing.ts';
 import { type FeeRefund, refundOnLine, type Waiver, waiveOnLine } from './loans/waiver.ts';
 import { undoWriteOffOfLine, type WriteOff, writeOffLine } from './loans/write-off.ts';
+import { readFunds } from './overdrafts/limit.ts';
 
 export interface Standing extends LineStanding {
   readonly daysPastDue: number;
@@ -244,7 +245,16 @@ export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> 
   );
 }
 
+/** `current` is the customer's own money, without an overdraft limit. */
 export async function standingOf(loan: Loan): Promise<Standing> {
+  const [debts, [funds]] = await Promise.all([
+    debtsOf(loan),
+    readFunds(loan.institution, [loan.account('current')]),
+  ]);
+  return { ...debts, current: funds!.balance };
+}
+
+async function debtsOf(loan: Loan): Promise<Standing> {
   const { institution } = loan;
   if (isLine(loan)) {
     const [standing, present] = await Promise.all([standingOfLine(loan), institution.present()]);

@@ -168,6 +168,8 @@ describe('a limit', () => {
     expect(await clerk.bank.setOverdraft(request)).toMatchObject({ status: 'created' });
     expect(await clerk.bank.setOverdraft(request)).toMatchObject({ status: 'exists' });
     expect((await callsOf('clerk')).at(-1)).toMatchObject({ call: 'Bank/SetOverdraft' });
+    const shown = await clerk.bank.getCustomer({ ledger, customer: one.party });
+    expect(shown).toMatchObject({ balance: '0', overdraftLimit: '50000', available: '50000' });
     const account = { account: one.accountId, limit: limitAccountId(one.accountId), ledger };
     const lender = { id: limitAccountId(other.accountId), ledger, code: 201 };
     const asked = [
@@ -400,7 +402,7 @@ describe("the day's work", () => {
     await payIn(1_004_00n);
     await bank.work();
     await bank.liveThrough(32);
-    expect(await standingOf(loan)).toMatchObject({ owed: 0n });
+    expect(await standingOf(loan)).toMatchObject({ owed: 0n, current: -1_004_00n });
     expect(await standing()).toMatchObject({ balance: -1_004_00n });
   });
 

@@ -21,8 +21,8 @@ import {
   resolveNames,
   setOverdraft,
 } from '../../../bank/index.ts';
+import { readFunds } from '../../../bank/overdrafts/limit.ts';
 import { availableOf, formatId } from '../../../client/index.ts';
-import { limitAccountId } from '../../../proto/statement.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { dayIn } from './days.ts';
 import {
@@ -79,14 +79,12 @@ export const CUSTOMER_CALLS = {
     await inParallel([...all.entries()], DEPOSITS_AT_ONCE, async ([i, deposit]) => {
       deposits[i] = (await depositMessages(deposit)).deposit;
     });
-    const [lending] = await institution.client.lookupAccounts([limitAccountId(current.id)]);
-    const limit =
-      lending?.ledger === current.ledger ? lending.debitsPosted - lending.creditsPosted : 0n;
-    const balance = current.creditsPosted - current.debitsPosted - limit;
+    const { account, balance, limit } = (await readFunds(institution, [current.id]))[0]!;
     return {
       accountId: `${current.id}`,
       balance: `${balance}`,
-      available: `${availableOf(current)}`,
+      available: `${availableOf(account)}`,
+      overdraftLimit: `${limit}`,
       closed: isClosed(current),
       deposits,
     };

@@ -161,6 +161,9 @@ function borrowerSections(
           value: money(customer.balance),
           about: customer.closed ? 'closed' : `available: ${money(customer.available)}`,
         },
+        ...(Number(customer.overdraftLimit) > 0
+          ? [{ name: 'Overdraft limit', value: money(customer.overdraftLimit) }]
+          : []),
         ...(deposits.length > 0
           ? [{ name: 'Deposits', value: money(sumOf(deposits, 'balance')) }]
           : []),
