@@ -9,6 +9,7 @@ import {
   chartOf,
   checkDay,
   claimName,
+  closeAccount,
   closeDeposit,
   closeEndedDays,
   correct,
@@ -18,6 +19,7 @@ import {
   Institution,
   journal,
   namesOf,
+  openAccount,
   openDeposit,
   openInstalmentLoan,
   openInstitution,
@@ -31,7 +33,7 @@ import {
   standingOf,
   writeOff,
 } from '../bank/index.ts';
-import { ArchivedError, formatId, id, pending, voidOf } from '../client/index.ts';
+import { ArchivedError, formatId, id, pending, TransferFlag, voidOf } from '../client/index.ts';
 import { isRemoteNotesRule } from '../ledger/horizon.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
@@ -206,6 +208,12 @@ async function oldOverdraft() {
 }
 
 const overdrawn = await oldOverdraft();
+const leavers = await newBank();
+const [gone, held] = [await leavers.customer(5_00n), await leavers.customer(5_00n)];
+await closeAccount(leavers.institution, gone);
+await leavers.pay(held.accountId, leavers.institution.own('cash'), 2_00n, {
+  flags: TransferFlag.pending,
+});
 const [twin, old] = [await oldBank(), await oldBank()];
 const unused = oldId();
 const expected = await twin.later();
@@ -253,6 +261,15 @@ it('checks the loans of an archived day, and names the codes that it leaves out'
     wrong: [],
     archivedCodes: expect.arrayContaining([1010, 2010]),
   });
+});
+
+it('refuses, repeats and takes back a closing behind a horizon', async () => {
+  const { institution, pay } = leavers;
+  await expect(closeAccount(institution, held)).rejects.toThrow(/older holds reserve 2\.00/);
+  await expect(closeAccount(institution, gone)).rejects.toMatchObject({ code: 'archived' });
+  expect(await openAccount(institution, { ...gone, reopen: true })).toMatchObject({ isNew: true });
+  await pay(institution.own('cash'), gone.accountId, 7_00n);
+  expect(await closeAccount(institution, gone)).toMatchObject({ paidOut: 7_00n, isNew: true });
 });
 
 it('charges and reports an overdraft whose payments are archived', async () => {

@@ -13,6 +13,7 @@ import {
   openLoan,
   parseCharter,
   readStatement,
+  refundFee,
   repriceLoans,
   reverseRepayment,
   standingOf,
@@ -109,13 +110,16 @@ describe.each(['credit line', 'instalment loan'])('a short account with a %s', (
         await changeLoan(loan, { id: id(), holiday: 1 });
         await undoOrder(loan, { id: id(), orderId: lower.id });
       }
+      await chargeFee(loan, { id: id(), amount: 5_00n });
+      await bookRepayment(loan, paidIn(50_00n));
+      await refundFee(loan, { id: id(), amount: 5_00n, note });
       await writeOff(loan, { id: id() });
       const recovery = paidIn(70_00n);
       await bookRepayment(loan, recovery);
       await reverseRepayment(loan, { id: id(), repaymentId: recovery.id });
       await undoOrder(loan, { id: id() });
     });
-    expect(end.balance).toBe(0n);
+    expect(end.balance).toBe(5_00n);
     await bank.liveThrough(5);
   });
 

@@ -1,6 +1,7 @@
 import {
   AccountFlag,
   accountId,
+  availableOf,
   chain,
   type EvenkeelClient,
   isChainDone,
@@ -78,7 +79,9 @@ export async function balanceOf(
   { account, limit }: CurrentAccount,
 ): Promise<{ balance: bigint; available: bigint }> {
   const [own, lent] = await client.lookupAccounts([account, limit]);
-  const available = own!.creditsPosted - own!.debitsPosted - own!.debitsPending;
   const granted = lent!.debitsPosted - lent!.creditsPosted;
-  return { balance: own!.creditsPosted - own!.debitsPosted - granted, available };
+  return {
+    balance: own!.creditsPosted - own!.debitsPosted - granted,
+    available: availableOf(own!),
+  };
 }

@@ -155,6 +155,14 @@ it("keeps a customer's account and deposits by command", async () => {
   expect(await say(`transfer ${IBAN} 1 2,600 --ledger ${ledger} --overdrawing`)).toMatch(
     /^0 .*-580\.99/s,
   );
+  expect(await say('account close 7')).toMatch(/^1 .*deposit 1 .*block .*overdrawn by 580\.99/s);
+  expect(await say('account open 8')).toMatch(/^0 /);
+  expect(await say(`account close 8 --to ${IBAN}`)).toMatch(/^0 .*closed on 2024-02-02; 0\.00/);
+  expect(await say('account open 8')).toMatch(/^1 .*closed.*--reopen/s);
+  expect(await say('account open 8 --reopen')).toMatch(/^0 .*created/);
+  expect(await say(`block add ${IBAN} --debits --reason Order`)).toMatch(/^0 /);
+  for (const line of [`balance ${IBAN}`, `account show ${IBAN}`])
+    expect(await say(line)).toMatch(/available 0\.00 .*debits are blocked/);
 });
 
 it('agrees with Python though leaders are killed', { timeout: 240_000 }, async () => {
