@@ -154,7 +154,8 @@ describe('a deposit that renews', () => {
     const order = block({ ...bank.order(own), sides: 'debits' });
     await client.transfer(order);
     await bank.close(22);
-    await bank.work();
+    const refusals = (await bank.work()).flatMap(({ refusals }) => refusals.first || []);
+    expect(refusals).toEqual([expect.stringMatching(/deposit 1: the interest .* block is lifted/)]);
     expect(await bank.balance(current)).toBe(0n);
     await client.transfer(liftOf(order, { id: id() }));
     await bank.goTo(31);

@@ -2,6 +2,8 @@ import { AccountFlag, availableOf } from '../../client/index.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import type { Deposit } from '../deposits/deposit.ts';
+import { BLOCKED } from '../deposits/reading.ts';
+import { termOn } from '../interest/deposit-term.ts';
 
 const { closed, creditsBlocked, debitsBlocked } = AccountFlag;
 
@@ -13,7 +15,11 @@ export async function unpaidAmong(
   deposits: readonly Deposit[],
   day: Day,
 ): Promise<[Deposit, BankError][]> {
-  const matured = deposits.filter(({ contract }) => (contract.maturity ?? day + 2) <= day + 1);
+  const matured = deposits.filter(({ contract }) =>
+    contract.renew === undefined
+      ? (contract.maturity ?? day + 2) <= day + 1
+      : contract.renew === 'principal' && termOn(contract, day).maturity === day + 1,
+  );
   if (matured.length === 0) return [];
   const { institution } = matured[0]!;
   const ids = matured.flatMap((one) => [one.account('principal'), one.account('current')]);
@@ -21,6 +27,12 @@ export async function unpaidAmong(
   const byId = new Map(found.map((account) => [account.id, account]));
   return matured.flatMap((deposit): [Deposit, BankError][] => {
     const own = byId.get(deposit.account('principal'))!;
+    if (deposit.contract.renew !== undefined) {
+      // A block that has kept the lock in place has held up the renewal's posting.
+      const text = 'the interest of the term is paid out when the block is lifted';
+      const isHeldUp = own.flags & closed && own.flags & BLOCKED && !deposit.rules.payOut;
+      return isHeldUp ? [[deposit, new BankError('account_blocked', text)]] : [];
+    }
     const current = byId.get(deposit.account('current'))?.flags ?? closed;
     const payable = availableOf({ ...own, flags: 0 });
     if (payable === 0n || !(own.flags & debitsBlocked || current & (closed | creditsBlocked)))

@@ -1,7 +1,7 @@
 // A running deposit of another system earns here from the day of its figures on, and keeps the days of
 // its term. Its opening brings the balance, and the accrued interest as if the daily totals had booked it.
 import { hash } from 'node:crypto';
-import { type Account, AccountFlag, type NewTransfer } from '../../client/index.ts';
+import type { Account, NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { withDay } from '../basics/derived-id.ts';
@@ -166,8 +166,6 @@ async function check(
     refuse('until', `must be after ${day}; give the term that is running then`);
   assertEnds(termsToOpenWith(institution, then, product, 'deposit'), start, maturity);
   const [usual, spare] = currentIdsOf(institution, party).map((id) => accounts.get(id));
-  if (((usual ?? spare)?.flags ?? 0) & AccountFlag.closed)
-    refuse('customer', 'the current account is closed; take another party number');
   const hasSpareCurrent = usual === undefined && spare !== undefined;
   const contract = { product, firstDay, start, maturity, fixedRate, ...(renew && { renew }) };
   const deposit = new Deposit(institution, party, { ...contract, number, hasSpareCurrent });
