@@ -334,7 +334,11 @@ export class Course {
       sizedOver: sizedOver && this.#index + left + sizedOver - count,
     };
     [this.#carried, this.#cost, this.#isRescheduled] = [this.#parts, 0n, true];
+    const before = this.#sizes;
     this.#resize(0n, covered);
+    // Smaller ones would take the interest that was saved from the last instalment.
+    const onlyMoves = keepsAhead || (heedsAhead && change.holiday !== undefined);
+    if (onlyMoves && change.count === undefined) this.#bound(before, max);
   }
 
   /** Each instalment that is late enough by yesterday's terms costs their fee, once. */
@@ -601,8 +605,13 @@ export class Course {
     this.#resize();
     // After late payments the last instalment has grown, and a lower rate must not bring that forward.
     if (this.#rate < was && (this.#day >= this.#amendedOn || this.#day === this.#concededOn))
-      for (let i = this.#index; i < this.#agreement.count - 1; i += 1)
-        this.#sizes[i] = min(this.#sizes[i]!, before[i]!);
+      this.#bound(before, min);
+  }
+
+  /** Each coming instalment but the last gets its new size or its former one. */
+  #bound(former: readonly bigint[], pick: typeof min): void {
+    for (let i = this.#index; i < this.#agreement.count - 1; i += 1)
+      this.#sizes[i] = pick(this.#sizes[i]!, former[i]!);
   }
 
   /**

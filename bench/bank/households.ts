@@ -134,6 +134,7 @@ function deedsOf(household: Omit<Household, 'deeds'>, period: number): Deed[] {
     if (habit === 'early') {
       add('repayment', 1, principal / 30n, number);
       add('repayment', 3, principal / 4n, number);
+      change(number, 3, { holiday: 1 });
       add('repayment', 7, principal, number);
     }
     if (habit === 'backdated') add('repayment', 4, principal / 5n, number, 1);

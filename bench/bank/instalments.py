@@ -25,13 +25,16 @@ from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 from fractions import Fraction
 from functools import lru_cache, partial
-from itertools import count
+from itertools import accumulate, count
 from math import floor
 
 DAY = timedelta(days=1)
 YEAR_PARTS = 1_603_080
 MINOR_UNITS = 100
 DEBTS = "principal", "interest"
+# A waiver meets the fees in this order.
+LATE_CHARGES = "late", "penalty"
+FEES = *LATE_CHARGES, "fee"
 PAYMENTS = "collection", "repayment", "lowering repayment"
 # A debt is principal, interest that waits, and exact interest that is not rounded yet.
 Debt = tuple[int, int, Fraction]
@@ -188,8 +191,11 @@ class Contract:
             size = moved
         return size
 
-    def sizes(self, first: int, debt: Debt, known: date) -> dict[int, int]:
+    def sizes(self, first: int, debt: Debt, known: date, kept: tuple = ()) -> dict[int, int]:
         """Gives the instalments from period `first` on, or with equal principal their principal."""
+        if kept:
+            rest = self.after(debt, self.factor(first, known), kept[0])
+            return {first: kept[0]} | self.sizes(first + 1, rest, known, kept[1:])
         if not self.is_annuity:
             debt = debt[0], 0, 0
         for k in range(first, self.interest_only if self.is_annuity else 0):
@@ -223,6 +229,16 @@ class Instalment:
         return self.owes[debt] - self.paid[debt]
 
 
+@dataclass
+class Fee:
+    amount: int = 0
+    paid: int = 0
+    waived: int = 0
+
+    def owed(self) -> int:
+        return self.amount - self.paid - self.waived
+
+
 class Course:
     """Is a loan on one day. `k` is the running period, so that k instalments have fallen due."""
 
@@ -232,7 +248,9 @@ class Course:
         self.agreed = agreed
         # Interest after the last due day has rows of its own.
         self.rows = [Instalment() for _ in range(contract.count + 1)]
-        self.principal, self.fees, self.rate = contract.principal, 0, contract.rate(self.day)
+        self.principal, self.rate = contract.principal, contract.rate(self.day)
+        # A fee has its kind, and its due day or the number of its step.
+        self.charges: dict[tuple, Fee] = {}
         # A new rate sizes the instalments for this debt, with which the running period began.
         self.basis = self.principal, 0, 0
         self.sizes = contract.sizes(0, self.basis, self.day)
@@ -241,6 +259,45 @@ class Course:
         self.deferred = 0
         # The penalty is that of the running spell of arrears. It and the suspended interest are exact.
         self.penalty, self.suspense = Fraction(0), {"fees": 0, "interest": 0}
+
+    def fees_of(self, kinds: tuple) -> list[Fee]:
+        return [fee for (kind, _), fee in self.charges.items() if kind in kinds]
+
+    @property
+    def fees(self) -> int:
+        return sum(fee.owed() for fee in self.charges.values())
+
+    def charge(self, name: tuple, amount: int) -> None:
+        if amount:
+            self.charges.setdefault(name, Fee()).amount += amount
+
+    def shares(self, amount: int) -> dict[tuple, int]:
+        """Says which fees a waiver is for."""
+        names = sorted(self.charges, key=lambda name: FEES.index(name[0]))
+        left, shares = min(amount, self.fees), {}
+        for name in [name for name in names if self.charges[name].owed() == left][:1] or names:
+            shares[name] = min(left, self.charges[name].owed())
+            left -= shares[name]
+        return shares
+
+    def waive_fees(self, shares: dict[tuple, int]) -> None:
+        freed = 0
+        for name in shares.keys() & self.charges.keys():
+            fee = self.charges[name]
+            fee.waived = min(fee.amount, fee.waived + shares[name])
+            freed, fee.paid = freed - min(0, fee.owed()), fee.paid + min(0, fee.owed())
+        if freed:
+            self.pay(freed)
+
+    def reclaim_late_charges(self) -> None:
+        """Gives instalments that are unpaid at the end of a day what has gone to late charges."""
+        for row in self.unpaid():
+            for debt in (debt for debt in self.c.order if debt != "fees"):
+                for fee in reversed(self.fees_of(LATE_CHARGES)):
+                    amount = min(fee.paid, row.lacks(debt))
+                    fee.paid, row.paid[debt] = fee.paid - amount, row.paid[debt] + amount
+                    self.principal -= amount if debt == "principal" else 0
+        self.release_suspense()
 
     def due(self, debt: str) -> int:
         return sum(row.lacks(debt) for row in self.rows[: self.k])
@@ -310,9 +367,10 @@ class Course:
         while self.day < day:
             c = self.c
             if c.rate(self.day) != self.rate:
-                self.rate = c.rate(self.day)
+                is_lower, self.rate = c.rate(self.day) < self.rate, c.rate(self.day)
                 if c.is_annuity and self.k < c.count:
-                    self.sizes = c.sizes(self.k, self.basis, self.day)
+                    self.resize(c.sizes(self.k, self.basis, self.day), min if is_lower else None)
+            self.reclaim_late_charges()
             self.accrue()
             self.day += DAY
             if self.day == c.due(self.k):
@@ -320,6 +378,12 @@ class Course:
             for step in self.agreed:
                 if step.day == self.day:
                     self.change(step)
+
+    def resize(self, sizes: dict[int, int], pick: Callable | None) -> None:
+        """With `pick`, each instalment but the last has its new size or its former one."""
+        for k in list(sizes)[:-1] if pick else []:
+            sizes[k] = pick(sizes[k], self.sizes.get(k, 0))
+        self.sizes = sizes
 
     def accrue(self) -> None:
         c, share = self.c, self.c.share(self.day)
@@ -329,7 +393,7 @@ class Course:
         interest = self.principal * self.rate * share
         penalty = self.due("principal") * penalty_rate * share
         charged = c.rounded(self.penalty + penalty) - c.rounded(self.penalty)
-        self.fees += charged
+        self.charge(("penalty", self.rows[self.k - 1].day), charged)
         self.accrued += interest
         self.penalty += penalty
         if not self.accrues():
@@ -348,7 +412,8 @@ class Course:
         """Charges nothing if the instalment has since been paid for an earlier day."""
         for row in self.overdue():
             if row.day == due:
-                self.fees, row.may_cost_fee = self.fees + fee, False
+                self.charge(("late", due), fee)
+                row.may_cost_fee = False
 
     def release_suspense(self) -> None:
         unpaid = {"fees": self.fees, "interest": self.due("interest") + self.running()}
@@ -409,10 +474,12 @@ class Course:
         if terms["arrears"]:
             self.defer_arrears(terms["arrears"] == "capitalise")
         if step.kind == "lowering repayment":
-            self.plan_again(c.count - self.k, terms)
+            self.plan_again(c.count - self.k, terms, False)
         elif any(terms[name] for name in ("count", "next_due", "holiday", "arrears")):
-            left = max(self.open_ones(), default=self.k) + 1 - self.k
-            self.plan_again(int(terms["count"] or left), terms)
+            keeps_ahead = not terms["count"] or c.early == "next"
+            if not keeps_ahead:
+                c.balloon = max(0, c.balloon - self.paid_ahead()["principal"])
+            self.plan_again(int(terms["count"] or c.count - self.k), terms, keeps_ahead)
 
     def defer_arrears(self, capitalises: bool) -> None:
         for row in self.overdue():
@@ -422,7 +489,15 @@ class Course:
             row.owes = dict(row.paid)
         self.release_suspense()
 
-    def plan_again(self, left: int, terms: dict) -> None:
+    def covered(self) -> tuple[int, ...]:
+        """Gives the coming equal instalments that are paid ahead in full."""
+        c, ahead = self.c, sum(self.paid_ahead().values())
+        if c.early != "next" or not c.is_annuity or self.k < c.interest_only:
+            return ()
+        sizes = [self.sizes[k] for k in range(self.k, c.count - 1)]
+        return tuple(size for size, total in zip(sizes, accumulate(sizes)) if 0 < total <= ahead)
+
+    def plan_again(self, left: int, terms: dict, keeps_ahead: bool) -> None:
         """Shares the principal that is not due among so many coming instalments."""
         c, left = self.c, max(1, left)
         number, interest_only = self.k + c.shift, min(c.interest_only - self.k, left - 1)
@@ -433,15 +508,24 @@ class Course:
             c.pauses = [*c.pauses, (skipped, c.periods.due(number) - DAY)]
         ahead = Instalment()
         ahead.owes, ahead.paid, ahead.day = self.paid_ahead(), self.paid_ahead(), self.day
-        fallen = self.rows[: self.k] + ([ahead] if any(ahead.paid.values()) else [])
-        self.k, self.rows = len(fallen), fallen + [Instalment() for _ in range(left + 1)]
+        is_ahead = any(ahead.paid.values())
+        kept = self.covered()[: left - 1] if keeps_ahead else ()
+        fallen = self.rows[: self.k] + ([ahead] if is_ahead and not keeps_ahead else [])
+        coming = [Instalment() for _ in range(left + 1)]
+        for i, row in enumerate(self.rows[self.k :] if keeps_ahead else []):
+            for debt in DEBTS:
+                coming[min(i, left - 1)].paid[debt] += row.paid[debt]
+                coming[min(i, left - 1)].owes[debt] += row.paid[debt]
+        self.k, self.rows = len(fallen), fallen + coming
         if c.sized_over:
             c.sized_over += self.k + left - c.count
         c.count, c.interest_only, c.shift = self.k + left, self.k + interest_only, number - self.k
         c.first, c.planned_on, c.is_replanned = self.k, self.day, True
         self.basis = self.debt_not_due()
         self.deferred = self.basis[1]
-        self.sizes = c.sizes(self.k, self.basis, max(c.start, self.day - DAY))
+        only_moves = keeps_ahead and not terms["count"] and (is_ahead or terms["holiday"])
+        sizes = c.sizes(self.k, self.basis, max(c.start, self.day - DAY), kept)
+        self.resize(sizes, max if only_moves else None)
 
     def waive_interest(self, amount: int) -> None:
         self.earned -= amount
@@ -459,11 +543,11 @@ class Course:
         if step.kind in ("change", "lowering repayment"):
             self.change(step)
         elif step.kind == "fee":
-            self.fees += step.amount
+            self.charge(("fee", step.number), step.amount)
         elif step.kind == "late fee":
             self.charge_late_fee(step.terms["due"], step.amount)
         elif step.kind == "waiver of fees":
-            self.fees -= min(step.amount, self.fees)
+            self.waive_fees(step.terms["shares"])
         elif step.kind == "waiver of interest":
             self.waive_interest(min(step.amount, self.due("interest") + self.running()))
         self.release_suspense()
@@ -475,9 +559,12 @@ class Course:
         def take(debt, most):
             amount = min(most, money - sum(split.values()))
             split[debt] += amount
-            if debt != "interest":
-                setattr(self, debt, getattr(self, debt) - amount)
+            self.principal -= amount if debt == "principal" else 0
             return amount
+
+        def pay_fees(kinds):
+            for fee in self.fees_of(kinds):
+                fee.paid += take("fees", fee.owed())
 
         def fill(row, most, is_early):
             for debt in (debt for debt in c.order if debt != "fees"):
@@ -486,10 +573,10 @@ class Course:
                 row.owes[debt] += amount if is_early else 0
 
         if c.order[0] == "fees":
-            take("fees", self.fees)
+            pay_fees(("fee",))
         for row in self.rows[: self.k]:
             fill(row, {debt: row.lacks(debt) for debt in row.owes}, False)
-        take("fees", self.fees)
+        pay_fees(FEES)
         ahead, waits = self.open_ones(), self.lacks_only_principal(money - sum(split.values()))
         for k in ahead if c.early == "next" else reversed(ahead):
             interest, room = self.running() if k == ahead[0] and not waits else 0, self.room(k)
@@ -503,7 +590,7 @@ class Course:
     def schedule(self) -> list[Instalment]:
         """Supposes that what is overdue is paid today, and all else on its due day."""
         ahead = copy(self)
-        ahead.rows, ahead.suspense = deepcopy((self.rows, self.suspense))
+        ahead.rows, ahead.suspense, ahead.charges = deepcopy((self.rows, self.suspense, self.charges))
         while ahead.k < ahead.c.count:
             ahead.pay(ahead.payable())
             ahead.advance_to(ahead.c.due(ahead.k))
@@ -569,15 +656,25 @@ class Borrower:
         return self.came_in - sum(loan.taken() for loan in self.loans.values())
 
     def begin(self, day: date) -> None:
+        # What has come during a due day is on time.
+        timely = {}
+        for loan in self.live():
+            course = loan.course
+            if self.current() > 0 and any(row.day == course.day for row in course.unpaid()):
+                late = sum(fee.owed() for fee in course.fees_of(LATE_CHARGES))
+                timely[loan] = self.collect(loan, course.payable() - late)
         for loan in self.live():
             loan.course.advance_to(day)
-            payable = loan.course.payable()
-            amount = payable and min(payable, self.current())
-            if amount:
-                loan.add("collection", day, amount, {})
+            if amount := timely.get(loan, 0) + self.collect(loan, loan.course.payable()):
                 print(f"collection,{loan.c.name},{day},{amount}")
-            for due, fee in loan.course.late_fees().items():
-                loan.add("late fee", day, fee, {"due": due})
+
+    def collect(self, loan: Loan, wanted: int) -> int:
+        day, amount = loan.course.day, wanted and min(wanted, self.current())
+        if amount:
+            loan.add("collection", day, amount, {})
+        for due, fee in loan.course.late_fees().items():
+            loan.add("late fee", day, fee, {"due": due})
+        return amount
 
     def take(self, event: dict, day: date) -> None:
         kind, amount, loan = event["kind"], int(event["amount"]), self.loans.get(event["loan"])
@@ -590,7 +687,9 @@ class Borrower:
                 print(f"refused,{self.name},{day}")
         elif kind == "change" and not loan.takes_terms(counts_from, event):
             print(f"unchanged,{loan.c.name},{day}")
-        elif kind in ("fee", "change", "waiver of fees", "waiver of interest"):
+        elif kind == "waiver of fees":
+            loan.add(kind, counts_from, amount, {"shares": loan.course.shares(amount)})
+        elif kind in ("fee", "change", "waiver of interest"):
             loan.add(kind, counts_from, amount, event)
         elif kind == "repayment" and loan.claim is not None:
             recovered = min(amount, loan.claim)

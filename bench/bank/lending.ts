@@ -106,7 +106,9 @@ export class Lending {
         const { owed } = await readSchedule(loan);
         const most = owed[debt] + (debt === 'interest' ? owed.running : 0n);
         const waiver = { id: order.id, debt, note: { text: 'Hardship' } } as const;
-        return most > 0n && waive(loan, { ...waiver, amount: amount < most ? amount : undefined });
+        return (
+          most > 0n && waive(loan, { ...waiver, ...(amount < most ? { amount } : { all: true }) })
+        );
       }
       case 'undo':
         return undoOrder(loan, order);

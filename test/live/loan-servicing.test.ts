@@ -85,6 +85,12 @@ it('services a loan by command', async () => {
   const { payOff } = await readSchedule(loan);
   expect(await ask(`loan repay 7 ${Number(payOff) / 100} --pay-in`)).toMatch(/^0 /);
   expect(await ask('loan change 7 --count 3')).toMatch(/^1 .*repaid/);
+  expect(await ask('loan refund 7 1 --reason Why')).toMatch(/^1 .*more_than_paid.*0\.59/);
+  expect(await ask('loan refund 7 all')).toMatch(/^2 .*--reason/);
+  expect(await ask('loan refund 7 all --fee penalty-2024-03-15 --reason Why')).toMatch(
+    /^0 .*0\.59/,
+  );
+  expect(await ask('loan show 7')).toMatch(/penalty-2024-03-15( +0\.59 EUR){2} +0\.00 EUR +0\.59/);
   await bank.liveThrough(85);
   expect(await standingOf(loan)).toMatchObject({ owed: 0n });
 });

@@ -1,0 +1,281 @@
+// What a borrower expects of any loan, whatever its rules are. `.ci/long loans` tries many more lives.
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import type { Day } from '../basics/dates.ts';
+import { DAY_COUNTS } from '../interest/day-count.ts';
+import { dueDay } from '../interest/periods.ts';
+import { DEBTS, EARLY, type LateRules, ROUNDINGS } from '../interest/terms.ts';
+import { type Agreement, METHODS, type Rate } from './agreement.ts';
+import type { Change } from './change.ts';
+import { Course } from './course.ts';
+import { max, min } from './size.ts';
+
+const START = 19_750;
+const RUNS = { numRuns: process.env.EVENKEEL_EXHAUSTIVE ? 5_000 : 150 };
+
+interface Loan {
+  readonly agreement: Agreement;
+  readonly principal: bigint;
+  readonly rate: number;
+  readonly late: LateRules | undefined;
+}
+
+/** Money goes to the current account, or by a repayment to the loan. */
+interface Sent {
+  readonly day: Day;
+  readonly amount: bigint;
+  readonly isRepayment: boolean;
+}
+
+const loans = fc
+  .record({
+    count: fc.integer({ min: 1, max: 9 }),
+    isMonthly: fc.nat(5).map((one) => one === 0),
+    firstDays: fc.option(fc.integer({ min: 1, max: 20 }), { freq: 2 }),
+    method: fc.constantFrom(...METHODS),
+    interestOnly: fc.constantFrom(0, 0, 2),
+    end: fc.constantFrom('plain', 'plain', 'balloon', 'sized over'),
+    dayCount: fc.constantFrom(...DAY_COUNTS),
+    rounding: fc.constantFrom(...ROUNDINGS),
+    repayment: fc.shuffledSubarray([...DEBTS], { minLength: 3 }),
+    early: fc.constantFrom(...EARLY),
+    principal: fc.bigInt(400_00n, 90_000_00n),
+    rate: fc.nat(400_000),
+    late: fc.record({
+      penaltyRate: fc.nat(400_000),
+      fee: fc.bigInt(0n, 30_00n),
+      feeDays: fc.nat(3),
+      nonAccrualDays: fc.nat(6),
+    }),
+  })
+  .map(({ isMonthly, firstDays, end, principal, rate, late, ...rules }): Loan => {
+    const inMonths = isMonthly || rules.dayCount === 'MONTH/12';
+    const agreement: Agreement = {
+      ...{ ...rules, start: START, every: inMonths ? 1 : 7, step: inMonths ? 'months' : 'days' },
+      interestOnly: Math.min(rules.interestOnly, rules.count - 1),
+      balloon: end === 'balloon' ? (principal * 2n) / 3n : 0n,
+      sizedOver: end === 'sized over' ? rules.count * 3 : 0,
+      ...(firstDays && { firstDue: START + firstDays }),
+    };
+    return { agreement, principal, rate, late };
+  });
+
+/** Days are in percent of the term, and amounts in thousandths of the principal. */
+const habits = fc.array(fc.tuple(fc.nat(110), fc.bigInt(1n, 400n), fc.boolean()), { maxLength: 6 });
+const lastDueOf = ({ agreement }: Loan) => dueDay(agreement, agreement.count);
+const dayAt = (loan: Loan, percent: number) =>
+  START + Math.floor(((lastDueOf(loan) - START) * percent) / 100);
+const sentBy = (loan: Loan, habit: readonly (readonly [number, bigint, boolean])[]): Sent[] =>
+  habit.map(([when, share, isRepayment]) => ({
+    day: dayAt(loan, when),
+    amount: (loan.principal * share) / 1_000n,
+    isRepayment,
+  }));
+
+/** A loan, and the current account from which the bank collects. */
+class Life {
+  readonly course: Course;
+  today = START;
+  current = 0n;
+  readonly #loan: Loan;
+  readonly #sent: readonly Sent[];
+
+  constructor(loan: Loan, sent: readonly Sent[] = [], later: readonly Rate[] = []) {
+    const { agreement, principal, rate, late } = loan;
+    this.course = new Course(agreement, [{ from: 0, rate, late }, ...later], START, principal);
+    [this.#loan, this.#sent] = [loan, sent];
+    for (const one of sent) if (one.day === START) this.send(one);
+  }
+
+  /** The loan has cost this much so far, whether that is paid or not. */
+  get cost(): bigint {
+    const { paid, payOff, refunded } = this.course;
+    return paid.fees + paid.interest + paid.principal + payOff - refunded - this.#loan.principal;
+  }
+
+  send({ amount, isRepayment }: Omit<Sent, 'day'>): void {
+    this.current += amount;
+    if (isRepayment) this.#pay(amount);
+  }
+
+  to(day: Day): this {
+    const { course } = this;
+    while (this.today < day) {
+      if (course.lacksTodays) this.#pay(min(this.current, course.payable));
+      this.today += 1;
+      course.advanceTo(this.today);
+      this.#pay(min(this.current, course.payable));
+      course.chargeLateFees();
+      for (const one of this.#sent) if (one.day === this.today) this.send(one);
+    }
+    return this;
+  }
+
+  #pay(amount: bigint): void {
+    this.current -= Object.values(this.course.pay(amount)).reduce((a, b) => a + b);
+  }
+}
+
+/** Gives what the schedule asks for after today. The life is over then. */
+function askedOf({ course, today }: Life): { due: Day; amount: bigint }[] {
+  return course
+    .finish()
+    .map(({ due, principal, interest, paid }) => ({ due, amount: principal + interest - paid }))
+    .filter(({ due, amount }) => due > today && amount > 0n);
+}
+
+const sum = (rows: readonly { amount: bigint }[]) =>
+  rows.reduce((all, one) => all + one.amount, 0n);
+const ways = fc.array(fc.tuple(fc.constantFrom(0, 0, 1, 3, 20), fc.boolean()), {
+  minLength: 9,
+  maxLength: 9,
+});
+
+/** With `last`, a repayment is an extra one unless something is due. So it comes on the due day, or never. */
+function sentFor(
+  { agreement }: Loan,
+  asked: ReturnType<typeof askedOf>,
+  ways: readonly (readonly [daysEarly: number, isRepayment: boolean])[],
+  first: Day,
+): Sent[] {
+  return asked.map(({ due, amount }, i) => {
+    const isRepayment = ways[agreement.early === 'last' ? 0 : i]![1];
+    const daysEarly = isRepayment && agreement.early === 'last' ? 0 : ways[i]![0];
+    return { day: Math.max(first, due - daysEarly), amount, isRepayment };
+  });
+}
+
+it('costs nothing more to pay what was asked, by the day on which it was asked', () => {
+  const holds = fc.property(loans, ways, (loan, ways) => {
+    const asked = askedOf(new Life(loan));
+    const sent = sentFor(loan, asked, ways, START);
+    const life = new Life(loan, sent).to(lastDueOf(loan) + 5);
+    expect([life.course.payOff, life.course.lateness.charged]).toEqual([0n, 0n]);
+    expect(life.cost).toBeLessThanOrEqual(sum(asked) - loan.principal);
+  });
+  fc.assert(holds, RUNS);
+});
+
+it('leaves each instalment as late as it would be if there were no late charges', () => {
+  const holds = fc.property(loans, habits, (loan, habit) => {
+    const sent = sentBy(loan, habit).map((one) => ({ ...one, isRepayment: false }));
+    const [strict, lenient] = [new Life(loan, sent), new Life({ ...loan, late: undefined }, sent)];
+    for (let day = START; day <= lastDueOf(loan); day += 1) {
+      const [one, other] = [strict, lenient].map((life) => life.to(day).course.unpaidSince ?? day);
+      expect(one).toBe(other);
+    }
+  });
+  fc.assert(holds, RUNS);
+});
+
+it('charges a borrower who was late nothing more once the instalments come as they are asked', () => {
+  const holds = fc.property(loans, habits, fc.nat(90), ways, (loan, habit, when, ways) => {
+    const today = dayAt(loan, when);
+    const past = sentBy(loan, habit).filter(({ day }) => day <= today);
+    const caughtUp = (sent: readonly Sent[]) => {
+      const life = new Life(loan, [...past, ...sent]).to(today);
+      life.send({ amount: life.course.due, isRepayment: true });
+      return life;
+    };
+    const { charged } = caughtUp([]).course.lateness;
+    const sent = sentFor(loan, askedOf(caughtUp([])), ways, today + 1);
+    expect(caughtUp(sent).to(lastDueOf(loan) + 5).course.lateness.charged).toBe(charged);
+  });
+  fc.assert(holds, RUNS);
+});
+
+it('never costs more to pay earlier or more', () => {
+  const better = fc.tuple(fc.nat(), fc.nat(30), fc.constantFrom(0n, 1n, 20_00n, 3_000_00n));
+  const holds = fc.property(loans, habits, better, (loan, habit, [which, daysEarlier, more]) => {
+    // One way for all: a repayment before a due day would leave money idle on the current account.
+    const isRepayment = habit[0]?.[2] === true && loan.agreement.early === 'next';
+    const sent = sentBy(loan, habit).map((one) => ({ ...one, isRepayment }));
+    const one = sent[which % sent.length];
+    fc.pre(one !== undefined);
+    const improved = {
+      ...one,
+      day: Math.max(START, one.day - daysEarlier),
+      amount: one.amount + more,
+    };
+    const [was, is] = [sent, sent.with(which % sent.length, improved)].map(
+      (all) => new Life(loan, all).to(dayAt(loan, 110) + 5).cost,
+    );
+    expect(is).toBeLessThanOrEqual(was!);
+  });
+  fc.assert(holds, RUNS);
+});
+
+const concessions = fc.oneof(
+  fc.record({ holiday: fc.integer({ min: 1, max: 3 }), withoutInterest: fc.boolean() }),
+  fc.record({ pauseUntil: fc.nat(40) }),
+  fc.record({ rate: fc.constantFrom(0, 50, 99) }),
+);
+
+it('makes nothing due sooner by a holiday, a pause or a lower rate', () => {
+  const holds = fc.property(loans, habits, fc.nat(99), concessions, (loan, habit, when, terms) => {
+    const day = dayAt(loan, when);
+    const change: Change = {
+      ...{ day, ...terms },
+      ...('pauseUntil' in terms && { pauseUntil: day + terms.pauseUntil }),
+      ...('rate' in terms && { rate: Math.floor((loan.rate * terms.rate) / 100) }),
+    };
+    const rates = change.rate === undefined ? [] : [{ from: day, rate: change.rate }];
+    const conceded = new Life(loan, sentBy(loan, habit), rates).to(day);
+    conceded.course.change(change);
+    const [was, is] = [askedOf(new Life(loan, sentBy(loan, habit)).to(day)), askedOf(conceded)];
+    expect(is[0]?.due ?? Infinity).toBeGreaterThanOrEqual(was[0]?.due ?? Infinity);
+    // A holiday's own interest is new, and has to be paid some time. Each instalment is rounded anew.
+    const added = max(0n, sum(is) - sum(was)) + BigInt(is.length);
+    const by = (rows: typeof is, until: Day) => sum(rows.filter(({ due }) => due <= until));
+    for (const { due } of is) expect(by(is, due)).toBeLessThanOrEqual(by(was, due) + added);
+    if (change.holiday === undefined || is.length === 0) return;
+    // No balloon grows back, but a month that has moved may be three days longer.
+    const longer = (loan.principal * BigInt(loan.rate) * 3n) / 360_000_000n;
+    const largest = was.map(({ amount }) => amount).reduce(max);
+    expect(is.at(-1)!.amount).toBeLessThanOrEqual(largest + added + longer);
+  });
+  fc.assert(holds, RUNS);
+});
+
+it('quotes for a later day what is owed then', () => {
+  const holds = fc.property(
+    loans,
+    habits,
+    fc.nat(100),
+    fc.nat(60),
+    fc.nat(40),
+    (loan, habit, when, days, turn) => {
+      const today = dayAt(loan, when);
+      const sent = sentBy(loan, habit).filter(({ day }) => day <= today);
+      const late = turn % 2 === 0 ? undefined : { ...loan.late!, fee: 7_00n, feeDays: 5 };
+      const [quoted, lived] = [0, 1].map(() => {
+        const life = new Life(loan, sent, [{ from: today + turn + 1, rate: loan.rate, late }]);
+        return Object.assign(life.to(today), { current: 0n });
+      });
+      quoted!.course.advanceUnpaidTo(today + days);
+      expect(quoted!.course.payOff).toBe(lived!.to(today + days).course.payOff);
+    },
+  );
+  fc.assert(holds, RUNS);
+});
+
+it('keeps a waiver with its fee, whatever turns out to have been paid before', () => {
+  const holds = fc.property(loans, habits, fc.nat(110), fc.nat(), (loan, habit, when, which) => {
+    const today = dayAt(loan, when);
+    const lifeOf = (sent: readonly Sent[]) => {
+      const life = new Life(loan, sent);
+      life.course.chargeFee(50_00n);
+      return life.to(today);
+    };
+    const { fees } = lifeOf([]).course;
+    const meant = fees.all[which % fees.all.length]!;
+    const life = lifeOf(sentBy(loan, habit));
+    const [before, { cost }] = [life.course.fees.all, life];
+    life.course.relieve('waived', fees.sharesOf('waived', undefined, meant.name));
+    const left = before.find(({ name }) => name === meant.name)?.amount ?? 0n;
+    const waived = life.course.fees.all.filter((one) => one.waived > 0n);
+    expect(waived.map(({ name }) => name)).toEqual(left > 0n ? [meant.name] : []);
+    expect(cost - life.cost).toBe(min(left, meant.amount));
+  });
+  fc.assert(holds, RUNS);
+});
