@@ -20,7 +20,7 @@ const LONG = [
   'sim/scenarios/{copy-loss,log-damage,members,repair}.test.ts',
   'server/audit/{damage,export/dishonest-bank}.test.ts',
   'test/{backup,bank-lives,bank-neighbour,bank-overdrafts,bank-salvage,salvage}.test.ts',
-  'test/bank-{closing,overdrawn,term-deposits}.test.ts',
+  'test/bank-{closing,late,overdrawn,term-deposits}.test.ts',
 ];
 
 /** Of the rest, `npm run slow` runs these, and `npm test` all others (docs/internals/hacking.md). */

@@ -171,6 +171,7 @@ const lives = fc.record({
         'lower',
         'fee',
         'waive',
+        'refund',
         'undo',
         'write-off',
         'backdate',
@@ -227,12 +228,18 @@ function happen(
       ...change,
     }));
   } else if (kind === 'fee') books.book(() => ({ kind, day: today, amount: share }));
-  else if (kind === 'waive') {
-    const debt = shift === 0 ? 'interest' : 'fees';
+  else if (kind === 'waive' && shift === 0)
     books.book(({ owed, running }) => ({
-      kind: `waiver of ${debt}`,
+      kind: 'waiver of interest',
       day: today,
-      amount: ((owed[debt] + (shift === 0 ? running : 0n)) * share) / 100n,
+      amount: ((owed.interest + running) * share) / 100n,
+    }));
+  else if (kind === 'waive' || kind === 'refund') {
+    books.book(({ fees }) => ({
+      kind: kind === 'waive' ? 'waiver of fees' : kind,
+      day: today,
+      amount: share * 20n,
+      shares: fees.sharesOf(kind === 'waive' ? 'waived' : 'refunded', share * 20n),
     }));
   } else if (kind === 'backdate' && past < today && books.present.backdated.length === 0) {
     const [first] = books.present.terms;

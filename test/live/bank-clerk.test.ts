@@ -77,6 +77,9 @@ test('a lender who is only a reader does a whole day, and the log names each dec
     ['loan waive 7 --fees all --reason Goodwill --id 3', `Waive ${on(7, '"id":"3","all":true')}`],
     ['loan repay 7 100 --id 4'],
     ['loan reverse 7 4 --id 5', `ReverseRepayment ${on(7, '"id":"5","repaymentId":"4"')}`],
+    ['loan fee 7 5 --id 31'],
+    ['loan repay 7 5 --id 32'],
+    ['loan refund 7 all --reason Goodwill --id 33', `RefundFee ${on(7, '"id":"33","all":true')}`],
     ['loan limit 7 2000 --id 6', `SetLimit ${on(7, '"id":"6"')}`],
     [
       'deposit open 7 --product 7 --amount 100 --until 2025-01-01 --rate 900%',
