@@ -5,6 +5,8 @@ import {
   closeDeposit,
   draw,
   Institution,
+  Loan,
+  LoanImport,
   openAccount,
   openDeposit,
   openInstalmentLoan,
@@ -176,12 +178,23 @@ describe('closing an account', () => {
     await bank.liveThrough(6);
   });
 
+  it('is refused for an imported loan until that is repaid', async () => {
+    const { institution, party, shut } = await withCustomer(1_000_00n);
+    const importing = await LoanImport.against(institution, 1010);
+    await importing.book([{ ...LOAN, party, nextDue: FIRST + 2 }]);
+    expect(await message(shut())).toMatch(/yet: loan 1 has 900\.00 .*to pay \(repay it\)$/);
+    await repay(await Loan.load(institution, party, 1), { id: id(), amount: 900_00n });
+    expect(await shut()).toMatchObject({ paidOut: 100_00n });
+  });
+
   it('names a payee that cannot take the money, and changes nothing', async () => {
     const bank = await withCustomer();
     const [closed, blocked] = [await bank.customer(0n), await bank.customer(0n)];
     await closeAccount(bank.institution, closed);
     await client.transfer(block({ ...bank.order(), ...blocked, sides: 'credits' }));
-    const payees = [12_345n, bank.accountId, bank.institution.own('granted'), 0n];
+    const lender = { id: limitAccountId(blocked.accountId), ledger: bank.ledger, code: 201 };
+    await client.createAccounts([lender]);
+    const payees = [12_345n, lender.id, bank.accountId, bank.institution.own('granted'), 0n];
     for (const to of [...payees, closed.accountId, blocked.accountId])
       expect(await message(bank.shut(to))).toMatch(/^BankError: to: /);
     expect(await refusal(closeAccount(bank.institution, { party: 5n }))).toBe('account_unknown');

@@ -8,13 +8,13 @@ import {
   chain,
   formatId,
   isChainDone,
-  limitAccountId,
   type NewTransfer,
   type Transfer,
   TransferFlag,
   voidOf,
 } from '../../client/index.ts';
-import { isBanksTransfer, isReservedId, OverdraftCode, TransferCode } from '../basics/chart.ts';
+import { isLimitId } from '../../client/statement.ts';
+import { isBanksTransfer, isReservedId, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
@@ -133,8 +133,7 @@ async function assertPayee(institution: Institution, accountId: bigint, to: bigi
   const name = `to: account ${formatId(to)}`;
   if (payee?.ledger !== institution.ledger.number)
     throw new BankError('account_unknown', `${name} is not in this ledger; check the id`);
-  const isLimit = to === limitAccountId(accountId) || payee.code === OverdraftCode.overdraftLimit;
-  if (to === accountId || isLimit || isReservedId(to))
+  if (to === accountId || isLimitId(to) || isReservedId(to))
     throw new BankError('bad_input', `${name} can't take this payout; name another one`);
   if (isClosed(payee)) throw new BankError('account_closed', `${name} is closed; name another one`);
   if (payee.flags & AccountFlag.creditsBlocked)

@@ -9,6 +9,7 @@ import type { Institution } from '../institution/institution.ts';
 import { readCredit } from '../loans/credit.ts';
 import { findGrant } from '../loans/limit.ts';
 import { standingOfLine } from '../loans/standing.ts';
+import { nextVersion } from '../loans/version.ts';
 
 /** No index leads from an account to its holds, so this many of its newest rows are searched. */
 const ROWS_MAX = 10_000;
@@ -25,7 +26,11 @@ async function loansAgainst(institution: Institution, { id }: Account): Promise<
   const found: string[] = [];
   for (const loan of await loansOf(institution, id >> 64n)) {
     const name = `loan ${loan.number}`;
-    if ((await findGrant(loan)) === undefined) {
+    // An imported loan has no grant, and begins with its first version.
+    const isOpen = loan.contract.isImported
+      ? (await nextVersion(loan)).number > 0
+      : (await findGrant(loan)) !== undefined;
+    if (!isOpen) {
       found.push(`${name} is being opened (repeat that if it broke off, and cancel the loan)`);
       continue;
     }
