@@ -20,6 +20,10 @@ import { debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Principal } from '../interest/accrual.ts';
 import { min } from '../schedule/size.ts';
+import { otherOf, seenBy } from '../statements/rows.ts';
+
+/** The members of a chain have timestamps that follow each other. */
+const CHAIN_MAX = 8_190n;
 
 /** An account and its lender, as of one moment. */
 export interface Funds {
@@ -49,26 +53,40 @@ export async function readFunds(
  * Gives how much of the limit is used, also by holds. A blocked amount keeps the own money that was there
  * or has come since, and that older ones leave. So what the customer has spent of that came out of the limit.
  */
-export async function usedOf({ client }: Institution, funds: Funds): Promise<bigint> {
+export async function usedOf(institution: Institution, funds: Funds): Promise<bigint> {
   const { account, lender, balance } = funds;
   let [blocked, kept] = [0n, 0n];
   if (lender !== undefined && account.flags & AccountFlag.amountBlocked) {
-    const spentBy = async (at: bigint) =>
-      (await client.accountBalance(account.id, at)).debitsPosted -
-      (at < lender.timestamp ? 0n : (await client.accountBalance(lender.id, at)).creditsPosted);
-    const { transfers: blocks } = await client.accountTransfers(account.id, { blocks: true });
-    for (const { amount, bookedTimestamp } of blocks) {
-      const before = await spentBy(bookedTimestamp).catch((error: unknown) => {
-        if (error instanceof ArchivedError) return 0n;
-        throw error;
-      });
-      const left = balance + account.debitsPosted - lender.creditsPosted - before - kept;
+    const blocks = institution.client.statement(account.id, { blocks: true });
+    for await (const { amount, bookedTimestamp } of blocks) {
+      const left = balance + (await spentSince(institution, account, bookedTimestamp)) - kept;
       blocked += amount;
       if (left > 0n) kept += min(left, amount);
     }
   }
   const free = balance - kept - (account.debitsPending - blocked);
   return free < 0n ? -free : 0n;
+}
+
+/** Money that only passes through in a chain, as in a correction, is not spent. Archived rows tell of none. */
+async function spentSince(
+  { client }: Institution,
+  account: Account,
+  from: bigint,
+): Promise<bigint> {
+  const changes: bigint[] = [];
+  let chainEnd = 0n;
+  try {
+    for await (const row of client.statement(account.id, { from })) {
+      const before = row.timestamp < chainEnd ? changes.pop()! : 0n;
+      const isOfLimit = otherOf(account, row) === limitAccountId(account.id);
+      changes.push(before + (isOfLimit ? 0n : seenBy(account.id, row).change));
+      chainEnd = row.flags & TransferFlag.linked ? row.timestamp + CHAIN_MAX : 0n;
+    }
+  } catch (error) {
+    if (!(error instanceof ArchivedError)) throw error;
+  }
+  return changes.reduce((sum, change) => sum - min(change, 0n), 0n);
 }
 
 /** Raises an account's limit by the amount, or lowers it by one below 0. */

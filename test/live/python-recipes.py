@@ -152,6 +152,10 @@ class Recipes(unittest.TestCase):
         self.assertEqual(book(transfer(derived("h2"), account, own(), 1_100_00, EUR, 1)), "ok")
         # This order comes too late for any money, and the first has no creditor yet.
         garnishment.garnish("J", EUR, account, 400_00, "Order")
+        # Money that passes through, as in a correction, brings it none either.
+        way = own(), account
+        there = transfer(derived("h5"), *way, 700_00, EUR, 1)
+        self.assertEqual(book(there, transfer(derived("h6"), *way[::-1], 700_00, EUR, 1)), "ok")
         twice(garnishment.pay_creditors, "h3", account, {case: creditors[case] for case in "IJ"})
         twice(garnishment.pay_creditors, "h4", account, creditors)
         self.assertEqual([state(one)[0] for one in creditors.values()], [300_00, 200_00, 0])

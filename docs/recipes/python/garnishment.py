@@ -1,8 +1,11 @@
 """Blocks what courts have ordered, and pays their creditors. It needs the roles `compliance` and `writer`."""
 
+from contextlib import suppress
+
 from ledger import Refused, book, call, derived, lender_of, resolve, seconds_left, spread_id, transfer
 
 BLOCK, SEIZURE, BLOCKING_AMOUNT = 65_535, 700, 8_192
+LINKED, UNPOSTED, CHAIN_MAX = 1, 2 | 8, 8_190
 
 
 def garnish(case, ledger, account, amount, reason):
@@ -16,19 +19,25 @@ def garnish(case, ledger, account, amount, reason):
 def own_money(account, lender, order):
     """Gives the customer's own money that an order has found or that has come since, without an overdraft limit.
 
-    What the customer has spent of that meanwhile came out of the limit. Once the order's day is archived,
-    only the present balance is known.
+    What the customer has spent of that meanwhile came out of the limit. Money that only passes through in
+    a chain, as in a correction, has not come. Once the order's day is archived, only the present balance is known.
     """
-
-    def then(one, field):
-        at = max(order["timestamp"], one["timestamp"], key=int)
-        return int(call("Ledger/GetAccountBalance", accountId=one["id"], timestamp=at)["balances"][field])
-
-    try:
-        spent = then(account, "debitsPosted") - then(lender, "creditsPosted")
-    except Refused:
-        spent = int(account["debitsPosted"]) - int(lender["creditsPosted"])
-    return int(account["creditsPosted"]) - int(lender["debitsPosted"]) - spent
+    changes, chain_end = [], 0
+    query = dict(accountId=account["id"], fromTimestamp=order["timestamp"])
+    with suppress(Refused):
+        while query.get("pageToken") != "":
+            page = call("Ledger/GetAccountTransfers", **query)
+            account, query["pageToken"] = page["account"], page["nextPageToken"]
+            for row in (one["transfer"] for one in page["transfers"]):
+                way, at = (row["debitAccountId"], row["creditAccountId"]), int(row["timestamp"])
+                moved = 0 if row["flags"] & UNPOSTED or lender["id"] in way else int(row["amount"])
+                before = changes.pop() if at < chain_end else 0
+                changes.append(before + (-moved if way[0] == account["id"] else moved))
+                # The members of a chain have timestamps that follow each other.
+                chain_end = at + CHAIN_MAX if row["flags"] & LINKED else 0
+    limit = int(lender["debitsPosted"]) - int(lender["creditsPosted"])
+    spent = -sum(change for change in changes if change < 0)
+    return int(account["creditsPosted"]) - int(account["debitsPosted"]) - limit + spent
 
 
 def pay_creditors(key, account, creditors):
