@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import {
   balanceSheet,
+  bookRepayment,
   checkDay,
   closeDeposit,
   depositStandingOf,
@@ -14,6 +15,7 @@ import {
   overdraftOf,
   parseCharter,
   readStatement,
+  reverseRepayment,
   setOverdraft,
   standingOf,
   TransferCode,
@@ -156,6 +158,22 @@ describe('a limit', () => {
     expect(await message(spender.set(599_99n))).toMatch(/^limit: 600\.00 .* are used/);
     expect(await spender.set(600_00n)).toMatchObject({ limit: 600_00n });
     expect(await idle.set(0n)).toMatchObject({ limit: 0n, balance: 100_00n });
+  });
+
+  it('is not used by a repayment that bounces under a blocked amount', async () => {
+    const { institution, ledger, customer } = await bankOf();
+    const { party, accountId, spend, set } = await customer(0n, 2_000_00n);
+    const asked = { party, number: 1, product: 1, principal: 900_00n, count: 1, every: 4 };
+    const { loan } = await openInstalmentLoan(institution, { ...asked, step: 'days' });
+    await draw(loan, { id: id(), amount: 900_00n });
+    await spend(900_00n);
+    await client.transfer(
+      blockAmount({ id: id(), accountId, ledger, amount: 1_000_00n, reason: 'Court' }),
+    );
+    const bounced = { id: id(), amount: 500_00n, paysIn: true };
+    await bookRepayment(loan, bounced);
+    await reverseRepayment(loan, { id: id(), repaymentId: bounced.id });
+    expect(await set(0n)).toMatchObject({ limit: 0n, balance: 0n });
   });
 
   it('is given by a lender alone in a reserved ledger, and logged', async () => {
@@ -387,6 +405,22 @@ describe("a limit is not the customer's money", () => {
       [],
     ]);
   });
+});
+
+it("the journal of an institution without limits reads no customer's account", async () => {
+  const bank = await bankOf();
+  await bank.customer(100_00n, 0n);
+  await bank.overdraw((await bank.customer(0n, 0n)).accountId, 4_90n);
+  await bank.liveThrough(28);
+  const pages = vi.spyOn(client, 'accountPage');
+  const { lines } = await journal(bank.institution);
+  const codes = pages.mock.calls.map(([query]) => query?.code);
+  pages.mockRestore();
+  expect(codes).toEqual([]);
+  expect(lines.at(-1)).toMatchObject({ code: 2010, closing: -95_10n });
+  expect((await balanceSheet(bank.institution)).assets.lines).toContainEqual(
+    expect.objectContaining({ code: 1141, amount: 4_90n }),
+  );
 });
 
 describe("the day's work", () => {

@@ -16,10 +16,12 @@ import {
   openDeposit,
   openInstalmentLoan,
   openInstitution,
+  overdraftOf,
   parseCharter,
   repriceLoans,
   reverseRepayment,
   setLimit,
+  setOverdraft,
   standingOf,
   TransferCode,
   writeOff,
@@ -288,6 +290,25 @@ it('pays no interest twice, and leaves the closing of a deposit to be asked for 
   );
   expect(standings.map(({ postings }) => postings.length)).toEqual([1, 1, 1, 0]);
   await bank.endDay(31);
+  expect(await bank.wrong()).toEqual([]);
+});
+
+it("has a lost overdraft limit and its day's interest once", async () => {
+  const bank = await startBank();
+  const { party, accountId } = await bank.customer(0n, 2);
+  const set = (limit: bigint) => setOverdraft(bank.current(), { party, limit });
+  await set(1_000_00n);
+  const way = { debitAccountId: accountId, creditAccountId: bank.institution.own('cash') };
+  await bank.client.transfer({ id: id(), ...way, amount: 1_000_00n, ledger: LEDGER, code: 99 });
+  await bank.lose(() => set(2_000_00n).then(() => bank.endDay(0)));
+  await set(2_000_00n);
+  await bank.client.transfer({ id: id(), ...way, amount: 1_000_00n, ledger: LEDGER, code: 99 });
+  await bank.salvage();
+  await bank.endDay(0);
+  expect(await overdraftOf(bank.current(), party)).toMatchObject({
+    limit: 2_000_00n,
+    interest: 2_00n,
+  });
   expect(await bank.wrong()).toEqual([]);
 });
 

@@ -57,7 +57,7 @@ export async function journal(
   const balances = new Map<Day, Balances>();
   await inParallel(daysFrom(from - 1, to), DAYS_AT_ONCE, async (day) => {
     const net = await balancesAfter(institution, day);
-    balances.set(day, await withOverdrawn(institution, chart, day, net));
+    balances.set(day, await withOverdrawn(institution, chart, day, net, { ifLent: true }));
   });
   const linesOf = (
     day: Day,

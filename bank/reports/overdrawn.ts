@@ -10,17 +10,19 @@ import type { Institution } from '../institution/institution.ts';
 import { notedUses, usedOn } from '../overdrafts/use.ts';
 import type { Balances } from './balances.ts';
 
-const { overdraftLimit, overdrawn } = OverdraftCode;
+const { overdraftLimit, overdraftInterest, overdrawn } = OverdraftCode;
 
 /**
  * Gives a closed day's balances as the customers see theirs: limits are taken out, and overdrawn accounts
  * stand apart from those with money. The accounts tell that, so the day's work needs to read none of them.
+ * With `ifLent` they are read only for a day with a limit, and the balances of other days stay net.
  */
 export async function withOverdrawn(
   institution: Institution,
   chart: Chart,
   day: Day,
   balances: Balances,
+  { ifLent = false } = {},
 ): Promise<Balances> {
   let sums = new Map(balances);
   const lenders = new Map<bigint, Account>();
@@ -30,6 +32,9 @@ export async function withOverdrawn(
   const mayLend = (code: number) => code === overdraftLimit || !BANK_CHART.has(code);
   for (const code of codes.filter((one) => mayLend(one) && balances.get(one)! > 0n))
     await scan(institution, day, code, (one) => isLimitId(one.id) && lenders.set(one.id, one));
+  // An institution may have had the code of the limits for accounts of its own.
+  const hasOrders = institution.version >= 3 && balances.has(overdraftInterest);
+  if (ifLent && lenders.size === 0 && !hasOrders) return sums;
   for (const code of owed) {
     const before = new Map(sums);
     const isWhole = await scan(institution, day, code, (account) => {
@@ -42,7 +47,7 @@ export async function withOverdrawn(
     });
     if (isWhole) continue;
     sums = before;
-    if (code === BorrowerCode.current) await moveNoted(institution, day, sums);
+    if (code === BorrowerCode.current && hasOrders) await moveNoted(institution, day, sums);
   }
   return sums;
 }
@@ -73,20 +78,16 @@ async function moveNoted(
   const work = { institution, present: await institution.present(), day };
   const strays = new Strays(institution, work.present, day);
   move(sums, overdraftLimit, BorrowerCode.current, sums.get(overdraftLimit) ?? 0n);
-  await forAccountsAt(
-    institution,
-    { day, code: OverdraftCode.overdraftInterest },
-    async (accounts) => {
-      for await (const found of overdraftsAmong(work, accounts, strays)) {
-        const overdrafts = found.map(({ overdraft }) => overdraft);
-        for (const uses of await notedUses(
-          overdrafts,
-          overdrafts.map(() => day),
-        ))
-          move(sums, BorrowerCode.current, overdrawn, usedOn(uses, day));
-      }
-    },
-  );
+  await forAccountsAt(institution, { day, code: overdraftInterest }, async (accounts) => {
+    for await (const found of overdraftsAmong(work, accounts, strays)) {
+      const overdrafts = found.map(({ overdraft }) => overdraft);
+      for (const uses of await notedUses(
+        overdrafts,
+        overdrafts.map(() => day),
+      ))
+        move(sums, BorrowerCode.current, overdrawn, usedOn(uses, day));
+    }
+  });
 }
 
 /** Moves a debit balance from one code to another. */
