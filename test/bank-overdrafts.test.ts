@@ -261,6 +261,7 @@ describe('interest', () => {
     const [worked] = await bank.work();
     expect(worked).toMatchObject({ charges: 3, refusals: { count: 1 } });
     expect(worked!.refusals.first).toMatch(/overdraft: .* when the block is lifted/);
+    expect(worked!.refusals.named).toEqual([worked!.refusals.first]);
     const balances = () => Promise.all(all.map(async (one) => (await one.standing()).balance));
     expect(await balances()).toEqual([-1_004_00n, -1_004_00n, -1_000_00n]);
     await client.transfer(liftOf(frozen, { id: id() }));
@@ -421,6 +422,26 @@ it("the journal of an institution without limits reads no customer's account", a
   expect((await balanceSheet(bank.institution)).assets.lines).toContainEqual(
     expect.objectContaining({ code: 1141, amount: 4_90n }),
   );
+});
+
+it("an institution keeps its own use of the overdrafts' codes", async () => {
+  const bank = await bankOf([TERMS]);
+  const { institution, ledger } = bank;
+  const chart = [
+    { code: 9050, name: 'Other income', class: 'income' },
+    { code: 1141, name: 'Tax', class: 'liability' },
+  ];
+  const terms = [{ ...SAVINGS, from: '2024-01-28', codes: { ...SAVINGS.codes, tax: 1141 } }];
+  await openInstitution(client, parseCharter({ ...bank.file, terms, chart }));
+  const income = { id: id(), ledger, code: 9050 };
+  await client.createAccounts([income]);
+  await bank.pay(institution.own('cash'), income.id, 7_00n);
+  const one = await bank.customer(0n, 0n);
+  await bank.overdraw(one.accountId, 4_90n);
+  await bank.liveThrough(27);
+  const { equity, liabilities } = await balanceSheet(institution);
+  expect([equity.total, liabilities.lines]).toMatchObject([7_00n, [{ code: 2010 }]]);
+  expect(await message(one.set(1n))).toMatch(/^institution: .* 9050 as memo/);
 });
 
 describe("the day's work", () => {

@@ -54,8 +54,7 @@ export class Outcomes {
 
   refuse(of: Loan | Deposit | Overdraft, { message }: Error): void {
     if (of instanceof Overdraft) {
-      this.refusals.count += 1;
-      this.refusals.first ||= `customer ${of.party}, overdraft: ${message}`;
+      this.name(`customer ${of.party}, overdraft: ${message}`);
       return;
     }
     const { party, number } = of;

@@ -82,6 +82,14 @@ export const NEWER_CODES: readonly number[] = [
   ...Object.values(OverdraftCode),
 ];
 
+/** The class that an institution has given one of these holds, as does a deposit product's use of it. */
+export const OVERDRAFT_CODES: readonly number[] = Object.values(OverdraftCode);
+
+/** True for the bank's own codes whose class no chart can change. */
+export function isFixedCode(code: number): boolean {
+  return BANK_CHART.has(code) && !OVERDRAFT_CODES.includes(code);
+}
+
 /** No day has this page of the diary, so earlier releases never read it. */
 const CHART_PAGE = 0xffff_ffff;
 /** A change is made anew this often if others come between its read and its booking. */
@@ -107,8 +115,8 @@ export async function assertClasses(
 
 export function assertClass(role: CodeRole, charted: ChartCode | undefined): void {
   const needed = CODE_ROLES[role][1];
-  if (charted === undefined || (charted.class === needed && !BANK_CHART.has(charted.code))) return;
-  const why = BANK_CHART.has(charted.code)
+  if (charted === undefined || (charted.class === needed && !isFixedCode(charted.code))) return;
+  const why = isFixedCode(charted.code)
     ? "is one of the bank's own codes"
     : `has the class ${charted.class} in the chart, and needs ${needed}`;
   throw new BankError('bad_input', `codes.${role}: ${charted.code} ${why}; take another code`);
@@ -167,7 +175,7 @@ function chartFrom(entries: readonly Transfer[], terms: readonly Terms[]): Chart
   for (const [role, code] of codesIn(terms))
     chart.set(code, { code, name: CODE_ROLES[role][0], class: CODE_ROLES[role][1] });
   for (const { userData32: code, userData128, note } of recordsIn(entries)) {
-    const builtIn = BANK_CHART.get(code);
+    const builtIn = isFixedCode(code) ? BANK_CHART.get(code) : undefined;
     const codeClass = builtIn?.class ?? CODE_CLASSES[Number(userData128)];
     if (codeClass !== undefined)
       chart.set(code, { code, name: note?.text || (builtIn?.name ?? ''), class: codeClass });

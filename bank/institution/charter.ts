@@ -9,7 +9,14 @@ import { assertFits, assertRules, codesIn } from '../interest/deposit-product.ts
 import { COMPOUNDINGS, type PenaltyRule, POSTINGS } from '../interest/deposit-rules.ts';
 import { formatRate, parseRate } from '../interest/rate.ts';
 import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
-import { assertClass, BANK_CHART, type ChartCode, CODE_CLASSES, NEWER_CODES } from './chart.ts';
+import {
+  assertClass,
+  BANK_CHART,
+  type ChartCode,
+  CODE_CLASSES,
+  isFixedCode,
+  NEWER_CODES,
+} from './chart.ts';
 import { completed, type WrittenTerms } from './left-out.ts';
 
 /** The file of `bank open` says this of an institution. */
@@ -155,7 +162,10 @@ export function parseCharter(json: unknown): Charter {
   for (const [i, one] of terms.entries()) assertFits(`terms.${i}.`, one, terms.slice(0, i));
   chart?.forEach(checkCode);
   for (const [role, code] of codesIn(terms))
-    assertClass(role, BANK_CHART.get(code) ?? chart?.find((one) => one.code === code));
+    assertClass(
+      role,
+      isFixedCode(code) ? BANK_CHART.get(code) : chart?.find((one) => one.code === code),
+    );
   return {
     ledger: {
       number: ledger,

@@ -5,7 +5,7 @@ import { OwnCode } from '../basics/chart.ts';
 import { codesIn } from '../interest/deposit-product.ts';
 import type { Terms } from '../interest/terms.ts';
 import { refuse } from '../schedule/agreement.ts';
-import { BANK_CHART, chartOf } from './chart.ts';
+import { BANK_CHART, chartOf, isFixedCode } from './chart.ts';
 import type { Institution } from './institution.ts';
 
 /** Cash will do, as for a portfolio that was bought. */
@@ -14,7 +14,8 @@ export async function assertAgainst(institution: Institution, code: number): Pro
   const todo = "add one for the migration to the chart with 'evenkeel bank open'";
   if (!['asset', 'liability', 'equity'].includes(chart.get(code)?.class ?? ''))
     refuse('against', `${code} is no code of an asset, a liability or equity; ${todo}`);
-  if ((BANK_CHART.has(code) && code !== OwnCode.cash) || code === blockAccount(1).code)
+  const isBanks = isFixedCode(code) || chart.get(code) === BANK_CHART.get(code);
+  if ((isBanks && code !== OwnCode.cash) || code === blockAccount(1).code)
     refuse('against', `${code} is one of the bank's own codes; ${todo}`);
   const user = terms.find((one) => codesIn([one]).some(([, used]) => used === code));
   if (user !== undefined)

@@ -16,6 +16,7 @@ import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { assertOpen } from '../customers/closed.ts';
 import { assertParty, findCurrent, idsTaken } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
+import { BANK_CHART, chartOf, OVERDRAFT_CODES } from '../institution/chart.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { needVersion3 } from '../institution/version.ts';
 import { termsOn } from '../interest/terms.ts';
@@ -104,7 +105,7 @@ async function book(institution: Institution, asked: NewOverdraft): Promise<bool
   if (limit === funds.limit && product === null && id === undefined) return false;
   assertOpen('customer', account);
   const change = await checkedChange(institution, funds, limit);
-  if (product !== null) await needVersion3(institution);
+  if (product !== null) await assertCharted(institution).then(() => needVersion3(institution));
   if (lender === undefined) await createLender(institution, account);
   if (product !== null) {
     const made = Overdraft.newAccount(institution, account.id, product, present.today);
@@ -118,6 +119,16 @@ async function book(institution: Institution, asked: NewOverdraft): Promise<bool
   const results = await sendOnce(institution, once, [head, mark, change], 1);
   const isOvertaken = !isChainDone(results) && /^exists($|_with)/.test(reasonOf(results));
   return !isOvertaken && isWithinLimits(WHAT, head.id, results) ? true : null;
+}
+
+async function assertCharted(institution: Institution): Promise<void> {
+  const chart = await chartOf(institution);
+  for (const { code, class: needed } of OVERDRAFT_CODES.map((one) => BANK_CHART.get(one)!))
+    if (chart.get(code)?.class !== needed)
+      throw new BankError(
+        'bad_input',
+        `institution: overdrafts need the code ${code} as ${needed}; move its balances to another code, and give it that class with 'evenkeel bank open'`,
+      );
 }
 
 async function fundsOf(institution: Institution, party: bigint): Promise<Funds> {

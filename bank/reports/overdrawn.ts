@@ -43,7 +43,7 @@ export async function withOverdrawn(
       const limit = lender === undefined ? 0n : debitBalance(lender);
       move(sums, lender?.code ?? code, code, limit);
       const used = debitBalance(account) + limit;
-      if (used > 0n) move(sums, code, overdrawn, used);
+      if (used > 0n && chart.get(overdrawn)?.class === 'asset') move(sums, code, overdrawn, used);
     });
     if (isWhole) continue;
     sums = before;
