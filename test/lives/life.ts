@@ -111,9 +111,9 @@ export class Life {
     const { from, until, amount, isPaid } = this.plan.garnishment;
     if (this.#day === from) {
       const { balance, interest } = await overdraftOf(this.own.institution, this.own.party);
-      // Interest can't be refused. Twelve days cost less than a fiftieth of the limit.
-      const own = balance - interest - this.plan.limit / 50n;
-      this.#kept = !isPaid || own < 0n ? 0n : own < amount ? own : amount;
+      // Interest beyond the limit comes first, as the manual says. Twelve days cost less than a fiftieth.
+      const kept = (balance < amount ? balance : amount) - interest - this.plan.limit / 50n;
+      this.#kept = isPaid && kept > 0n ? kept : 0n;
       await this.#both((one) => one.garnish(amount));
     }
     if (this.#day === until)
