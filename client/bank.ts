@@ -20,7 +20,7 @@ import { type CallOptions, checkedObject } from './options.ts';
 const READ = /^(Get|List|Preview|Resolve)/;
 /** These calls take time in proportion to the institution's size, and a retry may begin anew. */
 const LONG =
-  /^(CloseDay|CloseYear|GetLoanBook|ImportDeposits|ImportLoans|OpenInstitution|WorkDays)$/;
+  /^(CloseDay|CloseYear|GetLoanBook|GetReport|ImportDeposits|ImportLoans|OpenInstitution|WorkDays)$/;
 const LONG_MS_MAX = 3_600_000;
 
 export function bankCalls(calls: Calls): BankCalls {

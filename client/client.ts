@@ -150,8 +150,8 @@ export class EvenkeelClient {
    * Makes the calls of the service Bank. A refusal by the bank is an answer whose `ok` is false. Each
    * call is retried as it is, so an order is booked once under its id.
    *
-   * Seven calls take time in proportion to the institution's size: `openInstitution`, `importLoans`,
-   * `importDeposits`, `closeDay`, `workDays`, `closeYear` and `getLoanBook`. Without `timeoutMs`, a server
+   * Eight calls take time in proportion to the institution's size: `openInstitution`, `importLoans`,
+   * `importDeposits`, `closeDay`, `workDays`, `closeYear`, `getReport` and `getLoanBook`. Without `timeoutMs`, a server
    * that answers pings may work on one for an hour, also beyond the retry window.
    *
    * @example
