@@ -1,7 +1,9 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { lockOf } from '../bank/deposits/posting.ts';
 import {
   balanceSheet,
+  closeAccount,
   closeDeposit,
   Deposit,
   depositStandingOf,
@@ -9,6 +11,7 @@ import {
   Institution,
   importDeposit,
   importDeposits,
+  LoanImport,
   type NewDeposit,
   openDeposit,
   openInstitution,
@@ -29,7 +32,7 @@ import {
   TransferFlag,
   voidOf,
 } from '../client/index.ts';
-import { FIRST, MIGRATION, refusal, SAVINGS, startBanks } from './bank-setup.ts';
+import { FIRST, MIGRATION, refusal, SAVINGS, startBanks, TERMS } from './bank-setup.ts';
 
 const { client, newBank } = await startBanks();
 /** 1,000.00 earn 1.00 a day. */
@@ -145,6 +148,34 @@ describe('a deposit that renews', () => {
     expect(await bank.pay(current, own, 1n)).toBe('credit_account_already_closed');
     await bank.goTo(10);
     expect(await standing()).toMatchObject({ balance: 700_00n + 1_00n + 2_80n, available: 0n });
+  });
+
+  it.each([
+    ['maturity', 33],
+    ['monthly', 32],
+  ])('pays out its interest after a creditor has had a part, posted %s', async (post, seizedOn) => {
+    const bank = await bankWith({ post });
+    const { own, current } = await bank.saver({ renew: 'principal', maturity: FIRST + 32 });
+    await bank.goTo(31);
+    const order = blockAmount({ ...bank.order(own), amount: 500_00n });
+    await client.transfer(order);
+    await bank.goTo(seizedOn);
+    await client.transfer(liftOf(order, { id: id() }));
+    expect(await bank.pay(own, bank.institution.own('cash'), 500_00n)).toBe('created');
+    const before = await bank.balance(current);
+    await bank.goTo(64);
+    expect(await bank.balance(own)).toBe(500_00n);
+    expect(await bank.balance(current)).toBeGreaterThanOrEqual(before + 16_00n);
+  });
+
+  it('gives nothing back on demand that was paid in while a block kept it open', async () => {
+    const bank = await bankWith();
+    const { own, current } = await bank.saver({ renew: 'all' });
+    await client.transfer(blockAmount({ ...bank.order(own), amount: 1_00n }));
+    await bank.goTo(5);
+    await bank.pay(bank.institution.own('cash'), own, 50_000_00n);
+    await bank.goTo(6);
+    expect(await bank.pay(own, current, 1n)).toBe('exceeds_credits');
   });
 
   it('pays nothing out while it is frozen, and loses nothing by that', async () => {
@@ -324,6 +355,54 @@ describe('the lock', () => {
     expect(await bank.pay(current, left.account('principal'), 1n)).toMatch('closed');
     await bank.goTo(6);
   });
+
+  /** Leaves what a kill between an opening's two calls does. */
+  async function brokenOff() {
+    const bank = await bankWith();
+    const { party, accountId } = await bank.customer(1_000_00n);
+    const term = { number: 1, product: TERM.product, maturity: FIRST + 5 };
+    const contract = { ...term, firstDay: FIRST, fixedRate: 360_000, hasSpareCurrent: false };
+    const left = new Deposit(bank.institution, party, contract);
+    await client.createAccounts(left.newAccounts);
+    const cash = bank.institution.own('cash');
+    return {
+      ...{ bank, party, left },
+      spend: () => bank.pay(accountId, cash, 1n),
+      payIn: () => bank.pay(cash, left.account('principal'), 1n),
+      repeat: () => refusal(openDeposit(bank.institution, { ...term, party, amount: 1_000_00n })),
+    };
+  }
+
+  it('is named by the check if an empty opening broke off, which is shown as such', async () => {
+    const { bank, party, payIn, repeat } = await brokenOff();
+    const shown = async () =>
+      (await client.bank.getDeposit({ ledger: bank.ledger, customer: party, deposit: 1 })).deposit;
+    expect(await shown()).toMatchObject({ unopened: true });
+    await bank.close(0);
+    expect(await bank.wrong()).toEqual([expect.stringMatching(/deposit 1 of .* is not locked/)]);
+    await bank.goTo(2);
+    expect(await payIn()).toBe('credit_account_already_closed');
+    expect(await repeat()).toBe('done');
+    expect(await shown()).toMatchObject({ unopened: false, balance: '100000' });
+  });
+
+  it('is set by a repeat that is refused, and outlasts the maturity', async () => {
+    const { bank, party, spend, payIn, repeat } = await brokenOff();
+    await spend();
+    expect(await repeat()).toBe('insufficient_funds');
+    expect(await payIn()).toBe('credit_account_already_closed');
+    await closeAccount(bank.institution, { party });
+    await bank.goTo(6);
+    expect(await payIn()).toBe('credit_account_already_closed');
+  });
+
+  it('is taken off savings that were opened just before it was set', async () => {
+    const bank = await bankWith({ post: 'monthly' });
+    const { deposit, own, current } = await bank.saver({ maturity: undefined });
+    await client.transfer(lockOf(deposit));
+    await bank.goTo(1);
+    expect(await bank.pay(own, current, 1_000_00n)).toBe('created');
+  });
 });
 
 describe('an imported deposit', () => {
@@ -394,6 +473,54 @@ describe('an imported deposit', () => {
     expect(await importDeposit(bank.institution, asked, AGAINST)).toMatchObject({ isNew: true });
     expect((await depositStandingOf(begun)).ending).toMatchObject({ paidOut: 1_050_00n });
     await bank.goTo(33);
+  });
+
+  it('takes the day of its own file, whatever an earlier file has brought or begun', async () => {
+    const bank = await bankWith();
+    const [first, begun, second, third] = await Promise.all([1, 2, 3, 4].map(() => running()));
+    const bring = (key: string, ...rows: RunningDeposit[]) =>
+      importDeposits(bank.institution, rows, { ...AGAINST, key });
+    await bring('old', first!);
+    const send = vi.spyOn(client, 'createTransfers').mockRejectedValue(new Error('killed'));
+    await expect(bring('old', begun!)).rejects.toThrow('killed');
+    send.mockRestore();
+    await bank.goTo(3);
+    await bring('new', first!, second!);
+    expect(await bring('new', third!, { ...begun!, accrued: 46_00n })).toMatchObject([
+      { deposit: { contract: { firstDay: FIRST + 3 } } },
+      { message: expect.stringMatching(/^as-of: .* 2024-01-01/) },
+    ]);
+    expect(await bring('old', begun!)).toMatchObject([{ isNew: true }]);
+  });
+
+  it('may be repeated, as an opening may, after the customer has left', async () => {
+    const bank = await bankWith();
+    const { party, request, deposit } = await bank.saver();
+    const asked = await running({ party, number: 2 });
+    await closeDeposit((await importDeposit(bank.institution, asked, AGAINST)).deposit);
+    await closeDeposit(deposit);
+    await closeAccount(bank.institution, { party });
+    expect(await importDeposit(bank.institution, asked, AGAINST)).toMatchObject({ isNew: false });
+    expect(await openDeposit(bank.institution, request)).toMatchObject({ isNew: false });
+  });
+
+  it('is like a loan, whose repeat a closed account does not stop', async () => {
+    const bank = await newBank([TERMS], { chart: [MIGRATION] });
+    const { party, accountId } = await bank.customer(0n);
+    const schedule = { every: 1, step: 'months', method: 'equal-instalments', count: 3 } as const;
+    const loan = {
+      ...schedule,
+      party,
+      number: 1,
+      product: 1,
+      principal: 9_00n,
+      nextDue: FIRST + 9,
+    };
+    const importing = await LoanImport.against(bank.institution, MIGRATION.code);
+    await importing.book([loan]);
+    const flags = TransferFlag.pending | TransferFlag.closingDebit;
+    await bank.pay(accountId, bank.institution.own('cash'), 0n, { flags });
+    expect(await importing.check([loan])).toMatchObject([{ isKnown: true }]);
   });
 
   it('is refused with its field, and stops no other', async () => {

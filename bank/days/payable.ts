@@ -23,7 +23,7 @@ export class Payable {
   /** The accounts have these minor units, and the deposits these parts, by the code for accrued interest. */
   readonly #booked = new Map<number, bigint>();
   readonly #owed = new Map<number, bigint>();
-  /** So many term deposits had money at the cut, and lack their lock now. */
+  /** So many term deposits were there at the cut, and lack their lock now. */
   readonly #unlocked = { count: 0, first: '' };
 
   constructor(
@@ -55,8 +55,7 @@ export class Payable {
         add(this.#booked, account.code, -debitBalance(account));
     const found = await this.#strays.depositsAmong(accounts);
     for (const [deposit, account] of found) {
-      if (debitBalance(account) >= 0n || !lacksLock(deposit, account, this.#present.today))
-        continue;
+      if (!lacksLock(deposit, account, this.#present.today)) continue;
       this.#unlocked.count += 1;
       this.#unlocked.first ||= `deposit ${deposit.number} of customer ${deposit.party}`;
     }

@@ -102,17 +102,18 @@ export async function importDeposits(
         throw error;
       });
     });
+  const asOf = key === undefined ? undefined : (begunOn ?? present.today);
   await forEach((asked) =>
-    check(institution, { ...asked, asOf: asked.asOf ?? begunOn }, present, accounts),
+    check(institution, { ...asked, asOf: asked.asOf ?? asOf }, present, accounts),
   );
-  const first = results.find((one): one is ImportedDeposit => !(one instanceof BankError));
+  const first = deposits.find((_, i) => !(results[i] instanceof BankError));
   if (isDryRun || first === undefined) return results;
   const stale = staleDay(institution, present.today, 'an import', 0);
   if (stale !== null) throw stale;
   await needVersion3(institution);
   await createCoded(institution, [['migration', against]]);
   if (key !== undefined && begunOn === undefined)
-    await enterImport(institution, key, first.deposit.contract.firstDay);
+    await enterImport(institution, key, first.asOf ?? present.today);
   await forEach(async (asked, i) => {
     const { deposit: planned, isNew } = results[i] as ImportedDeposit;
     const deposit = await create(planned, asked, accounts);
@@ -149,14 +150,21 @@ async function check(
 ): Promise<ImportedDeposit> {
   const { party, number, product, start, maturity = null, fixedRate = null, renew } = asked;
   assertFigures(asked);
-  for (const id of currentIdsOf(institution, party)) assertOpen('customer', accounts.get(id));
   const account = accounts.get(depositIdOf(institution, party, number));
   const known = account && Deposit.of(institution, account);
   if (known) {
     assertSame(known, asked, start);
     const opening = (await openingsOf([known])).get(known);
     if (opening && opening.userData32 !== fingerprintOf(asked)) throw differs(known, 'amount');
-    return { deposit: known, isNew: opening === undefined };
+    if (opening) return { deposit: known, isNew: false };
+  }
+  for (const id of currentIdsOf(institution, party)) assertOpen('customer', accounts.get(id));
+  if (known) {
+    // It earns from its first day, so later figures would bring some interest twice.
+    const day = formatDay(known.contract.firstDay);
+    if (asked.asOf !== undefined && asked.asOf !== known.contract.firstDay)
+      refuse('as-of', `an import as of ${day} has begun this deposit; repeat that one first`);
+    return { deposit: known, isNew: true };
   }
   const firstDay = asked.asOf ?? present.today;
   const then = presentOn(institution, present, firstDay);

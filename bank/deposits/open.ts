@@ -48,7 +48,6 @@ export async function openDeposit(
   const { party, number, amount = 0n } = asked;
   assertValid(asked);
   const current = await loadCurrent(institution, party);
-  assertOpen('customer', current);
   const known = await Deposit.find(institution, party, number);
   if (known !== null) {
     assertSame(known, asked);
@@ -56,6 +55,9 @@ export async function openDeposit(
     if (opened?.userData128 === amount) return { deposit: known, isNew: false };
     if (opened !== undefined) throw differs(known, 'amount');
   }
+  assertOpen('customer', current);
+  // A call that broke off has left the account open. What has come since must not get the term's rate.
+  if (known !== null && known.contract.maturity !== null) await shut(known);
   const hasSpareCurrent = current.id !== currentIdsOf(institution, party)[0];
   const made =
     known ??
@@ -76,8 +78,6 @@ export async function openDeposit(
     );
   await (asked.renew ? needVersion3(institution) : institution.fixFirstDay());
   const deposit = await createDeposit(made, asked);
-  // What has come since a call broke off must not get the term's rate.
-  if (known !== null && maturity !== null) await shut(deposit);
   const [from, to] = [deposit.account('current'), deposit.account('principal')];
   const paid = () =>
     amount > 0n

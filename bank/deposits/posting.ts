@@ -22,6 +22,7 @@ import { termOn } from '../interest/deposit-term.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { type Charged, userDataOf } from '../loans/charged.ts';
 import { balanceOf } from '../loans/uncharged.ts';
+import { max, min } from '../schedule/size.ts';
 import type { Deposit } from './deposit.ts';
 import { amountOfTerm, balanceOn, type Reading } from './reading.ts';
 
@@ -89,10 +90,11 @@ function takenOf(reading: Reading, through: Day, added: bigint): bigint {
   const { deposit, principal, account, lock, opened } = reading;
   if (deposit.contract.renew !== 'principal' || account.flags & AccountFlag.debitsBlocked)
     return 0n;
-  const beyond = balanceOn(principal, through) + added - (opened ?? 0n);
+  // What a creditor has taken lowers the principal, and is not made up from the interest.
+  const kept = min(opened ?? 0n, amountOfTerm(reading, through));
+  const beyond = max(balanceOn(principal, through) - kept, 0n) + added;
   const free = balanceOf(principal) + added - account.debitsPending + (lock?.amount ?? 0n);
-  const taken = beyond < free ? beyond : free;
-  return taken > 0n ? taken : 0n;
+  return max(min(beyond, free), 0n);
 }
 
 /** Gives all postings of the days up to `last`, and the reading as it would be after them. */

@@ -32,6 +32,8 @@ export interface Ending {
 
 export interface DepositStanding {
   readonly today: Day;
+  /** Its opening or import was refused or broke off. A repeat completes it. */
+  readonly isUnopened: boolean;
   readonly balance: bigint;
   /** This much can be taken out now. A running term deposit has 0. */
   readonly available: bigint;
@@ -75,6 +77,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
   const next = postingDayAfter(contract, rules, posted.through + 1);
   return {
     today,
+    isUnopened: reading.opened === null && !hasEnded,
     balance,
     available: availableOf(account),
     rate: fixedRate ?? tierOf([{ above: 0n, rate }, ...rulesNow!.tiers], balance).rate,

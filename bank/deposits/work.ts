@@ -142,8 +142,8 @@ async function worksOf(
     if (reading.opened === null && !hasEnded) {
       if (!(account.flags & closed))
         return { transfers: shutOf(reading), once: null, isLast: false };
-      // A repeat of an import completes it, with the interest of all days since its figures.
-      if (deposit.contract.start !== undefined) return null;
+      // It stays locked for a repeat, which gives an import the interest of all days since its figures.
+      if (deposit.contract.start !== undefined || !hasEarnings(reading)) return null;
     }
     const due = duePostingsOf(reading, last, present.terms);
     const [posting = null] = due;
@@ -157,6 +157,9 @@ async function worksOf(
       unlock();
       const current = currents.find(({ id }) => id === deposit.account('current'));
       if (isLast) transfers.push(...payOutOf(reading, current, added));
+    } else if (deposit.contract.maturity === null && reading.opened !== null) {
+      // Savings may have been opened just before they were locked as unopened.
+      unlock();
     } else if (!hasEnded && (deposit.contract.maturity !== null || reading.lock !== null)) {
       const step = lockingOf(reading, due, added, present.today);
       if (step === 'wait') return null;
@@ -190,7 +193,9 @@ function lockingOf(
   if ((flags & BLOCKED) === 0) return moves || lacksLock(deposit, account, today) ? 'lock' : 'none';
   // The creditor of a blocked amount can be paid from a maturity on, so then only the rest is held.
   const isOpened = !(flags & closed) || (flags & amountBlocked && due.some((one) => one.renews));
-  if (isOpened && !(flags & debitsBlocked) && due.length > 0) return 'hold';
+  // Such an account takes payments, which are held too.
+  const isPaidIn = availableOf(account) > 0n && !lacksLock(deposit, account, today);
+  if (isOpened && !(flags & debitsBlocked) && (due.length > 0 || isPaidIn)) return 'hold';
   // A blocked account could not be closed again. The posting waits, and earns from its day all the same.
   if (flags & closed) return moves ? 'wait' : 'none';
   // The ledger refuses this lock, and so the work names the deposit.

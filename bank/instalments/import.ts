@@ -282,7 +282,7 @@ export class LoanImport {
       ? agreementOf(known, undrawn!)
       : agreementFor(institution, onDueDay(asked), presentOn(institution, present, asOf));
     const [usual, spare] = currentIdsOf(institution, party);
-    assertOpen('borrower', found.get(usual) ?? found.get(spare));
+    if (!known) assertOpen('borrower', found.get(usual) ?? found.get(spare));
     const loan =
       known ??
       new Loan(institution, party, {

@@ -43,6 +43,8 @@ interface OpenFlags extends Flags {
   readonly renew?: string | true;
 }
 
+const UNOPENED = 'not opened: repeat its opening or import, or close it';
+
 export function register(program: Command): void {
   const deposit = program.command('deposit');
   const withNumber = (name: string, otherwise: string) =>
@@ -208,6 +210,7 @@ async function show(deposit: Deposit, { json }: Flags): Promise<void> {
     [
       `${nameOf(deposit)} of ${deposit.institution.ledger.currency} on ${formatDay(standing.today)}`,
       `  ${termsText(deposit, standing)}`,
+      ...(standing.isUnopened ? [`  ${UNOPENED}`] : []),
       ...(renewedOn === null
         ? []
         : [`  renewed on ${formatDay(renewedOn)}, with grace until ${formatDay(graceUntil!)}`]),
@@ -240,7 +243,7 @@ async function list(institution: Institution, party: bigint, { json }: Flags): P
       facts.until ?? '',
       facts.rate,
       ...amounts,
-      state,
+      standing.isUnopened ? UNOPENED : state,
     ]);
   }
   if (!json)
@@ -261,6 +264,7 @@ function factsOf(deposit: Deposit, standing: DepositStanding) {
     until: dayText(standing.maturity),
     rate: formatRate(rate),
     isFixed: fixedRate !== null,
+    isUnopened: standing.isUnopened,
     balance,
     available,
     accrued,

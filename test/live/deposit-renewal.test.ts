@@ -1,6 +1,7 @@
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { SAVINGS, startBanks } from '../bank-setup.ts';
+import { SAVINGS, startBanks, TERMS } from '../bank-setup.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 import { lackOfRelease, RELEASE_0_4, unpackRelease } from './support/releases.ts';
@@ -50,4 +51,33 @@ it('stops a runner of release 0.4.0 once a deposit renews', async ({ skip }) => 
   expect(await balance(accountId)).toBe(0n);
   expect(await say('day run')).toMatch(/^0 /);
   expect(await balance(accountId)).toBe(1_005_00n);
+});
+
+it('changes nothing for a file that release 0.4.0 has entered', async ({ skip }) => {
+  const lack = lackOfRelease(RELEASE_0_4);
+  if (lack !== null) skip(lack);
+  const folder = tempFolder(defer);
+  const old = unpackRelease(RELEASE_0_4, join(folder, 'release'));
+  const full = [
+    { ...TERMS, lateFee: '15.00', graceDays: 3, early: 'last', rounding: 'nearest' },
+    { ...SAVINGS, tax: '25%', surcharges: ['5.5%'], tiers: [{ above: '100', rate: '40%' }] },
+  ];
+  const bare = ['2024-01-02', '2024-02-01'].flatMap((from) =>
+    [TERMS, SAVINGS].map((one) => ({ ...one, from })),
+  );
+  const file = { name: 'old', ledger: 9, scale: 2, timeZone: 'UTC', firstDay: '2024-01-01' };
+  const path = join(folder, 'bank.json');
+  writeFileSync(path, JSON.stringify({ ...file, terms: [...full, ...bare] }));
+  const say = async (release: readonly string[], ...words: string[]) => {
+    const flags = ['--servers', addresses[0]!, '--json'];
+    const command = new Command(defer, [...words, ...flags], {}, undefined, release);
+    expect((await command.ended).code, command.stderr).toBe(0);
+    return command.stdout;
+  };
+  expect(JSON.parse(await say(old, 'bank', 'open', path))).toMatchObject({ addedTerms: 6 });
+  await say(old, 'day', 'close', '2024-01-02', '--with-missed', '--institution', 'old');
+  const before = JSON.parse(await say(old, 'bank', 'open', path)) as object;
+  const again = JSON.parse(await say(EVENKEEL, 'bank', 'open', path)) as object;
+  expect(again).toEqual({ ...before, addedTerms: 0, changes: [] });
+  await say(old, 'bank', 'open', path);
 });

@@ -234,6 +234,7 @@ async function depositMessages(deposit: Deposit) {
       available: `${standing.available}`,
       accrued: `${standing.accrued}`,
       nextPostingDay: dayText(standing.nextPosting),
+      unopened: standing.isUnopened,
       renew,
       renewedDay: dayText(standing.renewedOn),
       graceUntil: dayText(standing.graceUntil),

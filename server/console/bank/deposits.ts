@@ -127,6 +127,7 @@ function kindOf({ until, renew, ending }: DepositInfo): string {
   return `term deposit until ${until}${renew && !ending ? renewal : ''}`;
 }
 
-function stateOf({ ending }: DepositInfo): Markup {
+function stateOf({ ending, unopened }: DepositInfo): Markup {
+  if (unopened) return badge('quiet', 'not opened');
   return ending === undefined ? badge('good', 'open') : badge('quiet', 'closed');
 }

@@ -29,7 +29,9 @@ export const RATE: Column = {
 };
 
 const TERMS =
-  /(^|_)(rate|term|fee|due|apr|dpd|emi|upb|type|method|status|count|every|until|ccy|tax)s?(_|$)|interest|principal|balance|amount|payment|instal|arrear|overdue|delinq|frequen|period|matur|margin|balloon|penalt|charge|accru|grace|amorti[sz]|product|currency|renew|roll_?over|variable|floating|zins|tilgung|laufzeit|währung|利|息|期|还款|币种/u;
+  /(^|_)(rate|term|fee|due|apr|dpd|emi|upb|type|method|status|count|every|until|ccy|tax)s?(_|$)|interest|principal|balance|amount|payment|instal|arrear|overdue|delinq|frequen|period|matur|margin|balloon|penalt|charge|accru|grace|amorti[sz]|product|currency|renew|roll_?over|variable|floating|fixed|bullet|compound|capitali[sz]|pay_?out|zins|tilgung|laufzeit|währung|利|息|期|还款|币种/u;
+/** A rate of 0 says something, since a contract without any follows its product. */
+const RATES = /%|rate|apr|zins|利率/i;
 const HARMLESS =
   /(^|_)(id|no|nr|number|ref|reference|code|age|dob|zip|iban|account|contract)$|name|address|street|post_?(al|code)|phone|mobile|birth|branch|officer|income|score/;
 const FIGURE =
@@ -103,8 +105,9 @@ export class Unread {
     for (const [place, isTerm] of this.#suspects) {
       if (this.#doubts.has(place)) continue;
       const cell = (cells[place] ?? '').replace(this.#signs, '').trim();
-      if (BLANK.test(cell) || /^[-0.,/ %]+$/.test(cell) || !(isTerm || FIGURE.test(cell))) continue;
-      this.#doubts.set(place, cells[place]!);
+      const isRate = cell.includes('0') && RATES.test(`${this.#names.get(place)}${cell}`);
+      if (BLANK.test(cell) || (/^[-0.,/ %]+$/.test(cell) && !isRate)) continue;
+      if (isTerm || FIGURE.test(cell)) this.#doubts.set(place, cells[place]!);
     }
   }
 

@@ -89,6 +89,11 @@ describe('a column that is not read', () => {
     ['Mensualité', '320.00'],
     ['Taux', '9'],
     ['Rhythmus', 'quarterly'],
+    ['APR', '0'],
+    ['Taux', '0.00%'],
+    ['is_fixed', 'N'],
+    ['bullet', 'Y'],
+    ['compounding', 'daily'],
   ])('stops the import as %s with %s, until it is ignored', async (name, cell) => {
     const lines = [`${HEAD},${name}`, '6,1.00,2026-03-15,', `${ROW},${cell}`];
     await expect(read(lines)).rejects.toThrow(`--ignore-column '${name}'`);
