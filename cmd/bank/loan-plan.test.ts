@@ -47,7 +47,7 @@ it('gives minor units as text, at any scale', async () => {
 it.each([
   '--count 0',
   '--count 601',
-  '--every 1y',
+  '--every 1x',
   '--every 0m',
   '--every 14d',
   '--principal 0',

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
+  AccountFlag,
   BALANCES_WORDS,
   RECORD_WORDS,
   TRANSFER_ROW_WORDS,
@@ -123,6 +124,12 @@ describe('responses of reads that protobufjs decodes', () => {
       ledger: 978,
       final: true,
       available: 0xffff_ffffn + 2n ** 32n - 3n,
+      flags: 0,
+    });
+    words[18] = AccountFlag.debitsBlocked;
+    expect(decode('GetAccountBalanceResponse', encodeAccountBalance(words))).toMatchObject({
+      available: 0n,
+      flags: AccountFlag.debitsBlocked,
     });
   });
 });
@@ -146,7 +153,8 @@ function shared(fields: RecordFields): Record<string, unknown> {
 function account(fields: RecordFields): Record<string, unknown> {
   const [id, debitsPending, debitsPosted, , creditsPosted] = fields.wide as bigint[];
   const rest = creditsPosted! - debitsPosted! - debitsPending!;
-  const available = rest > 0n ? rest : 0n;
+  const isShut = (fields.flags & (AccountFlag.closed | AccountFlag.debitsBlocked)) !== 0;
+  const available = rest > 0n && !isShut ? rest : 0n;
   return { ...shared(fields), id, ...balancesOf(fields.wide, 1), available };
 }
 
