@@ -95,11 +95,13 @@ async function oldBank() {
     if (day === 2) await repay(line, repayment);
     if (day === 3) await bank.pay(saver.accountId, savings.account('principal'), 500_00n);
     if (day === 7) await repay(lost, { ...repayment, id: id() });
-    await pay(1_00n);
+    if (day < 7) await pay(1_00n);
     await bank.close(day);
     if (day < 6) await bank.work();
   }
   const later = async () => {
+    // This comes after the due day 6, whose work is missing. Only before the horizon can that not be told.
+    await pay(1_00n);
     const fresh = await Institution.load(client, institution.ledger);
     const worked = (await bank.work(fresh)).map(({ totals, charges }) => ({ totals, charges }));
     const reports = [await balanceSheet(fresh, FIRST + 3), await profitAndLoss(fresh)];

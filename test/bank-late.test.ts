@@ -62,6 +62,18 @@ async function liveTo(institution: Institution, open: number, library = checkout
   expect((await library.checkDay(institution, FIRST + open - 1)).wrong).toEqual([]);
 }
 
+/** Gives the borrower one more loan, which is spent too. */
+async function another({ institution, send }: Awaited<ReturnType<typeof lent>>, asked: object) {
+  const { loan } = await checkout.openInstalmentLoan(institution, {
+    ...ASKED,
+    party: 7n,
+    ...asked,
+  });
+  await checkout.draw(loan, { id: id(), amount: ASKED.principal });
+  await send(-ASKED.principal);
+  return loan;
+}
+
 const paymentsOf = ({ payments }: LoanSchedule) =>
   payments.map(({ day, amount }) => `${day - FIRST}:${amount}`).join(' ');
 const unpaidOf = ({ instalments }: LoanSchedule) =>
@@ -89,7 +101,9 @@ describe('money that comes during the due day', () => {
   });
 
   it('is on time for work that was killed before its collections, and is resumed', async () => {
-    const { loan, send, to, institution } = await lent(LATE);
+    const first = await lent(LATE, { firstDue: FIRST + 5 });
+    const { send, to, institution } = first;
+    const loan = await another(first, { number: 2 });
     await to(4);
     await send(1_012_00n);
     await checkout.closeDay([institution], { day: FIRST + 4, withMissed: false });
@@ -105,19 +119,31 @@ describe('money that comes during the due day', () => {
     expect(await readSchedule(loan)).toMatchObject({ lateCharges: 0n, due: 0n });
   });
 
+  it.each([
+    [1_012_00n, false, '4:101200', 0n],
+    [1_012_00n, true, '4:101200', 0n],
+    [512_00n, false, '4:51200 5:50000', 25n],
+  ])('is on time if a repayment comes before the work: %d, %s', async (sent, paysIn, ...then) => {
+    const { loan, send, to, institution } = await lent(LATE);
+    await to(4);
+    await send(sent);
+    await checkout.closeDay([institution], { day: FIRST + 4, withMissed: false });
+    await send(1_012_00n - sent);
+    const repayment = { id: id(), amount: 1_012_00n, paysIn };
+    const preview = await checkout.previewRepayment(loan, repayment);
+    await repay(loan, repayment);
+    await Array.fromAsync(checkout.workDays(institution));
+    for (const one of [preview, await readSchedule(loan)])
+      expect([paymentsOf(one), one.lateCharges]).toEqual(then);
+    await reverseRepayment(loan, { id: id(), repaymentId: repayment.id });
+    expect(await standingOf(loan)).toMatchObject({ current: 1_012_00n, due: 1_012_00n });
+    await to(6);
+  });
+
   it("is not taken by another loan's instalment of the next day, nor counted twice", async () => {
-    const { loan, send, to, institution } = await lent({}, { firstDue: FIRST + 5 });
-    const others: Loan[] = [];
-    for (const number of [2, 3]) {
-      const opened = await checkout.openInstalmentLoan(institution, {
-        ...ASKED,
-        party: 7n,
-        number,
-      });
-      await checkout.draw(opened.loan, { id: id(), amount: ASKED.principal });
-      await send(-ASKED.principal);
-      others.push(opened.loan);
-    }
+    const first = await lent({}, { firstDue: FIRST + 5 });
+    const { loan, send, to, institution } = first;
+    const others = [await another(first, { number: 2 }), await another(first, { number: 3 })];
     await to(4);
     await send(1_500_00n);
     await checkout.closeDay([institution], { day: FIRST + 4, withMissed: false });
@@ -142,6 +168,22 @@ it('gives an instalment what a late charge has taken', async () => {
   expect((await checkout.profitAndLoss(institution)).income.lines).toContainEqual(
     expect.objectContaining({ code: 4020, amount: 15_00n }),
   );
+});
+
+it("takes no late charge from the money for another loan's instalment", async () => {
+  const first = await lent({ lateFee: '15.00' });
+  const { loan, send, to } = first;
+  const other = await another(first, { number: 2, firstDue: FIRST + 7 });
+  await to(5);
+  await send(1_012_00n + 1_021_00n);
+  await to(8);
+  expect(await readSchedule(other)).toMatchObject({ lateCharges: 0n, due: 0n });
+  expect(await feesOf(loan)).toEqual(['late-2024-01-05 1500 0 0 0']);
+  await send((await standingOf(loan)).due);
+  await to(9);
+  await send(15_00n);
+  await to(10);
+  expect(await feesOf(loan)).toEqual(['late-2024-01-05 1500 1500 0 0']);
 });
 
 it('quotes what ends an instalment loan on a later day', async () => {

@@ -31,10 +31,10 @@ export class Collecting {
   /** The ids of the principals of the loans that have terms of their own. */
   readonly #ownTerms = new Set<bigint>();
 
-  /** These are the ids of the principals of the loans that had arrears, and whose current accounts have money. */
+  /** These are the ids of the principals of the loans that had arrears, and whose current accounts may have money. */
   readonly #funded = new Set<bigint>();
-  /** Only a part of the loans was seen, so any may be among those. */
-  #isUnsure = false;
+  /** Resumed work has all loans that had arrears here, by borrower. */
+  #behind: Map<bigint, Loan[]> | undefined;
 
   /** `day` is the closed day. */
   constructor(institution: Institution, present: Present, day: Day, pace: WorkPace | undefined) {
@@ -81,8 +81,7 @@ export class Collecting {
    * their current accounts have money, and on all days if their product has rules for arrears.
    */
   async addArrears(accounts: readonly Account[]): Promise<void> {
-    const unpaid = accounts.filter((account) => debitBalance(account) > 0n);
-    const loans = unpaid.flatMap((account) => Loan.ofMemo(this.#institution, account) ?? []);
+    const loans = this.#inArrears(accounts);
     const funded = new Set(loans.length === 0 ? [] : await withFunds(loans));
     for (const loan of funded) this.#funded.add(loan.account('principal'));
     const strict = new Set(
@@ -95,11 +94,19 @@ export class Collecting {
     }
   }
 
-  /** Must precede `finish` if only a part of the loans was seen, since a borrower's lower numbers come first. */
+  /**
+   * Must precede `finish` if only a part of the loans was seen, since a borrower's lower numbers come
+   * first, and before them the money for any instalment of the closed day.
+   */
   async addLowerNumbers(): Promise<void> {
-    this.#isUnsure = await this.hasAny(LaterBorrowerCode.overdue);
-    const loans = [...this.#loans.values()].flatMap((byParty) => [...byParty.values()].flat());
-    const ids = loans.flatMap((loan) =>
+    const loans = () =>
+      [...this.#loans.values()].flatMap((byParty) => [...byParty.values()].flat());
+    this.#behind ??= await this.#findBehind();
+    for (const loan of loans().flatMap(({ party }) => this.#behind!.get(party) ?? [])) {
+      this.#funded.add(loan.account('principal'));
+      this.#add(loan);
+    }
+    const ids = loans().flatMap((loan) =>
       Array.from({ length: loan.number - 1 }, (_, i) =>
         numberedId(loan.account('principal'), -1 - i),
       ),
@@ -128,7 +135,7 @@ export class Collecting {
     await inParallel(batches, BATCHES_AT_ONCE, async (borrowers) => {
       for (const own of borrowers) own.sort((a, b) => a.number - b.number);
       const unpaid = borrowers.map((own) =>
-        own.filter((loan) => this.#isUnsure || this.#funded.has(loan.account('principal'))),
+        own.filter((loan) => this.#funded.has(loan.account('principal'))),
       );
       await this.#inTurn(unpaid, outcomes, async (some) => {
         // The next collection meets the same refusals, and reports them.
@@ -142,6 +149,21 @@ export class Collecting {
         }
       });
     });
+  }
+
+  async #findBehind(): Promise<Map<bigint, Loan[]>> {
+    const [code, loans] = [LaterBorrowerCode.overdue, [] as Loan[]];
+    if (await this.hasAny(code))
+      await forAccountsAt(this.#institution, { day: this.#day, code }, async (accounts) => {
+        loans.push(...this.#inArrears(accounts));
+        await this.#pace?.reads.wait(accounts.length);
+      });
+    return Map.groupBy(loans, ({ party }) => party);
+  }
+
+  #inArrears(memos: readonly Account[]): Loan[] {
+    const unpaid = memos.filter((account) => debitBalance(account) > 0n);
+    return unpaid.flatMap((account) => Loan.ofMemo(this.#institution, account) ?? []);
   }
 
   /** Serves the first loan of each borrower, then the second, and so on. */

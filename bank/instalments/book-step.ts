@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { formatId, type NewTransfer } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
+import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
 import {
@@ -31,6 +32,7 @@ import { readHistory } from './history.ts';
 import { type LoanSchedule, scheduleFrom } from './schedule.ts';
 import { courseAfter, type Reading, settle, stepsAfter } from './settle.ts';
 import { type NewStep, payoutIn } from './steps.ts';
+import { uncollectedOf } from './timely.ts';
 
 /** An order on an instalment loan. */
 export interface StepOrder {
@@ -46,6 +48,8 @@ export interface StepOrder {
   readonly needsVersion2?: boolean;
   /** So would those of release 0.4.0. */
   readonly needsVersion3?: boolean;
+  /** The order pays with money that the day's work would have collected as on time. */
+  readonly takesTimely?: boolean;
   /** The course stands at today. */
   readonly decide: (reading: Reading, course: Course) => NewStep | BankError;
   /** Gives the order's own transfers, which come before those that settle the loan, and after them. */
@@ -61,6 +65,11 @@ export async function readLoan(loan: Loan): Promise<Reading> {
   const recent = await readRecent(loan, history.version, present.today);
   const pricing = await pricingOf(loan, history.accruals, present.today);
   return { ...present, history, uncharged: recent, pricing, accounts: recent.accounts };
+}
+
+async function readFor(loan: Loan, { takesTimely }: StepOrder): Promise<Reading> {
+  const reading = await readLoan(loan);
+  return takesTimely ? { ...reading, timely: await uncollectedOf(reading) } : reading;
 }
 
 /** True if no step has come since the reading, whose parts are then of one state. */
@@ -80,7 +89,7 @@ export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Re
     };
   };
   return untilBooked(what, async () => {
-    const reading = await readLoan(loan);
+    const reading = await readFor(loan, order);
     const chain = chainOf(reading, order);
     if (chain instanceof BankError) {
       if (await isIdBooked(loan, head)) return again();
@@ -115,7 +124,7 @@ export function bookStep(loan: Loan, order: StepOrder): Promise<BookedOrder & Re
 /** Gives the schedule that the loan would have after the order, or throws the order's refusal. Nothing is booked. */
 export function previewStep(loan: Loan, order: StepOrder): Promise<LoanSchedule> {
   return untilBooked(order.what, async () => {
-    const read = await asAmended(loan.institution, await readLoan(loan));
+    const read = await asAmended(loan.institution, await readFor(loan, order));
     const reading = { ...read, revisedOn: Math.min(read.revisedOn, read.today) };
     const chain = chainOf(reading, order);
     if (!(chain instanceof BankError)) {
@@ -143,7 +152,7 @@ function needsRevision(reading: Reading, step: NewStep): boolean {
 /** True if the books lack version 3, and its rules matter to the loan after the step. */
 function needsAmendment(reading: Reading, step: NewStep): boolean {
   if (Number.isFinite(reading.amendedOn)) return false;
-  if (step.kind === 'waiver of fees' || termsNeedAmendment(reading)) return true;
+  if (step.kind === 'waiver of fees' || step.shares || termsNeedAmendment(reading)) return true;
   if (stepsAfter(reading, step).every(({ change }) => change === undefined)) return false;
   const amended = courseAfter({ ...reading, amendedOn: reading.today }, step);
   return !isDeepStrictEqual(amended.finish(), courseAfter(reading, step).finish());
@@ -168,9 +177,12 @@ function chainOf(
   const settled = stale ?? settle(reading, (course) => decide(reading, course))!;
   if (settled instanceof BankError) return settled;
   const { step, mark } = settled;
+  const isShare = ({ code }: NewTransfer) => code === TransferCode.feeShare;
   const members = [
+    // These are found by their place behind the mark.
+    ...settled.transfers.filter(isShare),
     ...(before?.(reading) ?? []),
-    ...settled.transfers,
+    ...settled.transfers.filter((one) => !isShare(one)),
     ...(after?.(reading, step) ?? []),
   ];
   const current = accounts.find(({ id }) => id === loan.account('current'))!;

@@ -10,6 +10,7 @@ import { BorrowerCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused, unseen } from '../basics/error.ts';
+import { inParallel } from '../basics/in-parallel.ts';
 import type { Present } from '../institution/institution.ts';
 import { enterVersion3, termsNeedAmendment } from '../institution/version.ts';
 import { isRefusal } from '../loans/charge.ts';
@@ -23,13 +24,15 @@ import { pricingOf } from './accruals.ts';
 import { isCurrent, readLoan } from './book-step.ts';
 import { completed, lastDayOf, readNewestSteps, replay } from './history.ts';
 import { memoTransfer, type Reading, type Settlement, settle } from './settle.ts';
+import { mostBesideOthers } from './spare.ts';
 import { STEP_AMOUNT_MAX, standingIn, userDataOfStep } from './steps.ts';
-import { hasCollectedSince, timelyMoneyOf } from './timely.ts';
+import { ACCOUNTS_AT_ONCE, timelyMoneyOf } from './timely.ts';
 
 /** Says whether a step was booked for a loan, or why none can be. */
 export type Collected = boolean | BankError;
 
-type Plan = (reading: Reading) => Settlement | BankError | null;
+type Planned = Settlement | BankError | null;
+type Plan = (reading: Reading) => Promise<Planned>;
 
 const WHAT = 'the collection';
 
@@ -44,7 +47,9 @@ export async function collect(loans: readonly Loan[], day: Day): Promise<Collect
   const readings = await readLoans(loans);
   if (readings.some(needsAmendment) && (await enterVersion3(loans[0]!.institution)))
     return collect(loans, day);
-  const collected = await book(readings, (reading) => collectionOf(reading, day));
+  const collected = await book(readings, async (reading) =>
+    collectionOf(reading, day, await mostBesideOthers(reading, day)),
+  );
   return collected.map((outcome, i) => uncollectable(readings[i]!) ?? outcome);
 }
 
@@ -58,11 +63,11 @@ export async function collectTimely(loans: readonly Loan[], day: Day): Promise<C
   const isAmended = Number.isFinite(readings[0]!.amendedOn);
   if (money.size > 0 && !isAmended && (await enterVersion3(loans[0]!.institution)))
     return collectTimely(loans, day);
-  return book(readings, (reading) => {
-    const most = isAmended ? money.get(reading.history.loan) : undefined;
-    // Another runner may have been first.
-    const isDone = most === undefined || hasCollectedSince(reading.history, day);
-    return isDone ? null : collectionOf(reading, day, most);
+  return book(readings, async (reading) => {
+    // Another runner or a repayment may have been first.
+    const left = readings.includes(reading) ? money : await timelyMoneyOf([reading], day);
+    const most = left.get(reading.history.loan);
+    return isAmended && most !== undefined ? collectionOf(reading, day, most) : null;
   });
 }
 
@@ -76,7 +81,10 @@ function needsAmendment(reading: Reading): boolean {
 
 async function book(readings: readonly Reading[], plan: Plan): Promise<Collected[]> {
   const loans = readings.map(({ history }) => history.loan);
-  const settlements = readings.map(plan);
+  const settlements: Planned[] = [];
+  await inParallel([...readings.keys()], ACCOUNTS_AT_ONCE, async (i) => {
+    settlements[i] = await plan(readings[i]!);
+  });
   const memos: NewAccount[] = [];
   const chains = settlements.map((settled, i) => {
     if (settled === null || settled instanceof BankError) return [];
@@ -125,7 +133,7 @@ function uncollectable(reading: Reading): BankError | null {
 function collectAlone(loan: Loan, plan: Plan): Promise<Collected> {
   return untilBooked<Collected>(WHAT, async () => {
     const reading = await readLoan(loan);
-    const settled = plan(reading);
+    const settled = await plan(reading);
     if (settled === null) return false;
     if (settled instanceof BankError)
       return (await isCurrent(reading)) ? postponed(reading, settled) : null;
@@ -206,7 +214,7 @@ async function readLoans(loans: readonly Loan[]): Promise<Reading[]> {
   });
 }
 
-function collectionOf(reading: Reading, day: Day, most = STEP_AMOUNT_MAX): ReturnType<Plan> {
+function collectionOf(reading: Reading, day: Day, most = STEP_AMOUNT_MAX): Planned {
   const { history, accounts, today } = reading;
   const { loan, steps } = history;
   const bookedOn = lastDayOf(history);
@@ -215,7 +223,7 @@ function collectionOf(reading: Reading, day: Day, most = STEP_AMOUNT_MAX): Retur
   const current = accounts.find(({ id }) => id === loan.account('current'))!;
   const settled = settle(reading, ({ payable }, isBehind) => {
     const then = day === today ? payable : replay(history, reading, steps, day).course.payable;
-    const amount = [then, payable, most].reduce(min, availableOf(current));
+    const amount = [then, payable, most, STEP_AMOUNT_MAX].reduce(min, availableOf(current));
     return amount > 0n || isBehind ? { kind: 'collection', day, amount } : null;
   });
   if (settled === null || settled instanceof BankError) return settled;

@@ -102,9 +102,9 @@ export function replay(
   };
   const first = resumed?.day ?? (draw?.kind === 'draw' ? draw.day : agreement.start);
   const course = new Course(agreement, rates, first, principal ?? draw?.amount ?? 0n, beginning);
-  const counting = standing.filter(
-    (one) => one !== resumed && one.day <= day && !(one.change && isAhead(one)),
-  );
+  const counting = standing
+    .flatMap(partsOf)
+    .filter((one) => one !== resumed && one.day <= day && !(one.change && isAhead(one)));
   const payments: Payment[] = [];
   for (const step of counting.sort((a, b) => a.day - b.day)) {
     course.advanceTo(step.day);
@@ -117,6 +117,17 @@ export function replay(
   }
   course.advanceTo(day);
   return { course, payments };
+}
+
+/** A repayment with money that was there by a due day counts as two. */
+function partsOf(step: Step): Step[] {
+  const timely = isPayment(step) ? step.shares?.[0] : undefined;
+  if (timely === undefined) return [step];
+  const { change: _, ...payment } = step;
+  return [
+    { ...payment, day: timely.key, amount: timely.amount },
+    { ...step, amount: step.amount - timely.amount },
+  ];
 }
 
 /** Applies a step of the course's present day, and gives what a payment has paid. */

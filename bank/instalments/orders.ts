@@ -95,7 +95,7 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
     userData32: day ?? 0,
   };
   const decide = (
-    { history: { steps }, accounts, today }: Reading,
+    { history: { steps }, accounts, today, timely }: Reading,
     { payOff }: Course,
   ): NewStep | BankError => {
     if (claimIn(loan, accounts) !== null) return { kind: 'recovery', day: today, amount };
@@ -114,6 +114,7 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
         day: day ?? today,
         amount,
         ...change,
+        ...(timely && { shares: [{ ...timely, amount: min(timely.amount, amount) }] }),
       }
     );
   };
@@ -124,7 +125,8 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
   const graceMs = day === undefined ? GRACE_MS : 0;
   const mayFollowWriteOff = day === undefined;
   const needsVersion2 = lowersInstalment === true;
-  return { what, head, note, graceMs, mayFollowWriteOff, needsVersion2, decide, before };
+  const rules = { graceMs, mayFollowWriteOff, needsVersion2, takesTimely: day === undefined };
+  return { what, head, note, ...rules, decide, before };
 }
 
 /** A collection can be reversed too, by the id that the loan's standing lists. */

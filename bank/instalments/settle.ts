@@ -12,11 +12,13 @@ import { balanceOf, type Uncharged } from '../loans/uncharged.ts';
 import { markOf } from '../loans/version.ts';
 import { INCOME_OF_DEBT, refundTransfers, waivedTransfer } from '../loans/waiver.ts';
 import type { Course, Debts } from '../schedule/course.ts';
+import type { Share } from '../schedule/fees.ts';
 import type { Earnings } from '../schedule/lateness.ts';
 import { accrualTransfer } from './accruals.ts';
 import { ratesOf } from './agreement.ts';
 import { type History, lastDayOf, replay, take } from './history.ts';
 import {
+  isPayment,
   type NewStep,
   principalCheckOf,
   rowsOfFigures,
@@ -33,6 +35,8 @@ export interface Reading extends Present {
   readonly pricing: Pricing;
   /** These are the current account, that for fees, and the memo accounts that exist. */
   readonly accounts: readonly Account[];
+  /** An order that `takesTimely` is told of this money, which was there by the due day in its key. */
+  readonly timely?: Share | undefined;
 }
 
 export interface Settlement {
@@ -86,7 +90,8 @@ export function settle(
   const step = decide(course, isBehind && course.payOff > 0n);
   if (step === null || step instanceof BankError) return step;
   const after = stepsAfter(reading, step);
-  if (step.day === today && !REPLAYED.includes(step.kind)) take(course, after.at(-1)!);
+  const isOfToday = step.day === today && !(isPayment(step) && step.shares);
+  if (isOfToday && !REPLAYED.includes(step.kind)) take(course, after.at(-1)!);
   else course = courseAfter(reading, step);
   const accrual = accrualOf(reading, after, course);
   const isChanged = standingIn(after).some(({ change }) => change !== undefined);

@@ -49,7 +49,10 @@ export interface NewStep {
   readonly change?: Change;
   /** An import has this in the rows that follow its mark. Its amount is all principal. */
   readonly imported?: Imported;
-  /** A refund has these in the rows that follow its mark, and so has a waiver of fees from version 3 on. */
+  /**
+   * A refund has these in the rows that follow its mark, and so has a waiver of fees from version 3 on.
+   * A repayment may have one, whose key is a due day: so much of it was there by then, and counts from then.
+   */
   readonly shares?: readonly Share[];
 }
 

@@ -402,6 +402,7 @@ export class Course {
     const feesFirst = this.#agreement.repayment[0] === 'fees';
     let left = feesFirst ? this.#payFees(amount, !this.#isAmended) : amount;
     left = this.#payDue(left);
+    left = this.#payFees(left, !this.#isAmended);
     left = this.#payFees(left, true);
     if (left > 0n) this.#payEarly(left);
     this.#limitSuspended();

@@ -158,7 +158,10 @@ export const TransferCode = {
   feeRefund: 46,
   /** Gives a fee that was paid back to the current account. `userData128` is the refund's id. */
   feeRefunded: 47,
-  /** Follows the mark of a waiver or refund, with its amount for the fee whose key is in `userData32`. */
+  /**
+   * Follows the mark of a waiver or refund, with its amount for the fee whose key is in `userData32`, and
+   * that of a repayment, with its amount that counts from the due day there.
+   */
   feeShare: 48,
   /** Takes what has paid late charges to an instalment, by way of the fee income. */
   shifted: 49,
