@@ -339,6 +339,19 @@ it("the day's work names all that a closed account keeps it from paying", async 
   expect(await bank.balance(accountId)).toBeGreaterThan(0n);
 });
 
+it("the day's work names an instalment whose money a block of debits keeps", async () => {
+  const bank = await withCustomer();
+  const { institution, party } = bank;
+  const { loan } = await openInstalmentLoan(institution, { ...LOAN, party });
+  await draw(loan, { id: id(), amount: LOAN.principal });
+  await client.transfer(block({ ...bank.order(), sides: 'debits' }));
+  await bank.liveThrough(LOAN.every - 2);
+  await bank.close(LOAN.every - 1);
+  expect((await bank.work())[0]!.refusals.named).toEqual([
+    expect.stringMatching(/^borrower \d+, loan 1: .* free of its block/),
+  ]);
+});
+
 it.each(['blocked for debits', 'closed'])(
   'nothing is available on an account that is %s',
   async (how) => {

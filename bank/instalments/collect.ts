@@ -119,14 +119,21 @@ export async function withFunds(loans: readonly Loan[]): Promise<Loan[]> {
   return loans.filter((_, i) => funded.has(ids[i]!));
 }
 
+/** Names what a closed account keeps unpaid, or a block of debits although the money is there. */
 function uncollectable(reading: Reading): BankError | null {
   const { history, accounts, today } = reading;
   const { loan, steps } = history;
   const current = accounts.find(({ id }) => id === loan.account('current'))!;
-  if (!(current.flags & AccountFlag.closed)) return null;
+  const isClosed = (current.flags & AccountFlag.closed) !== 0;
+  const isFrozen =
+    (current.flags & AccountFlag.debitsBlocked) !== 0 && availableOf({ ...current, flags: 0 }) > 0n;
+  if (!isClosed && !isFrozen) return null;
   const { payable } = replay(history, reading, steps, today).course;
-  const text = `${loan.institution.amountText(payable)} are due, and are collected when the current account is opened again`;
-  return payable === 0n ? null : new BankError('account_closed', text);
+  if (payable === 0n) return null;
+  const text = `${loan.institution.amountText(payable)} are due, and are collected when the current account`;
+  return isClosed
+    ? new BankError('account_closed', `${text} is opened again`)
+    : new BankError('account_blocked', `${text} is free of its block`);
 }
 
 /** The batch has met another runner or a customer's order. */
