@@ -181,9 +181,10 @@ describe('a deposit that renews', () => {
   it('pays nothing out while it is frozen, and loses nothing by that', async () => {
     const bank = await bankWith();
     const asked = { renew: 'principal', maturity: FIRST + 20 } as const;
-    const { own, current } = await bank.saver(asked);
+    const { own, current, deposit } = await bank.saver(asked);
     const order = block({ ...bank.order(own), sides: 'debits' });
     await client.transfer(order);
+    expect((await depositStandingOf(deposit)).closing).toBeNull();
     await bank.close(22);
     const refusals = (await bank.work()).flatMap(({ refusals }) => refusals.first || []);
     expect(refusals).toEqual([expect.stringMatching(/deposit 1: the interest .* block is lifted/)]);

@@ -1,4 +1,4 @@
-import { formatId, type NewTransfer } from '../../client/index.ts';
+import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { BankError, refused } from '../basics/error.ts';
@@ -17,8 +17,8 @@ import {
   transfersOfPosting,
   unlockOf,
 } from './posting.ts';
-import { type ClosingPreview, quoteOf, termsOfTerm } from './quote.ts';
-import { BLOCKED, type Reading, readDeposit } from './reading.ts';
+import { type ClosingPreview, obstacleToClosing, quoteOf, termsOfTerm } from './quote.ts';
+import { type Reading, readDeposit } from './reading.ts';
 import { type Ending, endingOf, postingsOf } from './standing.ts';
 import { send, workAlone } from './work.ts';
 
@@ -99,7 +99,8 @@ async function checkedQuoteOf(
     throw refused(WHAT, [{ status: 'debit_account_already_closed' }]);
   const stale = staleDay(institution, present.today, WHAT, 0);
   if (stale !== null) throw stale;
-  if (!hasEnded) assertFree(reading);
+  const obstacle = hasEnded ? null : obstacleToClosing(reading);
+  if (obstacle !== null) throw obstacle;
   const posted = contract.maturity === null ? [] : await postingsOf(deposit);
   const quote = quoteOf(reading, posted, present, penalty);
   if (hasEnded) return { ...quote, paidOut: quote.interest - quote.tax };
@@ -131,20 +132,6 @@ async function payWhatIsOwed(
   const paid = await Array.fromAsync(client.statement(deposit.account('interestDue'), query));
   const paidOut = paid.reduce((sum, { amount }) => sum + amount, 0n);
   return { day: await dayOfBooking(institution, unit, from), penalty: 0n, paidOut, isNew };
-}
-
-function assertFree({ deposit, account, lock }: Reading): void {
-  const name = `deposit ${deposit.number} of customer ${formatId(deposit.party)}`;
-  if (account.flags & BLOCKED)
-    throw new BankError(
-      'account_blocked',
-      `deposit: ${name} is blocked; ask again when the block is lifted`,
-    );
-  if (account.debitsPending + account.creditsPending > (lock?.amount ?? 0n))
-    throw new BankError(
-      'refused',
-      `deposit: ${name} has pending transfers; post or void them first`,
-    );
 }
 
 /** The exact amount fails if money has left since the read, and the sweep takes what has come. */

@@ -1,4 +1,6 @@
+import { formatId } from '../../client/index.ts';
 import type { Day } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
 import { divide } from '../interest/accrual.ts';
 import { contractOn, rateOf } from '../interest/deposit-interest.ts';
@@ -7,7 +9,7 @@ import { type Terms, termsOn } from '../interest/terms.ts';
 import { balanceOf } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingsUpTo } from './posting.ts';
-import { amountOfTerm, type Reading } from './reading.ts';
+import { amountOfTerm, BLOCKED, type Reading } from './reading.ts';
 import type { Ending, PostedInterest } from './standing.ts';
 
 /** Closing a deposit on the open day books this. */
@@ -42,6 +44,21 @@ export function quoteOf(
   const kept = penalty ?? penaltyOf(after, [...posted, ...coming], terms, today);
   const paidOut = balanceOf(after.principal) - kept;
   return { day: today, interest, tax, penalty: kept, paidOut };
+}
+
+/** Gives the refusal of a closing that a block or a hold stands in the way of. */
+export function obstacleToClosing({ deposit, account, lock }: Reading): BankError | null {
+  const name = `deposit ${deposit.number} of customer ${formatId(deposit.party)}`;
+  if (account.flags & BLOCKED)
+    return new BankError(
+      'account_blocked',
+      `deposit: ${name} is blocked; ask again when the block is lifted`,
+    );
+  if (account.debitsPending + account.creditsPending <= (lock?.amount ?? 0n)) return null;
+  return new BankError(
+    'refused',
+    `deposit: ${name} has pending transfers; post or void them first`,
+  );
 }
 
 /** Gives the last day on which a deposit that has renewed by this day closes without a penalty. */

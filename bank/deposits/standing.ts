@@ -9,7 +9,7 @@ import { isCharge } from '../loans/charged.ts';
 import { balanceOf } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingsUpTo } from './posting.ts';
-import { type ClosingPreview, endOfGrace, quoteOf } from './quote.ts';
+import { type ClosingPreview, endOfGrace, obstacleToClosing, quoteOf } from './quote.ts';
 import { amountOfTerm, isClosing, readDeposit } from './reading.ts';
 
 const POSTING_MEMBERS_MAX = 16n;
@@ -51,7 +51,7 @@ export interface DepositStanding {
   /** That term began on this day by a renewal, and closing it is free up to `graceUntil`. Both are null in the first. */
   readonly renewedOn: Day | null;
   readonly graceUntil: Day | null;
-  /** Closing it today would book this, unless a block refuses it. Null once it has ended. */
+  /** Closing it today would book this. Null once it has ended, and while a block or hold would refuse that. */
   readonly closing: ClosingPreview | null;
 }
 
@@ -88,7 +88,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
     maturity: term.maturity,
     renewedOn: term.isRenewed ? term.start : null,
     graceUntil: endOfGrace(deposit, terms, day),
-    closing: hasEnded ? null : closing,
+    closing: hasEnded || obstacleToClosing(reading) !== null ? null : closing,
   };
 }
 

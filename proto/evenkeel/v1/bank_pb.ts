@@ -790,7 +790,7 @@ export type DepositInfo = Message<"evenkeel.v1.DepositInfo"> & {
   graceUntil: string;
 
   /**
-   * What closing on the open day would book, unless a block refuses it. Not set once the deposit is closed.
+   * What closing on the open day would book. Not set once the deposit is closed, or while a block or hold would refuse that.
    *
    * @generated from field: evenkeel.v1.DepositClosing closing = 16;
    */
