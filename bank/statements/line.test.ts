@@ -34,6 +34,16 @@ it("has words for the bank's bookings, and none for another transfer with their 
   expect(to(BigInt(BorrowerCode.principal))).toBeNull();
 });
 
+it('tells the refund of a fee from its taking back', () => {
+  const taken = { ...PAYMENT, code: TransferCode.feeRefunded, creditAccountId: account('feesDue') };
+  const given = {
+    ...taken,
+    debitAccountId: account('feesDue'),
+    creditAccountId: account('current'),
+  };
+  expect([given, taken].map(wordsOf)).toEqual(['Fee refunded', 'Refund of a fee taken back']);
+});
+
 it("prefers a note's value day to the business day, also once the note is erased", () => {
   const note = { erased: true, valueDay: '2026-01-31' };
   expect(valueDayOf({ ...PAYMENT, note }, 1, 1)).toBe('2026-01-31');

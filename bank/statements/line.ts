@@ -160,6 +160,9 @@ function plainCodeOf({ code, userData64 }: Booking): number {
 
 function plainWordsOf(booking: Booking): string | null {
   const account = bankAccountOf(booking);
+  const isTakenBack =
+    booking.code === TransferCode.feeRefunded && endOf(booking.creditAccountId) === account;
+  if (isTakenBack) return 'Refund of a fee taken back';
   return account === null ? null : WORDS[plainCodeOf(booking)]![account]!;
 }
 
