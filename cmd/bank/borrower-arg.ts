@@ -15,12 +15,17 @@ export function parseBorrower(text: string, field = 'borrower'): AccountArg {
   return parseAccount(field, text, 2n ** 64n - 1n);
 }
 
-export async function partyOf({ client, ledger }: Institution, arg: AccountArg): Promise<bigint> {
+/** `code` is that of the refusal if a name is another kind of account's. */
+export async function partyOf(
+  { client, ledger }: Institution,
+  arg: AccountArg,
+  code: BankError['code'] = 'loan_unknown',
+): Promise<bigint> {
   const id = await accountIdOf(client, arg, ledger.number, (named) => named >> 64n === arg.id);
   if (arg.id !== null) return arg.id;
   if (hasBankId(id, ledger.number, BorrowerCode.current)) return id >> 64n;
   throw new BankError(
-    'loan_unknown',
+    code,
     `${arg.field}: ${arg.name} is the name of account ${formatId(id)}, which is no ${arg.field}'s current account; give the party number`,
   );
 }

@@ -45,7 +45,7 @@ function overdraft(customer: string, limit: string | undefined, flags: Flags): P
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, flags);
     const { ledger } = institution;
-    const party = await partyOf(institution, arg);
+    const party = await partyOf(institution, arg, 'account_unknown');
     const request = { ...order, ledger: ledger.number, customer: party };
     const set = (text: string) =>
       done(client.bank.setOverdraft({ ...request, limit: parseAmount(text, ledger, 'limit') }));
