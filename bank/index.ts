@@ -1,4 +1,3 @@
-export { loansOf } from './arrears/borrower.ts';
 export { type Band, type LoanBook, loanBook } from './arrears/loan-book.ts';
 export {
   BorrowerCode,
@@ -67,6 +66,7 @@ export type { Renewal } from './interest/deposit-term.ts';
 export { formatRate, parseRate } from './interest/rate.ts';
 export type { LateRules, Terms } from './interest/terms.ts';
 export { Loan } from './loans/loan.ts';
+export { loansOf } from './loans/of-borrower.ts';
 export { openLoan } from './loans/open.ts';
 export type { Order, OrderNote, Receipt } from './loans/order.ts';
 export { dayOfOpening, dayOfOrder } from './loans/order-day.ts';

@@ -1,23 +1,10 @@
 import { formatId } from '../../client/index.ts';
-import { LOAN_NUMBER_MAX, numberedId } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
-import { principalIdsOf } from '../customers/current.ts';
-import type { Institution } from '../institution/institution.ts';
 import { termsOn } from '../interest/terms.ts';
 import { claimIn } from '../loans/claim.ts';
-import { Loan } from '../loans/loan.ts';
+import type { Loan } from '../loans/loan.ts';
+import { loansOf } from '../loans/of-borrower.ts';
 import { pastDueOf } from './past-due.ts';
-
-/** Gives all loans of a borrower, by number. */
-export async function loansOf(institution: Institution, party: bigint): Promise<Loan[]> {
-  // Another program may have opened the first loan with a number since the diary was read.
-  if (institution.version === 0) await institution.present();
-  const [usual, spare] = principalIdsOf(institution, party);
-  const numbers = institution.version === 0 ? 0 : LOAN_NUMBER_MAX;
-  const further = Array.from({ length: numbers }, (_, i) => numberedId(spare, i + 1));
-  const accounts = await institution.client.lookupAccounts([usual, spare, ...further]);
-  return accounts.flatMap((account) => Loan.of(institution, account) ?? []);
-}
 
 /**
  * Gives `in_arrears` if a loan of the borrower is further behind than the product of this one allows,

@@ -1,5 +1,4 @@
 import { type Account, ArchivedError, formatId } from '../../client/index.ts';
-import { loansOf } from '../arrears/borrower.ts';
 import { debitBalance } from '../basics/chart.ts';
 import { Deposit } from '../deposits/deposit.ts';
 import { readDeposit } from '../deposits/reading.ts';
@@ -8,6 +7,7 @@ import { readSchedule } from '../instalments/schedule.ts';
 import type { Institution } from '../institution/institution.ts';
 import { readCredit } from '../loans/credit.ts';
 import { findGrant } from '../loans/limit.ts';
+import { loansOf } from '../loans/of-borrower.ts';
 import { standingOfLine } from '../loans/standing.ts';
 import { nextVersion } from '../loans/version.ts';
 

@@ -1,9 +1,9 @@
 // A borrower's loans share one current account. A loan gives its own late charges back to an instalment
 // that lacks them (schedule/course.ts), but can't give them to another's. So it must not take that money.
 import { availableOf } from '../../client/index.ts';
-import { loansOf } from '../arrears/borrower.ts';
 import { debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
+import { loansOf } from '../loans/of-borrower.ts';
 import type { Course } from '../schedule/course.ts';
 import { max, min } from '../schedule/size.ts';
 import { type History, readHistory, replay } from './history.ts';
