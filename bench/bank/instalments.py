@@ -267,6 +267,12 @@ class Course:
     def fees(self) -> int:
         return sum(fee.owed() for fee in self.charges.values())
 
+    def late_charges(self) -> int:
+        return sum(fee.owed() for fee in self.fees_of(LATE_CHARGES))
+
+    def urgent(self) -> int:
+        return self.due("interest") + self.due("principal") + self.fees - self.late_charges()
+
     def charge(self, name: tuple, amount: int) -> None:
         if amount:
             self.charges.setdefault(name, Fee()).amount += amount
@@ -576,6 +582,7 @@ class Course:
             pay_fees(("fee",))
         for row in self.rows[: self.k]:
             fill(row, {debt: row.lacks(debt) for debt in row.owes}, False)
+        pay_fees(("fee",))
         pay_fees(FEES)
         ahead, waits = self.open_ones(), self.lacks_only_principal(money - sum(split.values()))
         for k in ahead if c.early == "next" else reversed(ahead):
@@ -589,12 +596,19 @@ class Course:
 
     def schedule(self) -> list[Instalment]:
         """Supposes that what is overdue is paid today, and all else on its due day."""
-        ahead = copy(self)
+        ahead = self.finished()[0]
+        return ahead.rows[: ahead.c.count]
+
+    def finished(self) -> tuple["Course", list[tuple[date, int]]]:
+        """Gives the course at its end, and what is asked for on each coming due day."""
+        ahead, asked = copy(self), []
         ahead.rows, ahead.suspense, ahead.charges = deepcopy((self.rows, self.suspense, self.charges))
         while ahead.k < ahead.c.count:
             ahead.pay(ahead.payable())
             ahead.advance_to(ahead.c.due(ahead.k))
-        return ahead.rows[: ahead.c.count]
+            if lack := ahead.due("interest") + ahead.due("principal"):
+                asked.append((ahead.day, lack))
+        return ahead, asked
 
 
 class Loan:
@@ -661,12 +675,29 @@ class Borrower:
         for loan in self.live():
             course = loan.course
             if self.current() > 0 and any(row.day == course.day for row in course.unpaid()):
-                late = sum(fee.owed() for fee in course.fees_of(LATE_CHARGES))
-                timely[loan] = self.collect(loan, course.payable() - late)
+                timely[loan] = self.collect(loan, course.payable() - course.late_charges())
         for loan in self.live():
             loan.course.advance_to(day)
-            if amount := timely.get(loan, 0) + self.collect(loan, loan.course.payable()):
+        for loan in self.live():
+            if amount := timely.get(loan, 0) + self.collect(loan, self.collectable(loan.course)):
                 print(f"collection,{loan.c.name},{day},{amount}")
+
+    def collectable(self, own: Course) -> int:
+        """Beside another loan, late charges get only what the instalments leave."""
+        courses = [loan.course for loan in self.live()]
+        has_other = any(one is not own and one.pay_off() > one.late_charges() for one in courses)
+        if not own.late_charges() or not has_other or self.current() == own.payable():
+            return own.payable()
+        left, later = self.current(), []
+        for course in courses:
+            asked = course.finished()[1]
+            left -= course.urgent() + sum(lack for _, lack in asked[:1])
+            later += asked[1:]
+        for _, lack in sorted(later, key=lambda one: one[0]):
+            if lack > left:
+                break
+            left -= lack
+        return min(own.payable(), own.urgent() + max(0, left))
 
     def collect(self, loan: Loan, wanted: int) -> int:
         day, amount = loan.course.day, wanted and min(wanted, self.current())
