@@ -1,6 +1,7 @@
 import { availableOf, currencyOf } from '../../client/amount.ts';
-import { AccountFlag, type Balances, type Ledger } from '../../client/index.ts';
+import type { Balances, Ledger } from '../../client/index.ts';
 import { jsonReplacer } from '../../client/json.ts';
+import { AccountFlag } from '../../client/types.ts';
 import { formatMoney } from './money.ts';
 
 /** Writes a value as one line of JSON, in which ids have the form that the command line takes. */
