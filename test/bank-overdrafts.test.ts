@@ -353,6 +353,9 @@ describe("a limit is not the customer's money", () => {
     expect([await close(leaving, ids), await close(leaving, ids)]).toEqual([true, true]);
     expect(await close(await withLimit(100_01n))).toBe(false);
     expect(await message(close(await bank.customer(5n, 5n)))).toMatch(/account close/);
+    const takenOver = await withLimit(0n);
+    await takenOver.set(2_000_00n);
+    expect(await message(close(takenOver))).toMatch(/account close/);
     for (const [spent, left] of [
       [93_00n, 0n],
       [600_00n, -500_00n],
@@ -515,6 +518,23 @@ describe("the day's work", () => {
     expect(await bank.work()).toMatchObject([
       { totals: [{ amount: 1_00n }], refusals: { count: 1 } },
     ]);
+  });
+
+  it('refuses a runner whose grant hides the accounts for interest', async () => {
+    const bank = await bankOf();
+    await (await bank.customer(0n, 1_000_00n)).spend(1_000_00n);
+    await bank.close(27);
+    const code = OverdraftCode.overdraftInterest;
+    const codes = [
+      { first: 1, last: code - 1 },
+      { first: code + 1, last: 65_535 },
+    ];
+    const limited = await clientOf('limited', ['reader', 'writer'], { codes });
+    const work = Array.fromAsync(
+      workDays(await Institution.load(limited, bank.institution.ledger)),
+    );
+    expect(await message(work)).toMatch(/code 1140 can't be read/);
+    expect(await bank.work()).toMatchObject([{ totals: [{ amount: 1_00n }] }]);
   });
 
   it('names an account that only looks like an overdraft, and serves the others', async () => {

@@ -109,13 +109,17 @@ export class Progress {
       await take(accounts);
       await this.#pace?.reads.wait(accounts.length);
     };
-    if (!this.#takesNotes) await forAccountsAt(institution, { day, code }, takePaced);
+    const read = async (...args: Parameters<typeof forAccountsAt>) => {
+      const archived = await forAccountsAt(...args);
+      hasAny ||= archived.size > 0;
+    };
+    if (!this.#takesNotes) await read(institution, { day, code }, takePaced);
     // One unit is read after the other, so that one place tells what is done.
     for (const unit of this.#takesNotes ? institution.units.sort((a, b) => a - b) : []) {
       const place = pack(PLACE, { stage, code, unit });
       if (place < (this.#start?.place ?? 0n)) continue;
       const from = place === this.#start?.place ? this.#start.from : 0n;
-      await forAccountsAt(institution, { day, code, only: { unit, from } }, async (page) => {
+      await read(institution, { day, code, only: { unit, from } }, async (page) => {
         for (let at = 0; at < page.length; at += LOANS_A_BATCH) {
           const accounts = page.slice(at, at + LOANS_A_BATCH);
           await takePaced(accounts);

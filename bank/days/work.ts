@@ -213,11 +213,13 @@ async function chargeOverdrafts(work: Work): Promise<void> {
   const code = OverdraftCode.overdraftInterest;
   const { balances } = await work.institution.diary.closed(work.day);
   if (work.institution.version < 3 || !balances.some((one) => one.code === code)) return;
-  await work.progress.scan(Stage.overdrafts, code, async (accounts) => {
+  const hasAny = await work.progress.scan(Stage.overdrafts, code, async (accounts) => {
     for await (const found of overdraftsAmong(work, accounts, work.outcomes.strays))
       await workOverdrafts(work, found);
     work.tell();
   });
+  // These accounts are empty on most days, so their sum would not show that the reader's grant hides them.
+  if (!hasAny) throw unseen(code);
 }
 
 /** A reader whose grant leaves out the code sees no account, and would book a total of 0 for good. */

@@ -11,8 +11,8 @@ import {
 } from '../../client/index.ts';
 
 const CLOSING = 600;
-/** The limits that `evenkeel account overdraft` gives have this account code. */
-const BANKS_LIMIT = 9050;
+/** `evenkeel account overdraft` books a transfer with this code on the account of each limit that it sets. */
+const OVERDRAFT_ORDER = 50;
 
 export interface Closing {
   /** An account whose credits exceed its debits, or equal them. */
@@ -35,8 +35,11 @@ export async function sweepAndClose(client: EvenkeelClient, closing: Closing): P
   const way = { debitAccountId: account, creditAccountId: successor, ledger, code: CLOSING };
   const found = await client.lookupAccounts([limitAccountId(account)]);
   const lenders = found.filter((one) => one.ledger === ledger);
-  if (lenders[0]?.code === BANKS_LIMIT)
-    throw new Error("the account may owe overdraft interest; use 'evenkeel account close'");
+  for (const { id } of lenders) {
+    const orders = await client.accountTransfers(id, { code: OVERDRAFT_ORDER, limit: 1 });
+    if (orders.transfers.length > 0)
+      throw new Error("the account may owe overdraft interest; use 'evenkeel account close'");
+  }
   const all = chain([
     ...lenders.map(({ id: creditAccountId }) => ({
       ...{ id: ids[0] ^ (1n << 78n), ...way, creditAccountId },
