@@ -122,9 +122,9 @@ export {
 export { type ClosedYear, closeYear } from './reports/year-end.ts';
 export type { Agreement, Schedule } from './schedule/agreement.ts';
 export type { Change } from './schedule/change.ts';
-export type { Instalment } from './schedule/course.ts';
 export type { Fee } from './schedule/fees.ts';
 export { type NewSchedule, type Plan, type PlanRequest, planLoan } from './schedule/plan.ts';
+export type { Instalment } from './schedule/rows.ts';
 export { formatEvery, parseDayCount, parseEvery, parseRounding } from './schedule/text.ts';
 export {
   type CustomerStatement,

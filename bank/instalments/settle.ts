@@ -86,7 +86,8 @@ export function settle(
     course.nextDue !== nextDue ||
     course.capitalised.interest !== was.capitalised ||
     course.shifted.fees !== was.shifted.fees;
-  const isBehind = hasNews || course.owesLateFee || accrualOf(reading, steps, course).length > 0;
+  const isBehind =
+    hasNews || course.lateFeesDue > 0n || accrualOf(reading, steps, course).length > 0;
   const step = decide(course, isBehind && course.payOff > 0n);
   if (step === null || step instanceof BankError) return step;
   const after = stepsAfter(reading, step);

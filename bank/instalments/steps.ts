@@ -12,8 +12,8 @@ import { isDerivedFrom } from '../basics/derived-id.ts';
 import { RATE_MAX } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
 import { recordOf } from '../loans/order.ts';
+import type { Checkpoint } from '../schedule/beginning.ts';
 import { ARREARS_RULES, type Change } from '../schedule/change.ts';
-import type { Checkpoint } from '../schedule/course.ts';
 import type { Share } from '../schedule/fees.ts';
 
 /** Marks keep the place in this list, which has filled their four bits. */

@@ -8,77 +8,21 @@
  * never stops agreeing with it.
  */
 import type { Day } from '../basics/dates.ts';
-import { dueDay, indexOn, periodAt, type Timing, timingFrom } from '../interest/periods.ts';
+import { indexOn, timingFrom } from '../interest/periods.ts';
 import { DEBTS, type Debt, type LateRules } from '../interest/terms.ts';
 import type { Agreement, Rate } from './agreement.ts';
+import type { Beginning, Checkpoint, TakenOver } from './beginning.ts';
 import { type Change, isRescheduling } from './change.ts';
 import { ExactInterest } from './exact.ts';
 import { Fees, type Relief, type Share } from './fees.ts';
 import { type Earnings, Lateness } from './lateness.ts';
+import { type Instalment, isUnpaid, type Row, Rows } from './rows.ts';
 import { type Balance, balanceAfter, keptSizesOf, max, min, sizesOf } from './size.ts';
+import { Timetable } from './timetable.ts';
 
 export type Debts = Record<Debt, bigint>;
 
-export interface Instalment {
-  readonly due: Day;
-  readonly principal: bigint;
-  readonly interest: bigint;
-  /** This much of the two together is paid. */
-  readonly paid: bigint;
-}
-
-/** The day, principal and interest are known once the instalment has fallen due. */
-interface Row {
-  due: Day;
-  hasLateFee: boolean;
-  principal: bigint;
-  interest: bigint;
-  readonly paid: { principal: bigint; interest: bigint };
-}
-
-/**
- * On a due day on which nothing is unpaid or paid ahead, this and the principal are all that later
- * instalments rest on.
- */
-export interface Checkpoint {
-  /** The coming instalments have this size, apart from the last and those of interest alone. */
-  readonly size: bigint;
-  /** The rounding `carry` has left these parts. */
-  readonly carried: bigint;
-}
-
-/** A loan had this state in another system, beside its principal. */
-export interface TakenOver {
-  /** The days before this one cost no penalty. */
-  readonly day: Day;
-  /** These instalments are unpaid, the oldest first. Their principal is part of the loan's. */
-  readonly arrears: readonly Omit<Instalment, 'paid'>[];
-  readonly fees: bigint;
-  /** The next instalment has this size, if `keptSizesOf` allows it. 0 means none. */
-  readonly size: bigint;
-}
-
-export interface Beginning {
-  /** The course goes on from this. It can tell and pay what is due, but must not be paid ahead or finished. */
-  readonly checkpoint?: Checkpoint | undefined;
-  /**
-   * Before this day the rules are those of release 0.3.0, by which the loan may have been charged:
-   * instalments never rise, and money stays with the instalment that it has filled.
-   */
-  readonly revisedOn?: Day;
-  /**
-   * Before this day, and on it until `amend` is called, the rules are those of release 0.4.0: late charges
-   * are paid like other fees, and new terms and rates take no heed of what was paid or due before.
-   */
-  readonly amendedOn?: Day;
-  /** These changes were agreed ahead. They ascend by day, and each is made when its day has begun. */
-  readonly coming?: readonly Change[];
-  readonly takenOver?: TakenOver | undefined;
-}
-
 const nothing = (): Debts => ({ fees: 0n, interest: 0n, principal: 0n });
-const isUnpaid = ({ principal, interest, paid }: Row): boolean =>
-  principal + interest > paid.principal + paid.interest;
 
 export class Course {
   /** `interest` is what has fallen due and is not paid. */
@@ -98,9 +42,7 @@ export class Course {
   readonly shifted = nothing();
   /** New terms change its numbers of instalments, which count from the loan's first. */
   #agreement: Agreement;
-  /** The due days of the instalments from the index `#base` on. */
-  #timing: Timing;
-  #base = 0;
+  readonly #days: Timetable;
   #isRescheduled = false;
   readonly #exact: ExactInterest;
   /** These rates are yet to begin, in order. */
@@ -108,8 +50,6 @@ export class Course {
   #rate: number;
   #late: LateRules | undefined;
   readonly #coming: Change[];
-  /** The days from the first of each pair until before the second cost nothing. */
-  readonly #pauses: [Day, Day][] = [];
   readonly #revisedOn: Day;
   #amendedOn: Day;
   /** Terms of this day follow the amended rules, although it may be an earlier one. */
@@ -117,8 +57,7 @@ export class Course {
   readonly #lateFrom: Day;
   /** The instalments that are not due have these sizes, by their index. */
   #sizes: bigint[] = [];
-  /** A row is made when it falls due or is paid ahead. */
-  readonly #rows: (Row | undefined)[] = [];
+  readonly #rows = new Rows();
   /** Interest is counted for the days before this one. */
   #day: Day;
   /** These are the running instalment, the oldest that is not paid, and the last open one. */
@@ -150,8 +89,8 @@ export class Course {
     this.#revisedOn = takenOver === undefined ? revisedOn : 0;
     this.#amendedOn = amendedOn;
     this.#agreement = agreement;
-    this.#timing = agreement;
     this.#exact = new ExactInterest(agreement);
+    this.#days = new Timetable(agreement, this.#exact);
     this.lateness = new Lateness(this.#exact);
     // A rate of the checkpoint's own day was yet to change the instalment.
     const last = checkpoint === undefined ? day : day - 1;
@@ -195,32 +134,31 @@ export class Course {
 
   /** The oldest instalment that is not paid fell due on this day. */
   get unpaidSince(): Day | null {
-    return this.#oldest < this.#index ? this.#row(this.#oldest).due : null;
+    return this.#oldest < this.#index ? this.#rows.at(this.#oldest).due : null;
   }
 
   /** True if an instalment has fallen due today, and is not paid. */
   get lacksTodays(): boolean {
-    return (this.#rows.slice(this.#oldest, this.#index) as Row[]).some(
-      (row) => row.due === this.#day && isUnpaid(row),
-    );
+    return this.#rows
+      .slice(this.#oldest, this.#index)
+      .some((row) => row.due === this.#day && isUnpaid(row));
   }
 
   get nextDue(): Day {
-    return this.#dueOf(this.#index);
+    return this.#days.dueOf(this.#index);
   }
 
   /** The last instalment is planned with this size, and this day. */
   get last(): { readonly due: Day; readonly size: bigint } {
-    const index = Math.max(this.#agreement.count - 1, this.#base);
-    return { due: this.#dueOf(index), size: this.#sizeOf(index) };
+    const index = Math.max(this.#agreement.count - 1, this.#days.base);
+    return { due: this.#days.dueOf(index), size: this.#sizeOf(index) };
   }
 
   /** False if today's interest is paused, or is no income. */
   get accrues(): boolean {
     const late = (this.#rates.findLast(({ from }) => from <= this.#day) ?? { late: this.#late })
       .late;
-    const isPaused = this.#pauses.some(([from, to]) => from <= this.#day && this.#day < to);
-    return !isPaused && this.#day < this.#suspendedFrom(late);
+    return !this.#days.isPaused(this.#day) && this.#day < this.#suspendedFrom(late);
   }
 
   /** This much of what is owed is no income yet. Rounding must not make it more than is owed. */
@@ -229,9 +167,9 @@ export class Course {
     return { fees, interest: min(interest, this.owed.interest + this.running) };
   }
 
-  /** True if `chargeLateFees` would charge one. */
-  get owesLateFee(): boolean {
-    return this.#lateRows().length > 0;
+  /** `chargeLateFees` would charge this much. */
+  get lateFeesDue(): bigint {
+    return BigInt(this.#lateRows().length) * (this.#late?.fee ?? 0n);
   }
 
   get checkpoint(): Checkpoint | null {
@@ -244,7 +182,8 @@ export class Course {
 
   get #stateOnPlan(): Checkpoint | null {
     const isClear = this.due + this.owed.fees + this.#waiting === 0n;
-    const isOnDueDay = this.#index > this.#base && this.#day === this.#dueOf(this.#index - 1);
+    const isOnDueDay =
+      this.#index > this.#days.base && this.#day === this.#days.dueOf(this.#index - 1);
     const isOnPlan = this.#rows.length <= this.#index && isOnDueDay;
     const coming = this.#sizes.slice(Math.max(this.#index, this.#agreement.interestOnly), -1);
     const holds = isClear && isOnPlan && coming[0] === coming.at(-1);
@@ -265,7 +204,7 @@ export class Course {
         this.#suspendedFrom(this.#late),
       ];
       const to = Math.min(day, due, ...turns.filter((one): one is Day => (one ?? 0) > this.#day));
-      const cost = this.#costOf(this.#rate, this.#day, to);
+      const cost = this.#days.costOf(this.#rate, this.#day, to);
       this.#cost += cost;
       this.#parts += cost * this.owed.principal;
       this.#countLateness(cost, to);
@@ -301,7 +240,7 @@ export class Course {
    */
   change(change: Change, isNew = false): void {
     if (isNew) this.#concededOn = this.#day;
-    if (change.pauseUntil !== undefined) this.#pauses.push([this.#day, change.pauseUntil + 1]);
+    if (change.pauseUntil !== undefined) this.#days.pause(this.#day, change.pauseUntil + 1);
     if (!isRescheduling(change) || this.payOff === this.owed.fees) return;
     const heedsAhead = (isNew || this.#isAmended) && !change.lowersInstalment;
     // A new count of instalments leaves no place for those that were paid from the end.
@@ -315,17 +254,20 @@ export class Course {
     const paidFromEnd = keepsAhead ? Math.max(0, count - 1 - this.#end) : 0;
     const covered = keepsAhead ? this.#coveredSizes().slice(0, left - 1) : [];
     const withoutPrincipal = Math.min(Math.max(0, interestOnly - this.#index), left - 1);
-    const next = timingFrom(this.#timing, this.#index - this.#base + 1 + (change.holiday ?? 0));
-    if (change.withoutInterest) this.#pauses.push([this.nextDue, next.firstDue!]);
+    const next = timingFrom(
+      this.#days.timing,
+      this.#index - this.#days.base + 1 + (change.holiday ?? 0),
+    );
+    if (change.withoutInterest) this.#days.pause(this.nextDue, next.firstDue!);
     if (change.arrears !== undefined) this.#deferArrears(change.arrears === 'capitalise');
-    if (keepsAhead) this.#gatherAhead(this.#index + left - 1);
+    if (keepsAhead) this.#rows.endWith(this.#index + left - 1);
     else this.#settleAhead();
     this.#moved = this.#waiting;
     const { start, every, step } = next;
     const timing =
       change.nextDue === undefined ? next : { start, every, step, firstDue: change.nextDue };
-    this.#timing = { ...timing, count: left };
-    this.#base = this.#index;
+    this.#days.timing = { ...timing, count: left };
+    this.#days.base = this.#index;
     this.#end = this.#index + left - 1 - paidFromEnd;
     this.#agreement = {
       ...this.#agreement,
@@ -374,7 +316,7 @@ export class Course {
     this.waived.interest += waived;
     this.owed.interest -= due;
     for (let i = this.#oldest, left = due; left > 0n; i += 1) {
-      const row = this.#row(i);
+      const row = this.#rows.at(i);
       const part = min(left, row.interest - row.paid.interest);
       row.interest -= part;
       left -= part;
@@ -416,7 +358,7 @@ export class Course {
    * course is at its end afterwards. Interest after the last due day has further rows.
    */
   finish(): Instalment[] {
-    const paidOn = (i: number) => this.#row(i).paid.principal + this.#row(i).paid.interest;
+    const paidOn = (i: number) => this.#rows.at(i).paid.principal + this.#rows.at(i).paid.interest;
     const paid = Array.from({ length: this.#index }, (_, i) => paidOn(i));
     this.#payDue(this.due);
     while (this.#index < this.#agreement.count || this.running + this.#ahead.interest > 0n) {
@@ -425,16 +367,10 @@ export class Course {
       this.#payDue(this.due);
     }
     const all = Array.from({ length: this.#index }, (_, i) => {
-      const { due, principal, interest } = this.#row(i);
+      const { due, principal, interest } = this.#rows.at(i);
       return { due, principal, interest, paid: paid[i]! };
     });
     return all.filter(({ interest }, i) => i < this.#agreement.count || interest > 0n);
-  }
-
-  #row(index: number): Row {
-    const amounts = () => ({ principal: 0n, interest: 0n });
-    this.#rows[index] ??= { due: 0, hasLateFee: false, ...amounts(), paid: amounts() };
-    return this.#rows[index];
   }
 
   #paidSince(before: Debts): Debts {
@@ -458,24 +394,6 @@ export class Course {
     for (const debt of DEBTS) this.shifted[debt] += this.#paidSince(before)[debt];
   }
 
-  #dueOf(index: number): Day {
-    return dueDay(this.#timing, index - this.#base + 1);
-  }
-
-  /** One minor unit costs this many parts at this rate, from one day until before the other. */
-  #costOf(rate: number, from: Day, to: Day, index = indexOn(this.#timing, from)): bigint {
-    let cost = 0n;
-    for (let day = from, period = periodAt(this.#timing, index); day < to; ) {
-      if (day === period.end) period = periodAt(this.#timing, ++index);
-      const turns = this.#pauses.flat().filter((one) => one > day);
-      const next = Math.min(to, period.end, ...turns);
-      const isPaused = this.#pauses.some(([first, end]) => first <= day && day < end);
-      if (!isPaused) cost += this.#exact.cost(rate, period, day, next);
-      day = next;
-    }
-    return cost;
-  }
-
   /** The present arrears take interest out of the income from this day on. */
   #suspendedFrom(late: LateRules | undefined): Day {
     const since = late?.nonAccrualDays ? this.unpaidSince : null;
@@ -488,9 +406,9 @@ export class Course {
       return;
     const overdue = this.due - this.owed.interest;
     const penalty = this.lateness.addPenalty(
-      overdue * this.#costOf(this.#late.penaltyRate, this.#day, to),
+      overdue * this.#days.costOf(this.#late.penaltyRate, this.#day, to),
     );
-    this.#charge('penalty', penalty, this.#row(this.#index - 1).due);
+    this.#charge('penalty', penalty, this.#rows.at(this.#index - 1).due);
     if (this.#day < this.#suspendedFrom(this.#late)) return;
     this.lateness.suspend(cost * this.owed.principal, penalty);
   }
@@ -502,14 +420,14 @@ export class Course {
   #lateRows(): Row[] {
     if (!this.#late?.fee) return [];
     const unpaid = this.#rows.slice(this.#oldest, Math.min(this.#index, this.#agreement.count));
-    return (unpaid as Row[]).filter(
+    return unpaid.filter(
       (row) => !row.hasLateFee && this.#day - row.due > this.#late!.feeDays && isUnpaid(row),
     );
   }
 
   /** The overdue instalments keep only what was paid on them. Today's stays due. */
   #deferArrears(capitalises: boolean): void {
-    for (const row of this.#rows.slice(this.#oldest, this.#index) as Row[]) {
+    for (const row of this.#rows.slice(this.#oldest, this.#index)) {
       if (row.due === this.#day) continue;
       const interest = row.interest - row.paid.interest;
       const added = capitalises ? interest : 0n;
@@ -527,7 +445,7 @@ export class Course {
   /** What was paid ahead becomes an instalment of today, and covers no later one any more. */
   #settleAhead(): void {
     const { principal, interest } = this.#ahead;
-    this.#rows.length = this.#index;
+    this.#rows.truncate(this.#index);
     if (principal + interest === 0n) return;
     const paid = { principal, interest };
     this.#rows.push({ due: this.#day, hasLateFee: false, ...paid, paid });
@@ -550,15 +468,6 @@ export class Course {
     return sizes;
   }
 
-  /** This instalment becomes the last one, and takes what was paid on later ones. */
-  #gatherAhead(last: number): void {
-    const { paid } = this.#row(last);
-    for (const row of this.#rows.splice(last + 1)) {
-      paid.principal += row?.paid.principal ?? 0n;
-      paid.interest += row?.paid.interest ?? 0n;
-    }
-  }
-
   /** Extra payments have gone to the balloon first, also to one that is left by sizing over more periods. */
   #lowerBalloon(): void {
     const { count, sizedOver, balloon } = this.#agreement;
@@ -577,7 +486,7 @@ export class Course {
     this.#charge('fee', fees);
     const { count } = this.#agreement;
     this.#agreement = { ...this.#agreement, count: count + arrears.length };
-    [this.#index, this.#base, this.#end] = [
+    [this.#index, this.#days.base, this.#end] = [
       arrears.length,
       arrears.length,
       this.#end + arrears.length,
@@ -630,9 +539,9 @@ export class Course {
     };
     let [from, soFar] = [this.#day, this.#cost];
     for (let i = this.#index; i < agreement.count; i += 1) {
-      const due = this.#dueOf(i);
-      const period = i === this.#index ? undefined : i - this.#base;
-      const cost = soFar + this.#costOf(this.#rate, from, due, period);
+      const due = this.#days.dueOf(i);
+      const period = i === this.#index ? undefined : i - this.#days.base;
+      const cost = soFar + this.#days.costOf(this.#rate, from, due, period);
       if (i >= agreement.interestOnly) costs.push(cost);
       else {
         balance.carried = this.#exact.carried(balance.principal * cost + balance.carried);
@@ -653,7 +562,7 @@ export class Course {
 
   #fallDue(): void {
     const index = this.#index;
-    const row = this.#row(index);
+    const row = this.#rows.at(index);
     const { paid } = row;
     row.due = this.#day;
     const interest = this.#exact.round(this.#parts);
@@ -663,7 +572,7 @@ export class Course {
     // With its interest the instalment is one amount, whichever debts an early payment has paid.
     const hasInterest = isLevel || movesMoney;
     const size = this.#sizeOf(index) + (movesMoney && !isLevel ? interest + this.#moved : 0n);
-    if (movesMoney && index < this.#end) this.#fill(index, size);
+    if (movesMoney && index < this.#end) this.#rows.fill(index, size);
     this.#ahead.interest -= paid.interest;
     this.#ahead.principal -= paid.principal;
     row.interest = this.#waiting - this.#ahead.interest;
@@ -689,24 +598,6 @@ export class Course {
     this.#payDue(0n);
   }
 
-  /**
-   * Early payments went to instalments whose final sizes were not known. One that falls due passes its
-   * surplus to the next, or takes what it lacks from later ones, the farthest first.
-   */
-  #fill(index: number, size: bigint): void {
-    const { paid } = this.#row(index);
-    const lack = () => size - paid.principal - paid.interest;
-    for (const debt of ['principal', 'interest'] as const) {
-      const take = (from: number, amount: bigint) => {
-        paid[debt] += amount;
-        this.#row(from).paid[debt] -= amount;
-      };
-      if (lack() < 0n) take(index + 1, max(lack(), -paid[debt]));
-      for (let i = this.#rows.length - 1; i > index && lack() > 0n; i -= 1)
-        take(i, min(lack(), this.#row(i).paid[debt]));
-    }
-  }
-
   #payFees(amount: bigint, withLate: boolean): bigint {
     const paid = this.owed.fees === 0n ? 0n : this.fees.pay(amount, withLate);
     this.owed.fees -= paid;
@@ -718,7 +609,7 @@ export class Course {
   #payDue(amount: bigint): bigint {
     let left = amount;
     for (; this.#oldest < this.#index; this.#oldest += 1) {
-      const row = this.#row(this.#oldest);
+      const row = this.#rows.at(this.#oldest);
       const [interest, before] = [row.interest - row.paid.interest, row.paid.interest];
       left = this.#payInto(row, left, { interest, principal: row.principal - row.paid.principal });
       this.owed.interest -= row.paid.interest - before;
@@ -741,7 +632,7 @@ export class Course {
       const rest = this.owed.principal;
       const principal = i === most ? rest : min(rest, this.#roomIn(index, interest));
       if (interest + principal === 0n) continue;
-      const row = this.#row(index);
+      const row = this.#rows.at(index);
       const before = { ...row.paid };
       left = this.#payInto(row, left, { interest, principal });
       this.#ahead.interest += row.paid.interest - before.interest;
@@ -762,12 +653,12 @@ export class Course {
     let [from, parts, moved] = [this.#day, this.#parts, this.#moved];
     // What was paid ahead covers the instalments in order, and their interest waits.
     for (let i = this.#index; i < this.#end && lack < 0n; i += 1) {
-      const due = this.#dueOf(i);
-      parts += this.#costOf(this.#rate, from, due) * this.owed.principal;
+      const due = this.#days.dueOf(i);
+      parts += this.#days.costOf(this.#rate, from, due) * this.owed.principal;
       const interest = this.#exact.round(parts);
       waiting += interest;
       lack += this.#sizeOf(i) + (this.#isLevel(i) ? 0n : interest + moved);
-      const hasPrincipal = this.#isLevel(i) && Boolean(this.#rows[i]?.paid.principal);
+      const hasPrincipal = this.#isLevel(i) && this.#rows.paidOn(i).principal !== 0n;
       if (hasPrincipal && amount <= lack) return waiting > lack && amount <= this.owed.principal;
       [from, parts, moved] = [due, this.#exact.carried(parts), 0n];
     }
@@ -776,7 +667,7 @@ export class Course {
 
   /** An instalment that is not due can take this much more principal beside that interest. */
   #roomIn(index: number, interest: bigint): bigint {
-    const paid = this.#rows[index]?.paid ?? { principal: 0n, interest: 0n };
+    const paid = this.#rows.paidOn(index);
     const taken = this.#isLevel(index) ? paid.interest + interest : 0n;
     return max(0n, this.#sizeOf(index) - paid.principal - taken);
   }

@@ -1,8 +1,9 @@
 import { BankError } from '../basics/error.ts';
 import { DEBTS, RATE_MAX } from '../interest/terms.ts';
 import { type Agreement, assertAgreement, refuse, type Schedule } from './agreement.ts';
-import { Course, type Instalment } from './course.ts';
+import { Course } from './course.ts';
 import { effectiveRateOf } from './effective-rate.ts';
+import type { Instalment } from './rows.ts';
 
 /** Without the optional fields a schedule has equal instalments and no balloon. */
 export type NewSchedule = Pick<Schedule, 'count' | 'every' | 'step'> & Partial<Schedule>;

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { formatDay } from '../../basics/dates.ts';
 import type { DayCount } from '../../interest/day-count.ts';
-import type { Instalment } from '../course.ts';
 import type { NewSchedule } from '../plan.ts';
+import type { Instalment } from '../rows.ts';
 
 const FOLDER = new URL('../../../../shared/vectors/loans/', import.meta.url);
 
