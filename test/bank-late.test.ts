@@ -195,6 +195,17 @@ it('quotes what ends an instalment loan on a later day', async () => {
   expect(await standingOf(loan)).toMatchObject({ owed: 0n, current: 0n });
 });
 
+it("quotes the same on that day, before and after the day's work", async () => {
+  const { institution, loan, to } = await lent({ lateFee: '15.00' });
+  const { payOff, lateCharges } = await readSchedule(loan, FIRST + 5);
+  expect(lateCharges).toBe(15_00n);
+  await to(4);
+  await checkout.closeDay([institution], { day: FIRST + 4, withMissed: false });
+  expect(await readSchedule(loan)).toMatchObject({ payOff, lateCharges: 0n });
+  await Array.fromAsync(checkout.workDays(institution));
+  expect(await readSchedule(loan)).toMatchObject({ payOff, lateCharges });
+});
+
 it.each(['36%', '-36%'])('quotes what a credit line at %s owes on a later day', async (rate) => {
   const bank = await newBank([{ ...TERMS, rate, rounding: 'nearest' }]);
   const line = await bank.lend(1_234_56n, 1, 3);

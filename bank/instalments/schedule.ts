@@ -1,3 +1,4 @@
+import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import type { Present } from '../institution/institution.ts';
@@ -70,11 +71,15 @@ export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> 
   const history = await readHistory(loan);
   const now = await institution.present();
   const present = (on ?? 0) > now.today ? await asAmended(institution, now) : now;
-  const schedule = scheduleFrom(history, present, on);
+  const schedule = await scheduleFrom(history, present, on);
   return { ...schedule, changes: await withReasons(loan, schedule.changes) };
 }
 
-export function scheduleFrom(history: History, present: Present, on?: Day): LoanSchedule {
+export async function scheduleFrom(
+  history: History,
+  present: Present,
+  on?: Day,
+): Promise<LoanSchedule> {
   const { today } = present;
   const { loan, agreement } = history;
   const { contract } = loan;
@@ -95,7 +100,7 @@ export function scheduleFrom(history: History, present: Present, on?: Day): Loan
   const figures = {
     owed: { ...owed, running },
     due,
-    payOff,
+    payOff: payOff + (day === today && !writeOff ? await feesToCome(loan, course, today) : 0n),
     fees: course.fees.all,
     lateCharges: lateness.charged,
     suspended,
@@ -129,6 +134,13 @@ export function scheduleFrom(history: History, present: Present, on?: Day): Loan
     cancelledOn,
     changes: changesIn(history, present),
   };
+}
+
+/** Gives the late fees that today's work will charge, if it has not run yet. */
+async function feesToCome({ institution }: Loan, course: Course, today: Day): Promise<bigint> {
+  if (course.lateFeesDue === 0n) return 0n;
+  const worked = await institution.diary.newest(TransferCode.worked);
+  return worked === today - 1 ? 0n : course.lateFeesDue;
 }
 
 function assertDay(day: Day, first: Day, lastDue: Day, today: Day): void {
