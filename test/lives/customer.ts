@@ -29,6 +29,7 @@ export class Customer {
   cameIn = 0n;
   wentOut = 0n;
   refunded = 0n;
+  waived = 0n;
   /** The own money on the current account at the end of the last closed day. */
   balance = 0n;
   /** The sums of what was overdrawn at the end of each day, without a garnishment and with it. */

@@ -217,15 +217,23 @@ export class Life {
     ]);
     this.cost = own + twin;
     if (this.plan.twin.extra === null) this.#same('an undone order costs nothing', twin, own);
-    else this.#same('paying more or earlier costs no more', twin, twin < own ? twin : own);
+    else {
+      // What was paid before a waiver is not waived, as the manual says.
+      const most =
+        own + (this.own.waived > this.twin.waived ? this.own.waived - this.twin.waived : 0n);
+      this.#same('paying more or earlier costs no more', twin, twin < most ? twin : most);
+    }
   }
 }
 
 async function grant(customer: Customer, what: Concession): Promise<unknown> {
   const { loan } = customer;
   const all = { id: id(), all: true, note };
-  if (what === 'waive fees') return waive(loan, { ...all, debt: 'fees' });
-  if (what === 'waive interest') return waive(loan, { ...all, debt: 'interest' });
+  if (what === 'waive fees' || what === 'waive interest') {
+    const debt = what === 'waive fees' ? 'fees' : 'interest';
+    customer.waived = (await waive(loan, { ...all, debt })).amount;
+    return customer.waived;
+  }
   if (what !== 'refund fees') return changeLoan(loan, { ...what, id: id() });
   const { amount } = await refundFee(loan, all);
   customer.refunded += amount;
