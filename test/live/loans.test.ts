@@ -1,5 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { footprintOf, Loan } from '../../bank/index.ts';
+import { enterVersion3 } from '../../bank/institution/version.ts';
 import { EvenkeelClient, id } from '../../client/index.ts';
 import { errorText } from '../../cmd/exit-with.ts';
 import { createProgram } from '../../cmd/program.ts';
@@ -170,6 +171,8 @@ test('a lender does the same through the service', { timeout: 120_000 }, async (
   ).toMatchObject({ daysPastDue: 3, payOff: '300370' });
 
   // The second repayment finds two instalments that no runner has seen fall due.
+  // It would also bring the books to version 3, which happens once.
+  await enterVersion3(bank.institution);
   const calls: string[] = [];
   vi.spyOn(JobThread.prototype, 'run').mockImplementation(function (this: JobThread, ...args) {
     const [kind, input, options] = args;
@@ -188,7 +191,8 @@ test('a lender does the same through the service', { timeout: 120_000 }, async (
   }
   vi.restoreAllMocks();
   // It is the first to leave something overdue, and so creates the loan's account for that.
-  expect(counts.map((made) => made.length)).toEqual([5, 6, 5]);
+  // An overdue loan takes two reads more: how far the work is, and what was there on the due day.
+  expect(counts.map((made) => made.length)).toEqual([5, 8, 7]);
   expect(counts[1]).toContain('Ledger/CreateAccounts');
   // These are the calls that need all units, or the registry.
   expect(counts.flat().join()).not.toMatch(/LookupTransfers|Query|Cluster/);
