@@ -3,6 +3,7 @@
  * each means.
  */
 export const Trailer = {
+  code: 'evenkeel-code',
   horizon: 'evenkeel-horizon',
   keyUnknown: 'evenkeel-key-unknown',
   message: 'evenkeel-message',
@@ -35,3 +36,16 @@ export const ClusterHeader = {
 
 /** A client that knows no cluster yet sends this as `ClusterHeader.cluster`. */
 export const ANY_CLUSTER = 'any';
+
+/** A SubmitTransfers stream with this header answers all that it has read before an error ends it. */
+export const DRAIN_HEADER = 'evenkeel-drain';
+
+/** W3C Trace Context names the header, and its value. */
+export const TRACE_HEADER = 'traceparent';
+export const TRACEPARENT_CHARS = 55;
+
+export function isTraceparent(text: unknown): text is string {
+  return (
+    typeof text === 'string' && /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/.test(text)
+  );
+}

@@ -16,7 +16,7 @@ import { askerOf } from '../services/doors.ts';
 import type { Gate } from '../services/gate.ts';
 import { CONNECTIONS_MAX } from '../services/limits.ts';
 import type { ServicesHandle } from '../services/register.ts';
-import { type CallStatus, HTTP_STATUSES } from '../services/status.ts';
+import { type CallStatus, codeOf, HTTP_STATUSES, withTrailer } from '../services/status.ts';
 import { type Report, toReportedStatus } from '../services/unary.ts';
 import { Bodies, discard, refused } from './body.ts';
 import { CALLS } from './calls.ts';
@@ -202,7 +202,7 @@ class JsonApi {
 
   /** The body is read only once the gate has let its caller in. */
   async #serve(
-    { socket, headers: { authorization } }: IncomingMessage,
+    { socket, headers: { authorization, traceparent } }: IncomingMessage,
     line: Line,
     rule: Rule,
     read: (caller: Caller) => Promise<Buffer>,
@@ -212,7 +212,7 @@ class JsonApi {
     const leave = () => leaving.abort();
     const request = (caller: Caller) => read(caller).catch((error) => this.#statusOf(error));
     socket.once('close', leave);
-    const call = { line, rule, authorization, request, left: leaving.signal };
+    const call = { line, rule, authorization, traceparent, request, left: leaving.signal };
     const outcome = await this.#deps.gate.serve(call, handler);
     socket.off('close', leave);
     return outcome;
@@ -222,11 +222,12 @@ class JsonApi {
     if (!(error instanceof EvenkeelError && Object.hasOwn(OWN_STATUSES, error.code))) {
       return toReportedStatus(error, this.#deps.onDefect);
     }
-    return { code: status.INVALID_ARGUMENT, details: error.message, errorCode: error.code };
+    const refusal = { code: status.INVALID_ARGUMENT, details: error.message };
+    return withTrailer(refusal, Trailer.code, error.code);
   }
 
   async #failure(failed: CallStatus, request: IncomingMessage, headers: Headers): Promise<Answer> {
-    const code = failed.errorCode ?? status[failed.code].toLowerCase();
+    const code = codeOf(failed);
     const nothingDone =
       failed.code === status.INVALID_ARGUMENT ||
       failed.metadata?.get(Trailer.nothingDone)[0] !== undefined;

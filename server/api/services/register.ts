@@ -37,6 +37,7 @@ import { clusterCheck, type Lineage } from './cluster-check.ts';
 import { definitionOf } from './definitions.ts';
 import { openDoors } from './doors.ts';
 import { eraseNotesHandler } from './erase-notes.ts';
+import { codeErrors, codeUnknownMethods } from './error-codes.ts';
 import type { AskTopology } from './free-space.ts';
 import type { Gate } from './gate.ts';
 import { type HealthName, knownHealthNames } from './health-names.ts';
@@ -71,13 +72,14 @@ export const SERVER_OPTIONS: ServerOptions = {
 export function createUserServer(gate: Gate, lineage: Lineage, options = SERVER_OPTIONS): Server {
   const interceptors = [
     takeLargeFiles,
+    codeErrors,
     ...(options.interceptors ?? []),
     clusterCheck(gate.front, lineage),
     gate.intercept,
     knownHealthNames,
     takeSubmitBodies(gate.front),
   ];
-  return new Server(gate.front.options({ ...options, interceptors }));
+  return codeUnknownMethods(new Server(gate.front.options({ ...options, interceptors })));
 }
 
 export interface ServiceDeps {

@@ -10,8 +10,6 @@ export interface CallStatus {
   readonly code: status;
   readonly details: string;
   readonly metadata?: Metadata;
-  /** The error's own stable code. gRPC does not send it, but HTTP does. */
-  readonly errorCode?: string;
 }
 
 /** Ports that speak HTTP/1.1 answer with these, and with 500 for any other status. */
@@ -35,7 +33,8 @@ export function toCallStatus(error: unknown): CallStatus {
   if (!(error instanceof EvenkeelError))
     return { code: status.INTERNAL, details: 'internal error' };
   let callStatus = statusOf(error);
-  if (callStatus.code !== status.INTERNAL) callStatus = { ...callStatus, errorCode: error.code };
+  if (callStatus.code !== status.INTERNAL)
+    callStatus = withTrailer(callStatus, Trailer.code, error.code);
   if (error instanceof ElsewhereError) {
     callStatus = withTrailer(callStatus, Trailer.servers, formatServers(error.addresses));
   }
@@ -47,6 +46,12 @@ export function toCallStatus(error: unknown): CallStatus {
   if (error instanceof UnknownKeyError)
     callStatus = withTrailer(callStatus, Trailer.keyUnknown, '1');
   return error.nothingDone ? withTrailer(callStatus, Trailer.nothingDone, error.code) : callStatus;
+}
+
+/** Gives an error's stable code. One that has none of its own goes by its status. */
+export function codeOf({ code, details, metadata }: CallStatus): string {
+  if (details.startsWith('Received message larger than max')) return 'message_too_large';
+  return metadata?.get(Trailer.code)[0]?.toString() ?? status[code].toLowerCase();
 }
 
 export function withTrailer(callStatus: CallStatus, name: string, value: string): CallStatus {
