@@ -304,6 +304,8 @@ export interface Topology {
   readonly clusterVersion?: number;
   /** The cluster's time, in milliseconds since 1970. Servers up to 0.4.0 give 0. */
   readonly timeMs?: number;
+  /** This is a server for tests, whose clock may jump forward at any moment. */
+  readonly movableClock?: boolean;
   /** The answering server's audit logs that are lagging or have failed. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
   /** The horizon, and this server's progress. Absent from older releases. */

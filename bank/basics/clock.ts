@@ -15,6 +15,8 @@ interface Reading {
   readonly clusterMs: number;
   readonly wallMs: number;
   readonly steadyMs: number;
+  /** A test may move the cluster's clock at any moment. */
+  readonly isMovable: boolean;
 }
 
 type Source = Pick<EvenkeelClient, 'topology'>;
@@ -63,16 +65,21 @@ export class ClusterClock {
   }
 
   #isFresh(): boolean {
-    if (this.#last === null) return false;
+    if (this.#last === null || this.#last.isMovable) return false;
     const passedMs = performance.now() - this.#last.steadyMs;
     const stepMs = Date.now() - this.#last.wallMs - passedMs;
     return passedMs < READING_MS_MAX && Math.abs(stepMs) <= STEP_MS_MAX;
   }
 
   async #ask(): Promise<void> {
-    const { timeMs } = await this.#client.topology();
+    const { timeMs, movableClock = false } = await this.#client.topology();
     const wallMs = Date.now();
     // Servers of release 0.4.0 don't tell the time, so only this machine's is known.
-    this.#last = { clusterMs: timeMs || wallMs, wallMs, steadyMs: performance.now() };
+    this.#last = {
+      clusterMs: timeMs || wallMs,
+      wallMs,
+      steadyMs: performance.now(),
+      isMovable: movableClock,
+    };
   }
 }

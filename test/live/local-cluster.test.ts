@@ -141,6 +141,7 @@ describe('a started cluster', () => {
             seen.push(given);
             return [];
           },
+          advanceClock: async () => '',
           resetLinks: () => {},
           status: () => null,
         });

@@ -11,6 +11,7 @@ import { requestOf } from '../../audit/export/request.ts';
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { Places } from '../../system/net/places.ts';
+import { wallMs } from '../../system/wall-clock.ts';
 import type { Caller } from '../access/caller.ts';
 import { EXPORT_UNREAD_MS_MAX, EXPORTS_MAX, EXPORTS_RESERVE, NOTE_BYTES_MAX } from './limits.ts';
 import { type Report, toReportedStatus } from './unary.ts';
@@ -170,7 +171,7 @@ async function begin(audit: Exporting, request: BundleRequest, left: Left): Prom
     return await first();
   } catch (error) {
     const { code } = error as EvenkeelError;
-    const isPast = 'timeNs' in to && to.timeNs < BigInt(Date.now()) * 1_000_000n;
+    const isPast = 'timeNs' in to && to.timeNs < BigInt(wallMs()) * 1_000_000n;
     const isTaken = 'epoch' in to && audit.hasTaken(to.epoch);
     if (!(isPast || isTaken) || (code !== 'no_seal' && code !== 'no_checkpoint')) throw error;
     await audit.seal(isTaken ? to.epoch : 0);

@@ -19,6 +19,7 @@ import {
 } from '../../core/registry/horizon.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
+import { wallMs } from '../../system/wall-clock.ts';
 import { assertBooksAllow } from './horizon-books.ts';
 
 const DAY_MS = 86_400_000;
@@ -80,7 +81,7 @@ export class Archiving {
     const timeMs = Number(BigInt(horizon.time) / 1_000_000n);
     // After a promotion a unit may have a horizon that the registry has not heard of.
     const [refusal] = [
-      tooNearRefusal(timeMs, Date.now(), this.#minimumDays),
+      tooNearRefusal(timeMs, wallMs(), this.#minimumDays),
       ...units.map(({ unit, machine }) =>
         unitRefusal(horizonOfUnit(horizon, unit), machine.horizon),
       ),
@@ -103,7 +104,7 @@ export class Archiving {
     const name = `${prefix}${feed}`;
     if (feedOwners(this.#core.registry.access.grants)(name).length > prefix.length)
       throw denial('permission_denied', `'${name}' names a feed of another caller: rename yours`);
-    const atMs = Date.now();
+    const atMs = wallMs();
     const mark = { name, beforeMs: Math.min(beforeMs, atMs), atMs };
     const stepMs = Math.round(Math.min(this.#minimumDays / HORIZON_DAYS_MIN, 1) * DAY_MS);
     return asked((done) => this.#core.changes.reportFeed({ mark, stepMs }, done), left);

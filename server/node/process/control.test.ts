@@ -18,6 +18,7 @@ async function start(): Promise<{ port: number; rules: (readonly LinkRule[] | 'r
       rules.push(given);
       return [];
     },
+    advanceClock: async () => '',
     resetLinks: () => void rules.push('reset'),
     status: () => {
       if (rules.length > 1) throw new Error('no status today');
@@ -137,7 +138,12 @@ describe('the control socket', () => {
 
   test('whose port is taken says which', async () => {
     const { port } = await start();
-    const hooks = { setLinks: () => [], resetLinks: () => {}, status: () => null };
+    const hooks = {
+      setLinks: () => [],
+      advanceClock: async () => '',
+      resetLinks: () => {},
+      status: () => null,
+    };
     await expect(startControl(port, hooks)).rejects.toThrow(`127.0.0.1:${port}`);
   });
 });

@@ -21,11 +21,17 @@ const commandSchema = z.discriminatedUnion('command', [
   z.strictObject({ command: z.literal('setLinks'), rules: linkRulesSchema }),
   /** `resetLinks` restores the rules of the configuration. */
   z.strictObject({ command: z.literal('resetLinks') }),
+  /** `advanceClock` moves the clock forward by some seconds, or to a time. */
+  z.strictObject({
+    command: z.literal('advanceClock'),
+    seconds: z.number().min(0).exactOptional(),
+    to: z.iso.datetime({ offset: true }).exactOptional(),
+  }),
 ]);
 
 export type ControlCommand = z.infer<typeof commandSchema>;
 export type ControlReply =
-  | { readonly ok: true; readonly status?: unknown }
+  | { readonly ok: true; readonly status?: unknown; readonly time?: string }
   | { readonly ok: false; readonly error: string };
 
 /** A server answers `status` with this. */
@@ -50,6 +56,8 @@ export interface ControlHooks {
   setLinks(rules: readonly LinkRule[]): readonly string[];
   resetLinks(): void;
   status(): unknown;
+  /** Gives the new time. */
+  advanceClock(command: { readonly seconds?: number; readonly to?: string }): Promise<string>;
 }
 
 /**
@@ -61,7 +69,7 @@ export interface ControlHooks {
  */
 export async function startControl(port: number, hooks: ControlHooks): Promise<{ close(): void }> {
   const sockets = new Set<Socket>();
-  const server = createServer((socket) => {
+  const server = createServer({ allowHalfOpen: true }, (socket) => {
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
@@ -84,7 +92,13 @@ export async function startControl(port: number, hooks: ControlHooks): Promise<{
 }
 
 function serve(socket: Socket, hooks: ControlHooks): void {
-  const leave = (error: string) => socket.end(lineOf({ ok: false, error }));
+  let answered = Promise.resolve();
+  const inTurn = (step: () => unknown) => {
+    answered = answered.then(async () => void (socket.writableEnded || (await step())));
+  };
+  const leave = (error: string) => inTurn(() => socket.end(lineOf({ ok: false, error })));
+  // A caller that has ended its side, as `nc` does, still gets its answers.
+  socket.on('end', () => inTurn(() => socket.end()));
   readLines(socket, leave, (line) => {
     let value: unknown;
     try {
@@ -93,11 +107,11 @@ function serve(socket: Socket, hooks: ControlHooks): void {
       leave('not a line of JSON');
       return;
     }
-    socket.write(lineOf(answer(value, hooks)));
+    inTurn(async () => socket.write(lineOf(await answer(value, hooks))));
   });
 }
 
-function answer(value: unknown, hooks: ControlHooks): ControlReply {
+async function answer(value: unknown, hooks: ControlHooks): Promise<ControlReply> {
   const parsed = commandSchema.safeParse(value);
   if (!parsed.success) return { ok: false, error: z.prettifyError(parsed.error) };
   const command = parsed.data;
@@ -114,9 +128,11 @@ function answer(value: unknown, hooks: ControlHooks): ControlReply {
       case 'resetLinks':
         hooks.resetLinks();
         return { ok: true };
+      case 'advanceClock':
+        return { ok: true, time: await hooks.advanceClock(command) };
     }
   } catch (error) {
-    return { ok: false, error: String(error) };
+    return { ok: false, error: error instanceof Error ? error.message : String(error) };
   }
 }
 
@@ -143,6 +159,7 @@ function readLines(
     }
     if (rest.length > LINE_BYTES_MAX && !socket.writableEnded) {
       onTooLong(`a line of more than ${LINE_BYTES_MAX} bytes`);
+      rest = '';
     }
     if (socket.writableEnded) rest = '';
   });

@@ -13,6 +13,7 @@ import { checkFree } from '../../system/net/bind.ts';
 import { startControl } from './control.ts';
 import type { ProcessParts } from './parts.ts';
 import { figuresOf, topologyOf, viewOf, workOf } from './status.ts';
+import { advanceClock } from './test-clock.ts';
 import { VERSION } from './version.ts';
 
 export interface Port {
@@ -37,6 +38,7 @@ export async function openControl(parts: ProcessParts): Promise<Port | null> {
       if (problems.length === 0) links.setLinks(rules);
       return problems;
     },
+    advanceClock: (command) => advanceClock(parts, command),
     resetLinks: () => links.setLinks(config.links),
     status: () => ({ links: links.links, peers: links.stats(), work: workOf(parts) }),
   });

@@ -26,6 +26,7 @@ import type { LedgerUnit } from '../../core/unit/unit.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 import { certNameOf, serversOf } from '../../system/config/servers.ts';
 import type { TlsState } from '../../system/tls/server-tls.ts';
+import { wallMs } from '../../system/wall-clock.ts';
 import { promotionView } from '../promotion/view.ts';
 import { slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
@@ -95,6 +96,7 @@ export function topologyView(
     ailment: ailment ?? '',
     clockErrorMs: BigInt(Math.round(clockErrorMs)),
     timeMs: clusterTimeMs(core, config.units, clockErrorMs),
+    movableClock: config.movableClock === true,
     // Another server may have the address of a removed one by now.
     refusedPeers: refusedPeers.filter(({ serverId }) => servers.some(({ id }) => id === serverId)),
     recoveries: core.recovering.map(recoveryView),
@@ -122,7 +124,7 @@ function clusterTimeMs(core: Server, units: number, clockErrorMs: number): bigin
     unit === undefined ? [] : Number(unit.machine.lastTimestamp / 1_000_000n),
   );
   const reachedMs = bookedMs.length === 0 ? 0 : Math.min(...bookedMs);
-  return BigInt(Math.max(Math.round(Date.now() - clockErrorMs), reachedMs));
+  return BigInt(Math.max(Math.round(wallMs() - clockErrorMs), reachedMs));
 }
 
 /** An institution is known here by the account of its control records. */
@@ -190,7 +192,7 @@ function replicaView(unit: LedgerUnit, self: number, core: Server) {
     standstill: standstillOf(unit, core.isDiskSpent),
     corruption: unit.books.corruption ?? '',
     ...(progress && { snapshot: snapshotView(progress) }),
-    timeAheadMs: BigInt(Math.max(0, Number(unit.machine.lastTimestamp / 1_000_000n) - Date.now())),
+    timeAheadMs: BigInt(Math.max(0, Number(unit.machine.lastTimestamp / 1_000_000n) - wallMs())),
   };
 }
 

@@ -167,7 +167,13 @@ function timeProblems(times: ConfigFields['consensus']): string[] {
   return problems;
 }
 
-function drillProblems({ drill, controlPort }: ConfigFields): string[] {
+function drillProblems(config: ConfigFields): string[] {
+  const { drill, controlPort, servers } = config;
+  const listened = [config.listen, config.peerListen, config.httpListen, config.consoleListen];
+  const addresses = [...listened, ...servers.flatMap((one) => [one.address, one.peerAddress])];
+  const isLocal = addresses.every((address) => address === undefined || isLoopback(address));
+  if (config.movableClock && !(drill && servers.length === 1 && isLocal && !config.join))
+    return ['movableClock: only with drill, for a single server that listens on loopback'];
   if (drill && controlPort === undefined) return ['controlPort: missing, and drill needs it'];
   if (!drill && controlPort !== undefined) return ['controlPort: only with drill'];
   return [];

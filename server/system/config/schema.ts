@@ -191,6 +191,11 @@ const limitsSchema = z.strictObject({
         'The server reads all its books and audit files within this time, in the background, and fetches those that are corrupt again. With 0 it checks none, not even the indexes that a snapshot has brought.',
       unit: 'ms',
     }),
+  slowRequestMs: z.int().min(0).max(3_600_000).default(1_000).meta({
+    description:
+      'A request that takes this long is [logged](../operate/monitor.md#a-slow-payment) with its trace. With 0 none is.',
+    unit: 'ms',
+  }),
   diskReserveBytes: bytes(0, 1_048_576 * MIB, 512 * MIB).meta({
     description:
       "With less free space on the log's disk, the server stops leading. With less than half of it, the server also stops accepting log entries, but still votes.",
@@ -363,6 +368,10 @@ export const configSchema = z.strictObject({
   controlPort: z.int().min(1).max(PORT_MAX).exactOptional().meta({
     description:
       'The port of the control socket on 127.0.0.1. Required with `drill`, and refused without it.',
+  }),
+  movableClock: z.boolean().exactOptional().meta({
+    description:
+      'Lets a [test](../develop/testing.md) move the clock forward through the control socket. Only with `drill`, for a single server that listens on loopback.',
   }),
   allowNonLoopback: z.boolean().default(false).meta({
     description:

@@ -1,0 +1,36 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { advanceWallClock, wallMs } from '../../system/wall-clock.ts';
+import type { ProcessParts } from './parts.ts';
+
+/** Timestamps end in 2262. */
+const LAST_MS = Date.UTC(2200, 0);
+const EXPIRY_MS_MAX = 60_000;
+const POLL_MS = 2;
+
+/** Moves the clock of a server for tests, and gives its time once all holds that are due have expired. */
+export async function advanceClock(
+  { config, core }: Pick<ProcessParts, 'config' | 'core'>,
+  { seconds, to }: { readonly seconds?: number | undefined; readonly to?: string | undefined },
+): Promise<string> {
+  if (!config.movableClock)
+    throw new Error(
+      "clock_fixed: only a server of 'evenkeel up --single --temporary' moves its clock",
+    );
+  if ((seconds === undefined) === (to === undefined))
+    throw new Error('invalid_request: give either seconds or to');
+  const nowMs = wallMs();
+  const toMs = to === undefined ? nowMs + Math.round(seconds! * 1_000) : Date.parse(to);
+  if (toMs < nowMs || toMs > LAST_MS)
+    throw new Error(
+      `invalid_request: the clock shows ${new Date(nowMs).toISOString()}, and goes only forward, until 2200`,
+    );
+  advanceWallClock(toMs - nowMs);
+  const isDue = (deadline: bigint | null) => deadline !== null && deadline / 1_000_000n < toMs + 1;
+  const untilMs = performance.now() + EXPIRY_MS_MAX;
+  while (core.units.some(({ machine }) => isDue(machine.nextDeadline))) {
+    if (performance.now() > untilMs)
+      throw new Error('unavailable: the clock has moved, but holds are still expiring');
+    await sleep(POLL_MS);
+  }
+  return new Date(wallMs()).toISOString();
+}
