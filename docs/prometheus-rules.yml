@@ -36,6 +36,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "A transfer out of unit {{ $labels.unit }} has been in flight for {{ $value | humanizeDuration }}"
+      - alert: EvenkeelTransfersSlow
+        expr: histogram_quantile(0.99, sum by (job, cluster, le) (rate(evenkeel_request_duration_seconds_bucket{method=~"Ledger/(Create|Submit)Transfers"}[5m]))) > 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "One in a hundred transfers of {{ $labels.job }} {{ $labels.cluster }} takes more than a second"
       - alert: EvenkeelUnitWithoutLeader
         # Only servers with a replica report whether they lead, but every server reports its requests to every unit.
         expr: count by (job, cluster, unit) (evenkeel_unit_leader or evenkeel_unit_unanswered_requests) unless on (job, cluster, unit) evenkeel_unit_leader == 1

@@ -1,6 +1,6 @@
 // Generates docs/reference/metrics.md from the definitions of the servers' and the jobs' metrics.
 
-import { METRICS } from '../../server/api/metrics/metrics.ts';
+import { HISTOGRAMS, METRICS } from '../../server/api/metrics/metrics.ts';
 import { metricsOf } from '../../tools/feed/metrics.ts';
 import { witnessMetrics } from '../../tools/witness/metrics.ts';
 import { table } from './markdown.ts';
@@ -43,7 +43,8 @@ interface Row {
 }
 
 function serverRows(): Row[] {
-  return Object.entries(METRICS).map(([name, metric]) => ({
+  return Object.entries({ ...METRICS, ...HISTOGRAMS }).map(([name, metric]) => ({
+    type: 'histogram',
     ...metric,
     name,
     labels: 'label' in metric && metric.label !== undefined ? [metric.label] : [],

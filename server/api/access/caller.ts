@@ -7,6 +7,7 @@ import { ScopedGateway } from '../../core/gateway/scoped-gateway.ts';
 import type { AccessState } from '../../core/registry/access-state.ts';
 import { hostAndPort } from '../../system/net/host-and-port.ts';
 import type { Line } from '../../system/net/line.ts';
+import type { TimedRequest } from '../latency/latency.ts';
 import { type Authority, rightsUnknown } from './authority.ts';
 import type { Issuers } from './issuers.ts';
 import { refusal } from './refusals.ts';
@@ -34,6 +35,10 @@ export class Caller {
   subject = '';
   /** Gives the access log a line about a part of the call. It rejects as `CallRecord.begin` does. */
   writeLine: (detail: string, outcome: string) => Promise<void> = () => Promise.resolve();
+  /** A handler notes here when it has begun with the request, by `performance.now`. */
+  begunMs: number | null = null;
+  /** A stream tells here how long each of its parts has taken. */
+  timed: (part: TimedRequest) => void = () => {};
   readonly #deps: CallerDeps;
   #name: string;
   #token: Token | null = null;

@@ -15,6 +15,8 @@ export interface Rule {
   readonly call: string;
   /** Any one of these may call it. */
   readonly who: readonly Who[];
+  /** The schema of its request, if it is one of Evenkeel's services. */
+  readonly input?: DescMessage;
   /** Only an administrative call has this: its request goes into the access log. */
   readonly logged?: DescMessage;
   /** The caller has made this call over this connection before, so only a refusal is logged. */
@@ -180,7 +182,12 @@ function rows<Service extends DescService>(
       // A feed reports every second, and would fill the log.
       (service.method[method] !== Cluster.method.reportFeed &&
         ADMINISTRATIVE_ROLES.some((role) => who.includes(role)));
-    const rule = { call: `${service.name}/${name}`, who, ...(isLogged && { logged: input }) };
+    const rule = {
+      call: `${service.name}/${name}`,
+      who,
+      input,
+      ...(isLogged && { logged: input }),
+    };
     return [`/${service.typeName}/${name}`, rule];
   });
 }

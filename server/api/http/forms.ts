@@ -32,6 +32,7 @@ const ID = /(^|_)ids?$|^(borrower|customer|to)$/;
 const STREAM_ONLY = [
   'CreateTransfersRequest.any_order',
   'CreateTransfersRequest.bundle',
+  'CreateTransfersRequest.traceparents',
   'CreateTransfersResponse.message',
   'CreateTransfersResponse.messages',
 ];

@@ -9,12 +9,25 @@ import {
   ServerSchema,
   TlsSchema,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Latency } from '../latency/latency.ts';
 import { TOPOLOGY } from '../services/testing/harness.ts';
 import { type Figures, METRICS, metricsText } from './metrics.ts';
 
 const [UNIT] = TOPOLOGY.units;
 const peer = { isFit: true, rttMs: 1, clockOffsetMs: 0, logEnd: 0 };
+const latency = new Latency();
+const request = {
+  arrivedMs: 0,
+  begunMs: 0,
+  count: 3,
+  outcome: 'ok',
+  firstId: () => '',
+  traceparents: () => [],
+};
+latency.ended('Ledger/SubmitTransfers', '', request, 4);
+
 const FIGURES: Figures = {
+  latency,
   accessLog: { problem: 'the disk is full', usedRatio: 0.25 },
   corruptions: { books: 2, audit: 0, log: 1 },
   checks: [{ unit: 1, checkedMs: 1_800_000_000_500 }],
@@ -85,7 +98,7 @@ it('a scrape tells of units, and of money on its way where the unit is led', asy
 });
 
 it('and of the server itself', async () => {
-  const own = (await samples()).filter((line) => !/^evenkeel_unit|^process/.test(line));
+  const own = (await samples()).filter((line) => !/^evenkeel_unit|^process|_duration_/.test(line));
   expect(own).toEqual([
     'evenkeel_corruptions_total{files="books"} 2',
     'evenkeel_corruptions_total{files="audit"} 0',
@@ -130,6 +143,22 @@ it('and of the server itself', async () => {
   ]);
 });
 
+it('a histogram counts each duration in all buckets from its own on', async () => {
+  const name = 'evenkeel_request_duration_seconds';
+  const method = 'method="Ledger/SubmitTransfers"';
+  expect(await samples()).toEqual(
+    expect.arrayContaining([
+      `${name}_bucket{${method},le="0.0025"} 0`,
+      `${name}_bucket{${method},le="0.005"} 3`,
+      `${name}_bucket{${method},le="+Inf"} 3`,
+      `${name}_sum{${method}} 0.012`,
+      `${name}_count{${method}} 3`,
+      'evenkeel_commit_duration_seconds_bucket{le="0.001"} 0',
+      'evenkeel_log_sync_duration_seconds_count 0',
+    ]),
+  );
+});
+
 it('counters, and they alone, are named so', () => {
   for (const [name, { type }] of Object.entries(METRICS)) {
     expect([name, type === 'counter']).toEqual([name, name.endsWith('_total')]);
@@ -145,7 +174,9 @@ it('the alarms that operators are given ask for metrics and labels that there ar
     ...expression!.matchAll(/evenkeel_(?!feed_|witness_)\w+(?:\{.*?\})?/g),
   ]);
   expect(asked.length).toBeGreaterThan(8);
-  for (const [series] of asked) {
+  for (const [selector] of asked) {
+    // A label that is matched by a pattern has no one value to look for.
+    const series = selector.replace(/\{\w+=~.*/, '');
     const found = known.some(
       (line) => line.startsWith(series) && /^[{ ]/.test(line.slice(series.length)),
     );

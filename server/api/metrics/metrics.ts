@@ -9,6 +9,8 @@ import type { RequestEnds } from '../../core/gateway/gateway.ts';
 import type { HealthView } from '../../core/leadership/health.ts';
 import { HEARD_MS } from '../../core/limits.ts';
 import { criticalTime, warningTime } from '../../system/tls/expiry.ts';
+import type { Histogram } from '../latency/histogram.ts';
+import type { Latency } from '../latency/latency.ts';
 import type { Backlog } from './day-backlog.ts';
 
 /** Everything that a scrape reads of a server. The server counts all of it anyway. */
@@ -25,6 +27,7 @@ export interface Figures {
   readonly corruptions: Readonly<Record<string, number>>;
   /** The list is empty if the background check is off. */
   readonly checks: readonly { readonly unit: number; readonly checkedMs: number }[];
+  readonly latency: Latency;
   /** Only the registry's leader reads this. */
   readonly backlog?: Backlog | null;
   /** There are none without an audit log. */
@@ -341,8 +344,28 @@ export const METRICS = {
   },
 } as const satisfies Readonly<Record<string, Metric>>;
 
+interface Distribution extends Pick<Metric, 'help' | 'label'> {
+  readonly series: (latency: Latency) => Iterable<readonly [of: string, Histogram]>;
+}
+
+export const HISTOGRAMS = {
+  evenkeel_request_duration_seconds: {
+    help: 'Time from the arrival of a request to its end, with any error. On a stream, each message or transfer of a bundle counts as a request.',
+    label: 'method',
+    series: ({ requests }) => requests,
+  },
+  evenkeel_commit_duration_seconds: {
+    help: "Time from proposing a log entry to applying it, in the units that this server leads. It includes the sync and a follower's answer.",
+    series: ({ commits }) => [['', commits]],
+  },
+  evenkeel_log_sync_duration_seconds: {
+    help: 'Time that the disk takes to write and sync the write-ahead log.',
+    series: ({ syncs }) => [['', syncs]],
+  },
+} as const satisfies Readonly<Record<string, Distribution>>;
+
 /** Gives all metrics in the text format of Prometheus. */
-export function metricsText(figures: Figures): Promise<string> {
+export async function metricsText(figures: Figures): Promise<string> {
   const registry = new Registry();
   for (const [name, metric] of Object.entries<Metric>(METRICS)) {
     const { type, help, label, samples } = metric;
@@ -356,7 +379,17 @@ export function metricsText(figures: Figures): Promise<string> {
       counter?.inc(labels, value);
     }
   }
-  return registry.metrics();
+  const histograms = Object.entries<Distribution>(HISTOGRAMS).flatMap(
+    ([name, { help, label, series }]) => [
+      '',
+      `# HELP ${name} ${help}`,
+      `# TYPE ${name} histogram`,
+      ...[...series(figures.latency)].flatMap(([of, one]) =>
+        one.lines(name, label ? `${label}="${of}"` : ''),
+      ),
+    ],
+  );
+  return `${await registry.metrics()}${histograms.join('\n')}\n`;
 }
 
 function ofLogs(value: (log: AuditView) => number): Pick<Metric, 'label' | 'samples'> {

@@ -52,6 +52,13 @@ function twoClusters(metric: string, well: string, ill: string): Record<string, 
     [`${metric}{${b},cluster="two",unit="1"}`]: ill,
   };
 }
+
+/** Makes a histogram of a hundred requests in each interval, of which `quick` take less than a second. */
+function durations(method: string, quick: string): Record<string, string> {
+  const bucket = (le: string) =>
+    `evenkeel_request_duration_seconds_bucket{${a},method="${method}",le="${le}"}`;
+  return { [bucket('1')]: quick, [bucket('2.5')]: '0+100', [bucket('+Inf')]: '0+100' };
+}
 const IN_TWO = { ...JOB, cluster: 'two', ...UNIT };
 /** These series last for 70 minutes. */
 const NEW_COPY = {
@@ -140,6 +147,25 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
     {
       what: 'crossings that take their usual time',
       series: twoClusters('evenkeel_unit_oldest_crossing_age_seconds', '0.1', '0.3'),
+      sounds: [],
+    },
+  ],
+  EvenkeelTransfersSlow: [
+    {
+      what: 'two slow transfers in a hundred',
+      series: durations('Ledger/SubmitTransfers', '0+98'),
+      at: '8m',
+      sounds: [
+        [{ ...JOB, ...TICKET }, 'One in a hundred transfers of evenkeel  takes more than a second'],
+      ],
+    },
+    {
+      what: 'quick transfers beside slow reports',
+      series: {
+        ...durations('Ledger/CreateTransfers', '0+100'),
+        ...durations('Bank/GetReport', '0+1'),
+      },
+      at: '8m',
       sounds: [],
     },
   ],

@@ -1,15 +1,19 @@
-import type { status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import type { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { ConnectionLimits, Places } from '../../system/net/places.ts';
 import type { CallRecord } from '../access/call-record.ts';
 import type { Caller } from '../access/caller.ts';
+import type { Latency } from '../latency/latency.ts';
+import { firstIdIn } from './first-id.ts';
 import { CALLS_MAX } from './limits.ts';
+import { type CallStatus, codeOf } from './status.ts';
 
 /** All calls of a server share these, whichever port they came by. */
 export interface CallLimits {
   readonly calls: Places<CallGuard>;
   readonly connections: ConnectionLimits;
+  readonly latency: Latency;
 }
 
 /**
@@ -22,6 +26,8 @@ export class CallGuard {
   readonly #limits: CallLimits;
   readonly #refuse: (error: unknown) => void;
   #hasEnded = false;
+  /** A unary call has this from its request until its end. */
+  #onEnd: ((outcome: string) => void) | null = null;
 
   constructor(
     caller: Caller,
@@ -37,6 +43,7 @@ export class CallGuard {
     };
     caller.onRefused = this.#refuse;
     caller.writeLine = (detail, outcome) => record.writeLine(detail, outcome);
+    caller.timed = (part) => limits.latency.ended(caller.rule.call, caller.name, part);
   }
 
   /** The headers have come. */
@@ -46,6 +53,22 @@ export class CallGuard {
     };
     if (authorization === undefined) letIn();
     else void this.caller.showToken(authorization).then(letIn);
+  }
+
+  /** Measures a unary call from now until its end. */
+  time(request: Buffer, traceparent: unknown): void {
+    const [{ caller }, arrivedMs] = [this, performance.now()];
+    const firstId = () => caller.rule.input && firstIdIn(caller.rule.input, request);
+    const traceparents = () => [String(traceparent)];
+    this.#onEnd = (outcome) =>
+      caller.timed({
+        arrivedMs,
+        begunMs: caller.begunMs,
+        count: 1,
+        outcome,
+        firstId,
+        traceparents,
+      });
   }
 
   /** The request is whole. It is null if the caller has ended its side without one. */
@@ -65,8 +88,11 @@ export class CallGuard {
   }
 
   /** Only the first end counts. */
-  end(code: status, details: string): void {
+  end(sent: CallStatus): void {
+    const { code, details } = sent;
     this.#hasEnded = true;
+    this.#onEnd?.(code === status.OK ? 'ok' : codeOf(sent));
+    this.#onEnd = null;
     this.#limits.calls.giveBack(this.caller.name, this);
     this.#record.end(code, details);
   }

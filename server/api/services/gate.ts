@@ -9,6 +9,7 @@ import {
   type ServerUnaryCall,
   status,
 } from '@grpc/grpc-js';
+import { TRACE_HEADER } from '../../../proto/trailers.ts';
 import { type Line, type LineRules, lineOf } from '../../system/net/line.ts';
 import { ConnectionLimits, Places } from '../../system/net/places.ts';
 import type { AccessParts } from '../access/access.ts';
@@ -16,6 +17,7 @@ import { CallRecord } from '../access/call-record.ts';
 import { Caller } from '../access/caller.ts';
 import { RECHECK_MS } from '../access/limits.ts';
 import { type Rule, ruleOf } from '../access/rules.ts';
+import { Latency } from '../latency/latency.ts';
 import { CallGuard, type CallLimits } from './call-guard.ts';
 import type { Front } from './front.ts';
 import { CALLS_MAX, CALLS_RESERVE } from './limits.ts';
@@ -48,6 +50,7 @@ export interface WholeCall {
   readonly line: Line;
   readonly rule: Rule;
   readonly authorization: string | undefined;
+  readonly traceparent?: unknown;
   /** Gives the request, or why there is none. It is asked once the caller has been let in. */
   readonly request: (caller: Caller) => Promise<Buffer | CallStatus>;
   /** The port aborts this when the caller waits no longer. */
@@ -67,13 +70,14 @@ export class Gate {
   readonly #access: AccessParts;
   readonly #limits: CallLimits;
 
-  constructor(front: Front, access: AccessParts) {
+  constructor(front: Front, access: AccessParts, latency = new Latency()) {
     this.front = front;
     this.#access = access;
     // The front shares calls among connections. Names are known only here.
     this.#limits = {
       calls: new Places(CALLS_MAX, CALLS_MAX * CALLS_RESERVE),
       connections: new ConnectionLimits((line) => front.isOpen(line) || this.#otherLines.has(line)),
+      latency,
     };
   }
 
@@ -82,7 +86,7 @@ export class Gate {
     if (rule.who.includes('anybody')) return call as ServerInterceptingCall;
     const { arriving, welcome } = this.front;
     const open: Open = (refuse) => this.#open(arriving.line, rule, refuse);
-    return gatedCall(method, call, open, welcome);
+    return gatedCall(method, call, open, welcome, arriving.headers[TRACE_HEADER]);
   };
 
   /** Gives the line of a connection to another port. `rules` is null on a server without TLS. */
@@ -104,8 +108,7 @@ export class Gate {
     const getDeadline = () => Number.POSITIVE_INFINITY;
     const handled = Object.assign(new EventEmitter(), { metadata, getDeadline });
     const end = (outcome: Buffer | CallStatus) => {
-      if (Buffer.isBuffer(outcome)) guard.end(status.OK, '');
-      else guard.end(outcome.code, outcome.details);
+      guard.end(Buffer.isBuffer(outcome) ? { code: status.OK, details: '' } : outcome);
       handled.emit('cancelled');
       resolve(outcome);
     };
@@ -118,8 +121,11 @@ export class Gate {
         Object.assign(handled, { request }) as unknown as ServerUnaryCall<Buffer, Buffer>,
         (error, response) => end((error as CallStatus | null) ?? response!),
       );
-    const begin = (request: Buffer | CallStatus) =>
-      Buffer.isBuffer(request) ? guard.begin(request, () => handle(request)) : end(request);
+    const begin = (request: Buffer | CallStatus) => {
+      if (!Buffer.isBuffer(request)) return end(request);
+      guard.time(request, call.traceparent);
+      guard.begin(request, () => handle(request));
+    };
     guard.enter(
       call.authorization,
       () => void call.request(guard.caller).then(begin).catch(refuse),
@@ -141,6 +147,7 @@ function gatedCall(
   call: ServerInterceptingCallInterface,
   open: Open,
   welcome: Front['welcome'],
+  traceparent: unknown,
 ): ServerInterceptingCall {
   const guard = open((error) => intercepting.sendStatus(toCallStatus(error)));
   const { caller } = guard;
@@ -163,13 +170,14 @@ function gatedCall(
   const oneRequest = {
     onReceiveMessage: (message: Buffer, pass: (message: Buffer) => void) => {
       request = message;
+      if (!streams.responseStream) guard.time(message, traceparent);
       pass(message);
     },
     onReceiveHalfClose: (pass: () => void) => guard.begin(request, pass),
   };
-  const end = ({ code, details }: Pick<CallStatus, 'code' | 'details'>) => {
+  const end = (sent: CallStatus) => {
     clearInterval(timer);
-    guard.end(code, details);
+    guard.end(sent);
   };
   const intercepting = new ServerInterceptingCall(call, {
     start: (begin) =>
@@ -180,7 +188,7 @@ function gatedCall(
         onCancel: () => end(LEFT),
       }),
     sendStatus: (sent, send) => {
-      end(sent);
+      end(sent as CallStatus);
       send(sent);
     },
   });

@@ -100,6 +100,18 @@ it('holds up no message for a unit that it does not need, or for a transfer that
   expect(numbersOf(call)).toEqual([3, 2]);
 });
 
+it.each([
+  [{}, []],
+  [{ 'evenkeel-drain': '1' }, [0]],
+])('with the headers %o answers %o before a mistake ends the stream', async (headers, answered) => {
+  server.gateway.holding = true;
+  server.gateway.refusals.set(2, new EvenkeelError('unknown_ledger', 'no such ledger'));
+  const call = submit([message(1, CROSSES, ANY_ORDER), message(2, {}, ANY_ORDER)], headers);
+  await until(() => server.gateway.transferRequests.length === 2);
+  server.gateway.release(0);
+  expect([await finish(call), numbersOf(call)]).toEqual([status.INVALID_ARGUMENT, answered]);
+});
+
 it('finishes a transfer that had begun and waits, though an earlier message is refused', async () => {
   server.gateway.holding = true;
   server.gateway.refusals.set(1, refusal('permission_denied', 'outside'));

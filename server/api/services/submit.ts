@@ -1,5 +1,14 @@
 import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
-import { BUNDLES_HEADER, BUNDLES_WITH_NOTES, Trailer } from '../../../proto/trailers.ts';
+import { formatId } from '../../../client/index.ts';
+import { TransferWord } from '../../../ledger/layout.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
+import {
+  BUNDLES_HEADER,
+  BUNDLES_WITH_NOTES,
+  DRAIN_HEADER,
+  TRACE_HEADER,
+  Trailer,
+} from '../../../proto/trailers.ts';
 import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
@@ -43,11 +52,19 @@ const RENEW_EVERY = 16;
 const TAKES_BUNDLES = new Metadata();
 TAKES_BUNDLES.set(BUNDLES_HEADER, BUNDLES_WITH_NOTES);
 
+/** A message was read at this time. Its transfers have these traces, from the number `first` on. */
+interface Arrival {
+  readonly ms: number;
+  readonly first: number;
+  readonly traceparents: readonly string[];
+}
+
 /**
  * What gets one answer: a message, which has one number however many transfers it has, or a part of
  * a client's bundle.
  */
 interface Pending extends BundlePart {
+  readonly arrival: Arrival;
   /** It has taken this many bytes on the wire. */
   readonly cost: number;
   readonly balances: boolean;
@@ -68,6 +85,7 @@ interface Request {
   place: AdmissionTicket | null;
   /** This is set while the request is under way. */
   handle: RequestHandle | null;
+  begunMs: number | null;
 }
 
 export interface SubmitDeps {
@@ -155,27 +173,30 @@ export class SubmitStream {
   /** The next message can't be read. It ends the stream after the answers of all before it. */
   #failInput(error: unknown): void {
     if (this.#inputEnded || this.#closed) return;
-    this.#add({ records: NO_WORDS, count: 0, numbers: [this.#received] }, false, false, 0).error =
-      error;
+    const arrival = { ms: performance.now(), first: this.#received, traceparents: [] };
+    const message = { records: NO_WORDS, count: 0, numbers: [this.#received] };
+    this.#add(message, { arrival, balances: false, anyOrder: false }, 0).error = error;
     this.#finishInput();
   }
 
   #submit(bytes: Buffer): void {
     const { slab, allowances, slotOwners } = this.#deps;
     const allowance = allowances.of(this.#caller);
-    const { records, count, balances, anyOrder, isBundle } = decodeCreateTransfers(
+    const { records, count, balances, anyOrder, isBundle, traceparents } = decodeCreateTransfers(
       bytes,
       slab,
       true,
     );
     const number = this.#received;
+    const arrival = { ms: performance.now(), first: number, traceparents };
+    const shared = { arrival, balances, anyOrder: anyOrder || isBundle };
     this.#received += isBundle ? count : 1;
     // A limited rate is met more evenly one by one.
     this.#offersBundles = allowance === null;
     const route = count === 1 && allowance === null ? routeOf(records, 0, slotOwners) : null;
     if (route !== null) {
       const message = { records, count, numbers: [number] };
-      this.#bundle(this.#add(message, balances, anyOrder || isBundle, bytes.length), route);
+      this.#bundle(this.#add(message, shared, bytes.length), route);
       return;
     }
     const parts = isBundle
@@ -185,7 +206,7 @@ export class SubmitStream {
     this.#enterBundled();
     const added = parts.map((part) => {
       const cost = Math.ceil((bytes.length * part.records.length) / records.length);
-      return this.#add(part, balances, anyOrder || isBundle, cost);
+      return this.#add(part, shared, cost);
     });
     if (allowance === null) this.#enterEach(added);
     else if (this.#refusal === null)
@@ -194,11 +215,11 @@ export class SubmitStream {
 
   #add(
     { records, count, numbers }: BundlePart,
-    balances: boolean,
-    anyOrder: boolean,
+    { arrival, balances, anyOrder }: Pick<Pending, 'arrival' | 'balances' | 'anyOrder'>,
     cost: number,
   ): Pending {
     const pending = {
+      arrival,
       records,
       count,
       numbers,
@@ -249,7 +270,7 @@ export class SubmitStream {
 
   #enter(members: Pending[]): void {
     if (this.#closed || !this.#mayBegin(members[0]!)) return;
-    const request: Request = { members, place: null, handle: null };
+    const request: Request = { members, place: null, handle: null, begunMs: null };
     let cost = 0;
     for (const member of members) {
       member.request = request;
@@ -266,6 +287,7 @@ export class SubmitStream {
 
   #begin(request: Request, place: AdmissionTicket): void {
     request.place = place;
+    request.begunMs = performance.now();
     this.#moreWaiting -= request.members.length - 1;
     if (this.#refusal !== null) {
       for (const member of request.members) if (!this.#mayBegin(member)) member.request = null;
@@ -342,6 +364,24 @@ export class SubmitStream {
       pending.error = cause;
     }
     if (anyOrder) this.#ahead.push(pending);
+    this.#time(pending, error?.code ?? 'ok');
+  }
+
+  #time({ arrival, numbers, records, count, request }: Pending, outcome: string): void {
+    const { first, traceparents } = arrival;
+    this.#caller.timed({
+      arrivedMs: arrival.ms,
+      begunMs: request?.begunMs ?? null,
+      count: numbers.length,
+      outcome,
+      firstId: () => formatId(toBigInt(records, TransferWord.id)),
+      traceparents: () => [
+        ...(count > numbers.length
+          ? traceparents
+          : numbers.map((one) => traceparents[one - first])),
+        String(this.#call.metadata.get(TRACE_HEADER)[0]),
+      ],
+    });
   }
 
   /** Answers each message that has a result, and returns the others. */
@@ -359,9 +399,9 @@ export class SubmitStream {
    * and returns each of the others as a message of its own.
    */
   #split(part: Pending, words: Uint32Array): Pending[] {
-    const { records, numbers, balances, cost } = part;
-    const isOpen = (i: number) => words.length === 0 || !hasResult(words, numbers.length, i);
-    if (!numbers.some((_, i) => isOpen(i))) {
+    const { records, numbers, cost, request } = part;
+    const lacksResult = (i: number) => words.length === 0 || !hasResult(words, numbers.length, i);
+    if (!numbers.some((_, i) => lacksResult(i))) {
       this.#settle(part, null, words);
       return [];
     }
@@ -378,12 +418,17 @@ export class SubmitStream {
         count: some.length,
         numbers: some.map((i) => numbers[i]!),
       };
-      return this.#add(own, balances, true, Math.ceil((cost * some.length) / numbers.length));
+      return this.#add(
+        own,
+        { ...part, anyOrder: true },
+        Math.ceil((cost * some.length) / numbers.length),
+      );
     };
     const all = [...numbers.keys()];
-    const finished = all.filter((i) => !isOpen(i));
-    if (finished.length > 0) this.#settle(partOf(finished), null, resultsOf(finished));
-    return all.filter(isOpen).map((i) => partOf([i]));
+    const finished = all.filter((i) => !lacksResult(i));
+    if (finished.length > 0)
+      this.#settle(Object.assign(partOf(finished), { request }), null, resultsOf(finished));
+    return all.filter(lacksResult).map((i) => partOf([i]));
   }
 
   /** Nothing more is read meanwhile, so no message overtakes this one. */
@@ -449,8 +494,10 @@ export class SubmitStream {
     }
     const [head] = this.#waiting;
     if (this.#refusal !== null) this.#endRefused(this.#refusal);
-    else if (refused !== undefined) this.#end(refused);
-    else if (head === undefined) {
+    else if (refused !== undefined) {
+      const drains = this.#call.metadata.get(DRAIN_HEADER).length > 0;
+      if (!drains || !this.#waiting.values().some(isOpen)) this.#end(refused);
+    } else if (head === undefined) {
       if (this.#inputEnded) this.#end(null);
     } else if (head.error !== null) {
       this.#end(head);
@@ -502,7 +549,9 @@ export class SubmitStream {
     this.#closed = true;
     this.#leaveAllowance?.();
     this.#deps.door.forget(this.#regulate);
-    for (const { request } of this.#waiting) {
+    for (const pending of this.#waiting) {
+      const { request } = pending;
+      if (isOpen(pending)) this.#time(pending, 'cancelled');
       if (request === null) continue;
       request.handle?.cancel();
       request.handle = null;
@@ -532,6 +581,10 @@ export class SubmitStream {
 /** True if the request holds transfers that have nothing to do with each other. */
 function isShared({ members }: Request): boolean {
   return members.length > 1 || members[0]!.numbers.length > 1;
+}
+
+function isOpen({ response, error }: Pending): boolean {
+  return response === null && error === null;
 }
 
 function isUnderWay({ request, begunBy, response, error }: Pending): boolean {

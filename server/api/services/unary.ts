@@ -218,6 +218,7 @@ export function handler(
   start: Start,
 ): handleUnaryCall<Buffer, Buffer> {
   return (call, callback) => {
+    const caller = callerOf(call);
     let finished = false;
     let handle: RequestHandle | null = null;
     let place: AdmissionTicket | null = null;
@@ -253,8 +254,9 @@ export function handler(
     };
     const begin = (begun: AdmissionTicket | null) => {
       place = begun;
+      caller.begunMs = performance.now();
       try {
-        handle = start(call.request, finish, callerOf(call));
+        handle = start(call.request, finish, caller);
       } catch (error) {
         finish(error);
       }
@@ -262,7 +264,7 @@ export function handler(
     if (door === null) begin(null);
     else {
       const leftMs = Number(call.getDeadline()) - Date.now();
-      place = door.enter(askerOf(callerOf(call)), call.request.length, begin, finish, leftMs);
+      place = door.enter(askerOf(caller), call.request.length, begin, finish, leftMs);
     }
   };
 }

@@ -9,7 +9,9 @@ import { encode, message } from './testing/schema.ts';
 
 /** There is a hint of every wire type, also one of a group in a group. */
 const HINTS: readonly Uint8Array[] = [
-  ...[0, 1, 2, 5].map((wireType) => fieldOf(FIRST_HINT, wireType)),
+  // With bytes, the first hint is a transfer's trace.
+  ...[0, 1, 5].map((wireType) => fieldOf(FIRST_HINT, wireType)),
+  fieldOf(1_999, 2),
   join(fieldOf(0x1fff_ffff, 0).subarray(0, -1), Uint8Array.of(...Array(9).fill(0xff), 1)),
   join(fieldOf(2_000, 3), fieldOf(1, 0), fieldOf(1, 3), fieldOf(1, 4), fieldOf(2_000, 4)),
 ];

@@ -38,12 +38,13 @@ import {
   LookupTransfersRequestSchema,
   TransferSchema,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { TRACEPARENT_CHARS } from '../../../proto/trailers.ts';
 import { Slab } from '../gateway/slab.ts';
 import { NOTED_REQUEST_BYTES_MAX, NOTED_ROWS_MAX } from '../limits.ts';
 import { AccountTag, TransferTag } from './fields.ts';
-import { fieldsOf } from './messages.ts';
+import { type Fields, fieldsOf } from './messages.ts';
 import { NotePacker } from './note.ts';
-import { invalid, Reader, SET_BY_LEDGER } from './reader.ts';
+import { FIRST_HINT, invalid, Reader, SET_BY_LEDGER } from './reader.ts';
 
 /**
  * These functions read events straight into packed words, without an object or a BigInt for any.
@@ -59,6 +60,8 @@ export interface DecodedTransfers {
   readonly anyOrder: boolean;
   /** Each transfer counts as a message of its own. */
   readonly isBundle: boolean;
+  /** These are unchecked, and may be fewer than the transfers. */
+  readonly traceparents: readonly string[];
 }
 
 export interface DecodedAccounts {
@@ -75,7 +78,7 @@ export interface DecodedIds {
   readonly notes: boolean;
 }
 
-const CREATE_TRANSFERS = fieldsOf(CreateTransfersRequestSchema);
+const CREATE_TRANSFERS = withoutHints(fieldsOf(CreateTransfersRequestSchema));
 const CREATE_ACCOUNTS = fieldsOf(CreateAccountsRequestSchema);
 const LOOKUPS = {
   accounts: fieldsOf(LookupAccountsRequestSchema),
@@ -91,6 +94,7 @@ const EVENTS_TAG = 0x0a;
 const BALANCES_TAG = 0x10;
 const ANY_ORDER_TAG = 0x18;
 const BUNDLE_TAG = 0x20;
+const TRACEPARENT_TAG = (FIRST_HINT << 3) | 2;
 const CONSISTENT_TAG = 0x10;
 const NOTES_TAG = 0x18;
 const TRANSFERS_FLAGS: readonly number[] = [BALANCES_TAG, ANY_ORDER_TAG, BUNDLE_TAG];
@@ -110,6 +114,7 @@ export function decodeCreateTransfers(
   let balances = false;
   let anyOrder = false;
   let isBundle = false;
+  const traceparents: string[] = [];
   packer.length = 0;
   let index = 0;
   while (reader.pos < reader.end) {
@@ -118,6 +123,8 @@ export function decodeCreateTransfers(
       if (tag === BALANCES_TAG) balances = reader.bool();
       else if (tag === ANY_ORDER_TAG) anyOrder = reader.bool();
       else if (tag === BUNDLE_TAG) isBundle = reader.bool();
+      else if (tag === TRACEPARENT_TAG && traceparents.length < count)
+        traceparents.push(readTraceparent(reader));
       else reader.skipUnknown(CREATE_TRANSFERS.wireTypes);
       continue;
     }
@@ -126,7 +133,8 @@ export function decodeCreateTransfers(
     reader.leaveEvent(CREATE_TRANSFERS.names);
     index += 1;
   }
-  if (packer.length === 0) return { records, count, balances, anyOrder, isBundle };
+  const decoded = { records, count, balances, anyOrder, isBundle, traceparents };
+  if (packer.length === 0) return decoded;
   const words = records.length + packer.length;
   // A bundle is split into requests that fit.
   if (words * WORD_BYTES > NOTED_REQUEST_BYTES_MAX && !(isBundle && isStream)) {
@@ -134,7 +142,22 @@ export function decodeCreateTransfers(
       `transfers: ${count} take ${words * WORD_BYTES} bytes with their notes, at most ${NOTED_REQUEST_BYTES_MAX}; send fewer in each request: 750 always fit`,
     );
   }
-  return { records: packer.behind(records, slab.take(words)), count, balances, anyOrder, isBundle };
+  return { ...decoded, records: packer.behind(records, slab.take(words)) };
+}
+
+/** A hint is never a reason to refuse a request, whatever its form. */
+function withoutHints({ names, wireTypes }: Fields): Fields {
+  const own = wireTypes.slice(0, FIRST_HINT);
+  return { names, wireTypes: own.slice(0, own.findLastIndex((type) => type !== undefined) + 1) };
+}
+
+function readTraceparent(reader: Reader): string {
+  const end = reader.length();
+  const text = reader.bytes.subarray(reader.pos, end);
+  reader.pos = end;
+  return text.length === TRACEPARENT_CHARS
+    ? (Reflect.apply(String.fromCharCode, null, text) as string)
+    : '';
 }
 
 export function decodeCreateAccounts(bytes: Uint8Array): DecodedAccounts {

@@ -18,6 +18,8 @@ export interface UnitEnvironment {
    * returns.
    */
   applied?(unit: number, entry: Entry, results: Results | null): void;
+  /** An entry that this server has proposed as a leader is applied, so long after. */
+  committed?(tookMs: number): void;
   /** An invariant is broken or a disk has failed: the process must end at once and say why. */
   fatal(error: Error): void;
 }

@@ -35,7 +35,7 @@ function proposedRules(ruleVersion: number, current: number): number[] {
     isFlushing: () => false,
     onWork: () => {},
   };
-  const env = { clock: { wallNs: () => 2n }, log: () => {} };
+  const env = { clock: { monotonicMs: () => 0, wallNs: () => 2n }, log: () => {} };
   const leader = new UnitLeader(
     options,
     { isPaused: false, diskFull: false, auditLags: false },

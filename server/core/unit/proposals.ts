@@ -21,6 +21,7 @@ interface Proposal {
 interface ProposedEntry {
   readonly index: number;
   readonly term: number;
+  readonly proposedMs: number;
   readonly proposals: readonly Proposal[];
 }
 
@@ -123,17 +124,17 @@ export class Proposals {
     for (const proposal of proposals) this.#waitingBytes += proposal.words.byteLength;
   }
 
-  proposed(index: number, term: number, proposals: readonly Proposal[]): void {
-    this.#entries.push({ index, term, proposals });
+  proposed(index: number, term: number, proposals: readonly Proposal[], proposedMs = 0): void {
+    this.#entries.push({ index, term, proposedMs, proposals });
   }
 
   /**
    * Call this for each applied entry. Results of the leader's own entries go to whoever waits, at
-   * once or when their crossings are complete.
+   * once or when their crossings are complete. Gives the time at which such an entry was proposed.
    */
-  applied(index: number, term: number, results: Results): void {
+  applied(index: number, term: number, results: Results): number | null {
     const entry = this.#entries[0];
-    if (entry === undefined || entry.index > index) return;
+    if (entry === undefined || entry.index > index) return null;
     if (entry.index !== index || entry.term !== term) {
       throw new Error(
         `entry ${entry.index} of term ${entry.term} was overtaken by ${index} of ${term}`,
@@ -152,6 +153,7 @@ export class Proposals {
       const { offset, count, stride } = results.subBatches[i]!;
       this.crossings.add(words.subarray(offset, offset + count * stride), stride, proposal.done);
     });
+    return entry.proposedMs;
   }
 
   /**

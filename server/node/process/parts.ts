@@ -1,5 +1,6 @@
 import type { Access } from '../../api/access/access.ts';
 import type { WriteTimes } from '../../api/console/write-times.ts';
+import type { Latency } from '../../api/latency/latency.ts';
 import type { Lineage } from '../../api/services/cluster-check.ts';
 import type { Gate } from '../../api/services/gate.ts';
 import type { ServicesHandle } from '../../api/services/register.ts';
@@ -46,6 +47,7 @@ export interface ProcessParts {
   readonly lineage: Lineage;
   readonly readiness: Readiness;
   readonly writeTimes: WriteTimes;
+  readonly latency: Latency;
   readonly members: () => readonly NamedServer[];
   readonly isStopping: () => boolean;
 }

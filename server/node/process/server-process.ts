@@ -10,6 +10,7 @@ import { type Access, type AccessOptions, openAccess } from '../../api/access/ac
 import { Issuers } from '../../api/access/issuers.ts';
 import { WriteTimes } from '../../api/console/write-times.ts';
 import type { JsonPort } from '../../api/http/port.ts';
+import { Latency } from '../../api/latency/latency.ts';
 import type { Lineage } from '../../api/services/cluster-check.ts';
 import { Front } from '../../api/services/front.ts';
 import { Gate } from '../../api/services/gate.ts';
@@ -48,6 +49,7 @@ import { assertNotPromoted } from '../../system/files/promoted-folder.ts';
 import { bind } from '../../system/net/bind.ts';
 import { ServerCalls } from '../../system/net/server-calls.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
+import { wallMs } from '../../system/wall-clock.ts';
 import { hasMetPeers } from '../peers/known-disks.ts';
 import type { PeerLinks } from '../peers/links.ts';
 import { refuseIfSuperseded } from '../promotion/fence.ts';
@@ -114,6 +116,7 @@ export class ServerProcess {
   readonly #arbiter = new ArbiterThread();
   readonly #arbiterCheck: ArbiterCheck;
   readonly #disk: NodeDisk;
+  readonly #latency: Latency;
   readonly #healthTimer: NodeJS.Timeout;
   readonly #peers: ServerPeers;
   readonly #peersTimer: NodeJS.Timeout;
@@ -224,6 +227,8 @@ export class ServerProcess {
       }),
     );
     this.#disk = new NodeDisk(join(folder.path, 'log'), { reserveBytes, log }, this.#flushThread);
+    this.#latency = new Latency(config.limits.slowRequestMs, log);
+    this.#disk.onSynced = this.#latency.syncs.add;
     const epoch = randomInt(1, 2 ** 32);
     this.#peers = new ServerPeers({
       config,
@@ -308,7 +313,7 @@ export class ServerProcess {
       clusterId: config.clusterId,
       formers: () => (registry.topology === null ? null : registry.formers),
     };
-    const gate = new Gate(this.#front, this.#access);
+    const gate = new Gate(this.#front, this.#access, this.#latency);
     const writeTimes = new WriteTimes();
     this.#clientServer = createUserServer(gate, lineage);
     this.#services = registerServices(this.#clientServer, {
@@ -346,6 +351,7 @@ export class ServerProcess {
       storage: this.#storage,
       turns: this.#turns,
       writeTimes,
+      latency: this.#latency,
       core: this.#core,
       links: this.links,
       access: this.#access,
@@ -502,7 +508,7 @@ export class ServerProcess {
       disk: this.#disk,
       clock: {
         monotonicMs: () => performance.now(),
-        wallNs: () => BigInt(Date.now()) * 1_000_000n,
+        wallNs: () => BigInt(wallMs()) * 1_000_000n,
       },
       random: () => randomInt(0, 2 ** 32),
       randomWords: (count) => randomFillSync(new Uint32Array(count)),
@@ -525,6 +531,7 @@ export class ServerProcess {
       send: (to, message) => this.links.send(to, message),
       transmit: () => this.links.flush(),
       wake: () => this.#turns.soon(),
+      committed: this.#latency.commits.add,
       log,
       fatal: (error) => this.#fatal(error),
     };

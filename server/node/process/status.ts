@@ -45,7 +45,7 @@ export function viewOf(
 }
 
 export function figuresOf(
-  { config, core, storage, audit, access, otherCorruptions }: ProcessParts,
+  { config, core, storage, audit, access, otherCorruptions, latency }: ProcessParts,
   topology: GetTopologyResponse,
 ): Figures {
   const { health, load, requestEnds, logFlushes, erasuresPending } = core;
@@ -63,6 +63,7 @@ export function figuresOf(
     reusedIds: core.reusedIds,
     logFlushes,
     erasuresPending,
+    latency,
     corruptions: {
       books: storage.corruptions,
       audit: audit?.corruptions ?? 0,

@@ -27,6 +27,8 @@ const CHUNKS_MAX = 1024;
  * other.
  */
 export class NodeDisk implements Disk {
+  /** Is told how long each `writeAndSync` has taken. */
+  onSynced: (tookMs: number) => void = () => {};
   readonly #folder: string;
   readonly #folderFd: number;
   readonly #files = new Map<string, OpenFile>();
@@ -89,9 +91,25 @@ export class NodeDisk implements Disk {
     file?.enqueueChange((finished) => {
       const isPlain = file.nameDurable && !file.isCompressed;
       const flushed = ending('flush', name, finished, done);
-      if (isPlain && this.#thread?.tryFlush(file.fd, writes, flushed) === true) return;
+      const timed =
+        (then: DiskDone, tookMs: () => number): DiskDone =>
+        (error) => {
+          this.onSynced(tookMs());
+          then(error);
+        };
+      const thread = isPlain ? this.#thread : null;
+      if (
+        thread?.tryFlush(
+          file.fd,
+          writes,
+          timed(flushed, () => thread.tookMs),
+        ) === true
+      )
+        return;
+      const begunMs = performance.now();
+      const synced = timed(ending('sync', name, finished, done), () => performance.now() - begunMs);
       writeTo(file, writes, (error) => {
-        if (error === null) this.#sync(file, ending('sync', name, finished, done));
+        if (error === null) this.#sync(file, synced);
         else ending('write', name, finished, done)(error);
       });
     });

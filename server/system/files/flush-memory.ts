@@ -7,7 +7,14 @@ const TEXT_BYTES_MAX = 1_024;
 
 export const Phase = { starting: 0, idle: 1, asked: 2, failed: 3 } as const;
 
-const Field = { fd: 0, writes: 1, textBytes: 2, offsets: 3, ends: 3 + WRITES_MAX } as const;
+const Field = {
+  fd: 0,
+  writes: 1,
+  textBytes: 2,
+  tookMs: 3,
+  offsets: 4,
+  ends: 4 + WRITES_MAX,
+} as const;
 const FIELDS = Field.ends + WRITES_MAX;
 const FIELDS_AT = 8;
 const BYTES_AT = FIELDS_AT + 8 * FIELDS;
@@ -52,6 +59,15 @@ export class FlushMemory {
 
   get fd(): number {
     return this.#fields[Field.fd]!;
+  }
+
+  /** The last flush has taken this long. The logic thread may hear of its end much later. */
+  get tookMs(): number {
+    return this.#fields[Field.tookMs]!;
+  }
+
+  set tookMs(ms: number) {
+    this.#fields[Field.tookMs] = ms;
   }
 
   forEachWrite(write: (offset: number, bytes: Uint8Array) => void): void {

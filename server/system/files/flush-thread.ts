@@ -57,6 +57,11 @@ export class FlushThread {
     return true;
   }
 
+  /** The flush that has just ended took this long. */
+  get tookMs(): number {
+    return this.#memory.tookMs;
+  }
+
   /** Ends an unwatched flush now if it is done, and otherwise as soon as it is. */
   look(): void {
     if (!this.#isUnwatched) return;

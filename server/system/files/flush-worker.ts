@@ -12,8 +12,10 @@ try {
   for (;;) {
     // The logic thread may be slow to tell of a flush that has been seen and done already.
     while (Atomics.load(memory.phase, 0) !== Phase.asked) Atomics.wait(memory.phase, 0, Phase.idle);
+    const begunMs = performance.now();
     memory.forEachWrite(writeAll);
     fdatasyncSync(memory.fd);
+    memory.tookMs = performance.now() - begunMs;
     enter(Phase.idle);
   }
 } catch (error) {
