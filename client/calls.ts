@@ -2,6 +2,7 @@ import { onAbort } from './abort.ts';
 import { ignoreIfUnseen } from './error.ts';
 import { type CallOptions, checkCallOptions } from './options.ts';
 import type { Servers } from './servers.ts';
+import { traceOf } from './trace.ts';
 import { Turns } from './turns.ts';
 import { type UnaryCall, type UnaryOptions, unary } from './unary.ts';
 
@@ -15,6 +16,7 @@ interface CallsOptions {
   readonly servers: Servers;
   readonly retryWindowMs: number;
   readonly stallTimeoutMs: number;
+  readonly traceparent?: (() => string | undefined) | undefined;
   /** Once this is aborted, new calls reject with its reason. */
   readonly closing: AbortSignal;
 }
@@ -72,7 +74,8 @@ export class Calls {
         const { signal, timeoutMs, onSent } = options;
         if (signal !== undefined) forgetSignal = onAbort(signal, () => ending.abort(signal.reason));
         const path = `/evenkeel.v1.${method}`;
-        const request = { ...call, path, message: encode(), onSent };
+        const trace = traceOf(this.#options.traceparent);
+        const request = { ...call, path, message: encode(), onSent, trace };
         return await unary(this.unaryOptions(call.writes, ending.signal, timeoutMs), request);
       } finally {
         forgetSignal();

@@ -59,6 +59,11 @@ export interface ClientOptions {
    * server. @default the certificate names the caller
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
+  /**
+   * Gives the W3C `traceparent` of the code that is calling the client, if it has one. Servers log
+   * it with a slow request, also for a transfer in a batch. @default none
+   */
+  readonly traceparent?: (() => string | undefined) | undefined;
 }
 
 /**
@@ -121,10 +126,11 @@ export interface ReadOptions extends CallOptions {
 /** Node's timers fire at once if they are given a longer time. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
-export type CheckedOptions = Pick<ClientOptions, 'tls' | 'token' | 'clusterId'> & {
-  readonly [Name in Exclude<keyof ClientOptions, 'tls' | 'token' | 'clusterId'>]-?: NonNullable<
-    ClientOptions[Name]
-  >;
+export type CheckedOptions = Pick<ClientOptions, 'tls' | 'token' | 'clusterId' | 'traceparent'> & {
+  readonly [Name in Exclude<
+    keyof ClientOptions,
+    'tls' | 'token' | 'clusterId' | 'traceparent'
+  >]-?: NonNullable<ClientOptions[Name]>;
 };
 
 /**
@@ -142,6 +148,7 @@ export function checkedOptions(options: ClientOptions): CheckedOptions {
     onEvent: checkedListener('onEvent', options.onEvent ?? (() => {})),
     tls: options.tls === undefined ? undefined : checkedObject('tls', options.tls),
     token: options.token,
+    traceparent: options.traceparent && checkedListener('traceparent', options.traceparent),
     clusterId: checkedClusterId(options.clusterId),
   };
   if (checked.token !== undefined && checked.tls === undefined) {

@@ -21,6 +21,7 @@ import {
 import { type CallOptions, checkCallOptions } from './options.ts';
 import type { Servers } from './servers.ts';
 import { type StreamTransfer, streamMessages } from './stream-messages.ts';
+import { traceOf, withTrace } from './trace.ts';
 import type { NewTransfer, TransferResult } from './types.ts';
 
 const PATH = '/evenkeel.v1.Ledger/SubmitTransfers';
@@ -54,6 +55,7 @@ export interface SubmitterOptions {
   readonly stallTimeoutMs: number;
   readonly maxInFlight: number;
   readonly bundles: boolean;
+  readonly traceparent?: (() => string | undefined) | undefined;
 }
 
 interface Entry extends StreamTransfer {
@@ -144,11 +146,12 @@ export class Submitter {
       resolve = resolves;
       reject = rejects;
     });
-    const { retryWindowMs } = this.#options;
+    const { retryWindowMs, traceparent } = this.#options;
     let encoded: Buffer;
     try {
       checkCallOptions(options);
       encoded = encodeTransfer(transfer);
+      if (traceparent !== undefined) encoded = withTrace(encoded, traceOf(traceparent));
     } catch (error) {
       reject(error as Error);
       return promise;

@@ -50,6 +50,8 @@ export interface UnaryCall<T> {
   readonly workMs?: number;
   /** A try that has begun may outlast the retry window. */
   readonly isPatient?: boolean;
+  /** The caller's `traceparent`, or ''. */
+  readonly trace?: string;
   /** Called in every try. */
   readonly onSent?: (() => void) | undefined;
 }
@@ -151,7 +153,7 @@ export type Answer<T> = { readonly value: T } | { readonly end: CallEnd };
 
 function once<T>(
   connection: Connection,
-  { path, message, decode }: UnaryCall<T>,
+  { path, message, decode, trace }: UnaryCall<T>,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<Answer<T>> {
@@ -171,6 +173,7 @@ function once<T>(
         onEnd: finish,
       },
       timeoutMs,
+      trace,
     );
     const giveUp = (why: string) => {
       call.cancel();

@@ -2,7 +2,7 @@ import http2 from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import type { Rhythm } from '../../proto/flow/rhythm.ts';
-import { ANY_CLUSTER, ClusterHeader } from '../../proto/trailers.ts';
+import { ANY_CLUSTER, ClusterHeader, TRACE_HEADER } from '../../proto/trailers.ts';
 import { TIMER_MS_MAX } from '../options.ts';
 import type { OwnCluster, Succession } from '../own-cluster.ts';
 import { hostAndPort } from './address.ts';
@@ -161,13 +161,13 @@ export class Connection {
   }
 
   /** Starts a call. The server is told `timeoutMs`. */
-  call(path: string, events: CallEvents, timeoutMs?: number): Call {
-    const call = this.#call(path, events, timeoutMs);
+  call(path: string, events: CallEvents, timeoutMs?: number, trace?: string): Call {
+    const call = this.#call(path, events, timeoutMs, undefined, trace);
     call.isWaiting = true;
     return call;
   }
 
-  #call(path: string, events: CallEvents, timeoutMs?: number, meant?: string): Call {
+  #call(path: string, events: CallEvents, timeoutMs?: number, meant?: string, trace = ''): Call {
     const { cluster, onSucceeded, onForeign } = this.#options;
     const sentCluster = meant ?? cluster.header;
     const headers: http2.OutgoingHttpHeaders = {
@@ -179,6 +179,7 @@ export class Connection {
       [ClusterHeader.cluster]: sentCluster,
     };
     if (timeoutMs !== undefined) headers['grpc-timeout'] = timeoutText(timeoutMs);
+    if (trace !== '') headers[TRACE_HEADER] = trace;
     const token = this.#options.token?.text ?? '';
     if (token !== '') headers.authorization = `Bearer ${token}`;
     const onEnd = (end: CallEnd) => {
