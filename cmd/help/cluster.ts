@@ -9,9 +9,10 @@ export const CLUSTER: Readonly<Record<string, HelpText>> = {
   ],
   up: [
     'run a three-zone cluster on this machine',
-    'Run three servers, one for each zone, on this machine until Ctrl-C. They listen on ports 7401 to 7403, where the other commands look by default. The data is kept for the next start.',
+    "Run three servers, one for each zone, on this machine until Ctrl-C. They listen on ports 7401 to 7403, where the other commands look by default. The data is kept for the next start. With --single --temporary it is one server for a program's own tests, which leaves nothing behind.",
     'up',
     'up --port 7601 --data second',
+    'up --single --temporary --port 0 --json',
   ],
   status: [
     'show whether the cluster is healthy',

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { consoleUrlOf, httpUrlOf } from '../../live/cluster/cluster-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
+import { TemporaryFolder } from '../../live/cluster/temporary-folder.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
 import { writeWhole } from '../../server/system/files/whole-file.ts';
@@ -18,11 +19,14 @@ import { SERVER_COMMAND } from './server-command.ts';
 const DEFAULT_PORT = 7_401;
 /** The ports of peers, control sockets, HTTP, consoles and metrics lie above the first. */
 const FIRST_PORT_MAX = 65_500;
+const PARENT_LOOK_MS = 250;
 
 interface Flags {
   readonly port: string;
   readonly data: string;
   readonly units: string;
+  readonly single?: true;
+  readonly temporary?: true;
   readonly drill?: true;
   readonly tls: boolean;
   readonly administrator?: readonly string[];
@@ -37,16 +41,27 @@ interface Running {
     readonly address: string;
     readonly http: string;
     readonly console: string;
+    readonly metrics: string;
   }[];
+  readonly clusterId: string;
+  /** A test moves the clock through this socket. */
+  readonly control?: string;
   readonly data: string;
   readonly administrators: readonly { readonly name: string; readonly clientFile: string }[];
 }
 
-/** Adds `up`, which runs three zones on this machine until Ctrl-C. */
+/** Adds `up`, which runs three zones, or one server, on this machine until Ctrl-C. */
 export function register(program: Command): void {
   program
     .command('up')
     .option('--data <dir>', 'where the zones keep their data', 'evenkeel-data')
+    .option('--single', 'run one server in place of three zones')
+    .addOption(
+      new Option(
+        '--temporary',
+        'keep the data only until the end, which also comes when the parent process ends; with --single, a test can move the clock',
+      ).conflicts('data'),
+    )
     .option(
       '--units <n>',
       `number of units (shards), fixed when the folder is first used. ${ONE_UNIT_ADVICE}`,
@@ -54,7 +69,7 @@ export function register(program: Command): void {
     )
     .option(
       '--port <n>',
-      'the first gRPC port; the other ports are up to 32 above it',
+      'the first gRPC port; the other ports are up to 32 above it. 0 takes any free ports',
       `${DEFAULT_PORT}`,
     )
     .option(
@@ -77,31 +92,56 @@ export function register(program: Command): void {
 }
 
 async function up(flags: Flags): Promise<void> {
-  const firstPort = parseWhole('--port', flags.port, FIRST_PORT_MAX, 1_024);
+  const firstPort =
+    flags.port === '0' ? 0 : parseWhole('--port', flags.port, FIRST_PORT_MAX, 1_024);
+  const ended = Promise.withResolvers<void>();
+  process.on('SIGINT', () => ended.resolve());
+  process.on('SIGTERM', () => ended.resolve());
+  if (!flags.temporary) return run(flags, firstPort, ended.promise);
+  const { ppid } = process;
+  setInterval(() => process.ppid !== ppid && ended.resolve(), PARENT_LOOK_MS).unref();
+  const folder = new TemporaryFolder();
+  try {
+    await run({ ...flags, data: folder.path }, firstPort, ended.promise, folder);
+  } finally {
+    folder.remove();
+  }
+}
+
+async function run(
+  flags: Flags,
+  firstPort: number,
+  ended: Promise<void>,
+  temporary?: TemporaryFolder,
+): Promise<void> {
+  // A clock that was moved would be behind its books at the next start.
+  const movableClock = flags.single === true && flags.temporary === true;
   const progress = new Progress({ plain: true });
-  progress.step(`starting three zones in ${flags.data}`);
-  progress.note(`their logs are ${join(flags.data, '*', 'server.log')}`);
+  progress.step(`starting ${flags.single ? 'one server' : 'three zones'} in ${flags.data}`);
+  progress.note(
+    `${flags.single ? 'its log is' : 'their logs are'} ${join(flags.data, '*', 'server.log')}`,
+  );
   const cluster = await LocalCluster.create({
     dataDir: flags.data,
     units: parseWhole('--units', flags.units, 256, 1),
-    zones: 3,
-    firstPort,
+    zones: flags.single ? 1 : 3,
+    ...(firstPort > 0 && { firstPort }),
+    ...(movableClock && { overrides: { movableClock } }),
+    metrics: true,
     consoles: true,
     http: true,
-    drill: flags.drill === true,
+    drill: flags.drill === true || movableClock,
     tls: flags.tls,
     administrators: flags.administrator ?? [],
     command: SERVER_COMMAND,
     log,
     onWait: (text) => progress.update(text),
   }).catch(tellOfSecondCluster);
-  const ended = Promise.withResolvers<void>();
-  process.on('SIGINT', () => ended.resolve());
-  process.on('SIGTERM', () => ended.resolve());
+  for (const server of cluster.servers) server.on('started', (pid) => temporary?.usedBy(pid));
   cluster.on('restarted', ({ id }) => console.error(`server ${id} was started again`));
   try {
     const started = cluster.start({ majoritySuffices: true }).then(() => true);
-    if (!(await Promise.race([started, ended.promise.then(() => false)]))) return;
+    if (!(await Promise.race([started, ended.then(() => false)]))) return;
     const certs = certsFolderOf(flags.data);
     const administrators = (flags.administrator ?? []).map((name) => {
       writeWhole(certs, `${name}.json`, { servers: cluster.addresses, tls: tlsFilesIn('.', name) });
@@ -113,26 +153,38 @@ async function up(flags: Flags): Promise<void> {
       address,
       http: httpUrlOf(plan),
       console: consoleUrlOf(plan),
+      metrics: `http://${plan.config.metricsListen}/metrics`,
     }));
-    const running = { http: servers[0]!.http, servers, data: flags.data, administrators };
-    console.log(flags.json ? toJson(running) : textOf(running, firstPort));
-    await ended.promise;
+    const { config, controlPort } = cluster.servers[0]!.plan;
+    const running = {
+      ...{ http: servers[0]!.http, servers, data: flags.data, administrators },
+      clusterId: config.clusterId,
+      ...(movableClock && { control: `127.0.0.1:${controlPort}` }),
+    };
+    console.log(flags.json ? toJson(running) : textOf(running, firstPort, flags.temporary));
+    await ended;
   } finally {
     await cluster.stop();
   }
 }
 
-function textOf({ servers, data, administrators }: Running, firstPort: number): string {
+function textOf(running: Running, firstPort: number, isTemporary = false): string {
+  const { servers, data, administrators, control } = running;
   const rows = servers.map(({ id, zone, address }) => [`${id}`, zone, address]);
   const also = (use: 'console' | 'http') => `(also ${servers[1]![use]} and ${servers[2]![use]})`;
   const addresses = servers.map(({ address }) => address).join();
   return [
     table([['server', 'zone', 'gRPC'], ...rows]),
-    `console: ${servers[0]!.console} ${also('console')}`,
-    `http: ${servers[0]!.http}`,
-    `      ${also('http')}`,
-    "survives the loss of any one zone; after that of hz1 and hz2, 'evenkeel promote' carries on with sh1",
-    `data in ${data}; Ctrl-C stops all three`,
+    ...(servers.length === 1
+      ? [`console: ${servers[0]!.console}`, `http: ${servers[0]!.http}`]
+      : [
+          `console: ${servers[0]!.console} ${also('console')}`,
+          `http: ${servers[0]!.http}`,
+          `      ${also('http')}`,
+          "survives the loss of any one zone; after that of hz1 and hz2, 'evenkeel promote' carries on with sh1",
+        ]),
+    ...(control === undefined ? [] : [`control socket for the clock: ${control}`]),
+    `data in ${data}; Ctrl-C stops ${servers.length === 1 ? 'it' : 'all three'}${isTemporary ? ' and removes the data' : ''}`,
     ...(firstPort === DEFAULT_PORT
       ? []
       : [`for other commands: export EVENKEEL_SERVERS=${addresses}`]),

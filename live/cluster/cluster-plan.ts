@@ -69,7 +69,10 @@ export interface LocalClusterPlanOptions {
    * zones and a far one.
    */
   readonly overrides?: Partial<
-    Pick<ConfigInput, 'consensus' | 'copies' | 'limits' | 'links' | 'ledgers' | 'audit' | 'archive'>
+    Pick<
+      ConfigInput,
+      'consensus' | 'copies' | 'limits' | 'links' | 'ledgers' | 'audit' | 'archive' | 'movableClock'
+    >
   >;
 }
 

@@ -39,6 +39,7 @@ export interface LocalServerEvents {
   exit: [{ readonly id: number; readonly asked: boolean } & ChildExit];
   /** A server whose process had ended has a new one, which isn't ready yet. */
   restarted: [{ readonly id: number; readonly pid: number }];
+  started: [pid: number];
   ready: [];
 }
 
@@ -167,6 +168,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     this.#isAsked = false;
     this.#isHeld = false;
     log('info', 'server started', { server: this.id, zone: this.zone, pid: child.pid });
+    if (this.pid !== null) this.emit('started', this.pid);
     child.ready.then(
       () => {
         this.#failures = 0;
