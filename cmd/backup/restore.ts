@@ -142,12 +142,13 @@ function layoutOf(flags: Flags): Omit<LayoutFlags, 'units'> | null {
   if (server.length === 0) {
     const hasTokens = Object.keys(tokenSettingsOf(flags, '')).length > 0;
     if (
-      (administrator ?? configDir ?? dataDir ?? flags.console ?? flags.http) === undefined &&
+      (administrator ?? configDir ?? dataDir ?? flags.console ?? flags.http ?? flags.host) ===
+        undefined &&
       !hasTokens
     )
       return null;
     throw new MisuseError(
-      '--administrator, --config-dir, --data-dir, --console, --http and the flags of tokens go with --server',
+      '--administrator, --config-dir, --data-dir, --console, --http, --host and the flags of tokens go with --server',
     );
   }
   const layout = {

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -193,4 +194,19 @@ it.each([
   await expect(act).rejects.toThrow(MisuseError);
   await expect(act).rejects.toThrow(why);
   expect(readdirSync(root)).toEqual(['secret']);
+});
+
+it('gives all servers the names of --host, also one that joins, and none the name of another', async () => {
+  const namesOf = (folder: string) =>
+    new X509Certificate(read(`${folder}/server.crt`)).subjectAltName;
+  await init(
+    'one',
+    '--server x/a=10.0.0.1 --server x/d=10.0.0.4 --server x/b=[fd00::2] --host ledger.example --host 10.9.9.9',
+  );
+  await init('one', '--join x/c=db3.example');
+  const shared = 'DNS:ledger.example, IP Address:10.9.9.9';
+  expect(namesOf('one/a-1')).toBe(`DNS:server-1, IP Address:10.0.0.1, ${shared}`);
+  expect(namesOf('one/c-4')).toBe(`DNS:server-4, DNS:db3.example, ${shared}`);
+  for (const host of ['server-2', 'ledger.example:7401', '*.example'])
+    await expect(init('two', `--server a=10.0.0.1 --host ${host}`)).rejects.toThrow(/--host takes/);
 });

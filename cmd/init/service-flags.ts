@@ -1,10 +1,17 @@
 import type { Command } from 'commander';
+import { isCertName } from '../../server/core/address.ts';
 import { CONSOLE_PORT_OFFSET, HTTP_PORT_OFFSET } from '../../tools/init/configs.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addAdministrator } from '../access/administrators.ts';
 
 /** Adds the options of `ServiceFlags`. */
 export function withServices(command: Command): Command {
   return command
+    .option(
+      '--host <name>',
+      "a name or address that all servers' certificates bear, as for one DNS name or a load balancer; repeatable",
+      addHost,
+    )
     .option('--console', `serve the console, ${CONSOLE_PORT_OFFSET} above each server's PORT`)
     .option('--http', `serve the HTTP/JSON API, ${HTTP_PORT_OFFSET} above each server's PORT`)
     .option('--token-issuer <iss>', 'accept tokens from this identity provider')
@@ -20,4 +27,12 @@ export function withServices(command: Command): Command {
 /** Takes one more `--administrator`: the name of a certificate that is issued, or that of a token. */
 export function addFounder(text: string, names: readonly string[] = []): string[] {
   return text.startsWith('token:') ? [...new Set([...names, text])] : addAdministrator(text, names);
+}
+
+/** A name of the form server-1 would let every server speak for that one. */
+function addHost(text: string, hosts: readonly string[] = []): string[] {
+  if (isCertName(text) && !/^server-\d+$/i.test(text)) return [...hosts, text];
+  throw new MisuseError(
+    `--host takes a DNS name without a port or wildcard, or an IP address, and no name such as server-1; got '${text}'`,
+  );
 }

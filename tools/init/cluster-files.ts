@@ -25,6 +25,14 @@ export function serversIn(root: string, configs: readonly ConfigInput[]) {
   }));
 }
 
+/** Gives the names in a server's certificate: its own two, and then those that all servers share. */
+export function namesOf(
+  { id, address }: { readonly id: number; readonly address: string },
+  shared: readonly string[] = [],
+): [string, ...string[]] {
+  return [certNameOf(id), hostAndPort(address).host, ...new Set(shared)];
+}
+
 /** Writes the certificates of a new cluster and the files of each machine: all, or none. */
 export function writeClusterFiles(
   root: string,
@@ -54,7 +62,7 @@ export function writeClusterFiles(
       if (unit !== null) writeWholeText(folder, UNIT_FILE, unit);
       for (const [name, text] of tokenFiles) writeWholeText(folder, name, text);
       const files = tlsFilesIn(folder, SERVER_PAIR);
-      writePair(issueServer(ca, [certNameOf(id), hostAndPort(address).host]), files);
+      writePair(issueServer(ca, namesOf({ id, address }, flags.host)), files);
       copyFileSync(caFiles.certFile, files.caFile);
     }
     writeWhole(root, CLIENT_FILE, {

@@ -21,6 +21,8 @@ const PEER_PORT_OFFSET = 100;
 export interface ServiceFlags extends TokenFlags {
   readonly console?: true;
   readonly http?: true;
+  /** Each server's certificate bears these names beside its own. */
+  readonly host?: readonly string[];
 }
 
 export interface LayoutFlags extends ServiceFlags {

@@ -10,10 +10,10 @@ import { writeWhole, writeWholeText } from '../../server/system/files/whole-file
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { issueServer } from '../../server/system/tls/issue.ts';
 import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
-import { readPair, writePair } from '../../server/system/tls/pem.ts';
+import { readCertificates, readPair, writePair } from '../../server/system/tls/pem.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
-import { CLIENT_FILE, CONFIG_FILE } from './cluster-files.ts';
+import { CLIENT_FILE, CONFIG_FILE, namesOf } from './cluster-files.ts';
 import { parsePlace, SECRET_FILE, SERVER_PAIR, type ServiceFlags } from './configs.ts';
 import type { Model } from './model.ts';
 import { CONFIG_DIR, UNIT_FILE } from './systemd-unit.ts';
@@ -52,7 +52,7 @@ export async function writeJoiner(root: string, model: Model, flags: JoinFlags):
     for (const [name, text] of tokenFiles) writeWholeText(folder, name, text);
     if (ca !== undefined) {
       const files = tlsFilesIn(folder, SERVER_PAIR);
-      writePair(issueServer(ca, [certNameOf(row.id), hostAndPort(row.address).host]), files);
+      writePair(issueServer(ca, namesOf(row, flags.host ?? (await sharedNamesOf(model)))), files);
       copyFileSync(trustOf(model, caFiles.certFile), files.caFile);
     }
     writeWhole(folder, CONFIG_FILE, config);
@@ -64,6 +64,28 @@ export async function writeJoiner(root: string, model: Model, flags: JoinFlags):
   const newZones = config.zones!.slice(model.config.zones!.length);
   const canBalance = new Set(config.servers.map(({ zone }) => zone)).size >= COPIES_BY_DEFAULT;
   return { row, folder, newZones, canBalance };
+}
+
+/** Gives the names that `--host` has put into the model's certificate. */
+async function sharedNamesOf({ folder, config }: Model): Promise<string[]> {
+  const { certFile } = tlsFilesIn(folder, SERVER_PAIR);
+  if (!existsSync(certFile)) return [];
+  const [{ subjectAltName = '' }] = await readCertificates(certFile);
+  const names = [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g)].map((one) => one[1]!);
+  const { address, certName } = config.servers.find(({ id }) => id === config.server)!;
+  // A certificate that was renewed by hand may have its names in any order.
+  for (const own of [certName ?? '', hostAndPort(address).host]) {
+    const at = names.findIndex((name) => isSameHost(name, own));
+    if (at >= 0) names.splice(at, 1);
+  }
+  return names;
+}
+
+/** A certificate spells an IPv6 address out. */
+function isSameHost(a: string, b: string): boolean {
+  const plain = (host: string) =>
+    URL.parse(`https://${host.includes(':') ? `[${host}]` : host}`)?.host;
+  return plain(a) === plain(b);
 }
 
 /** Names the file of the audit secret. A promotion writes one of its own, which must be there. */
