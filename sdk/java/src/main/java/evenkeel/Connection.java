@@ -1,0 +1,215 @@
+package evenkeel;
+
+import com.google.protobuf.Empty;
+import evenkeel.EvenkeelException.Code;
+import io.grpc.CallOptions;
+import io.grpc.ChannelCredentials;
+import io.grpc.ClientCall;
+import io.grpc.ConnectivityState;
+import io.grpc.Grpc;
+import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.protobuf.ProtoUtils;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * A channel to one server, which lives until its first failure. It carries requests only once the
+ * server has answered a probe, so a request that is given up before that was certainly not sent.
+ * gRPC's keepalive needs 10 s to notice a frozen server, so the probe is repeated while calls wait.
+ */
+final class Connection {
+  private static final MethodDescriptor.Marshaller<Empty> EMPTY =
+      ProtoUtils.marshaller(Empty.getDefaultInstance());
+  private static final MethodDescriptor<Empty, Empty> PROBE =
+      MethodDescriptor.newBuilder(EMPTY, EMPTY)
+          .setType(MethodDescriptor.MethodType.UNARY)
+          .setFullMethodName("grpc.health.v1.Health/Check")
+          .build();
+  private static final int ANSWER_BYTES_MAX = 16 << 20;
+
+  /** This completes on the loop: with null once the server has answered, or with why it has not. */
+  final CompletableFuture<Failure> greeted = new CompletableFuture<>();
+
+  private final Servers servers;
+  private final String address;
+  private final long silenceMs;
+  private ManagedChannel channel;
+  private String token;
+  private String closedBecause;
+  private boolean isRetired;
+  private boolean isProbing;
+  private int calls;
+  private long heardMs;
+  private Future<?> beat;
+
+  Connection(Servers servers, String address, int round) {
+    this.servers = servers;
+    this.address = address;
+    silenceMs = servers.options.silenceTimeout.toMillis() << Math.min(round, 4);
+    // The token's source may block, and so does reading the certificates.
+    Thread opener = new Thread(this::prepare, "evenkeel-connect");
+    opener.setDaemon(true);
+    opener.start();
+  }
+
+  static ManagedChannel open(String address, ChannelCredentials credentials, Options options) {
+    ManagedChannelBuilder<?> builder = Grpc.newChannelBuilder("dns:///" + address, credentials);
+    if (options.serverName != null) {
+      builder.overrideAuthority(options.serverName);
+    }
+    return builder.disableRetry().maxInboundMessageSize(ANSWER_BYTES_MAX).build();
+  }
+
+  private void prepare() {
+    try {
+      String text = servers.options.token == null ? null : servers.options.token.call().strip();
+      ManagedChannel opened = open(address, servers.credentials(), servers.options);
+      servers.loop.execute(() -> greet(opened, text));
+    } catch (Exception error) {
+      servers.loop.execute(() -> close("no credentials: " + error));
+    }
+  }
+
+  private void greet(ManagedChannel opened, String text) {
+    channel = opened;
+    token = text;
+    if (closedBecause != null) {
+      opened.shutdownNow();
+      return;
+    }
+    probe(
+        failure -> {
+          if (failure == null || failure.isFinal()) {
+            greeted.complete(null);
+            return;
+          }
+          servers.failed(address);
+          isRetired = true;
+          greeted.complete(new Failure(failure.code(), failure.text(), true, failure.trailers()));
+        });
+  }
+
+  /** A channel that has lost its transport might reach another server with the next one. */
+  boolean isUsable() {
+    if (greeted.isDone() && !isRetired && channel.getState(false) != ConnectivityState.READY) {
+      retire();
+    }
+    return !isRetired;
+  }
+
+  /** Sends one request. {@code onEnd} gets null if the call has ended well. 0 is no timeout. */
+  <Q, R> ClientCall<Q, R> send(
+      MethodDescriptor<Q, R> method,
+      Q request,
+      Metadata headers,
+      long timeoutMs,
+      Consumer<R> onMessage,
+      Consumer<Failure> onEnd) {
+    String cluster = servers.clusterId == null ? "any" : servers.clusterId;
+    headers.put(Failure.key("evenkeel-cluster"), cluster);
+    if (token != null) {
+      headers.put(Failure.key("authorization"), "Bearer " + token);
+    }
+    CallOptions options = CallOptions.DEFAULT.withExecutor(servers.loop);
+    if (timeoutMs > 0) {
+      options = options.withDeadlineAfter(timeoutMs, TimeUnit.MILLISECONDS);
+    }
+    ClientCall<Q, R> call = channel.newCall(method, options);
+    call.start(
+        new ClientCall.Listener<>() {
+          @Override
+          public void onHeaders(Metadata received) {
+            servers.learn(cluster, received, Connection.this);
+          }
+
+          @Override
+          public void onMessage(R message) {
+            heardMs = Servers.nowMs();
+            if (closedBecause == null) {
+              onMessage.accept(message);
+            }
+          }
+
+          @Override
+          public void onClose(Status status, Metadata trailers) {
+            servers.learn(cluster, trailers, Connection.this);
+            calls -= 1;
+            onEnd.accept(failureOf(status, trailers));
+            if (isRetired) {
+              retire();
+            }
+          }
+        },
+        headers);
+    call.sendMessage(request);
+    call.halfClose();
+    calls += 1;
+    if (beat == null) {
+      beat = servers.after(silenceMs / 5, this::beat);
+    }
+    return call;
+  }
+
+  private Failure failureOf(Status status, Metadata trailers) {
+    if (closedBecause != null) {
+      return Failure.unanswered(closedBecause);
+    }
+    // The next connection has a new token, and reads the certificates again.
+    Status.Code code = status.getCode();
+    isRetired |= code == Status.Code.UNAUTHENTICATED || code == Status.Code.UNAVAILABLE;
+    return status.isOk() ? null : Failure.of(address, status, trailers);
+  }
+
+  private void probe(Consumer<Failure> onEnd) {
+    isProbing = true;
+    Consumer<Failure> ended =
+        failure -> {
+          isProbing = false;
+          onEnd.accept(failure);
+        };
+    send(PROBE, Empty.getDefaultInstance(), new Metadata(), silenceMs, any -> {}, ended).request(1);
+  }
+
+  private void beat() {
+    beat = calls == 0 ? null : servers.after(silenceMs / 5, this::beat);
+    long askedMs = Servers.nowMs();
+    if (calls == 0 || isProbing || askedMs - heardMs < silenceMs / 5) {
+      return;
+    }
+    probe(
+        failure -> {
+          // A server that is stopping refuses the probe at once, and still answers its calls.
+          boolean isLate = Servers.nowMs() - askedMs >= silenceMs * 9 / 10;
+          if (failure != null && isLate && heardMs < askedMs && closedBecause == null) {
+            servers.failed(address);
+            close("silent for " + silenceMs + " ms");
+          }
+        });
+  }
+
+  private void retire() {
+    isRetired = true;
+    if (calls == 0) {
+      close("the connection has ended");
+    }
+  }
+
+  void close(String reason) {
+    if (closedBecause != null) {
+      return;
+    }
+    closedBecause = address + ": " + reason;
+    isRetired = true;
+    servers.connections.remove(this);
+    if (channel != null) {
+      channel.shutdownNow();
+    }
+    greeted.complete(Failure.unsent(Code.UNAVAILABLE, closedBecause));
+  }
+}

@@ -1,0 +1,44 @@
+package evenkeel;
+
+/** A call has failed. Its class tells whether it may have changed the books. */
+public abstract sealed class EvenkeelException extends RuntimeException
+    permits NothingDoneException, OutcomeUnknownException {
+  private static final long serialVersionUID = 1;
+
+  /** The kinds of failure, which are the same in all of Evenkeel's clients. */
+  public enum Code {
+    INVALID_ARGUMENT,
+    FAILED_PRECONDITION,
+    ALREADY_EXISTS,
+    NOT_FOUND,
+    ARCHIVED,
+    UNAUTHENTICATED,
+    PERMISSION_DENIED,
+    UNTRUSTED_SERVER,
+    OTHER_CLUSTER,
+    UNIMPLEMENTED,
+    DISK_FULL,
+    OVERLOADED,
+    UNAVAILABLE,
+    OUTCOME_UNKNOWN,
+    CLOSED
+  }
+
+  private final Code code;
+  private final String serverCode;
+
+  EvenkeelException(Code code, String serverCode, String message) {
+    super(code + ": " + message);
+    this.code = code;
+    this.serverCode = serverCode;
+  }
+
+  public Code code() {
+    return code;
+  }
+
+  /** The server's own stable code, such as {@code unknown_ledger}, or "" if it gave none. */
+  public String serverCode() {
+    return serverCode;
+  }
+}

@@ -1,0 +1,122 @@
+package evenkeel;
+
+import evenkeel.EvenkeelException.Code;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import javax.net.ssl.SSLHandshakeException;
+
+/** Says why one try at one server has failed. */
+record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
+  private static final Set<Code> TURNED_AWAY =
+      EnumSet.of(Code.UNAUTHENTICATED, Code.PERMISSION_DENIED, Code.UNIMPLEMENTED);
+  private static final Set<Code> REFUSED =
+      EnumSet.of(
+          Code.INVALID_ARGUMENT,
+          Code.FAILED_PRECONDITION,
+          Code.ALREADY_EXISTS,
+          Code.NOT_FOUND,
+          Code.ARCHIVED);
+
+  static Failure unsent(Code code, String text) {
+    return new Failure(code, text, true, new Metadata());
+  }
+
+  static Failure unanswered(String text) {
+    return new Failure(Code.UNAVAILABLE, text, false, new Metadata());
+  }
+
+  static Failure of(String address, Status status, Metadata trailers) {
+    String text = address + ": " + Objects.toString(status.getDescription(), status.toString());
+    Throwable cause = status.getCause();
+    Code code = codeOf(status, trailers);
+    // A proxy turns a caller away before it passes anything on.
+    boolean isOfProxy = TURNED_AWAY.contains(code) && get(trailers, "evenkeel-code").isEmpty();
+    boolean nothingDone =
+        isOfProxy || REFUSED.contains(code) || !get(trailers, "evenkeel-nothing-done").isEmpty();
+    String first = text.lines().findFirst().orElseThrow();
+    return new Failure(code, cause == null ? text : first + ": " + cause, nothingDone, trailers);
+  }
+
+  private static Code codeOf(Status status, Metadata trailers) {
+    if (status.getCause() instanceof SSLHandshakeException) {
+      return Code.UNTRUSTED_SERVER;
+    }
+    if (!get(trailers, "evenkeel-horizon").isEmpty()) {
+      return Code.ARCHIVED;
+    }
+    // gRPC has one status for a busy server and for a request that no server will take.
+    if (String.valueOf(status.getDescription()).contains("message larger than max")) {
+      return Code.INVALID_ARGUMENT;
+    }
+    return switch (get(trailers, "evenkeel-nothing-done")) {
+      case "other_cluster" -> Code.OTHER_CLUSTER;
+      case "overloaded" -> Code.OVERLOADED;
+      case "disk_full" -> Code.DISK_FULL;
+      default ->
+          switch (status.getCode()) {
+            case INVALID_ARGUMENT, OUT_OF_RANGE -> Code.INVALID_ARGUMENT;
+            case FAILED_PRECONDITION -> Code.FAILED_PRECONDITION;
+            case ALREADY_EXISTS -> Code.ALREADY_EXISTS;
+            case NOT_FOUND -> Code.NOT_FOUND;
+            case UNAUTHENTICATED -> Code.UNAUTHENTICATED;
+            case PERMISSION_DENIED -> Code.PERMISSION_DENIED;
+            case UNIMPLEMENTED -> Code.UNIMPLEMENTED;
+            default -> Code.UNAVAILABLE;
+          };
+    };
+  }
+
+  static Metadata.Key<String> key(String name) {
+    return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
+  }
+
+  static String get(Metadata metadata, String name) {
+    return Objects.toString(metadata.get(key(name)), "");
+  }
+
+  /** One transfer of a batch may have caused it. */
+  boolean isOfContent() {
+    return REFUSED.contains(code) || code == Code.PERMISSION_DENIED;
+  }
+
+  /** No other try would change it. */
+  boolean isFinal() {
+    return REFUSED.contains(code) || TURNED_AWAY.contains(code);
+  }
+
+  /** The server at this address is not one of the client's cluster. */
+  boolean isOfStranger() {
+    return code == Code.OTHER_CLUSTER || code == Code.UNTRUSTED_SERVER;
+  }
+
+  /** It tells of one transfer of a batch, and nothing of the others. */
+  boolean isOfOneTransfer() {
+    return !get(trailers, "evenkeel-message").isEmpty() && !TURNED_AWAY.contains(code);
+  }
+
+  /** An overloaded server asks for this pause. */
+  long pushbackMs() {
+    String text = get(trailers, "grpc-retry-pushback-ms");
+    return text.matches("\\d{1,9}") ? Long.parseLong(text) : 0;
+  }
+
+  /** These servers have the unit that this one lacks. */
+  List<String> servers() {
+    return List.of(get(trailers, "evenkeel-servers").split(",")).stream()
+        .filter(Options::isAddress)
+        .limit(8)
+        .toList();
+  }
+
+  EvenkeelException toException(boolean mayBeDone) {
+    String serverCode = get(trailers, "evenkeel-code");
+    // No try of an invalid request can have been booked.
+    return mayBeDone && code != Code.INVALID_ARGUMENT
+        ? new OutcomeUnknownException(serverCode, text)
+        : new NothingDoneException(code, serverCode, text);
+  }
+}

@@ -1,0 +1,36 @@
+package evenkeel;
+
+import java.math.BigInteger;
+import java.security.SecureRandom;
+
+/** Makes ids. Store one before its first use, so that it can be sent again after a crash. */
+public final class Ids {
+  private static final SecureRandom RANDOM = new SecureRandom();
+  private static final BigInteger PARTY_MAX =
+      BigInteger.TWO.pow(64).subtract(BigInteger.valueOf(3));
+  private static BigInteger last = BigInteger.ZERO;
+
+  private Ids() {}
+
+  /**
+   * Gives an id for a transfer or an order: 48 bits of milliseconds and 80 random bits, ascending.
+   */
+  public static synchronized BigInteger next() {
+    BigInteger now = BigInteger.valueOf(System.currentTimeMillis()).shiftLeft(80);
+    last = now.compareTo(last) > 0 ? now.or(new BigInteger(80, RANDOM)) : last.add(BigInteger.ONE);
+    return last;
+  }
+
+  /** Gives an id for an account of a new, random party. */
+  public static BigInteger account() {
+    return account(new BigInteger(64, RANDOM).mod(PARTY_MAX).add(BigInteger.ONE));
+  }
+
+  /** Gives an id for an account of this party, whose accounts all lie in one unit. */
+  public static BigInteger account(BigInteger party) {
+    if (party.signum() <= 0 || party.compareTo(PARTY_MAX) > 0) {
+      throw NothingDoneException.invalid("party: " + party + ", must be from 1 to 2^64-3");
+    }
+    return party.shiftLeft(64).or(new BigInteger(64, RANDOM));
+  }
+}

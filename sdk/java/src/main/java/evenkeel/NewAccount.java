@@ -1,0 +1,61 @@
+package evenkeel;
+
+import static evenkeel.Numbers.toBytes;
+import static evenkeel.Numbers.toUint32;
+
+import evenkeel.v1.AccountFlag;
+import java.math.BigInteger;
+
+/** An account to create. A setter throws {@link NothingDoneException} for a bad number. */
+public final class NewAccount {
+  private final evenkeel.v1.Account.Builder message = evenkeel.v1.Account.newBuilder();
+
+  public NewAccount(BigInteger id) {
+    message.setId(toBytes("id", id));
+  }
+
+  public NewAccount ledger(long value) {
+    message.setLedger(toUint32("ledger", value));
+    return this;
+  }
+
+  public NewAccount code(long value) {
+    message.setCode(toUint32("code", value));
+    return this;
+  }
+
+  /** Adds these flags. */
+  public NewAccount flags(AccountFlag... flags) {
+    for (AccountFlag flag : flags) {
+      message.setFlags(message.getFlags() | flag.getNumber());
+    }
+    return this;
+  }
+
+  public NewAccount userData128(BigInteger value) {
+    message.setUserData128(toBytes("userData128", value));
+    return this;
+  }
+
+  /** All 64 bits are stored, and the ledger reads them as unsigned. */
+  public NewAccount userData64(long value) {
+    message.setUserData64(value);
+    return this;
+  }
+
+  public NewAccount userData32(long value) {
+    message.setUserData32(toUint32("userData32", value));
+    return this;
+  }
+
+  /** Only for an import, in nanoseconds since 1970. */
+  public NewAccount timestamp(long value) {
+    message.setTimestamp(value);
+    return this;
+  }
+
+  /** Gives the generated message. */
+  public evenkeel.v1.Account toMessage() {
+    return message.build();
+  }
+}

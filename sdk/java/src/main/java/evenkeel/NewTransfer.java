@@ -1,0 +1,109 @@
+package evenkeel;
+
+import static evenkeel.Numbers.toBytes;
+import static evenkeel.Numbers.toUint32;
+
+import evenkeel.v1.Note;
+import evenkeel.v1.TransferFlag;
+import java.math.BigInteger;
+
+/** A transfer to create. A setter throws {@link NothingDoneException} for a bad number. */
+public final class NewTransfer {
+  /** A void, a block and a transfer that only closes an account need no amount. */
+  private static final int WITHOUT_AMOUNT =
+      TransferFlag.TRANSFER_FLAG_VOID_PENDING_TRANSFER_VALUE
+          | TransferFlag.TRANSFER_FLAG_CLOSING_DEBIT_VALUE
+          | TransferFlag.TRANSFER_FLAG_CLOSING_CREDIT_VALUE
+          | TransferFlag.TRANSFER_FLAG_BLOCKING_DEBIT_VALUE
+          | TransferFlag.TRANSFER_FLAG_BLOCKING_CREDIT_VALUE;
+
+  private final evenkeel.v1.Transfer.Builder message = evenkeel.v1.Transfer.newBuilder();
+
+  public NewTransfer(BigInteger id) {
+    message.setId(toBytes("id", id));
+  }
+
+  public NewTransfer debitAccountId(BigInteger value) {
+    message.setDebitAccountId(toBytes("debitAccountId", value));
+    return this;
+  }
+
+  public NewTransfer creditAccountId(BigInteger value) {
+    message.setCreditAccountId(toBytes("creditAccountId", value));
+    return this;
+  }
+
+  /** In the smallest unit of the currency. {@link Numbers#amount} converts decimals. */
+  public NewTransfer amount(BigInteger value) {
+    message.setAmount(toBytes("amount", value));
+    return this;
+  }
+
+  public NewTransfer amount(long value) {
+    return amount(BigInteger.valueOf(value));
+  }
+
+  public NewTransfer pendingId(BigInteger value) {
+    message.setPendingId(toBytes("pendingId", value));
+    return this;
+  }
+
+  /** A pending transfer expires after so many seconds. */
+  public NewTransfer timeout(long value) {
+    message.setTimeout(toUint32("timeout", value));
+    return this;
+  }
+
+  public NewTransfer note(Note value) {
+    message.setNote(value);
+    return this;
+  }
+
+  public NewTransfer ledger(long value) {
+    message.setLedger(toUint32("ledger", value));
+    return this;
+  }
+
+  public NewTransfer code(long value) {
+    message.setCode(toUint32("code", value));
+    return this;
+  }
+
+  /** Adds these flags. */
+  public NewTransfer flags(TransferFlag... flags) {
+    for (TransferFlag flag : flags) {
+      message.setFlags(message.getFlags() | flag.getNumber());
+    }
+    return this;
+  }
+
+  public NewTransfer userData128(BigInteger value) {
+    message.setUserData128(toBytes("userData128", value));
+    return this;
+  }
+
+  /** All 64 bits are stored, and the ledger reads them as unsigned. */
+  public NewTransfer userData64(long value) {
+    message.setUserData64(value);
+    return this;
+  }
+
+  public NewTransfer userData32(long value) {
+    message.setUserData32(toUint32("userData32", value));
+    return this;
+  }
+
+  /** Only for an import, in nanoseconds since 1970. */
+  public NewTransfer timestamp(long value) {
+    message.setTimestamp(value);
+    return this;
+  }
+
+  /** Gives the generated message. */
+  public evenkeel.v1.Transfer toMessage() {
+    if (message.getAmount().isEmpty() && (message.getFlags() & WITHOUT_AMOUNT) == 0) {
+      throw NothingDoneException.invalid("amount: missing");
+    }
+    return message.build();
+  }
+}

@@ -1,0 +1,14 @@
+package evenkeel;
+
+/** The call has changed nothing, and never will. */
+public final class NothingDoneException extends EvenkeelException {
+  private static final long serialVersionUID = 1;
+
+  NothingDoneException(Code code, String serverCode, String message) {
+    super(code, serverCode, message);
+  }
+
+  static NothingDoneException invalid(String message) {
+    return new NothingDoneException(Code.INVALID_ARGUMENT, "", message);
+  }
+}

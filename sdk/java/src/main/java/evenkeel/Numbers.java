@@ -1,0 +1,54 @@
+package evenkeel;
+
+import static evenkeel.NothingDoneException.invalid;
+
+import com.google.protobuf.ByteString;
+import java.math.BigDecimal;
+import java.math.BigInteger;
+
+/** Converts ids and amounts, which are unsigned 128-bit integers. */
+public final class Numbers {
+  /** As the amount of a post or a balancing transfer, this means all. */
+  public static final BigInteger MAX = BigInteger.ONE.shiftLeft(128).subtract(BigInteger.ONE);
+
+  private Numbers() {}
+
+  /** Gives an amount in the smallest unit, such as 1250 for 12.50 at scale 2. It never rounds. */
+  public static BigInteger amount(BigDecimal value, int scale) {
+    BigDecimal minor = value.scaleByPowerOfTen(scale).stripTrailingZeros();
+    if (minor.scale() > 0 || minor.precision() - minor.scale() > 39) {
+      throw invalid("amount: " + value + " is too large, or has more than " + scale + " decimals");
+    }
+    return checked("amount", minor.toBigInteger());
+  }
+
+  /** Gives a number as the generated messages have it. */
+  public static ByteString toBytes(BigInteger value) {
+    return toBytes("number", value);
+  }
+
+  /** Reads a number of a generated message. */
+  public static BigInteger fromBytes(ByteString bytes) {
+    return new BigInteger(1, bytes.toByteArray());
+  }
+
+  static ByteString toBytes(String field, BigInteger value) {
+    byte[] bytes = checked(field, value).toByteArray();
+    int length = Math.min(bytes.length, 16);
+    return ByteString.copyFrom(bytes, bytes.length - length, length);
+  }
+
+  static int toUint32(String field, long value) {
+    if (value >>> 32 != 0) {
+      throw invalid(field + ": " + value + ", must be from 0 to 2^32-1");
+    }
+    return (int) value;
+  }
+
+  private static BigInteger checked(String field, BigInteger value) {
+    if (value == null || value.signum() < 0 || value.bitLength() > 128) {
+      throw invalid(field + ": " + value + ", must be from 0 to 2^128-1");
+    }
+    return value;
+  }
+}

@@ -1,0 +1,148 @@
+package evenkeel;
+
+import static evenkeel.NothingDoneException.invalid;
+
+import io.grpc.ChannelCredentials;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.TlsChannelCredentials;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** The settings of a {@link Client}. They must not be changed once it is made. */
+public final class Options {
+  /** The cluster has a successor. Send again what was answered from {@code resendFrom} on. */
+  public record Promotion(String clusterId, String formerClusterId, long resendFrom) {}
+
+  final List<String> addresses;
+  String clusterId;
+  Duration timeout = Duration.ofSeconds(60);
+  Duration silenceTimeout = Duration.ofSeconds(1);
+  int maxPending = 65_536;
+  String serverName;
+  Callable<String> token;
+  Supplier<String> traceparent = () -> null;
+  Executor executor;
+  Consumer<Promotion> onPromotion =
+      one -> System.getLogger("evenkeel").log(System.Logger.Level.WARNING, one);
+  private boolean hasTls;
+  private Path caFile;
+  private Path certFile;
+  private Path keyFile;
+
+  /** Takes the servers as host:port, the nearest first. */
+  public Options(List<String> addresses) {
+    this.addresses = addresses.stream().map(String::strip).toList();
+    if (addresses.isEmpty() || !this.addresses.stream().allMatch(Options::isAddress)) {
+      throw invalid("addresses: " + addresses + ", must be at least one host:port");
+    }
+  }
+
+  /** Servers of other clusters refuse the client. The default is the cluster that answers first. */
+  public Options clusterId(String id) {
+    if (!id.matches("[0-9a-f]{32}")) {
+      throw invalid("clusterId: " + id + ", must be 32 hex digits in lower case");
+    }
+    clusterId = id;
+    return this;
+  }
+
+  /** A call is retried for this long. The default is 60 s. */
+  public Options timeout(Duration value) {
+    timeout = positive("timeout", value);
+    return this;
+  }
+
+  /** A server that says nothing for this long is left for the next. The default is 1 s. */
+  public Options silenceTimeout(Duration value) {
+    silenceTimeout = positive("silenceTimeout", value);
+    return this;
+  }
+
+  /** A call fails with OVERLOADED while so many are unanswered. The default is 65,536. */
+  public Options maxPending(int calls) {
+    if (calls < 1) {
+      throw invalid("maxPending: " + calls + ", must be at least 1");
+    }
+    maxPending = calls;
+    return this;
+  }
+
+  /** Turns TLS on, with the CAs of this PEM file, or for null with those that Java trusts. */
+  public Options tls(Path ca) {
+    hasTls = true;
+    caFile = ca;
+    return this;
+  }
+
+  /** The client shows this certificate. The PEM files are read for each new connection. */
+  public Options certificate(Path cert, Path key) {
+    hasTls = true;
+    certFile = cert;
+    keyFile = key;
+    return this;
+  }
+
+  /** Each server's certificate must bear this name. The default is the host of its address. */
+  public Options serverName(String name) {
+    serverName = name;
+    return this;
+  }
+
+  /** Gives a JWT. It is asked for each new connection, as after a server has refused the last. */
+  public Options token(Callable<String> source) {
+    token = source;
+    return this;
+  }
+
+  /** Gives the W3C traceparent, or null. It is called on the thread that makes a call. */
+  public Options traceparent(Supplier<String> source) {
+    traceparent = source;
+    return this;
+  }
+
+  /** Hears of a promotion. The default logs a warning. */
+  public Options onPromotion(Consumer<Promotion> listener) {
+    onPromotion = listener;
+    return this;
+  }
+
+  /** Completes the futures, and must not run them on the calling thread. The default is a pool. */
+  public Options executor(Executor value) {
+    executor = value;
+    return this;
+  }
+
+  ChannelCredentials credentials() throws IOException {
+    if (!hasTls) {
+      if (token != null) {
+        throw invalid("token: needs tls, because anybody could read it otherwise");
+      }
+      return InsecureChannelCredentials.create();
+    }
+    TlsChannelCredentials.Builder tls = TlsChannelCredentials.newBuilder();
+    if (caFile != null) {
+      tls.trustManager(caFile.toFile());
+    }
+    if (certFile != null) {
+      tls.keyManager(certFile.toFile(), keyFile.toFile());
+    }
+    return tls.build();
+  }
+
+  static boolean isAddress(String text) {
+    return text.matches("(\\[[0-9a-fA-F:.]+]|[\\w.-]+):[1-9]\\d{0,4}");
+  }
+
+  static Duration positive(String name, Duration value) {
+    if (value.compareTo(Duration.ofMillis(1)) < 0 || value.toDays() > 366) {
+      throw invalid(name + ": " + value + ", must be from 1 ms to a year");
+    }
+    return value;
+  }
+}

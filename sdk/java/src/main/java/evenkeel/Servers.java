@@ -1,0 +1,151 @@
+package evenkeel;
+
+import evenkeel.Options.Promotion;
+import io.grpc.ChannelCredentials;
+import io.grpc.Metadata;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A client's connections, and what it knows of its cluster. All state of a client belongs to one
+ * thread, {@link #loop}, which never runs the user's code and never waits.
+ */
+final class Servers {
+  /** A connection takes 1,024 calls, and must have room for batches, watches and the probe. */
+  private static final int CALLS_MAX = 512;
+
+  final Options options;
+  final Executor executor;
+  final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, Servers::daemon);
+  final Set<Connection> connections = new HashSet<>();
+
+  /** Calls begin with the address at this index. */
+  int preferred;
+
+  /** Every call names this cluster. It is null until a server has told. */
+  String clusterId;
+
+  private final Map<String, Connection> newest = new HashMap<>();
+  private final Queue<Call<?, ?>> waitingCalls = new ArrayDeque<>();
+  private final Set<Call<?, ?>> runningCalls = new HashSet<>();
+  private ChannelCredentials credentials;
+
+  Servers(Options options) {
+    this.options = options;
+    clusterId = options.clusterId;
+    try {
+      credentials = options.credentials();
+      Connection.open(options.addresses.get(0), credentials, options).shutdownNow();
+    } catch (IOException | RuntimeException error) {
+      throw NothingDoneException.invalid("tls: " + error);
+    }
+    int threads = Math.max(8, Runtime.getRuntime().availableProcessors());
+    executor = options.executor != null ? options.executor : new ForkJoinPool(threads);
+    loop.setRemoveOnCancelPolicy(true);
+    // gRPC may call back after the client is closed, so the thread is left to end by itself.
+    loop.setKeepAliveTime(5, TimeUnit.SECONDS);
+    loop.allowCoreThreadTimeOut(true);
+  }
+
+  private static Thread daemon(Runnable work) {
+    Thread thread = new Thread(work, "evenkeel-client");
+    thread.setDaemon(true);
+    return thread;
+  }
+
+  Future<?> after(long ms, Runnable work) {
+    return loop.schedule(work, ms, TimeUnit.MILLISECONDS);
+  }
+
+  static long nowMs() {
+    return System.nanoTime() / 1_000_000;
+  }
+
+  /** Gives the open or opening connection to a server. One gets longer to open in later rounds. */
+  Connection connection(String address, int round) {
+    Connection known = newest.get(address);
+    if (known != null && known.isUsable()) {
+      return known;
+    }
+    Connection made = new Connection(this, address, round);
+    connections.add(made);
+    newest.put(address, made);
+    return made;
+  }
+
+  /** While the files can't be read, as during their renewal, the last ones serve. */
+  synchronized ChannelCredentials credentials() {
+    try {
+      credentials = options.credentials();
+    } catch (IOException error) {
+      System.getLogger("evenkeel").log(System.Logger.Level.WARNING, "tls: " + error);
+    }
+    return credentials;
+  }
+
+  void answered(String address) {
+    int index = options.addresses.indexOf(address);
+    preferred = index < 0 ? preferred : index;
+  }
+
+  void failed(String address) {
+    if (options.addresses.get(preferred).equals(address)) {
+      preferred = (preferred + 1) % options.addresses.size();
+    }
+  }
+
+  /** Takes the headers of an answer to a call that has named the cluster {@code sent}. */
+  void learn(String sent, Metadata headers, Connection from) {
+    String id = Failure.get(headers, "evenkeel-cluster");
+    if (id.isEmpty()) {
+      return;
+    }
+    String resendFrom = Failure.get(headers, "evenkeel-resend-from");
+    if (clusterId == null) {
+      clusterId = id;
+    } else if (sent.equals(clusterId) && resendFrom.matches("\\d+")) {
+      clusterId = id;
+      Promotion promotion = new Promotion(id, sent, Long.parseUnsignedLong(resendFrom));
+      executor.execute(() -> options.onPromotion.accept(promotion));
+      // Answers of the former cluster count no longer.
+      closeAllBut(from, "the client has followed its cluster's successor");
+    }
+  }
+
+  void closeAllBut(Connection kept, String reason) {
+    List.copyOf(connections).stream().filter(one -> one != kept).forEach(one -> one.close(reason));
+  }
+
+  /** Starts a call as soon as few enough are under way. */
+  void enter(Call<?, ?> call) {
+    waitingCalls.add(call);
+    startWaiting();
+  }
+
+  void leave(Call<?, ?> call) {
+    if (runningCalls.remove(call)) {
+      startWaiting();
+    } else {
+      waitingCalls.remove(call);
+    }
+  }
+
+  private void startWaiting() {
+    while (runningCalls.size() < CALLS_MAX && !waitingCalls.isEmpty()) {
+      Call<?, ?> call = waitingCalls.remove();
+      runningCalls.add(call);
+      call.start();
+    }
+  }
+}

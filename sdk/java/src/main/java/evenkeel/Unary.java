@@ -1,0 +1,82 @@
+package evenkeel;
+
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import java.util.regex.Pattern;
+
+/** A call with one answer. */
+final class Unary<Q, R> extends Call<Q, R> {
+  private static final Pattern READS =
+      Pattern.compile("/(Get|List|Lookup|Preview|Query|Read|Resolve|WhoAmI)");
+
+  /** A second one would start another epoch, or make other keys. */
+  private static final Pattern ONCE = Pattern.compile("Audit/(Seal|RotateKeys)$");
+
+  /** A try that is cut off would leave the outcome unknown, so none begins with less time. */
+  private static final long TRY_MS_MIN = 100;
+
+  private final String name;
+  private final Q request;
+  private final Waiter<R> waiter;
+  private R response;
+
+  Unary(Servers servers, MethodDescriptor<Q, R> method, Q request, Waiter<R> waiter) {
+    super(servers, method);
+    name = method.getFullMethodName();
+    this.request = request;
+    this.waiter = waiter;
+    waiter.call = this;
+    waiter.onGaveUp = this::stop;
+  }
+
+  static boolean writes(MethodDescriptor<?, ?> method) {
+    return !READS.matcher(method.getFullMethodName()).find();
+  }
+
+  @Override
+  Q request(Metadata headers) {
+    response = null;
+    if (!waiter.traceparent.isEmpty()) {
+      headers.put(Failure.key("traceparent"), waiter.traceparent);
+    }
+    return request;
+  }
+
+  @Override
+  long timeoutMs() {
+    long leftMs = Math.max(1, waiter.deadlineMs - Servers.nowMs());
+    return name.startsWith("evenkeel.v1.Ledger/") ? Math.min(STALL_MS, leftMs) : leftMs;
+  }
+
+  @Override
+  void onMessage(R message) {
+    response = message;
+  }
+
+  @Override
+  Failure onEnd() {
+    if (response == null) {
+      return Failure.unanswered("the call has ended without an answer");
+    }
+    waiter.complete(response);
+    servers.leave(this);
+    return null;
+  }
+
+  @Override
+  boolean goesOn(long pauseMs) {
+    boolean hasTime = Servers.nowMs() + pauseMs + TRY_MS_MIN < waiter.deadlineMs;
+    return hasTime && !(mayBeDone() && ONCE.matcher(name).find());
+  }
+
+  @Override
+  void fail(Failure failure) {
+    waiter.fail(failure);
+  }
+
+  @Override
+  void stop() {
+    super.stop();
+    servers.leave(this);
+  }
+}
