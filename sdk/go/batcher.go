@@ -1,0 +1,236 @@
+package evenkeel
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	pb "evenkeel/v1"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+)
+
+const (
+	// So many batches may be without any answer. One counts as such for freshTime at most.
+	freshMax  = 2
+	freshTime = 50 * time.Millisecond
+	// Beyond this many batches, as while a unit is down, the rest of the oldest goes with the next.
+	openMax = 256
+	// A transfer takes its own size, and at most transferBytes more in a request.
+	batchBytesMax = 768 << 10
+	transferBytes = 256
+)
+
+// batcher combines single transfers. One is sent at once unless earlier batches are unanswered, and
+// those that come meanwhile make the next. Each batch is a SubmitTransfers call with one bundle, whose
+// transfers the server books and answers apart.
+type batcher struct {
+	servers *servers
+	// mutex guards the fields below, and those of all entries and batches.
+	mutex sync.Mutex
+	queue []*entry
+	open  []*batch
+	fresh int
+}
+
+type entry struct {
+	transfer *pb.Transfer
+	trace    string
+	bytes    int
+	// batch is nil while the entry is queued.
+	batch *batch
+	// mayBeDone tells that a former batch may have booked it.
+	mayBeDone bool
+	isDone    bool
+	done      chan struct{}
+	result    *pb.CreateTransferResult
+	err       error
+}
+
+type batch struct {
+	// The server numbers these from 0 in each try.
+	entries               []*entry
+	unanswered            int
+	isSent, wasUnanswered bool
+	last                  *failure
+	freshness             *time.Timer
+	stop                  context.CancelFunc
+}
+
+func (b *batcher) transfer(ctx context.Context, message *pb.Transfer, trace string) (*pb.CreateTransferResult, error) {
+	e := &entry{transfer: message, trace: trace, bytes: proto.Size(message) + transferBytes}
+	e.done = make(chan struct{})
+	b.mutex.Lock()
+	b.queue = append(b.queue, e)
+	b.flush()
+	b.mutex.Unlock()
+	select {
+	case <-e.done:
+		return e.result, e.err
+	case <-ctx.Done():
+	}
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	switch {
+	case e.isDone:
+	case e.batch == nil:
+		b.queue = slices.DeleteFunc(b.queue, func(other *entry) bool { return other == e })
+		e.err = unsent(ErrOverloaded, "the time was over before its turn").toError(false, context.Cause(ctx))
+	default:
+		e.fail(e.batch.last, context.Cause(ctx))
+		if e.batch.unanswered == 0 {
+			b.end(e.batch)
+		}
+	}
+	return e.result, e.err
+}
+
+func (e *entry) fail(f *failure, cause error) {
+	e.finish(nil, f.toError(e.mayBeDone || e.batch.isSent || e.batch.wasUnanswered, cause))
+}
+
+func (e *entry) finish(result *pb.CreateTransferResult, err error) {
+	if !e.isDone {
+		e.isDone, e.result, e.err = true, result, err
+		e.batch.unanswered--
+		close(e.done)
+	}
+}
+
+func (b *batcher) flush() {
+	for b.fresh < freshMax && len(b.queue) > 0 {
+		b.fresh++
+		var entries []*entry
+		if len(b.open) >= openMax {
+			entries = b.end(b.open[0])
+		}
+		bytes := 0
+		for _, e := range entries {
+			bytes += e.bytes
+		}
+		for ; len(b.queue) > 0 && bytes < batchBytesMax; b.queue = b.queue[1:] {
+			entries, bytes = append(entries, b.queue[0]), bytes+b.queue[0].bytes
+		}
+		made := b.start(entries)
+		made.freshness = time.AfterFunc(freshTime, func() {
+			b.mutex.Lock()
+			defer b.mutex.Unlock()
+			b.makeRoom(made)
+		})
+	}
+}
+
+func (b *batcher) makeRoom(one *batch) {
+	if one.freshness != nil {
+		one.freshness.Stop()
+		one.freshness = nil
+		b.fresh--
+		b.flush()
+	}
+}
+
+// end stops a batch, and gives the transfers that still wait.
+func (b *batcher) end(one *batch) []*entry {
+	rest := one.waiting()
+	for _, e := range rest {
+		e.mayBeDone = e.mayBeDone || one.isSent || one.wasUnanswered
+	}
+	one.stop()
+	one.entries = nil
+	b.open = slices.DeleteFunc(b.open, func(other *batch) bool { return other == one })
+	b.makeRoom(one)
+	return rest
+}
+
+func (one *batch) waiting() []*entry {
+	return slices.DeleteFunc(slices.Clone(one.entries), func(e *entry) bool { return e.isDone })
+}
+
+func (b *batcher) start(entries []*entry) *batch {
+	one := &batch{entries: entries, unanswered: len(entries)}
+	one.last = unsent(ErrUnavailable, "no server has answered in time")
+	for _, e := range entries {
+		e.batch = one
+	}
+	ctx, stop := context.WithCancel(metadata.AppendToOutgoingContext(b.servers.life, "evenkeel-drain", "1"))
+	one.stop = stop
+	b.open = append(b.open, one)
+	go func() {
+		f := b.servers.run(ctx, call{
+			method:     pb.Ledger_SubmitTransfers_FullMethodName,
+			tryTimeout: stallTimeout,
+			request:    func() any { return b.request(one) },
+			receive:    func(stream grpc.ClientStream) error { return b.receive(one, stream) },
+			ended:      func(f *failure) (*failure, bool) { return b.ended(one, f), false },
+			goesOn:     func(time.Duration) bool { return true },
+		})
+		b.mutex.Lock()
+		defer b.mutex.Unlock()
+		cause := context.Cause(b.servers.life)
+		rest := b.end(one)
+		// A refusal may be for the sake of one transfer, so the batch is halved until that is alone.
+		if len(rest) > 1 && (f.isRefusal() || f.code == ErrPermissionDenied) {
+			b.start(rest[:len(rest)/2])
+			b.start(rest[len(rest)/2:])
+			return
+		}
+		for _, e := range rest {
+			e.fail(f, cause)
+		}
+	}()
+	return one
+}
+
+func (b *batcher) request(one *batch) *pb.CreateTransfersRequest {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	one.entries, one.isSent = one.waiting(), true
+	request := &pb.CreateTransfersRequest{Bundle: true}
+	hasTrace := slices.ContainsFunc(one.entries, func(e *entry) bool { return e.trace != "" })
+	for _, e := range one.entries {
+		request.Transfers = append(request.Transfers, e.transfer)
+		if hasTrace {
+			request.Traceparents = append(request.Traceparents, e.trace)
+		}
+	}
+	return request
+}
+
+func (b *batcher) receive(one *batch, stream grpc.ClientStream) error {
+	answer := &pb.CreateTransfersResponse{}
+	if err := stream.RecvMsg(answer); err != nil {
+		return err
+	}
+	numbers := answer.Messages
+	if len(numbers) == 0 {
+		numbers = []uint32{answer.Message}
+	}
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	for i, number := range numbers {
+		if int(number) >= len(one.entries) || i >= len(answer.Results) {
+			return errors.New("an answer matches no transfer")
+		}
+		one.entries[number].finish(answer.Results[i], nil)
+	}
+	b.makeRoom(one)
+	return nil
+}
+
+func (b *batcher) ended(one *batch, f *failure) *failure {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if one.unanswered == 0 {
+		return nil
+	}
+	if f == nil {
+		f = unanswered("the batch has ended without all answers")
+	}
+	one.wasUnanswered = one.wasUnanswered || !f.nothingDone || f.isOfOneTransfer() && one.unanswered > 1
+	one.isSent, one.last = false, f
+	return f
+}

@@ -1,0 +1,123 @@
+package evenkeel
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"google.golang.org/grpc"
+)
+
+// stallTimeout ends a try of the service Ledger, whose server gives up after 10 s by itself.
+const stallTimeout = 15 * time.Second
+
+// call is a request that is tried at one server after the other.
+type call struct {
+	method string
+	// request gives the message of the next try, which is about to be sent.
+	request func() any
+	receive func(grpc.ClientStream) error
+	// tryTimeout is 0 if a try may take as long as the call.
+	tryTimeout time.Duration
+	// ended hears how each try has ended, with nil if well. It gives why another is needed, or nil.
+	// With wasServed the failures are counted anew.
+	ended func(*failure) (again *failure, wasServed bool)
+	// goesOn tells whether another try is made after this pause.
+	goesOn func(pause time.Duration) bool
+}
+
+// run gives nil once a try has succeeded, and otherwise the last failure.
+func (s *servers) run(ctx context.Context, c call) *failure {
+	last := unsent(ErrUnavailable, "no server has answered in time")
+	count, at := len(s.options.Addresses), s.first()
+	var failures, strangers, tokenRefusals int
+	// A server has named these, which are asked before the next of the client's own.
+	var named []string
+	for ctx.Err() == nil {
+		address := s.options.Addresses[at%count]
+		if len(named) > 0 {
+			address = named[0]
+		}
+		f, wasServed := c.ended(s.try(ctx, c, address, failures/count))
+		if f == nil {
+			return nil
+		}
+		if ctx.Err() != nil {
+			break
+		}
+		last = f
+		if wasServed {
+			failures, tokenRefusals = 0, 0
+		}
+		if strangers++; f.code != ErrOtherCluster && f.code != ErrUntrustedServer {
+			strangers = 0
+		}
+		isFinal := f.isFinal() || strangers >= count
+		// A new token is tried at the same server, and then at each other, which may have newer keys.
+		if f.code == ErrUnauthenticated && s.options.Token != nil {
+			if tokenRefusals++; tokenRefusals == 1 {
+				continue
+			}
+			isFinal = tokenRefusals > count
+		}
+		if len(named) > 0 {
+			named = named[1:]
+		} else {
+			named = f.servers()
+		}
+		var pause time.Duration
+		if len(named) == 0 {
+			at, failures = at+1, failures+1
+			pause = pauseAfter(failures, count, f.pushback())
+		}
+		if isFinal || !c.goesOn(pause) {
+			break
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+	return last
+}
+
+func (s *servers) try(ctx context.Context, c call, address string, round int) *failure {
+	connection := s.use(address, round)
+	defer connection.users.Add(-1)
+	select {
+	case <-connection.greeted:
+	case <-ctx.Done():
+	}
+	if ctx.Err() != nil {
+		return unsent(ErrUnavailable, address+": no connection in time")
+	}
+	if connection.refusal != nil {
+		return connection.refusal
+	}
+	if c.tryTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.tryTimeout)
+		defer cancel()
+	}
+	return connection.send(ctx, c.method, c.request(), func(stream grpc.ClientStream) error {
+		if err := connection.life.Err(); err != nil {
+			return err
+		}
+		err := c.receive(stream)
+		if err == nil {
+			s.answered(address)
+		}
+		return err
+	})
+}
+
+// pauseAfter gives none until all servers were asked. It is partly random, so that clients spread out.
+func pauseAfter(failures, count int, pushback time.Duration) time.Duration {
+	longest := time.Duration(0)
+	if pushback > 0 {
+		longest = 2 * min(pushback<<min(failures-1, 8), 5*time.Second)
+	} else if failures >= count {
+		longest = min(20*time.Millisecond<<min(failures-count, 8), time.Second)
+	}
+	return longest/2 + rand.N(longest/2+1)
+}

@@ -1,0 +1,191 @@
+// Package evenkeel is the Go client of the Evenkeel ledger. The package evenkeel/v1 has the generated messages.
+package evenkeel
+
+//go:generate npx --yes @bufbuild/buf@1.76.0 generate
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	pb "evenkeel/v1"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+)
+
+const (
+	// A connection takes 1,024 calls, and must have room for batches, watches and the probe.
+	callsMax = 512
+	// A try that is cut off would leave the outcome unknown, so none begins with less time.
+	tryTimeMin = 100 * time.Millisecond
+)
+
+var (
+	reads = regexp.MustCompile(`/(Get|List|Lookup|Preview|Query|Read|Resolve|WhoAmI)`)
+	// A second one of these would start another epoch, or make other keys.
+	once = regexp.MustCompile(`Audit/(Seal|RotateKeys)$`)
+)
+
+// Client is a client of one cluster, which all goroutines of a program should share. It retries each
+// call with the same ids until a server answers or the context ends.
+//
+// It is also a connection for the generated clients, such as pb.NewBankClient(client).
+type Client struct {
+	servers *servers
+	batcher *batcher
+	ledger  pb.LedgerClient
+	pending atomic.Int64
+	turns   chan struct{}
+	close   context.CancelCauseFunc
+}
+
+// New checks the options. The client connects with its first call.
+func New(options Options) (*Client, error) {
+	options, err := options.checked()
+	if err != nil {
+		return nil, err
+	}
+	s := &servers{options: options, clusterID: options.ClusterID}
+	s.newest, s.all = map[string]*connection{}, map[*connection]bool{}
+	c := &Client{servers: s, batcher: &batcher{servers: s}, turns: make(chan struct{}, callsMax)}
+	s.life, c.close = context.WithCancelCause(context.Background())
+	c.ledger = pb.NewLedgerClient(c)
+	return c, nil
+}
+
+// Close ends the connections. Calls under way fail, so wait for them first.
+func (c *Client) Close() { c.close(ErrClosed) }
+
+// Transfer books one transfer, in a batch with those of other goroutines. It succeeds or fails alone.
+func (c *Client) Transfer(ctx context.Context, transfer Transfer) (result Result[pb.TransferStatus], err error) {
+	message, err := transfer.Message()
+	if err != nil {
+		return result, err
+	}
+	ctx, leave, err := c.enter(ctx)
+	if err != nil {
+		return result, err
+	}
+	defer leave()
+	answer, err := c.batcher.transfer(ctx, message, c.servers.options.traceOf(ctx))
+	if err != nil {
+		return result, err
+	}
+	return transferResult(answer), nil
+}
+
+// CreateTransfers books up to 8,190 transfers in their order, such as a chain.
+func (c *Client) CreateTransfers(ctx context.Context, transfers ...Transfer) ([]Result[pb.TransferStatus], error) {
+	request := &pb.CreateTransfersRequest{}
+	for _, transfer := range transfers {
+		message, err := transfer.Message()
+		if err != nil {
+			return nil, err
+		}
+		request.Transfers = append(request.Transfers, message)
+	}
+	answer, err := c.ledger.CreateTransfers(ctx, request)
+	return each(answer.GetResults(), transferResult), err
+}
+
+// CreateAccounts creates up to 8,190 accounts.
+func (c *Client) CreateAccounts(ctx context.Context, accounts ...Account) ([]Result[pb.AccountStatus], error) {
+	answer, err := c.ledger.CreateAccounts(ctx, &pb.CreateAccountsRequest{Accounts: each(accounts, Account.message)})
+	return each(answer.GetResults(), accountResult), err
+}
+
+// Invoke makes a call of a generated client. It ignores gRPC's call options.
+func (c *Client) Invoke(ctx context.Context, method string, request, response any, _ ...grpc.CallOption) error {
+	ctx, leave, err := c.enter(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	select {
+	case c.turns <- struct{}{}:
+		defer func() { <-c.turns }()
+	case <-ctx.Done():
+		return unsent(ErrOverloaded, "the time was over before its turn").toError(false, context.Cause(ctx))
+	}
+	if trace := c.servers.options.traceOf(ctx); trace != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, "traceparent", trace)
+	}
+	deadline, _ := ctx.Deadline()
+	var isAnswered, mayBeDone bool
+	unary := call{
+		method:  method,
+		request: func() any { return request },
+		receive: func(stream grpc.ClientStream) error {
+			err := stream.RecvMsg(response)
+			isAnswered = isAnswered || err == nil
+			return err
+		},
+		ended: func(f *failure) (*failure, bool) {
+			if isAnswered {
+				return nil, false
+			}
+			if f == nil {
+				f = unanswered("the call has ended without an answer")
+			}
+			mayBeDone = mayBeDone || !f.nothingDone
+			return f, false
+		},
+		goesOn: func(pause time.Duration) bool {
+			return time.Until(deadline) > pause+tryTimeMin && !(mayBeDone && once.MatchString(method))
+		},
+	}
+	if strings.HasPrefix(method, "/evenkeel.v1.Ledger/") {
+		unary.tryTimeout = stallTimeout
+	}
+	if f := c.servers.run(ctx, unary); f != nil {
+		return f.toError(mayBeDone && !reads.MatchString(method), context.Cause(ctx))
+	}
+	return nil
+}
+
+// NewStream refuses the streams of the generated clients, which could not be resumed.
+func (c *Client) NewStream(_ context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+	return nil, invalid("%s is a stream; use Transfer or Watch", method)
+}
+
+// enter counts a call as pending until leave. Its context has a deadline, and ends with the client.
+func (c *Client) enter(ctx context.Context) (_ context.Context, leave func(), err error) {
+	if cause := cmp.Or(context.Cause(c.servers.life), context.Cause(ctx)); cause != nil {
+		return nil, nil, unsent(ErrUnavailable, "its context had ended").toError(false, cause)
+	}
+	if c.pending.Add(1) > int64(c.servers.options.MaxPending) {
+		c.pending.Add(-1)
+		text := "MaxPending calls are unanswered; ask again later, with less at a time"
+		return nil, nil, unsent(ErrOverloaded, text).toError(false, nil)
+	}
+	stopTimer := func() {}
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
+		ctx, stopTimer = context.WithTimeout(ctx, c.servers.options.Timeout)
+	}
+	ctx, stop := c.untilClosed(ctx)
+	return ctx, func() {
+		stop()
+		stopTimer()
+		c.pending.Add(-1)
+	}, nil
+}
+
+func (c *Client) untilClosed(ctx context.Context) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	forget := context.AfterFunc(c.servers.life, func() { cancel(ErrClosed) })
+	return ctx, func() {
+		forget()
+		cancel(nil)
+	}
+}
+
+func each[From, To any](all []From, convert func(From) To) (converted []To) {
+	for _, one := range all {
+		converted = append(converted, convert(one))
+	}
+	return converted
+}

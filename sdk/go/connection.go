@@ -1,0 +1,171 @@
+package evenkeel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
+)
+
+const answerBytesMax = 16 << 20
+
+// connection is a channel to one server, which lives until its first failure. It carries requests only
+// once the server has answered a probe, so a request that is given up before that was certainly not sent.
+// gRPC's keepalive needs 10 s to notice a frozen server, so the probe is repeated while calls wait.
+type connection struct {
+	servers *servers
+	address string
+	silence time.Duration
+	// life ends with the reason why the connection is closed.
+	life  context.Context
+	close context.CancelCauseFunc
+
+	// The next three are set before greeted is closed.
+	greeted chan struct{}
+	channel *grpc.ClientConn
+	token   string
+	refusal *failure
+
+	// users counts the calls that wait for the connection or use it.
+	users     atomic.Int64
+	messages  atomic.Int64
+	isRetired atomic.Bool
+}
+
+func (c *connection) run() {
+	defer c.close(errors.New("the connection has ended"))
+	c.refusal = c.greet()
+	if c.channel != nil {
+		defer c.channel.Close()
+	}
+	if c.refusal != nil {
+		c.refusal.nothingDone = true
+		c.isRetired.Store(true)
+		c.servers.failed(c.address)
+	}
+	close(c.greeted)
+	beat := time.NewTicker(c.silence / 5)
+	defer beat.Stop()
+	for heard := int64(0); c.refusal == nil; heard = c.messages.Load() {
+		select {
+		case <-c.life.Done():
+			return
+		case <-beat.C:
+		}
+		if c.users.Load() == 0 {
+			if c.isRetired.Load() && c.servers.forget(c) {
+				return
+			}
+			continue
+		}
+		if c.messages.Load() != heard {
+			continue
+		}
+		// A server that is stopping refuses the probe at once, and still answers its calls.
+		asked := time.Now()
+		if c.probe() != nil && time.Since(asked) >= c.silence*9/10 && c.messages.Load() == heard {
+			c.servers.failed(c.address)
+			c.close(fmt.Errorf("silent for %s", c.silence))
+		}
+	}
+}
+
+func (c *connection) greet() *failure {
+	options := &c.servers.options
+	security := insecure.NewCredentials()
+	if options.TLS != nil {
+		security = credentials.NewTLS(options.TLS)
+	}
+	var err error
+	if options.Token != nil {
+		ctx, cancel := context.WithTimeout(c.life, stallTimeout)
+		defer cancel()
+		if c.token, err = options.Token(ctx); err != nil {
+			return unsent(ErrUnavailable, "no token: "+err.Error())
+		}
+	}
+	c.channel, err = grpc.NewClient("dns:///"+c.address, grpc.WithTransportCredentials(security),
+		grpc.WithDisableServiceConfig(), grpc.WithDisableRetry())
+	if err != nil {
+		return unsent(ErrInvalidArgument, err.Error())
+	}
+	if f := c.probe(); f != nil && !f.isFinal() {
+		return f
+	}
+	return nil
+}
+
+func (c *connection) probe() *failure {
+	ctx, cancel := context.WithTimeout(c.life, c.silence)
+	defer cancel()
+	return c.send(ctx, "/grpc.health.v1.Health/Check", &emptypb.Empty{}, func(stream grpc.ClientStream) error {
+		return stream.RecvMsg(&emptypb.Empty{})
+	})
+}
+
+// isUsable is false once the channel has lost its transport, for the next one might reach another server.
+func (c *connection) isUsable() bool {
+	select {
+	case <-c.greeted:
+		if c.refusal != nil || c.channel.GetState() != connectivity.Ready {
+			c.isRetired.Store(true)
+		}
+	default:
+	}
+	return !c.isRetired.Load() && c.life.Err() == nil
+}
+
+// send makes one try, and lets receive take each answer. It gives nil if the call has ended well.
+func (c *connection) send(
+	ctx context.Context, method string, request any, receive func(grpc.ClientStream) error,
+) *failure {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.life, cancel)()
+	cluster := c.servers.cluster()
+	ctx = metadata.AppendToOutgoingContext(ctx, "evenkeel-cluster", cluster)
+	if c.token != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+strings.TrimSpace(c.token))
+	}
+	// On the wire, every call here is one request and any number of answers.
+	kind := &grpc.StreamDesc{ServerStreams: true}
+	var trailers metadata.MD
+	stream, err := c.channel.NewStream(ctx, kind, method, grpc.MaxCallRecvMsgSize(answerBytesMax))
+	if err == nil {
+		err = stream.SendMsg(request)
+	}
+	if err == nil {
+		headers, _ := stream.Header()
+		c.servers.learn(cluster, headers, c)
+		for err = receive(stream); err == nil; err = receive(stream) {
+			c.messages.Add(1)
+		}
+		// A stream that the client has left has no trailers yet.
+		if _, hasEnded := status.FromError(err); hasEnded {
+			trailers = stream.Trailer()
+			c.servers.learn(cluster, trailers, c)
+		}
+	}
+	switch code := status.Code(err); {
+	case c.life.Err() != nil:
+		return unanswered(fmt.Sprintf("%s: %v", c.address, context.Cause(c.life)))
+	case err == io.EOF:
+		return nil
+	// The next connection has a new token, and reads the certificate again.
+	case code == codes.Unauthenticated, code == codes.Unavailable:
+		c.isRetired.Store(true)
+	}
+	return failureOf(c.address, err, trailers)
+}

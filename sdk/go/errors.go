@@ -1,0 +1,168 @@
+package evenkeel
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+)
+
+// Code is a kind of failure, and the same in all of Evenkeel's clients. Test for one with [errors.Is].
+type Code string
+
+func (c Code) Error() string { return string(c) }
+
+const (
+	// ErrOutcomeUnknown says that the request was sent, and may be booked now or later.
+	// Send it again with the same id.
+	ErrOutcomeUnknown Code = "outcome_unknown"
+	// ErrNothingDone matches all codes below: the call has changed nothing, and never will.
+	ErrNothingDone Code = "nothing_done"
+
+	ErrInvalidArgument    Code = "invalid_argument"
+	ErrFailedPrecondition Code = "failed_precondition"
+	ErrAlreadyExists      Code = "already_exists"
+	ErrNotFound           Code = "not_found"
+	ErrArchived           Code = "archived"
+	ErrUnauthenticated    Code = "unauthenticated"
+	ErrPermissionDenied   Code = "permission_denied"
+	ErrUntrustedServer    Code = "untrusted_server"
+	ErrOtherCluster       Code = "other_cluster"
+	ErrUnimplemented      Code = "unimplemented"
+	ErrDiskFull           Code = "disk_full"
+	ErrOverloaded         Code = "overloaded"
+	ErrUnavailable        Code = "unavailable"
+	ErrClosed             Code = "closed"
+)
+
+// Error is the type of all errors of this package. One that a context has caused wraps its error.
+type Error struct {
+	Code Code
+	// ServerCode is the server's own stable code, such as unknown_ledger, or "" if it gave none.
+	ServerCode string
+	Message    string
+	cause      error
+}
+
+func (e *Error) Error() string { return fmt.Sprintf("evenkeel: %s: %s", e.Code, e.Message) }
+
+func (e *Error) Unwrap() error { return e.cause }
+
+// Is matches the error's own code, and [ErrNothingDone] unless the outcome is unknown.
+func (e *Error) Is(target error) bool {
+	return target == e.Code || target == ErrNothingDone && e.Code != ErrOutcomeUnknown
+}
+
+func invalid(format string, values ...any) error {
+	return &Error{Code: ErrInvalidArgument, Message: fmt.Sprintf(format, values...)}
+}
+
+// failure says why one try at one server has failed.
+type failure struct {
+	code        Code
+	text        string
+	nothingDone bool
+	trailers    metadata.MD
+}
+
+var codeOfStatus = map[codes.Code]Code{
+	codes.InvalidArgument:    ErrInvalidArgument,
+	codes.OutOfRange:         ErrInvalidArgument,
+	codes.FailedPrecondition: ErrFailedPrecondition,
+	codes.AlreadyExists:      ErrAlreadyExists,
+	codes.NotFound:           ErrNotFound,
+	codes.Unauthenticated:    ErrUnauthenticated,
+	codes.PermissionDenied:   ErrPermissionDenied,
+	codes.Unimplemented:      ErrUnimplemented,
+}
+
+func unsent(code Code, text string) *failure {
+	return &failure{code: code, text: text, nothingDone: true}
+}
+
+func unanswered(text string) *failure { return &failure{code: ErrUnavailable, text: text} }
+
+func failureOf(address string, err error, trailers metadata.MD) *failure {
+	ended := status.Convert(err)
+	f := &failure{code: ErrUnavailable, text: address + ": " + ended.Message(), trailers: trailers}
+	unbegun := Code(first(trailers, "evenkeel-nothing-done"))
+	switch {
+	case strings.Contains(f.text, "handshake failed: tls:"):
+		f.code = ErrUntrustedServer
+	case first(trailers, "evenkeel-horizon") != "":
+		f.code = ErrArchived
+	// gRPC has one status for a busy server and for a request that no server will take.
+	case strings.Contains(f.text, "message larger than max"), strings.Contains(f.text, "while marshaling"):
+		f.code = ErrInvalidArgument
+	case unbegun == ErrOtherCluster, unbegun == ErrOverloaded, unbegun == ErrDiskFull:
+		f.code = unbegun
+	case codeOfStatus[ended.Code()] != "":
+		f.code = codeOfStatus[ended.Code()]
+	}
+	// A proxy turns a caller away before it passes anything on.
+	isOfProxy := f.isTurnedAway() && first(trailers, "evenkeel-code") == ""
+	f.nothingDone = isOfProxy || f.isRefusal() || unbegun != ""
+	return f
+}
+
+func first(md metadata.MD, name string) string {
+	if values := md.Get(name); len(values) > 0 {
+		return values[0]
+	}
+	return ""
+}
+
+func (f *failure) isRefusal() bool {
+	switch f.code {
+	case ErrInvalidArgument, ErrFailedPrecondition, ErrAlreadyExists, ErrNotFound, ErrArchived:
+		return true
+	}
+	return false
+}
+
+func (f *failure) isTurnedAway() bool {
+	return f.code == ErrUnauthenticated || f.code == ErrPermissionDenied || f.code == ErrUnimplemented
+}
+
+// isFinal tells that no other try would change it.
+func (f *failure) isFinal() bool { return f.isRefusal() || f.isTurnedAway() }
+
+// isOfOneTransfer tells that it says nothing of the other transfers of a batch.
+func (f *failure) isOfOneTransfer() bool {
+	return first(f.trailers, "evenkeel-message") != "" && !f.isTurnedAway()
+}
+
+// pushback is the pause that an overloaded server asks for.
+func (f *failure) pushback() time.Duration {
+	ms, _ := strconv.ParseUint(first(f.trailers, "grpc-retry-pushback-ms"), 10, 24)
+	return time.Duration(ms) * time.Millisecond
+}
+
+// servers lists those that have the unit which this one lacks.
+func (f *failure) servers() (addresses []string) {
+	for address := range strings.SplitSeq(first(f.trailers, "evenkeel-servers"), ",") {
+		if addressForm.MatchString(address) && len(addresses) < 8 {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
+}
+
+// toError gives the error of a call that has ended so, or for the cause, which may be nil.
+func (f *failure) toError(mayBeDone bool, cause error) error {
+	err := &Error{f.code, first(f.trailers, "evenkeel-code"), f.text, cause}
+	if errors.Is(cause, ErrClosed) {
+		err.Code, err.Message = ErrClosed, "the client is closed"
+	}
+	// No try of an invalid request can have been booked.
+	if mayBeDone && f.code != ErrInvalidArgument {
+		err.Code = ErrOutcomeUnknown
+		err.Message += "; it may be booked: ask again with the same id"
+	}
+	return err
+}

@@ -1,0 +1,174 @@
+package evenkeel
+
+import (
+	"math/big"
+
+	pb "evenkeel/v1"
+
+	"google.golang.org/protobuf/proto"
+)
+
+// Balances has the four sums of an account's transfers.
+type Balances struct {
+	DebitsPending, DebitsPosted, CreditsPending, CreditsPosted *big.Int
+}
+
+// Account has the fields that ledger.proto describes.
+type Account struct {
+	ID           ID
+	Ledger, Code uint32
+	Flags        pb.AccountFlag
+	UserData128  ID
+	UserData64   uint64
+	UserData32   uint32
+	// Timestamp must be 0 in a new account, unless that is imported.
+	Timestamp uint64
+	// Reads set these.
+	Balances
+	Available *big.Int
+}
+
+// Transfer has the fields that ledger.proto describes.
+type Transfer struct {
+	ID, DebitAccountID, CreditAccountID ID
+	// Amount counts the smallest unit of the currency. See [ParseAmount].
+	Amount    *big.Int
+	PendingID ID
+	// TimeoutSeconds is the life of a pending transfer, or 0 for no end.
+	TimeoutSeconds uint32
+	Ledger, Code   uint32
+	Flags          pb.TransferFlag
+	Note           *pb.Note
+	UserData128    ID
+	UserData64     uint64
+	UserData32     uint32
+	// Timestamp must be 0 in a new transfer, unless that is imported.
+	Timestamp uint64
+	// Reads set these.
+	PendingState     pb.PendingState
+	ExpiresTimestamp uint64
+}
+
+// Booking is a row of a statement or a query. Balances is nil unless the request asked for them.
+type Booking struct {
+	Transfer
+	BookedTimestamp uint64
+	Balances        *Balances
+}
+
+// Result is the ledger's answer for one account or transfer. OK means that it is booked, by this
+// call or an earlier one. Otherwise Status says why it was refused.
+type Result[S pb.AccountStatus | pb.TransferStatus] struct {
+	OK        bool
+	Status    S
+	Timestamp uint64
+}
+
+// withoutAmount has the flags of a void, a block, and a transfer that only closes an account.
+const withoutAmount = pb.TransferFlag_TRANSFER_FLAG_VOID_PENDING_TRANSFER |
+	pb.TransferFlag_TRANSFER_FLAG_CLOSING_DEBIT | pb.TransferFlag_TRANSFER_FLAG_CLOSING_CREDIT |
+	pb.TransferFlag_TRANSFER_FLAG_BLOCKING_DEBIT | pb.TransferFlag_TRANSFER_FLAG_BLOCKING_CREDIT
+
+// Message gives the generated message, which shares no memory with the transfer.
+func (t Transfer) Message() (message *pb.Transfer, err error) {
+	var amount []byte
+	if t.Amount != nil {
+		amount, err = amountBytes(t.Amount)
+	} else if t.Flags&withoutAmount == 0 {
+		err = invalid("amount: missing")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &pb.Transfer{
+		Id:              t.ID.bytes(),
+		DebitAccountId:  t.DebitAccountID.bytes(),
+		CreditAccountId: t.CreditAccountID.bytes(),
+		Amount:          amount,
+		PendingId:       t.PendingID.bytes(),
+		Timeout:         t.TimeoutSeconds,
+		Ledger:          t.Ledger,
+		Code:            t.Code,
+		Flags:           uint32(t.Flags),
+		Note:            proto.CloneOf(t.Note),
+		UserData_128:    t.UserData128.bytes(),
+		UserData_64:     t.UserData64,
+		UserData_32:     t.UserData32,
+		Timestamp:       t.Timestamp,
+	}, nil
+}
+
+func (a Account) message() *pb.Account {
+	return &pb.Account{
+		Id:           a.ID.bytes(),
+		Ledger:       a.Ledger,
+		Code:         a.Code,
+		Flags:        uint32(a.Flags),
+		UserData_128: a.UserData128.bytes(),
+		UserData_64:  a.UserData64,
+		UserData_32:  a.UserData32,
+		Timestamp:    a.Timestamp,
+	}
+}
+
+// TransferOf reads a generated message, such as that of an event.
+func TransferOf(m *pb.Transfer) Transfer {
+	return Transfer{
+		ID:               idOf(m.GetId()),
+		DebitAccountID:   idOf(m.GetDebitAccountId()),
+		CreditAccountID:  idOf(m.GetCreditAccountId()),
+		Amount:           numberOf(m.GetAmount()),
+		PendingID:        idOf(m.GetPendingId()),
+		TimeoutSeconds:   m.GetTimeout(),
+		Ledger:           m.GetLedger(),
+		Code:             m.GetCode(),
+		Flags:            pb.TransferFlag(m.GetFlags()),
+		Note:             m.GetNote(),
+		UserData128:      idOf(m.GetUserData_128()),
+		UserData64:       m.GetUserData_64(),
+		UserData32:       m.GetUserData_32(),
+		Timestamp:        m.GetTimestamp(),
+		PendingState:     m.GetPendingState(),
+		ExpiresTimestamp: m.GetExpiresTimestamp(),
+	}
+}
+
+// AccountOf reads a generated message, such as that of an event.
+func AccountOf(m *pb.Account) Account {
+	return Account{
+		ID:          idOf(m.GetId()),
+		Ledger:      m.GetLedger(),
+		Code:        m.GetCode(),
+		Flags:       pb.AccountFlag(m.GetFlags()),
+		UserData128: idOf(m.GetUserData_128()),
+		UserData64:  m.GetUserData_64(),
+		UserData32:  m.GetUserData_32(),
+		Timestamp:   m.GetTimestamp(),
+		Balances:    balancesOf(m),
+		Available:   numberOf(m.GetAvailable()),
+	}
+}
+
+type sums interface {
+	GetDebitsPending() []byte
+	GetDebitsPosted() []byte
+	GetCreditsPending() []byte
+	GetCreditsPosted() []byte
+}
+
+func balancesOf(m sums) Balances {
+	return Balances{
+		numberOf(m.GetDebitsPending()), numberOf(m.GetDebitsPosted()),
+		numberOf(m.GetCreditsPending()), numberOf(m.GetCreditsPosted()),
+	}
+}
+
+func accountResult(m *pb.CreateAccountResult) Result[pb.AccountStatus] {
+	ok := m.Status == pb.AccountStatus_ACCOUNT_STATUS_CREATED || m.Status == pb.AccountStatus_ACCOUNT_STATUS_EXISTS
+	return Result[pb.AccountStatus]{ok || m.ChainExists, m.Status, m.Timestamp}
+}
+
+func transferResult(m *pb.CreateTransferResult) Result[pb.TransferStatus] {
+	ok := m.Status == pb.TransferStatus_TRANSFER_STATUS_CREATED || m.Status == pb.TransferStatus_TRANSFER_STATUS_EXISTS
+	return Result[pb.TransferStatus]{ok || m.ChainExists, m.Status, m.Timestamp}
+}
