@@ -1,0 +1,171 @@
+"""Combines single transfers.
+
+One is sent at once unless earlier batches are unanswered, and those that come meanwhile make the
+next. Each batch is a SubmitTransfers call with one `bundle`, whose transfers the server books and
+answers apart.
+"""
+
+import asyncio
+from contextlib import aclosing
+from dataclasses import dataclass, replace
+
+from .call import Call
+from .connection import STALL_S, Servers
+from .errors import CLOSED, NO_TURN, REFUSED, Failure
+from .v1 import ledger_pb2 as pb
+
+# So many batches may be without any answer. One counts as such for _FRESH_S at most.
+_FRESH_MAX = 2
+_FRESH_S = 0.05
+# Beyond this many batches, as while a unit is down, the rest of the oldest goes with the next.
+_OPEN_MAX = 256
+# A transfer takes its own size, and at most _TRANSFER_BYTES more in a request.
+_BATCH_BYTES_MAX = 768 << 10
+_TRANSFER_BYTES = 256
+
+
+@dataclass(eq=False, slots=True)
+class _Entry:
+    transfer: pb.Transfer
+    trace: str
+    size: int
+    future: "asyncio.Future[pb.CreateTransferResult]"
+    batch: "_Batch | None" = None
+    # A former batch may have booked it.
+    may_be_done: bool = False
+
+    def fail(self, failure: Failure | None = None) -> None:
+        if not self.future.done():
+            may_be_done = self.may_be_done or (self.batch is not None and self.batch.may_be_done)
+            failure = failure or (NO_TURN if self.batch is None else self.batch.last)
+            self.future.set_exception(failure.to_error(may_be_done))
+
+
+class Batcher:
+    def __init__(self, servers: Servers) -> None:
+        self.servers = servers
+        # These two are ordered sets.
+        self.queue: dict[_Entry, None] = {}
+        self.open: dict[_Batch, None] = {}
+        self.fresh = 0
+        self._is_flush_due = False
+
+    async def transfer(
+        self, transfer: pb.Transfer, trace: str, timeout_s: float
+    ) -> pb.CreateTransferResult:
+        loop = asyncio.get_running_loop()
+        entry = _Entry(transfer, trace, transfer.ByteSize() + _TRANSFER_BYTES, loop.create_future())
+        self.queue[entry] = None
+        self.flush_soon()
+        timer = loop.call_later(timeout_s, entry.fail)
+        try:
+            return await entry.future
+        except BaseException:
+            self.queue.pop(entry, None)
+            if entry.batch is not None:
+                entry.batch.end_if_unwanted()
+            raise
+        finally:
+            timer.cancel()
+
+    def close(self) -> None:
+        for entry in [*self.queue, *(one for batch in self.open for one in batch.entries)]:
+            entry.fail(CLOSED)
+
+    def flush_soon(self) -> None:
+        """The transfers of this turn of the event loop go together."""
+        if not self._is_flush_due and self.fresh < _FRESH_MAX:
+            self._is_flush_due = True
+            asyncio.get_running_loop().call_soon(self._flush)
+
+    def _flush(self) -> None:
+        self._is_flush_due = False
+        while self.fresh < _FRESH_MAX and self.queue:
+            entries = next(iter(self.open)).end() if len(self.open) >= _OPEN_MAX else []
+            size = sum(one.size for one in entries)
+            for entry in self.queue:
+                if size >= _BATCH_BYTES_MAX:
+                    break
+                entries.append(entry)
+                size += entry.size
+            for entry in entries:
+                self.queue.pop(entry, None)
+            batch = _Batch(self, entries)
+            self.fresh += 1
+            batch.freshness = asyncio.get_running_loop().call_later(_FRESH_S, batch.make_room)
+
+
+class _Batch(Call):
+    def __init__(self, batcher: Batcher, entries: list[_Entry]) -> None:
+        method = "/evenkeel.v1.Ledger/SubmitTransfers"
+        super().__init__(batcher.servers, method, [("evenkeel-drain", "1")])
+        # The server numbers these from 0 in each try.
+        self.entries = entries
+        self.freshness: asyncio.TimerHandle | None = None
+        self._batcher = batcher
+        self._first_waiting = 0
+        for entry in entries:
+            entry.batch = self
+        batcher.open[self] = None
+        self._task = asyncio.create_task(self._run())
+
+    def request(self) -> tuple[bytes, float]:
+        self.entries, self._first_waiting = self._waiting(), 0
+        request = pb.CreateTransfersRequest(bundle=True)
+        request.transfers.extend(one.transfer for one in self.entries)
+        if any(one.trace for one in self.entries):
+            request.traceparents.extend(one.trace for one in self.entries)
+        return request.SerializeToString(), STALL_S
+
+    def ended(self, failure: Failure) -> Failure:
+        is_vague = failure.is_of_one_transfer and len(self._waiting()) > 1
+        return replace(failure, nothing_done=False) if is_vague else failure
+
+    async def _run(self) -> None:
+        async with aclosing(self.answers()) as answers:
+            async for message in answers:
+                answer = pb.CreateTransfersResponse.FromString(message)
+                numbers = answer.messages or [answer.message]
+                for number, result in zip(numbers, answer.results, strict=True):
+                    if not self.entries[number].future.done():
+                        self.entries[number].future.set_result(result)
+                self.make_room()
+        rest = self.end()
+        # A refusal may be for the sake of one transfer, so the batch is halved until that is alone.
+        if len(rest) > 1 and (self.last.code in REFUSED or self.last.code == "permission_denied"):
+            _Batch(self._batcher, rest[: len(rest) // 2])
+            _Batch(self._batcher, rest[len(rest) // 2 :])
+        else:
+            for entry in rest:
+                entry.fail()
+
+    def end_if_unwanted(self) -> None:
+        if self.is_complete():
+            self.end()
+
+    def end(self) -> list[_Entry]:
+        """Stops the batch, and gives the transfers that still wait."""
+        rest = self._waiting()
+        for entry in rest:
+            entry.may_be_done |= self.may_be_done
+        if self._task is not asyncio.current_task():
+            self._task.cancel()
+        self._batcher.open.pop(self, None)
+        self.make_room()
+        return rest
+
+    def make_room(self) -> None:
+        if self.freshness is not None:
+            self.freshness.cancel()
+            self.freshness = None
+            self._batcher.fresh -= 1
+            self._batcher.flush_soon()
+
+    def is_complete(self) -> bool:
+        entries = self.entries
+        while self._first_waiting < len(entries) and entries[self._first_waiting].future.done():
+            self._first_waiting += 1
+        return self._first_waiting == len(entries)
+
+    def _waiting(self) -> list[_Entry]:
+        return [one for one in self.entries if not one.future.done()]

@@ -1,0 +1,113 @@
+"""The retries that all calls share."""
+
+import asyncio
+import random
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
+
+from .connection import Headers, Servers, TryFailedError
+from .errors import CLOSED, Failure
+from .options import ADDRESS
+
+
+class Call:
+    """Tries a request at one server after the other. Subclasses say what differs."""
+
+    def __init__(self, servers: Servers, method: str, headers: Headers = ()) -> None:
+        self.last = Failure("unavailable", "no server has answered in time")
+        """The reason for which the call has failed, or would if its time were over now."""
+        self.method = method
+        self._servers = servers
+        self._headers = headers
+        self._is_sent = self._was_unanswered = False
+        self._failures = self._token_refusals = 0
+
+    @property
+    def may_be_done(self) -> bool:
+        return self._is_sent or self._was_unanswered
+
+    def request(self) -> tuple[bytes, float | None]:
+        """Gives the message of the next try, which is about to be sent, and its timeout."""
+        raise NotImplementedError
+
+    def is_complete(self) -> bool:
+        """Tells after a try whether all answers have come."""
+        return False
+
+    def ended(self, failure: Failure) -> Failure:
+        """Hears how a try has failed, or has ended without all answers."""
+        return failure
+
+    def goes_on(self, pause_s: float) -> bool:
+        """Tells whether another try is made after this pause."""
+        return True
+
+    def forget_failures(self) -> None:
+        self._failures = self._token_refusals = 0
+
+    async def answers(self) -> AsyncGenerator[bytes, None]:
+        """Yields the answers of all tries, until the call is complete or has failed."""
+        servers, strangers = self._servers, 0
+        at, count = servers.preferred, len(servers.addresses)
+        # A server has named these, which are asked before the next of the client's own.
+        named: list[str] = []
+        while not servers.is_closed:
+            address = named[0] if named else servers.addresses[at % count]
+            failure = Failure.unanswered("the call has ended without all answers")
+            try:
+                async with aclosing(self._try(address, self._failures // count)) as messages:
+                    async for message in messages:
+                        servers.answered(address)
+                        yield message
+            except TryFailedError as error:
+                failure = error.failure
+            if self.is_complete():
+                return
+            self.last = failure = self.ended(failure)
+            self._is_sent = False
+            self._was_unanswered |= not failure.nothing_done
+            strangers = (
+                strangers + 1 if failure.code in ("other_cluster", "untrusted_server") else 0
+            )
+            is_final = failure.is_final or strangers >= count
+            # A new token is tried at the same server, and then at each other, for its keys.
+            if failure.code == "unauthenticated" and servers.options["token"] is not None:
+                self._token_refusals += 1
+                if self._token_refusals == 1:
+                    continue
+                is_final = self._token_refusals > count
+            others = failure.trailers.get("evenkeel-servers", "").split(",")
+            named = named[1:] if named else list(filter(ADDRESS.fullmatch, others))[:8]
+            if named:
+                continue
+            at, self._failures = at + 1, self._failures + 1
+            pause_s = _pause_s(self._failures, count, failure)
+            if is_final or not self.goes_on(pause_s):
+                return
+            await asyncio.sleep(pause_s)
+        self.last = CLOSED
+
+    async def _try(self, address: str, rounds: int) -> AsyncGenerator[bytes, None]:
+        connection = self._servers.connection(address, rounds)
+        connection.users += 1
+        try:
+            await connection.greeted.wait()
+            if connection.refusal is not None:
+                raise TryFailedError(connection.refusal)
+            request, timeout_s = self.request()
+            self._is_sent = True
+            messages = connection.send(self.method, request, self._headers, timeout_s)
+            async with aclosing(messages):
+                async for message in messages:
+                    yield message
+        finally:
+            connection.users -= 1
+
+
+def _pause_s(failures: int, count: int, failure: Failure) -> float:
+    """Gives none until all servers were asked. It is partly random, so that clients spread out."""
+    share = random.uniform(0.5, 1)
+    pushback_ms = failure.trailers.get("grpc-retry-pushback-ms", "")
+    if pushback_ms.isdecimal():
+        return 2 * share * min(int(pushback_ms) << min(failures - 1, 8), 5_000) / 1_000
+    return 0 if failures < count else share * min(20 << min(failures - count, 8), 1_000) / 1_000

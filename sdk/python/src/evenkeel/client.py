@@ -1,0 +1,242 @@
+"""The client for asyncio."""
+
+import asyncio
+import copy
+import re
+import time
+from collections.abc import AsyncGenerator, Iterable, Iterator, Sequence
+from contextlib import aclosing, contextmanager
+from typing import Any, Self, TypeVar, Unpack
+
+from google.protobuf.message import Message
+
+from .batcher import Batcher
+from .call import Call
+from .connection import STALL_S, Headers, Servers
+from .errors import CLOSED, NO_TURN, Failure, NothingDoneError, invalid
+from .numbers import to_bytes
+from .options import Options, positive, with_defaults
+from .records import Account, Balances, Booking, Result, Transfer
+from .v1 import ledger_pb2 as pb
+
+Response = TypeVar("Response", bound=Message)
+
+# A connection takes 1,024 calls, and must have room for batches, watches and the probe.
+_CALLS_MAX = 512
+# A try that is cut off would leave the outcome unknown, so none begins with less time.
+_TRY_S_MIN = 0.1
+# A watch's try of this length was served, though the server may have had nothing to send.
+_SERVED_S = 1
+_READS = re.compile("/(Get|List|Lookup|Preview|Query|Read|Resolve|WhoAmI)")
+# A second one of these would start another epoch, or make other keys.
+_ONCE = re.compile("Audit/(Seal|RotateKeys)$")
+_TRACE = re.compile("[0-9a-f-]{55}")
+
+
+class AsyncClient:
+    """A client of one cluster, which all tasks of one event loop should share.
+
+    It retries each call with the same ids until a server answers, and raises EvenkeelError. A write
+    whose task is cancelled may be booked.
+    """
+
+    def __init__(self, addresses: Sequence[str], **options: Unpack[Options]) -> None:
+        """Takes the servers as host:port, the nearest first. It connects with the first call."""
+        self._options = with_defaults(options)
+        self._timeout_s = self._options["timeout"]
+        self._servers = Servers(addresses, self._options)
+        self._batcher = Batcher(self._servers)
+        self._turns = asyncio.Semaphore(_CALLS_MAX)
+        self._pending: set[object] = set()
+
+    def with_timeout(self, seconds: float) -> Self:
+        """Gives a view of this client whose calls have another timeout."""
+        view = copy.copy(self)
+        view._timeout_s = positive("timeout", seconds)
+        return view
+
+    async def transfer(self, transfer: Transfer) -> Result:
+        """Books one transfer, in a batch with those of other callers. It fails alone."""
+        message = transfer.to_message()
+        with self._place():
+            return Result.of(await self._batcher.transfer(message, self._trace(), self._timeout_s))
+
+    async def create_transfers(self, transfers: Iterable[Transfer]) -> list[Result]:
+        """Books up to 8,190 transfers in their order, such as a chain."""
+        request = pb.CreateTransfersRequest(transfers=[one.to_message() for one in transfers])
+        return list(map(Result.of, (await self.call(request, pb.CreateTransfersResponse)).results))
+
+    async def create_accounts(self, accounts: Iterable[Account]) -> list[Result]:
+        """Creates up to 8,190 accounts."""
+        request = pb.CreateAccountsRequest(accounts=[one.to_message() for one in accounts])
+        return list(map(Result.of, (await self.call(request, pb.CreateAccountsResponse)).results))
+
+    async def lookup_accounts(self, ids: Iterable[int]) -> list[Account]:
+        """Gives those of the accounts that exist."""
+        request = pb.LookupAccountsRequest(ids=[to_bytes(one, "id") for one in ids])
+        return list(map(Account.of, (await self.call(request, pb.LookupAccountsResponse)).accounts))
+
+    async def lookup_transfers(self, ids: Iterable[int]) -> list[Transfer]:
+        """Gives those of the transfers that exist, without their notes."""
+        request = pb.LookupTransfersRequest(ids=[to_bytes(one, "id") for one in ids])
+        answer = await self.call(request, pb.LookupTransfersResponse)
+        return list(map(Transfer.of, answer.transfers))
+
+    async def account_transfers(
+        self, request: pb.GetAccountTransfersRequest
+    ) -> AsyncGenerator[Booking, None]:
+        """Yields all rows of a statement. The request's limit is the size of a page."""
+        async for page in self._pages(request, pb.GetAccountTransfersResponse):
+            for row in page.transfers:
+                balances = Balances.of(row.balances) if row.HasField("balances") else None
+                yield Booking(Transfer.of(row.transfer), row.booked_timestamp, balances)
+
+    async def query_transfers(
+        self, request: pb.QueryTransfersRequest
+    ) -> AsyncGenerator[Booking, None]:
+        """Yields all transfers that meet the conditions, as `account_transfers` does."""
+        async for page in self._pages(request, pb.QueryTransfersResponse):
+            for row in page.transfers:
+                yield Booking(Transfer.of(row.transfer), row.booked_timestamp)
+
+    async def query_accounts(
+        self, request: pb.QueryAccountsRequest
+    ) -> AsyncGenerator[Account, None]:
+        """Yields all accounts that meet the conditions, as `account_transfers` does."""
+        async for page in self._pages(request, pb.QueryAccountsResponse):
+            for row in page.accounts:
+                yield Account.of(row)
+
+    async def watch(
+        self, request: pb.WatchEventsRequest
+    ) -> AsyncGenerator[pb.WatchEventsResponse, None]:
+        """Follows a unit's events across failures, each once."""
+        watch = _Watch(self._servers, copy.deepcopy(request), self._timeout_s)
+        async with aclosing(watch.answers()) as answers:
+            async for message in answers:
+                yield watch.take(message)
+        raise watch.last.to_error(False)
+
+    async def call(self, request: Message, response: type[Response]) -> Response:
+        """Makes any call with one answer, such as `call(OpenLoanRequest(), OpenLoanResponse)`."""
+        method, trace = _method_of(request, response), self._trace()
+        headers = [("traceparent", trace)] if trace else []
+        call = _Unary(self._servers, method, headers, request.SerializeToString(), self._timeout_s)
+        has_turn = False
+        with self._place():
+            try:
+                async with asyncio.timeout(self._timeout_s), self._turns:
+                    has_turn = True
+                    async with aclosing(call.answers()) as answers:
+                        async for message in answers:
+                            call.answer = message
+            except TimeoutError:
+                pass
+        if call.answer is not None:
+            return response.FromString(call.answer)
+        failure = CLOSED if self._servers.is_closed else call.last if has_turn else NO_TURN
+        raise failure.to_error(call.may_be_done and not _READS.search(method))
+
+    async def close(self) -> None:
+        """Ends the connections. Calls under way fail, so wait for them first."""
+        self._servers.is_closed = True
+        self._batcher.close()
+        connections = list(self._servers.connections)
+        for connection in connections:
+            connection.close(CLOSED.text)
+        await asyncio.gather(*(one.life for one in connections), return_exceptions=True)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def _pages(self, first: Any, response: type[Response]) -> AsyncGenerator[Response, None]:
+        request = copy.deepcopy(first)
+        while True:
+            page: Any = await self.call(request, response)
+            yield page
+            request.page_token = page.next_page_token
+            if not request.page_token:
+                return
+
+    def _trace(self) -> str:
+        trace = self._options["traceparent"]()
+        return trace if trace and _TRACE.fullmatch(trace) else ""
+
+    @contextmanager
+    def _place(self) -> Iterator[None]:
+        if self._servers.is_closed:
+            raise CLOSED.to_error(False)
+        if len(self._pending) >= self._options["max_pending"]:
+            text = "max_pending calls are unanswered; ask again later, with less at a time"
+            raise NothingDoneError("overloaded", text)
+        self._pending.add(place := object())
+        try:
+            yield
+        finally:
+            self._pending.remove(place)
+
+
+class _Unary(Call):
+    def __init__(
+        self, servers: Servers, method: str, headers: Headers, request: bytes, timeout_s: float
+    ) -> None:
+        super().__init__(servers, method, headers)
+        self.answer: bytes | None = None
+        self._request = request
+        self._deadline = time.monotonic() + timeout_s
+
+    def is_complete(self) -> bool:
+        return self.answer is not None
+
+    def request(self) -> tuple[bytes, float]:
+        left_s = max(0.001, self._deadline - time.monotonic())
+        return self._request, min(left_s, STALL_S) if ".Ledger/" in self.method else left_s
+
+    def goes_on(self, pause_s: float) -> bool:
+        has_time = time.monotonic() + pause_s + _TRY_S_MIN < self._deadline
+        return has_time and not (self.may_be_done and _ONCE.search(self.method))
+
+
+class _Watch(Call):
+    def __init__(self, servers: Servers, request: pb.WatchEventsRequest, timeout_s: float) -> None:
+        super().__init__(servers, "/evenkeel.v1.Ledger/WatchEvents")
+        self._request = request
+        self._timeout_s = timeout_s
+        self._served = time.monotonic()
+        # The present try counts as served from this time on.
+        self._served_from = float("inf")
+
+    def request(self) -> tuple[bytes, None]:
+        self._served_from = time.monotonic() + _SERVED_S
+        return self._request.SerializeToString(), None
+
+    def take(self, message: bytes) -> pb.WatchEventsResponse:
+        answer = pb.WatchEventsResponse.FromString(message)
+        cursor = answer.cursor or (answer.events[-1].cursor if answer.events else b"")
+        if cursor:
+            self._request.after_timestamp, self._request.cursor = 0, cursor
+        self._served_from = 0
+        return answer
+
+    def ended(self, failure: Failure) -> Failure:
+        if time.monotonic() >= self._served_from:
+            self._served = time.monotonic()
+            self.forget_failures()
+        self._served_from = float("inf")
+        return failure
+
+    def goes_on(self, pause_s: float) -> bool:
+        return time.monotonic() - self._served < self._timeout_s
+
+
+def _method_of(request: Message, response: type[Message]) -> str:
+    types = (request.DESCRIPTOR, response.DESCRIPTOR)
+    for service in request.DESCRIPTOR.file.services_by_name.values():
+        for method in service.methods:
+            is_stream = method.client_streaming or method.server_streaming
+            if (method.input_type, method.output_type) == types and not is_stream:
+                return f"/{service.full_name}/{method.name}"
+    raise invalid(f"no call answers {request.DESCRIPTOR.name} with one {response.__name__}")

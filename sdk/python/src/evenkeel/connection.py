@@ -1,0 +1,212 @@
+"""A client's connections, and what it knows of its cluster."""
+
+import asyncio
+import contextlib
+import time
+from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
+from dataclasses import replace
+
+import grpc
+
+from .errors import EvenkeelError, Failure, invalid
+from .options import ADDRESS, Options, Promotion
+
+Headers = Sequence[tuple[str, str]]
+
+STALL_S = 15
+"""A server ends a request of the service Ledger after 10 s by itself."""
+
+_CHANNEL_OPTIONS: Sequence[tuple[str, int | str]] = [
+    ("grpc.enable_retries", 0),
+    ("grpc.max_receive_message_length", 16 << 20),
+    # Otherwise a new channel would share a frozen connection, or the pause after a refused one.
+    ("grpc.use_local_subchannel_pool", 1),
+]
+
+
+class TryFailedError(Exception):
+    def __init__(self, failure: Failure) -> None:
+        self.failure = failure
+
+
+class Servers:
+    def __init__(self, addresses: Sequence[str], options: Options) -> None:
+        if not addresses or not all(map(ADDRESS.fullmatch, addresses)):
+            raise invalid(f"addresses: {addresses!r}, must be a list of at least one host:port")
+        self.addresses = list(addresses)
+        self.options = options
+        self.credentials = options["tls"].credentials() if options["tls"] else None
+        # Calls begin with the address at this index.
+        self.preferred = 0
+        # Every call names this cluster. It is None until a server has told.
+        self.cluster_id = options["cluster_id"] or None
+        self.connections: set[Connection] = set()
+        self.is_closed = False
+        self._newest: dict[str, Connection] = {}
+
+    def connection(self, address: str, rounds: int) -> "Connection":
+        """Gives the open or opening connection. One gets longer to open in later rounds."""
+        known = self._newest.get(address)
+        if known is None or not known.is_usable():
+            known = Connection(self, address, self.options["silence_timeout"] * 2 ** min(rounds, 4))
+            self._newest[address] = known
+            self.connections.add(known)
+        return known
+
+    def answered(self, address: str) -> None:
+        if address in self.addresses:
+            self.preferred = self.addresses.index(address)
+
+    def failed(self, address: str) -> None:
+        if self.addresses[self.preferred] == address:
+            self.preferred = (self.preferred + 1) % len(self.addresses)
+
+    def learn(self, sent: str, headers: Mapping[str, str], teller: "Connection") -> None:
+        """Takes the headers of an answer to a call that has named the cluster `sent`."""
+        told, resend_from = headers.get("evenkeel-cluster"), headers.get("evenkeel-resend-from", "")
+        self.cluster_id = self.cluster_id or told
+        if told is None or sent != self.cluster_id or not resend_from.isdecimal():
+            return
+        self.cluster_id = told
+        promotion = Promotion(told, sent, int(resend_from))
+        asyncio.get_running_loop().call_soon(self.options["on_promotion"], promotion)
+        # Answers of the former cluster count no longer.
+        for other in self.connections - {teller}:
+            other.close("the client has followed its cluster's successor")
+
+
+class Connection:
+    """A channel to one server, which lives until its first failure.
+
+    It carries requests only once the server has answered a probe, so a request that is given up
+    before that was certainly not sent. gRPC's keepalive needs 10 s to notice a frozen server, so
+    the probe is repeated while calls wait.
+    """
+
+    def __init__(self, servers: Servers, address: str, silence_s: float) -> None:
+        self.address = address
+        self.greeted = asyncio.Event()
+        self.refusal: Failure | None = None
+        # So many calls wait for the connection, or use it.
+        self.users = 0
+        self._servers = servers
+        self._silence_s = silence_s
+        self._channel: grpc.aio.Channel | None = None
+        self._authorization: Headers = ()
+        self._messages = 0
+        self._is_retired = False
+        self._closed_because: str | None = None
+        self.life = asyncio.create_task(self._live())
+        self.life.add_done_callback(lambda _: servers.connections.discard(self))
+
+    def is_usable(self) -> bool:
+        """A channel that has lost its transport might reach another server with the next one."""
+        if self._channel is not None and self.greeted.is_set() and not self._is_retired:
+            self._is_retired = self._channel.get_state() != grpc.ChannelConnectivity.READY
+        return not self._is_retired
+
+    def close(self, reason: str) -> None:
+        if self._closed_because is None:
+            self._end(reason)
+            self.life.cancel()
+
+    def _end(self, reason: str) -> None:
+        self._closed_because = self._closed_because or f"{self.address}: {reason}"
+        self._is_retired = True
+        self.refusal = self.refusal or Failure("unavailable", self._closed_because)
+        self.greeted.set()
+
+    async def send(
+        self, method: str, request: bytes, headers: Headers, timeout_s: float | None
+    ) -> AsyncGenerator[bytes, None]:
+        """Makes one try, and yields its answers. Raises TryFailedError."""
+        assert self._channel is not None
+        cluster = self._servers.cluster_id or "any"
+        metadata = (*headers, *self._authorization, ("evenkeel-cluster", cluster))
+        # On the wire, every call here is one request and any number of answers.
+        start: grpc.aio.UnaryStreamMultiCallable[bytes, bytes] = self._channel.unary_stream(method)
+        call = start(request, timeout=timeout_s, metadata=metadata)
+        try:
+            self._servers.learn(cluster, _texts(await call.initial_metadata()), self)
+            async for message in call:
+                self._messages += 1
+                if self._closed_because is not None:
+                    break
+                yield message
+        except grpc.aio.AioRpcError as error:
+            trailers = _texts(error.trailing_metadata())
+            self._servers.learn(cluster, trailers, self)
+            # The next connection has a new token, and reads the certificates again.
+            self._is_retired |= error.code().name in ("UNAUTHENTICATED", "UNAVAILABLE")
+            raise TryFailedError(Failure.of(self.address, error, trailers)) from None
+        except asyncio.CancelledError:
+            # gRPC raises this also in the calls of a channel that is closed.
+            task = asyncio.current_task()
+            if self._closed_because is None or (task is not None and task.cancelling()):
+                raise
+        finally:
+            call.cancel()
+        if self._closed_because is not None:
+            raise TryFailedError(Failure.unanswered(self._closed_because))
+
+    async def _live(self) -> None:
+        try:
+            failure = await self._open() or await self._probe()
+            if failure is not None and not failure.is_final:
+                self._servers.failed(self.address)
+                self.refusal = replace(failure, nothing_done=True)
+                return
+            self.greeted.set()
+            await self._watch()
+        finally:
+            self._end("the connection has ended")
+            if self._channel is not None:
+                await self._channel.close()
+
+    async def _open(self) -> Failure | None:
+        servers, options = self._servers, list(_CHANNEL_OPTIONS)
+        tls, token = servers.options["tls"], servers.options["token"]
+        if token is not None:
+            try:
+                text = await asyncio.wait_for(asyncio.to_thread(token), STALL_S)
+                self._authorization = [("authorization", f"Bearer {text.strip()}")]
+            except Exception as error:
+                return Failure("unavailable", f"no token: {error!r}")
+        target = f"dns:///{self.address}"
+        if tls is None or servers.credentials is None:
+            self._channel = grpc.aio.insecure_channel(target, options)
+            return None
+        # While the files can't be read, as during their renewal, the last ones serve.
+        with contextlib.suppress(EvenkeelError):
+            servers.credentials = tls.credentials()
+        if tls.server_name is not None:
+            options.append(("grpc.ssl_target_name_override", tls.server_name))
+        self._channel = grpc.aio.secure_channel(target, servers.credentials, options)
+        return None
+
+    async def _probe(self) -> Failure | None:
+        try:
+            async for _ in self.send("/grpc.health.v1.Health/Check", b"", (), self._silence_s):
+                pass
+        except TryFailedError as error:
+            return error.failure
+        return None
+
+    async def _watch(self) -> None:
+        while self.users > 0 or not self._is_retired:
+            heard = self._messages
+            await asyncio.sleep(self._silence_s / 5)
+            if self.users == 0 or self._messages != heard:
+                continue
+            asked = time.monotonic()
+            failure = await self._probe()
+            # A server that is stopping refuses the probe at once, and still answers its calls.
+            is_late = time.monotonic() - asked >= 0.9 * self._silence_s
+            if failure is not None and is_late and self._messages == heard:
+                self._servers.failed(self.address)
+                self._end(f"silent for {self._silence_s} s")
+                return
+
+
+def _texts(metadata: Iterable[object] | None) -> dict[str, str]:
+    return {one[0]: str(one[1]) for one in metadata or () if isinstance(one, tuple)}

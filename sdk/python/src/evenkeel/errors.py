@@ -1,0 +1,112 @@
+"""The errors of calls, and the failures of single tries."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Literal, cast
+
+import grpc
+
+Code = Literal[
+    "invalid_argument",
+    "failed_precondition",
+    "already_exists",
+    "not_found",
+    "archived",
+    "unauthenticated",
+    "permission_denied",
+    "untrusted_server",
+    "other_cluster",
+    "unimplemented",
+    "disk_full",
+    "overloaded",
+    "unavailable",
+    "outcome_unknown",
+    "closed",
+]
+"""The kinds of failure, which are the same in all of Evenkeel's clients."""
+
+REFUSED = {"invalid_argument", "failed_precondition", "already_exists", "not_found", "archived"}
+TURNED_AWAY = {"unauthenticated", "permission_denied", "unimplemented"}
+_DISTRUST = re.compile("handshake failed|verification (check )?failed|Peer name", re.IGNORECASE)
+
+
+class EvenkeelError(Exception):
+    """A call has failed. `server_code` is the server's own, such as unknown_ledger, or ''."""
+
+    def __init__(self, code: Code, message: str, server_code: str = "") -> None:
+        super().__init__(code, message, server_code)
+        self.code = code
+        self.message = message
+        self.server_code = server_code
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+
+class NothingDoneError(EvenkeelError):
+    """The call has changed nothing, and never will."""
+
+
+class OutcomeUnknownError(EvenkeelError):
+    """The request was sent, and may be booked now or later. Send it again with the same id."""
+
+
+def invalid(message: str) -> NothingDoneError:
+    return NothingDoneError("invalid_argument", message)
+
+
+@dataclass(frozen=True)
+class Failure:
+    """Says why one try at one server has failed."""
+
+    code: Code
+    text: str
+    nothing_done: bool = True
+    trailers: Mapping[str, str] = field(default_factory=dict)
+
+    @staticmethod
+    def unanswered(text: str) -> "Failure":
+        return Failure("unavailable", text, nothing_done=False)
+
+    @staticmethod
+    def of(address: str, error: grpc.aio.AioRpcError, trailers: Mapping[str, str]) -> "Failure":
+        text, unbegun = f"{address}: {error.details()}", trailers.get("evenkeel-nothing-done")
+        code = error.code().name.lower()
+        if code == "unavailable" and not trailers and _DISTRUST.search(text):
+            code = "untrusted_server"
+        elif "evenkeel-horizon" in trailers:
+            code = "archived"
+        # gRPC has one status for a busy server and for a request that no server will take.
+        elif code == "out_of_range" or "message larger than max" in text:
+            code = "invalid_argument"
+        elif unbegun in ("other_cluster", "overloaded", "disk_full"):
+            code = unbegun
+        elif code not in REFUSED | TURNED_AWAY:
+            code = "unavailable"
+        # A proxy turns a caller away before it passes anything on.
+        is_of_proxy = code in TURNED_AWAY and "evenkeel-code" not in trailers
+        nothing_done = is_of_proxy or code in REFUSED or unbegun is not None
+        return Failure(cast(Code, code), text, nothing_done, trailers)
+
+    @property
+    def is_final(self) -> bool:
+        """No other try would change it."""
+        return self.code in REFUSED or self.code in TURNED_AWAY
+
+    @property
+    def is_of_one_transfer(self) -> bool:
+        """It says nothing of the other transfers of a batch."""
+        return "evenkeel-message" in self.trailers and self.code not in TURNED_AWAY
+
+    def to_error(self, may_be_done: bool) -> EvenkeelError:
+        server_code = self.trailers.get("evenkeel-code", "")
+        # No try of an invalid request can have been booked.
+        if may_be_done and self.code != "invalid_argument":
+            message = f"{self.text}; it may be booked: ask again with the same id"
+            return OutcomeUnknownError("outcome_unknown", message, server_code)
+        return NothingDoneError(self.code, self.text, server_code)
+
+
+CLOSED = Failure("closed", "the client is closed")
+NO_TURN = Failure("overloaded", "the time was over before its turn")

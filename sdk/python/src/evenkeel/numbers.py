@@ -1,0 +1,74 @@
+"""Ids and amounts, which are unsigned 128-bit integers."""
+
+import os
+import re
+import secrets
+import threading
+import time
+from decimal import Decimal
+
+from .errors import invalid
+
+AMOUNT_ALL = 2**128 - 1
+"""As the amount of a post or a balancing transfer, this means all."""
+
+_PARTY_MAX = 2**64 - 3
+
+
+class _Ids:
+    def __init__(self) -> None:
+        self.reset()
+        # A child would count on from the same id as its parent.
+        if hasattr(os, "register_at_fork"):
+            os.register_at_fork(after_in_child=self.reset)
+
+    def reset(self) -> None:
+        self.lock, self.last = threading.Lock(), 0
+
+
+_IDS = _Ids()
+
+
+def new_id() -> int:
+    """Gives an id for a transfer or an order: 48 bits of milliseconds and 80 random bits.
+
+    Ids ascend. Store one before its first use, so that it can be sent again after a crash.
+    """
+    now = time.time_ns() // 1_000_000 << 80
+    with _IDS.lock:
+        _IDS.last = now | secrets.randbits(80) if now > _IDS.last else _IDS.last + 1
+        return _IDS.last
+
+
+def account_id(party: int | None = None) -> int:
+    """Gives an id for an account of this party, or of a new one. Its accounts lie in one unit."""
+    if party is None:
+        party = 1 + secrets.randbelow(_PARTY_MAX)
+    if not 1 <= checked("party", party) <= _PARTY_MAX:
+        raise invalid(f"party: {party}, must be from 1 to 2^64-3")
+    return party << 64 | secrets.randbits(64)
+
+
+def amount(value: Decimal | str, scale: int) -> int:
+    """Gives an amount in the smallest unit, such as 1250 for '12.50' at scale 2, unrounded."""
+    text = f"{value:f}" if isinstance(value, Decimal) else value
+    found = isinstance(text, str) and re.fullmatch(r"([0-9]{1,39})(?:\.(?=.)([0-9]*?)0*)?", text)
+    if not found or len(found[2] or "") > scale:
+        raise invalid(f"amount: {value!r}, must be 0 or more, with at most {scale} decimals")
+    return checked("amount", int(found[1] + (found[2] or "").ljust(scale, "0")))
+
+
+def to_bytes(value: int, name: str = "number") -> bytes:
+    """Gives a number as the generated messages have it."""
+    return checked(name, value).to_bytes((value.bit_length() + 7) // 8, "big")
+
+
+def from_bytes(value: bytes) -> int:
+    """Reads a number of a generated message."""
+    return int.from_bytes(value, "big")
+
+
+def checked(name: str, value: int, bits: int = 128) -> int:
+    if not isinstance(value, int) or isinstance(value, bool) or value >> bits:
+        raise invalid(f"{name}: {value!r}, must be an int from 0 to 2^{bits}-1")
+    return value

@@ -1,0 +1,100 @@
+"""The settings of a client."""
+
+import logging
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TypedDict
+
+import grpc
+
+from .errors import invalid
+
+ADDRESS = re.compile(r"(\[[0-9a-fA-F:.]+]|[\w.-]+):[1-9]\d{0,4}")
+
+
+@dataclass(frozen=True)
+class Tls:
+    """Names PEM files, which are read for each new connection. The default CAs are gRPC's."""
+
+    ca_file: str | Path | None = None
+    cert_file: str | Path | None = None
+    key_file: str | Path | None = None
+    server_name: str | None = None
+    """Each server's certificate must bear this name. The default is the host of its address."""
+
+    def credentials(self) -> grpc.ChannelCredentials:
+        if (self.cert_file is None) != (self.key_file is None):
+            raise invalid("tls: give both cert_file and key_file, or neither")
+        files = (self.ca_file, self.key_file, self.cert_file)
+        return grpc.ssl_channel_credentials(*(None if one is None else _pem(one) for one in files))
+
+
+@dataclass(frozen=True)
+class Promotion:
+    """The cluster has a successor. Send again what was answered from `resend_from` on."""
+
+    cluster_id: str
+    former_cluster_id: str
+    resend_from: int
+
+
+class Options(TypedDict, total=False):
+    """The keyword arguments of both clients. Times are in seconds."""
+
+    cluster_id: str | None
+    """Servers of other clusters refuse the client. The default is the one that answers first."""
+    timeout: float
+    """A call is retried for this long. The default is 60."""
+    silence_timeout: float
+    """A server that says nothing for this long is left for the next. The default is 1."""
+    max_pending: int
+    """A call fails with 'overloaded' while so many are unanswered. The default is 65,536."""
+    tls: Tls | None
+    token: Callable[[], str] | None
+    """Gives a JWT. It is called in a thread for each new connection, as after a refusal."""
+    traceparent: Callable[[], str | None]
+    """Gives the W3C traceparent of the code that makes a call."""
+    on_promotion: Callable[[Promotion], object]
+    """The default logs a warning."""
+
+
+def with_defaults(given: Options) -> Options:
+    unknown = given.keys() - Options.__annotations__.keys()
+    if unknown:
+        raise invalid(f"{', '.join(unknown)}: no such option")
+    options: Options = {
+        "cluster_id": None,
+        "timeout": 60,
+        "silence_timeout": 1,
+        "max_pending": 65_536,
+        "tls": None,
+        "token": None,
+        "traceparent": lambda: None,
+        "on_promotion": lambda one: logging.getLogger("evenkeel").warning("%s", one),
+    }
+    options.update(given)
+    if not re.fullmatch("([0-9a-f]{32})?", options["cluster_id"] or ""):
+        raise invalid(f"cluster_id: {options['cluster_id']}, must be 32 hex digits in lower case")
+    if options["token"] is not None and options["tls"] is None:
+        raise invalid("token: needs tls, because anybody could read it otherwise")
+    for name in ("timeout", "silence_timeout", "max_pending"):
+        positive(name, options[name])
+    return options
+
+
+def positive(name: str, value: float) -> float:
+    if not 0 < value <= 10**8:
+        raise invalid(f"{name}: {value}, must be above 0, and at most 10^8")
+    return value
+
+
+def _pem(path: str | Path) -> bytes:
+    try:
+        text = Path(path).read_bytes()
+    except OSError as error:
+        raise invalid(f"tls: {error}") from error
+    if b"-----END " not in text:
+        raise invalid(f"tls: {path} is no PEM file")
+    return text
