@@ -16,7 +16,8 @@ const SUITES = {
   witness: 'witness',
   feeds: 'feed-*',
   browser: '{console*,drill-report}',
-  languages: '{openapi,other-languages,python-client}',
+  languages: '{grpcurl,openapi,python-client}',
+  clients: 'clients/*',
   benches: '{bench*,peers}',
 };
 

@@ -50,6 +50,17 @@ pypi() {
   link_programs "$prefix" "$@"
 }
 
+java_and_maven() {
+  command -v javac >/dev/null || debian default-jdk-headless
+  command -v mvn >/dev/null || debian maven
+}
+
+sdk_toolchains() {
+  java_and_maven
+  command -v go >/dev/null || conda go=1.26 go gofmt
+  python3 -c 'import ensurepip' 2>/dev/null || debian python3-venv
+}
+
 link_programs() {
   local prefix=$1 program
   shift

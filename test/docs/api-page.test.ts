@@ -11,7 +11,7 @@ import { apiPage, loadApi, STATUS_ENUMS, valuesOf } from './api-page.ts';
 const DOCS = join(import.meta.dirname, '../../docs');
 const API = loadApi();
 const PAGE = apiPage(API);
-const CLIENTS = readFileSync(join(DOCS, 'develop/clients.md'), 'utf8');
+const CLIENTS = readFileSync(join(DOCS, 'develop/stubs.md'), 'utf8');
 const CALLS = API.filter((item) => item instanceof protobuf.Service).flatMap(
   (service) => service.methodsArray,
 );
@@ -47,8 +47,8 @@ it.for([
   }
 });
 
-it('clients.md shows the service configuration, which gives no stream a timeout or retries', () => {
-  const text = readFileSync(join(DOCS, 'clients/service-config.json'), 'utf8');
+it('stubs.md shows the service configuration, which gives no stream a timeout or retries', () => {
+  const text = readFileSync(join(DOCS, 'develop/service-config.json'), 'utf8');
   const config = JSON.parse(text) as { methodConfig: { name: { method?: string }[] }[] };
   expect(JSON.parse(/```json\n(.*?)```/s.exec(CLIENTS)![1]!)).toEqual(config);
   const streams = CALLS.filter(

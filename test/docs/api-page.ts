@@ -26,7 +26,7 @@ const INTRODUCTION = `<!-- Generated from proto/. To write it anew: npx vitest r
 # gRPC API
 
 This page lists every service, call, message and status of the package \`evenkeel.v1\`, as
-[the .proto files](../../proto/evenkeel/v1) define them. [Clients](../develop/clients.md) shows how
+[the .proto files](../../proto/evenkeel/v1) define them. [Plain gRPC](../develop/stubs.md) shows how
 to generate stubs and fail over between servers. The roles named with each call apply once
 [rights are enabled](../operate/security.md), and any one of them is enough. Servers also offer
 gRPC's standard health and reflection services.

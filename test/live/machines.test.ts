@@ -62,7 +62,7 @@ test('three machines serve Python by certificate and by token, and nobody else',
     protoc,
     '--python_out=. --grpc_python_out=. evenkeel/v1/ledger.proto evenkeel/v1/access.proto',
   );
-  const page = readFileSync(join(import.meta.dirname, '../../docs/develop/clients.md'), 'utf8');
+  const page = readFileSync(join(import.meta.dirname, '../../docs/develop/stubs.md'), 'utf8');
   writeFileSync(
     join(root, 'channels.py'),
     /## Certificates and tokens.*?```python\n(.*?)```/s.exec(page)![1]!,

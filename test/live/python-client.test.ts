@@ -66,12 +66,12 @@ test('a server of the gRPC core never hangs up on a client that waits long, or w
   expect(first?.[1]).toBe(second?.[1]);
 });
 
-/** Gives a folder with generated stubs, the service configuration, and the channel of clients.md. */
+/** Gives a folder with generated stubs, the service configuration, and the channel of stubs.md. */
 function clientFolder(python: string): string {
   const cwd = tempFolder(onTestFinished);
-  const page = readFileSync(join(ROOT, 'docs/develop/clients.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/develop/stubs.md'), 'utf8');
   writeFileSync(join(cwd, 'channel.py'), /## Failover.*?```python\n(.*?)```/s.exec(page)![1]!);
-  copyFileSync(join(ROOT, 'docs/clients/service-config.json'), join(cwd, 'service-config.json'));
+  copyFileSync(join(ROOT, 'docs/develop/service-config.json'), join(cwd, 'service-config.json'));
   const outputs = ['--python_out=.', '--grpc_python_out=.'];
   const protoc = ['-m', 'grpc_tools.protoc', '-I', join(ROOT, 'proto'), ...outputs];
   expect(spawnSync(python, [...protoc, 'evenkeel/v1/ledger.proto'], { cwd }).status).toBe(0);

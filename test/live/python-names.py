@@ -1,7 +1,7 @@
 """Tells what a server lets each kind of caller do.
 
 Usage: python-names.py HOST:PORT, in a folder with the stubs, the credentials, and the channels of
-docs/develop/clients.md as channels.py.
+docs/develop/stubs.md as channels.py.
 """
 
 import os

@@ -1,6 +1,6 @@
 """Books transfers of 1 from account 1 to account 2 until stdin ends, without any retry code.
 
-Usage: service-config.py TARGET, in a folder with the stubs and with channel.py from clients.md.
+Usage: service-config.py TARGET, in a folder with the stubs and with channel.py from stubs.md.
 Prints "ready" once it has booked 100, and at the end the outcomes of all calls, as JSON.
 """
 

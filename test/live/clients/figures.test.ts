@@ -1,0 +1,158 @@
+// Measures the figures of docs/reference/performance.md for all clients in one run, and prints them.
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { accountId, type EvenkeelClient } from '../../../client/index.ts';
+import { until } from '../../../live/until.ts';
+import { table } from '../../../tools/terminal/show.ts';
+import { connect, startCluster } from '../support/cluster.ts';
+import { tempFolder } from '../support/defer.ts';
+import { expectAllOk } from '../support/placed-accounts.ts';
+import { buildDrivers, CLIENTS, Driver, LACK, type Programs } from './driver.ts';
+import { INSTALL_MS } from './projects.ts';
+
+const CALLERS = 200;
+const ROUNDS = 5;
+const ROUND_MS = 3_000;
+const PLAIN = 'Python, one call each';
+
+let programs: Programs;
+
+async function openAccounts(client: EvenkeelClient): Promise<bigint[]> {
+  const ids = Array.from({ length: 100 }, () => accountId());
+  expectAllOk(await client.createAccounts(ids.map((id) => ({ id, ledger: 978, code: 1 }))));
+  return ids;
+}
+
+/** Gives the CPU time of all threads of a process. */
+function cpuUsOf(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
+  return (Number(fields[11]) + Number(fields[12])) * 10_000;
+}
+
+describe.skipIf(LACK !== null)(
+  `with ${CALLERS} callers${LACK ? ` (${LACK})` : ''}`,
+  { timeout: 900_000 },
+  () => {
+    beforeAll(async () => {
+      programs = await buildDrivers();
+    }, 3 * INSTALL_MS);
+
+    test.each([1, 4])(
+      'a transfer costs a server with %i units little more than from TypeScript',
+      async (units) => {
+        const cluster = await startCluster(
+          onTestFinished,
+          tempFolder(onTestFinished),
+          {},
+          { zones: 1, units },
+        );
+        const { addresses } = cluster;
+        const accounts = await openAccounts(connect(onTestFinished, addresses));
+        const rows = [...programs, [PLAIN, [...programs.get('Python')!, 'plain=1']] as const].map(
+          ([name, program]) => ({
+            ...{
+              name,
+              driver: new Driver(onTestFinished, program, { addresses }),
+              cpuUs: 0,
+              booked: 0,
+            },
+          }),
+        );
+        // The clients take turns, so that a slow minute hits all. The first round only warms up.
+        for (let round = 0; round <= ROUNDS; round += 1)
+          for (const row of rows) {
+            await row.driver.ask('ping');
+            const [before, stop] = [
+              cpuUsOf(cluster.server(1).pid!),
+              row.driver.load(CALLERS, accounts),
+            ];
+            await sleep(ROUND_MS);
+            const { booked, failed } = await stop();
+            expect(failed).toBe(0);
+            // The books and the audit log are written after the answer.
+            await sleep(ROUND_MS / 4);
+            if (round === 0) continue;
+            row.cpuUs += cpuUsOf(cluster.server(1).pid!) - before;
+            row.booked += booked;
+          }
+        const cost = new Map(rows.map(({ name, cpuUs, booked }) => [name, cpuUs / booked]));
+        const ratio = (name: string, base: string) =>
+          cost.get(name as never)! / cost.get(base as never)!;
+        const lines = rows.map(({ name, booked }) => [
+          ...[
+            name,
+            cost.get(name)!.toFixed(0),
+            ratio(name, 'TypeScript').toFixed(2),
+            ratio(name, PLAIN).toFixed(2),
+          ],
+          `${Math.round((booked * 1_000) / (ROUNDS * ROUND_MS))}`,
+        ]);
+        console.log(
+          table(
+            [
+              [`${units} units`, 'server µs', "of TypeScript's", 'of one call each', 'per second'],
+              ...lines,
+            ],
+            [1, 2, 3, 4],
+          ),
+        );
+        for (const name of ['Java', 'Go'])
+          expect(ratio(name, 'TypeScript'), name).toBeLessThanOrEqual(2);
+        for (const name of CLIENTS.slice(3))
+          expect(ratio(name, PLAIN), name).toBeLessThanOrEqual(1 / 3);
+      },
+    );
+
+    test('a frozen server holds a call up little longer than in TypeScript, and none fails', async () => {
+      const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished));
+      const judge = connect(onTestFinished, cluster.addresses);
+      const slowest = new Map(CLIENTS.map((name) => [name, [] as number[]]));
+      const isLedBy = async (server: number) =>
+        (await judge.topology()).units.some(({ leaderServerId }) => leaderServerId === server);
+      for (const victim of [1, 2, 3])
+        for (const name of CLIENTS) {
+          await until(
+            'both near servers to lead',
+            120_000,
+            async () => (await isLedBy(1)) && (await isLedBy(2)),
+          );
+          const accounts = await openAccounts(judge);
+          // Each client loses the server that it is using.
+          const addresses = [...new Set([cluster.server(victim).address, ...cluster.addresses])];
+          const driver = new Driver(onTestFinished, programs.get(name)!, { addresses });
+          await driver.ask('chain', accounts[0], accounts[1], '-');
+          const stopWarmUp = driver.load(CALLERS, accounts);
+          await sleep(ROUND_MS);
+          const [warmUp, stop] = [await stopWarmUp(), driver.load(CALLERS, accounts)];
+          await sleep(1_000);
+          cluster.kill(victim, 'SIGSTOP');
+          await sleep(ROUND_MS);
+          const { booked, failed, slowestMs } = await stop().finally(() =>
+            cluster.kill(victim, 'SIGCONT'),
+          );
+          driver.kill();
+          const debits = (await judge.lookupAccounts(accounts)).reduce(
+            (sum, one) => sum + one.debitsPosted,
+            0n,
+          );
+          expect([name, failed, Number(debits)]).toEqual([name, 0, 2 + warmUp.booked + booked]);
+          slowest.get(name)!.push(slowestMs);
+        }
+      const ratio = (name: (typeof CLIENTS)[number]) =>
+        Math.max(...slowest.get(name)!) / Math.max(...slowest.get('TypeScript')!);
+      const lines = CLIENTS.map((name) => [
+        name,
+        ...slowest.get(name)!.map(String),
+        ratio(name).toFixed(2),
+      ]);
+      console.log(
+        table(
+          [['slowest call, ms', 'leader 1', 'leader 2', 'follower', "of TypeScript's"], ...lines],
+          [1, 2, 3, 4],
+        ),
+      );
+      for (const name of CLIENTS) expect(ratio(name), name).toBeLessThanOrEqual(1.5);
+    });
+  },
+);

@@ -1,0 +1,595 @@
+// What every client promises, written once. All clients meet each fault at the same time, on real servers.
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { openInstitution, parseCharter } from '../../../bank/index.ts';
+import { accountId, EvenkeelClient, formatId, id, TransferFlag } from '../../../client/index.ts';
+import { SERVER_COMMAND } from '../../../cmd/servers/server-command.ts';
+import { LocalCluster, type LocalClusterOptions } from '../../../live/cluster/local-cluster.ts';
+import { until } from '../../../live/until.ts';
+import {
+  AUDIENCE,
+  ISSUER,
+  TestProvider,
+  writeKeys,
+} from '../../../server/api/access/testing/provider.ts';
+import { TOLERANT } from '../../../server/system/config/testing/stalls.ts';
+import { configFileOf } from '../../../tools/local/cluster-folder.ts';
+import { promote } from '../../../tools/promote/promote.ts';
+import { connect, UNITS } from '../support/cluster.ts';
+import { Command, run } from '../support/command.ts';
+import { type Defer, forFile, tempFolder } from '../support/defer.ts';
+import { expectAllOk, idIn } from '../support/placed-accounts.ts';
+import { freePortRange } from '../support/ports.ts';
+import { Installation, lackOfRelease, PREVIOUS_RELEASE } from '../support/releases.ts';
+import {
+  buildDrivers,
+  CLIENTS,
+  type ClientName,
+  Driver,
+  type DriverOptions,
+  LACK,
+  type Programs,
+} from './driver.ts';
+import { INSTALL_MS } from './projects.ts';
+
+const WAIT_MS = 90_000;
+const CALLERS = 20;
+/** Without a pause, five clients at once would leave the servers too little of a small machine. */
+const PAUSE_MS = 100;
+const MAX = 2n ** 128n - 1n;
+const LIBRARIES = CLIENTS.slice(1);
+
+let programs: Programs;
+beforeAll(async () => {
+  if (LACK === null) programs = await buildDrivers();
+}, 3 * INSTALL_MS);
+
+/** One client, with accounts of its own in all units. */
+interface User {
+  readonly name: ClientName;
+  readonly driver: Driver;
+  readonly accounts: readonly [bigint, bigint, ...bigint[]];
+  /** Books 1 from the first account to the second, unless told otherwise. */
+  pay(more?: Record<string, unknown>): Promise<string>;
+  /** The ledger has booked this much from the user's accounts. */
+  debits(): Promise<number>;
+}
+
+async function usersOf(
+  defer: Defer,
+  judge: EvenkeelClient,
+  options: DriverOptions,
+  names: readonly ClientName[] = CLIENTS,
+) {
+  const made = names.map(async (name): Promise<User> => {
+    const units = Array.from({ length: UNITS }, (_, i) => idIn(judge, i + 1));
+    const accounts = (await Promise.all(units)) as [bigint, bigint];
+    expectAllOk(
+      await judge.createAccounts(accounts.map((own) => ({ id: own, ledger: 978, code: 1 }))),
+    );
+    const driver = new Driver(defer, programs.get(name)!, { pauseMs: PAUSE_MS, ...options });
+    await driver.ask('ping');
+    const usual = {
+      debit: accounts[0],
+      credit: accounts[1],
+      amount: 1,
+      ledger: 978,
+      flags: 0,
+      note: 0,
+      trace: '-',
+    };
+    return {
+      ...{ name, driver, accounts },
+      pay: (more) => driver.ask('transfer', ...Object.values({ id: id(), ...usual, ...more })),
+      debits: async () =>
+        (await judge.lookupAccounts(accounts)).reduce(
+          (sum, one) => sum + Number(one.debitsPosted),
+          0,
+        ),
+    };
+  });
+  return Promise.all(made);
+}
+
+/** Plays a scene once, and has a test for what each client has seen of it. */
+function scene(
+  title: string,
+  expected: unknown,
+  play: (defer: Defer) => Promise<readonly (readonly [User, unknown])[]>,
+  { names = CLIENTS as readonly ClientName[], lack = null as string | null } = {},
+): void {
+  const whyNot = LACK ?? lack;
+  describe.skipIf(whyNot !== null)(whyNot === null ? title : `${title} (${whyNot})`, () => {
+    const defer = forFile();
+    let seen: readonly (readonly [User, unknown])[];
+    beforeAll(async () => {
+      seen = await play(defer);
+    }, 4 * WAIT_MS);
+    test.each(names)('%s', (name) => {
+      const [{ driver }, own] = seen.find(([user]) => user.name === name)!;
+      expect(own, driver.stderr).toEqual(expected);
+      expect(driver.stderr).not.toMatch(/Exception|Traceback|Warning|panic/);
+    });
+  });
+}
+
+function each<Seen>(users: readonly User[], act: (user: User) => Promise<Seen>) {
+  return Promise.all(users.map(async (user) => [user, await act(user)] as const));
+}
+
+/** Server 1 leads all units, so that its loss hits every account. */
+async function start(defer: Defer, more: Partial<LocalClusterOptions> = {}) {
+  const cluster = await LocalCluster.create({
+    ...{ dataDir: tempFolder(defer), units: UNITS, zones: 3, leaderWeights: [1, 0, 0] },
+    ...{ command: SERVER_COMMAND, ...more, overrides: { consensus: TOLERANT, ...more.overrides } },
+  });
+  defer(() => cluster.stop());
+  await cluster.start();
+  const { addresses } = cluster;
+  const judge = connect(defer, [...addresses.slice(1), addresses[0]!]);
+  await until('server 1 to lead', WAIT_MS, async () =>
+    (await judge.topology()).units.every(({ leaderServerId }) => leaderServerId === 1),
+  );
+  return { cluster, judge, addresses };
+}
+
+async function untilAllBook(users: readonly User[]): Promise<void> {
+  for (const [user, before] of await each(users, (one) => one.debits()))
+    await until(
+      `${user.name} to book`,
+      WAIT_MS,
+      async () => (await user.debits()) > before + 3 * CALLERS,
+    );
+}
+
+const UNHARMED = { failed: 0, why: '-', lostOrTwice: 0 };
+
+/** All users book before, during and after the fault. */
+async function underLoad(users: readonly User[], fault: () => unknown, callers = CALLERS) {
+  const stops = new Map(users.map((one) => [one, one.driver.load(callers, one.accounts)]));
+  await untilAllBook(users);
+  await fault();
+  await untilAllBook(users);
+  return each(users, async (user) => {
+    const { booked, failed, why } = await stops.get(user)!();
+    return { failed, why, lostOrTwice: (await user.debits()) - booked };
+  });
+}
+
+/** Passes connections on to a server, but once `losesAnswers` is set only their requests. */
+async function linkTo(defer: Defer, address: string) {
+  const link = { address: '', losesAnswers: false };
+  const listener = createServer((near) => {
+    const far = createConnection(Number(address.split(':')[1]), '127.0.0.1');
+    near.pipe(far);
+    far.on('data', (bytes) => link.losesAnswers || near.write(bytes));
+    near.on('error', () => {}).on('close', () => far.destroy());
+    far.on('error', () => {}).on('close', () => near.destroy());
+  });
+  defer(() => void listener.close());
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  link.address = `127.0.0.1:${(listener.address() as AddressInfo).port}`;
+  return link;
+}
+
+/** Leaves out the server's code, which TypeScript's errors don't have. */
+const brief = (answer: string) => answer.split(' ').slice(0, 2).join(' ');
+const tally = (answers: readonly string[]) =>
+  Object.fromEntries([...Map.groupBy(answers, brief)].map(([key, all]) => [key, all.length]));
+const times = <Item>(count: number, make: (i: number) => Promise<Item>) =>
+  Promise.all(Array.from({ length: count }, (_, i) => make(i)));
+
+for (const [title, victim, signal] of [
+  ['a killed leader', 1, 'SIGKILL'],
+  ['a frozen leader', 1, 'SIGSTOP'],
+  ['a frozen follower that leads nothing', 3, 'SIGSTOP'],
+] as const)
+  scene(`${title} fails no call`, UNHARMED, async (defer) => {
+    const { cluster, judge, addresses } = await start(defer);
+    defer(
+      () => void (cluster.server(victim).pid && cluster.kill(victim, 'SIGKILL', { hold: true })),
+    );
+    const users = await usersOf(defer, judge, {
+      addresses: victim === 1 ? addresses : addresses.toReversed(),
+    });
+    return underLoad(users, () => cluster.kill(victim, signal, { hold: true }));
+  });
+
+scene(
+  'a rolling upgrade fails no call',
+  UNHARMED,
+  async (defer) => {
+    const installation = new Installation(tempFolder(defer), PREVIOUS_RELEASE);
+    const { cluster, judge, addresses } = await start(defer, { command: installation.command });
+    const users = await usersOf(defer, judge, { addresses });
+    return underLoad(users, async () => {
+      installation.install();
+      for (const server of [1, 2, 3]) await cluster.restart(server).then(() => untilAllBook(users));
+    });
+  },
+  { lack: lackOfRelease(PREVIOUS_RELEASE) },
+);
+
+scene(
+  'a lost answer is asked for again, and without another server its outcome is unknown',
+  {
+    retried: ['true exists', expect.stringMatching(/^(created|exists)$/), 2],
+    alone: ['error outcome_unknown', 2, 'error unavailable', 2],
+  },
+  async (defer) => {
+    const { judge, addresses } = await start(defer, { zones: 1 });
+    const charter = {
+      name: 'mini',
+      ledger: 7001,
+      scale: 2,
+      timeZone: 'UTC',
+      firstDay: '2024-01-01',
+    };
+    await openInstitution(judge, parseCharter(charter));
+    const link = await linkTo(defer, addresses[0]!);
+    const retrying = await usersOf(defer, judge, { addresses: [link.address, addresses[0]!] });
+    const alone = await usersOf(defer, judge, { addresses: [link.address], timeoutMs: 5_000 });
+    // One at a time, so that no client finds the link too slow and leaves it before its time.
+    for (const user of [...retrying, ...alone]) expect(await user.pay()).toBe('true created');
+    link.losesAnswers = true;
+    return each(retrying, async (user) => {
+      const other = alone.find(({ name }) => name === user.name)!;
+      const answers = [user.pay(), user.driver.ask('open', 7001, accountId() >> 64n), other.pay()];
+      const [paid, opened, unknown] = await Promise.all(answers);
+      return {
+        retried: [paid, opened, await user.debits()],
+        alone: [
+          brief(unknown!),
+          await other.debits(),
+          brief(await other.pay()),
+          await other.debits(),
+        ],
+      };
+    });
+  },
+);
+
+scene(
+  'a promotion is told once, and the calls go on at the successor',
+  { paid: 'true created', told: [['successor', 'former', true]], foreign: 'error other_cluster' },
+  async (defer) => {
+    const { cluster, addresses } = await start(defer);
+    const judge = connect(defer, addresses.toReversed());
+    const users = await usersOf(defer, judge, { addresses });
+    await each(users, (user) => user.pay());
+    const { clusterId: former, units } = await connect(defer, addresses.slice(0, 1)).topology();
+    await until('the far server to have all', WAIT_MS, async () =>
+      (await judge.topology()).units.every((one, i) => one.appliedIndex >= units[i]!.appliedIndex),
+    );
+    for (const server of [1, 2]) cluster.kill(server, 'SIGKILL', { hold: true });
+    await cluster.server(3).end();
+    const configFile = configFileOf(cluster.server(3).folder);
+    const { confirmation: code } = (await promote({ configFile })).report;
+    await promote({ configFile, confirm: { code, reason: 'flooded' } });
+    const paid = each(users, (user) => user.pay());
+    await new Command(defer, ['server', '--config', configFile]).says(
+      'stdout',
+      /"ready":true/,
+      WAIT_MS,
+    );
+    const { clusterId: successor } = await judge.topology();
+    const names = new Map([
+      [former, 'former'],
+      [successor, 'successor'],
+    ]);
+    const strangers = await usersOf(defer, judge, {
+      addresses: addresses.slice(2),
+      cluster: 'ab'.repeat(16),
+    });
+    return each(users, async (user) => {
+      const own = (await paid).find(([one]) => one === user)![1];
+      await until('the notice', WAIT_MS, () => user.driver.promotions.length > 0);
+      const told = user.driver.promotions.map((one) => one.split(' '));
+      return {
+        paid: own,
+        told: told.map(([now, before, from]) => [
+          names.get(now!),
+          names.get(before!),
+          BigInt(from!) > 0n,
+        ]),
+        foreign: brief(await strangers.find(({ name }) => name === user.name)!.pay()),
+      };
+    });
+  },
+);
+
+/** Starts three servers with the files of `init`. The certificate `cards` may book in ledger 978. */
+async function startGuarded(defer: Defer, ...limits: string[]) {
+  const [root, port, provider] = [tempFolder(defer), await freePortRange(103), new TestProvider()];
+  const evenkeel = async (line: string) => {
+    const end = await run(defer, line.split(' '), {
+      EVENKEEL_CLIENT: join(root, 'bank/client.json'),
+    });
+    expect(end.code, end.stderr).toBe(0);
+  };
+  const addresses = [0, 1, 2].map((i) => `127.0.0.${i + 1}:${port + i}`);
+  const places = addresses.map((address, i) => `--server z${i + 1}=${address}`).join(' ');
+  const keys = writeKeys(join(root, 'keys.json'), provider);
+  const tokens = `--token-issuer ${ISSUER} --token-audience ${AUDIENCE} --token-keys-file ${keys}`;
+  await evenkeel(
+    `init ${root}/bank ${places} --host ledger.bank.example ${tokens} --config-dir . --data-dir data`,
+  );
+  const servers = [1, 2, 3].map(
+    (i) => new Command(defer, ['server', '--config', 'config.json'], {}, `${root}/bank/z${i}-${i}`),
+  );
+  for (const server of servers) await server.says('stdout', /"ready":true/, WAIT_MS);
+  await evenkeel(`cert client cards --dir ${root}/bank/certs`);
+  const file = (name: string) => join(root, 'bank/certs', name);
+  const tls = { caFile: file('ca.crt'), certFile: file('admin.crt'), keyFile: file('admin.key') };
+  const judge = new EvenkeelClient({ addresses: addresses.toReversed(), tls });
+  defer(() => judge.close());
+  for (const role of ['reader', 'writer'] as const) await judge.grant({ name: 'cert:admin', role });
+  await judge.grant({ name: 'token:ann', role: 'writer' });
+  await evenkeel(['access grant cert:cards writer --ledger EUR', ...limits].join(' '));
+  const anonymous = { addresses, ca: tls.caFile };
+  const cards = { ...anonymous, cert: file('cards.crt'), key: file('cards.key') };
+  return { root, evenkeel, servers, judge, provider, anonymous, cards };
+}
+
+scene(
+  'with the certificates of init, the loss of the first server fails no call',
+  UNHARMED,
+  async (defer) => {
+    const { servers, judge, cards } = await startGuarded(defer);
+    return underLoad(await usersOf(defer, judge, cards), () => servers[0]!.signal('SIGKILL'));
+  },
+);
+
+scene(
+  'TLS and tokens let in whom they should, and say why not',
+  {
+    sharedName: 'true created',
+    otherName: 'error untrusted_server',
+    otherCa: 'error untrusted_server',
+    nobody: 'error unauthenticated',
+    token: ['error unauthenticated', 'true created', 'true created'],
+    denied: { 'true created': 90, 'error permission_denied': 10 },
+  },
+  async (defer) => {
+    const { root, evenkeel, judge, provider, anonymous, cards } = await startGuarded(defer);
+    await evenkeel(`init ${root}/other --server z=127.0.0.1`);
+    const seen = [];
+    // So many processes at once would make each other look frozen.
+    for (const name of CLIENTS) {
+      const as = async <Seen>(options: DriverOptions, act: (user: User) => Promise<Seen>) => {
+        const [user] = await usersOf(defer, judge, options, [name]);
+        return [user!, await act(user!).finally(() => user!.driver.kill())] as const;
+      };
+      const pay = async (options: DriverOptions) =>
+        brief((await as(options, (user) => user.pay()))[1]);
+      const file = join(root, 'token');
+      const sign = async (seconds: number) =>
+        writeFileSync(file, await provider.sign('ann', { exp: Date.now() / 1_000 + seconds }));
+      await sign(-3_600);
+      const [, token] = await as({ ...anonymous, token: file }, async (user) => {
+        const expired = brief(await user.pay());
+        // Servers allow for clocks that differ by a minute.
+        await sign(-55);
+        const expiring = await user.pay();
+        await sign(3_600);
+        await sleep(6_000);
+        return [expired, expiring, await user.pay()];
+      });
+      const [user, denied] = await as(cards, async (own) =>
+        tally(
+          await times(100, (i) => own.pay({ flags: i % 10 === 5 ? TransferFlag.overdrawing : 0 })),
+        ),
+      );
+      const own = {
+        sharedName: await pay({ ...cards, name: 'ledger.bank.example' }),
+        otherName: await pay({ ...cards, name: 'other.example' }),
+        otherCa: await pay({ ...cards, ca: `${root}/other/certs/ca.crt` }),
+        nobody: await pay(anonymous),
+      };
+      seen.push([user, { ...own, token, denied }] as const);
+    }
+    return seen;
+  },
+);
+
+scene(
+  'overload slows callers down, and fails none',
+  { ...UNHARMED, chains: { 'created created': 10 } },
+  async (defer) => {
+    const { judge, cards } = await startGuarded(defer, '--transfers-per-second 500');
+    const users = await usersOf(defer, judge, cards);
+    const chaining = await usersOf(defer, judge, cards);
+    const chains = new Map<string, unknown>();
+    const fault = () =>
+      each(chaining, async ({ name, driver, accounts: [a, b] }) =>
+        chains.set(name, tally(await times(10, () => driver.ask('chain', a, b, '-')))),
+      );
+    const seen = await underLoad(users, fault, 100);
+    return seen.map(([user, own]) => [user, { ...own, chains: chains.get(user.name) }]);
+  },
+);
+
+scene(
+  'a flood is booked once',
+  { answers: { 'true created': 20_000 }, debits: 20_000 },
+  async (defer) => {
+    const { judge, addresses } = await start(defer, { zones: 1 });
+    const seen = [];
+    for (const user of await usersOf(defer, judge, { addresses })) {
+      const answers = await times(20_000, () => user.pay());
+      const booked = tally(answers.map((one) => one.replace('exists', 'created')));
+      seen.push([user, { answers: booked, debits: await user.debits() }] as const);
+    }
+    return seen;
+  },
+);
+
+scene(
+  'a full queue refuses at once and does nothing, and closing tells what may be booked',
+  {
+    full: { 'true created': 50, 'error overloaded': 30 },
+    debits: 51,
+    closed: ['error outcome_unknown', 'error closed'],
+  },
+  async (defer) => {
+    const { cluster, judge, addresses } = await start(defer, { zones: 1 });
+    const link = await linkTo(defer, addresses[0]!);
+    const users = await usersOf(
+      defer,
+      judge,
+      { addresses: [link.address], maxPending: 50 },
+      LIBRARIES,
+    );
+    cluster.kill(1, 'SIGSTOP');
+    let refused = 0;
+    const full = each(users, (user) => times(80, () => user.pay().finally(() => (refused += 1))));
+    await until('the refusals', WAIT_MS, () => refused === 30 * users.length);
+    cluster.kill(1, 'SIGCONT');
+    const answers = new Map(await full);
+    link.losesAnswers = true;
+    return each(users, async (user) => {
+      const sent = user.pay();
+      await until('the transfer', WAIT_MS, async () => (await user.debits()) > 50);
+      await user.driver.ask('close');
+      const closed = [brief(await sent), brief(await user.pay())];
+      return { full: tally(answers.get(user)!), debits: await user.debits(), closed };
+    });
+  },
+  { names: LIBRARIES },
+);
+
+scene(
+  'numbers that are negative, fractional or too large are refused, and the largest are not',
+  {
+    bad: { 'error invalid_argument': 8 },
+    largest: ['true created', `${MAX} ${MAX} ${MAX - 2n ** 65n}`],
+  },
+  async (defer) => {
+    const { judge, addresses } = await start(defer, { zones: 1 });
+    return each(await usersOf(defer, judge, { addresses }), async (user) => {
+      const wrong = ['-1250', '12.5', 2n ** 128n, '-1'];
+      const bad = await Promise.all(
+        wrong.flatMap((one) => [user.pay({ amount: one }), user.pay({ id: one })]),
+      );
+      // A set high bit is a sign to Java.
+      const [own, credit] = [MAX - id(), MAX - 2n ** 65n - BigInt(CLIENTS.indexOf(user.name))];
+      expect(await user.driver.ask('account', credit)).toBe('created');
+      const debit = ((credit >> 64n) << 64n) | (id() & 0xffff_ffffn);
+      await user.driver.ask('account', debit);
+      const paid = await user.pay({ id: own, debit, credit, amount: MAX });
+      const read = (await user.driver.ask('lookup', debit, own)).replace(
+        `${credit}`,
+        `${MAX - 2n ** 65n}`,
+      );
+      return { bad: tally(bad), largest: [paid, read] };
+    });
+  },
+);
+
+scene(
+  "one caller's mistake or open chain touches no other transfer, and decimals are never rounded",
+  {
+    good: { 'true created': 300 },
+    debits: 300,
+    mistakes: [
+      'error invalid_argument unknown_ledger',
+      'false linked_event_chain_open',
+      'error invalid_argument invalid_request',
+      'error invalid_argument message_too_large',
+      'false credit_account_not_found',
+      'error invalid_argument unknown_ledger',
+    ],
+    decimals: ['1250', '1250', '1200', '0', ...Array<string>(3).fill('error invalid_argument')],
+  },
+  async (defer) => {
+    const { judge, addresses } = await start(defer, { zones: 1 });
+    const seen = [];
+    for (const user of await usersOf(defer, judge, { addresses }, LIBRARIES)) {
+      const wrong = [
+        { ledger: 4_242 },
+        { flags: TransferFlag.linked },
+        { note: 500 },
+        { note: 2 << 20 },
+        { credit: 5 },
+        { ledger: 4_243 },
+      ];
+      const rounds = wrong.map(
+        (one) => [times(25, () => user.pay()), user.pay(one), times(25, () => user.pay())] as const,
+      );
+      const good = await Promise.all(rounds.flatMap(([before, , after]) => [before, after]));
+      const mistakes = await Promise.all(rounds.map(([, one]) => one));
+      const texts = ['12.50', '12.500', '12', '0.00', '12.505', '-12.50', `${MAX}`];
+      const decimals = await Promise.all(texts.map((text) => user.driver.ask('decimal', text, 2)));
+      seen.push([
+        user,
+        { good: tally(good.flat()), debits: await user.debits(), mistakes, decimals },
+      ] as const);
+    }
+    return seen;
+  },
+  { names: LIBRARIES },
+);
+
+scene(
+  'reads page by themselves, and events go on after a kill, each once',
+  { pages: '40 40 200 20', events: true },
+  async (defer) => {
+    const { cluster, judge, addresses } = await start(defer);
+    const users = await usersOf(defer, judge, { addresses });
+    const pay = () => each(users, (user) => times(20, () => user.pay()));
+    // Unit 1 has each user's first account, and sees its creation and each payment.
+    const count = users.length * 41;
+    const watched = new Map(users.map((user) => [user, user.driver.ask('watch', 1, count)]));
+    await pay();
+    cluster.kill(1, 'SIGKILL', { hold: true });
+    await pay();
+    const events: bigint[] = [];
+    for await (const { timestamp } of judge.watch({ unit: 1 }))
+      if (events.push(timestamp) === count) break;
+    return each(users, async (user) => ({
+      pages: await user.driver.ask('pages', user.accounts[0]),
+      events: (await watched.get(user)) === events.join(' '),
+    }));
+  },
+);
+
+scene(
+  'a slow payment is found in the log by its trace id, also in a batch',
+  { missing: [], chain: 'Ledger/CreateTransfers', first: true, waitedForCommit: true },
+  async (defer) => {
+    const overrides = { limits: { slowRequestMs: 500 } };
+    const { cluster, judge, addresses } = await start(defer, { drill: true, overrides });
+    const users = await usersOf(defer, judge, { addresses: addresses.slice(0, 1), traces: 1 });
+    for (const user of users) await user.pay();
+    await cluster.addLinks([{ from: '*', to: '*', delayMs: 130 }]);
+    const trace = () =>
+      `00-${randomBytes(16).toString('hex')}-${randomBytes(8).toString('hex')}-01`;
+    return each(users, async (user) => {
+      const [traces, ids] = [Array.from({ length: 21 }, trace), Array.from({ length: 20 }, id)];
+      const [a, b] = user.accounts;
+      const chained = user.driver.ask('chain', a, b, traces[20]);
+      await Promise.all([
+        chained,
+        user.pay(),
+        ...ids.map((own, i) => user.pay({ id: own, trace: traces[i] })),
+      ]);
+      const lines = readFileSync(cluster.server(1).logFile, 'utf8').split('\n');
+      const found = traces.map((one) =>
+        JSON.parse(lines.find((line) => line.includes(one.split('-')[1]!)) ?? 'null'),
+      );
+      return {
+        missing: traces.filter((_, i) => found[i] === null),
+        chain: found[20]?.method,
+        first:
+          found.some((line, i) => i < 20 && line?.firstId === formatId(ids[i]!)) ||
+          found[0]?.count > 1,
+        waitedForCommit: found.every((line) => line?.workMs >= 500 && line.longestCommitMs >= 250),
+      };
+    });
+  },
+);
