@@ -9,6 +9,7 @@ export const Trailer = {
   message: 'evenkeel-message',
   nothingDone: 'evenkeel-nothing-done',
   otherDisk: 'evenkeel-other-disk',
+  partlyDone: 'evenkeel-partly-done',
   servers: 'evenkeel-servers',
 } as const;
 

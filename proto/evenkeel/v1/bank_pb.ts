@@ -5824,7 +5824,8 @@ export const ReportKindSchema: GenEnum<ReportKind> = /*@__PURE__*/
  * A refusal is a `status` in the response, with a `message` for people. The other fields are then empty. gRPC
  * errors mean what they do in the service Ledger. INVALID_ARGUMENT names the field. After UNAVAILABLE,
  * RESOURCE_EXHAUSTED or DEADLINE_EXCEEDED, send the same request again. UNAVAILABLE also means that other
- * orders kept changing the loan.
+ * orders kept changing the loan. An error with the trailer `evenkeel-partly-done` came after some of the
+ * call's steps were booked. The same request completes it, once the cause is removed.
  *
  * ## Rights
  *

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import { Trailer } from '../../../proto/trailers.ts';
+import { EvenkeelError } from '../../core/error.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
 import { ElsewhereError } from '../../system/net/elsewhere.ts';
-import { eventsOfHolder } from './bank.ts';
+import { eventsOfHolder, runJob } from './bank.ts';
 import { toCallStatus } from './status.ts';
 
 const HOLDERS = [1, 2].map((id) => ({ id, address: `holder:${id}` }));
@@ -23,4 +24,29 @@ it('passes on that the events are archived, which no retry would change', async 
   const { code, details, metadata } = (await relayed(NO_COPY, archived)) as typeof archived;
   expect([code, details]).toEqual([archived.code, archived.details]);
   expect(metadata!.get(Trailer.horizon)).toEqual(archived.metadata!.get(Trailer.horizon));
+});
+
+it.each([
+  [[], []],
+  [['LookupAccounts'], []],
+  [['CreateAccounts'], ['1']],
+])('a refusal after the steps %o has the trailer of a part done %o', async (steps, trailer) => {
+  const refusal = toCallStatus(new EvenkeelError('unknown_ledger', 'no such ledger'));
+  const handlerOf =
+    ({ name }) =>
+    (_, reply) =>
+      name === 'CreateTransfers' ? reply(refusal) : reply(null, Buffer.alloc(0));
+  const run = async (_kind, _job, { answer }) => {
+    const ask = (step) => answer({ method: `Ledger/${step}`, request: new Uint8Array() });
+    for (const step of steps) await ask(step);
+    return (await ask('CreateTransfers')).number;
+  };
+  const { code, metadata } = await runJob(
+    { jobs: { run }, handlerOf },
+    { name: 'OpenAccount' },
+    { request: Buffer.alloc(0) },
+    { name: 'cards', line: {}, rights: () => {} },
+    new AbortController().signal,
+  );
+  expect([code, metadata?.get(Trailer.partlyDone) ?? []]).toEqual([refusal.code, trailer]);
 });

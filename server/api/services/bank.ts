@@ -169,7 +169,8 @@ function ledgerOf(method: DescMethod, request: Buffer): number | null {
   return ledger;
 }
 
-async function runJob(
+/** Runs a call in the worker, and answers the calls that it makes of the ledger. */
+export async function runJob(
   { jobs, handlerOf, calls, onDefect }: BankDeps,
   { name: method }: DescMethod,
   call: Call,
@@ -181,6 +182,7 @@ async function runJob(
   metadata.set('user-agent', 'evenkeel-client');
   const failures: CallStatus[] = [];
   let hasWritten = false;
+  let hasBooked = false;
   const answer = async (asked: LedgerCall): Promise<LedgerAnswer> => {
     let outcome: Buffer | CallStatus;
     try {
@@ -193,6 +195,7 @@ async function runJob(
       const request = Buffer.from(asked.request.buffer);
       const parts = { request, metadata, getDeadline: () => call.getDeadline() };
       outcome = await firstAnswer(handlerOf(wanted), parts, left);
+      hasBooked ||= WRITES.includes(wanted) && Buffer.isBuffer(outcome);
       if (wanted === Ledger.method.watchEvents && !Buffer.isBuffer(outcome))
         outcome = await eventsOfHolder(calls, outcome, { request, ledgers: [...agent.ledgers] });
     } catch (error) {
@@ -210,7 +213,8 @@ async function runJob(
   const result = await jobs.run<BankResult, LedgerCall>('bank', job, { caller, left, answer });
   if (typeof result !== 'number')
     return Buffer.from(result.buffer, result.byteOffset, result.byteLength);
-  return hasWritten ? withoutNothingDone(failures[result]!) : failures[result]!;
+  const failure = hasWritten ? withoutNothingDone(failures[result]!) : failures[result]!;
+  return hasBooked ? withTrailer(failure, Trailer.partlyDone, '1') : failure;
 }
 
 /**
