@@ -115,7 +115,8 @@ func (b *batcher) flush() {
 		for ; len(b.queue) > 0 && bytes < batchBytesMax; b.queue = b.queue[1:] {
 			entries, bytes = append(entries, b.queue[0]), bytes+b.queue[0].bytes
 		}
-		made := b.start(entries)
+		made := b.start(entries, false)
+		b.open = append(b.open, made)
 		made.freshness = time.AfterFunc(freshTime, func() {
 			b.mutex.Lock()
 			defer b.mutex.Unlock()
@@ -150,7 +151,8 @@ func (one *batch) waiting() []*entry {
 	return slices.DeleteFunc(slices.Clone(one.entries), func(e *entry) bool { return e.isDone })
 }
 
-func (b *batcher) start(entries []*entry) *batch {
+// start sends a batch. A half of a refused one waits for its turn, as other calls do.
+func (b *batcher) start(entries []*entry, isHalf bool) *batch {
 	one := &batch{entries: entries, unanswered: len(entries)}
 	one.last = unsent(ErrUnavailable, "no server has answered in time")
 	for _, e := range entries {
@@ -158,8 +160,10 @@ func (b *batcher) start(entries []*entry) *batch {
 	}
 	ctx, stop := context.WithCancel(metadata.AppendToOutgoingContext(b.servers.life, "evenkeel-drain", "1"))
 	one.stop = stop
-	b.open = append(b.open, one)
 	go func() {
+		if isHalf && b.servers.takeTurn(ctx) {
+			defer b.servers.endTurn()
+		}
 		f := b.servers.run(ctx, call{
 			method:     pb.Ledger_SubmitTransfers_FullMethodName,
 			tryTimeout: stallTimeout,
@@ -171,11 +175,13 @@ func (b *batcher) start(entries []*entry) *batch {
 		b.mutex.Lock()
 		defer b.mutex.Unlock()
 		cause := context.Cause(b.servers.life)
+		sent := len(one.entries)
 		rest := b.end(one)
 		// A refusal may be for the sake of one transfer, so the batch is halved until that is alone.
-		if len(rest) > 1 && (f.isRefusal() || f.code == ErrPermissionDenied) {
-			b.start(rest[:len(rest)/2])
-			b.start(rest[len(rest)/2:])
+		if len(rest) > 0 && sent > 1 && (f.isRefusal() || f.code == ErrPermissionDenied) {
+			for half := range slices.Chunk(rest, (len(rest)+1)/2) {
+				b.start(half, true)
+			}
 			return
 		}
 		for _, e := range rest {
@@ -230,7 +236,7 @@ func (b *batcher) ended(one *batch, f *failure) *failure {
 	if f == nil {
 		f = unanswered("the batch has ended without all answers")
 	}
-	one.wasUnanswered = one.wasUnanswered || !f.nothingDone || f.isOfOneTransfer() && one.unanswered > 1
+	one.wasUnanswered = one.wasUnanswered || !f.nothingDone || f.isOfOneTransfer() && len(one.entries) > 1
 	one.isSent, one.last = false, f
 	return f
 }

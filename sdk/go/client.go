@@ -39,7 +39,6 @@ type Client struct {
 	batcher *batcher
 	ledger  pb.LedgerClient
 	pending atomic.Int64
-	turns   chan struct{}
 	close   context.CancelCauseFunc
 }
 
@@ -49,9 +48,9 @@ func New(options Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &servers{options: options, clusterID: options.ClusterID}
+	s := &servers{options: options, clusterID: options.ClusterID, turns: make(chan struct{}, callsMax)}
 	s.newest, s.all = map[string]*connection{}, map[*connection]bool{}
-	c := &Client{servers: s, batcher: &batcher{servers: s}, turns: make(chan struct{}, callsMax)}
+	c := &Client{servers: s, batcher: &batcher{servers: s}}
 	s.life, c.close = context.WithCancelCause(context.Background())
 	c.ledger = pb.NewLedgerClient(c)
 	return c, nil
@@ -94,7 +93,15 @@ func (c *Client) CreateTransfers(ctx context.Context, transfers ...Transfer) ([]
 
 // CreateAccounts creates up to 8,190 accounts.
 func (c *Client) CreateAccounts(ctx context.Context, accounts ...Account) ([]Result[pb.AccountStatus], error) {
-	answer, err := c.ledger.CreateAccounts(ctx, &pb.CreateAccountsRequest{Accounts: each(accounts, Account.message)})
+	request := &pb.CreateAccountsRequest{}
+	for _, account := range accounts {
+		message, err := account.message()
+		if err != nil {
+			return nil, err
+		}
+		request.Accounts = append(request.Accounts, message)
+	}
+	answer, err := c.ledger.CreateAccounts(ctx, request)
 	return each(answer.GetResults(), accountResult), err
 }
 
@@ -105,12 +112,10 @@ func (c *Client) Invoke(ctx context.Context, method string, request, response an
 		return err
 	}
 	defer leave()
-	select {
-	case c.turns <- struct{}{}:
-		defer func() { <-c.turns }()
-	case <-ctx.Done():
+	if !c.servers.takeTurn(ctx) {
 		return unsent(ErrOverloaded, "the time was over before its turn").toError(false, context.Cause(ctx))
 	}
+	defer c.servers.endTurn()
 	if trace := c.servers.options.traceOf(ctx); trace != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "traceparent", trace)
 	}

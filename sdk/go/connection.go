@@ -44,9 +44,9 @@ type connection struct {
 	isRetired atomic.Bool
 }
 
-func (c *connection) run() {
+func (c *connection) run(greetingTime time.Duration) {
 	defer c.close(errors.New("the connection has ended"))
-	c.refusal = c.greet()
+	c.refusal = c.greet(greetingTime)
 	if c.channel != nil {
 		defer c.channel.Close()
 	}
@@ -75,14 +75,14 @@ func (c *connection) run() {
 		}
 		// A server that is stopping refuses the probe at once, and still answers its calls.
 		asked := time.Now()
-		if c.probe() != nil && time.Since(asked) >= c.silence*9/10 && c.messages.Load() == heard {
+		if c.probe(c.silence) != nil && time.Since(asked) >= c.silence*9/10 && c.messages.Load() == heard {
 			c.servers.failed(c.address)
 			c.close(fmt.Errorf("silent for %s", c.silence))
 		}
 	}
 }
 
-func (c *connection) greet() *failure {
+func (c *connection) greet(timeout time.Duration) *failure {
 	options := &c.servers.options
 	security := insecure.NewCredentials()
 	if options.TLS != nil {
@@ -101,14 +101,14 @@ func (c *connection) greet() *failure {
 	if err != nil {
 		return unsent(ErrInvalidArgument, err.Error())
 	}
-	if f := c.probe(); f != nil && !f.isFinal() {
+	if f := c.probe(timeout); f != nil && !f.isFinal() {
 		return f
 	}
 	return nil
 }
 
-func (c *connection) probe() *failure {
-	ctx, cancel := context.WithTimeout(c.life, c.silence)
+func (c *connection) probe(timeout time.Duration) *failure {
+	ctx, cancel := context.WithTimeout(c.life, timeout)
 	defer cancel()
 	return c.send(ctx, "/grpc.health.v1.Health/Check", &emptypb.Empty{}, func(stream grpc.ClientStream) error {
 		return stream.RecvMsg(&emptypb.Empty{})

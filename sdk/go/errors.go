@@ -106,7 +106,8 @@ func failureOf(address string, err error, trailers metadata.MD) *failure {
 	}
 	// A proxy turns a caller away before it passes anything on.
 	isOfProxy := f.isTurnedAway() && first(trailers, "evenkeel-code") == ""
-	f.nothingDone = isOfProxy || f.isRefusal() || unbegun != ""
+	isRefused := f.isRefusal() && first(trailers, "evenkeel-partly-done") == ""
+	f.nothingDone = isOfProxy || isRefused || unbegun != ""
 	return f
 }
 
@@ -159,8 +160,8 @@ func (f *failure) toError(mayBeDone bool, cause error) error {
 	if errors.Is(cause, ErrClosed) {
 		err.Code, err.Message = ErrClosed, "the client is closed"
 	}
-	// No try of an invalid request can have been booked.
-	if mayBeDone && f.code != ErrInvalidArgument {
+	// A request that is invalid was refused in its earlier tries too.
+	if mayBeDone && !(f.code == ErrInvalidArgument && f.nothingDone) {
 		err.Code = ErrOutcomeUnknown
 		err.Message += "; it may be booked: ask again with the same id"
 	}

@@ -1,6 +1,8 @@
 package evenkeel
 
 import (
+	"cmp"
+	"math"
 	"math/big"
 
 	pb "evenkeel/v1"
@@ -77,7 +79,7 @@ func (t Transfer) Message() (message *pb.Transfer, err error) {
 	} else if t.Flags&withoutAmount == 0 {
 		err = invalid("amount: missing")
 	}
-	if err != nil {
+	if err := cmp.Or(err, checkCode(t.Code)); err != nil {
 		return nil, err
 	}
 	return &pb.Transfer{
@@ -98,7 +100,19 @@ func (t Transfer) Message() (message *pb.Transfer, err error) {
 	}, nil
 }
 
-func (a Account) message() *pb.Account {
+func checkCode(code uint32) error {
+	if code > math.MaxUint16 {
+		return invalid("code: %d, must be from 0 to 2^16-1", code)
+	}
+	return nil
+}
+
+func (a Account) message() (*pb.Account, error) {
+	for _, sum := range []*big.Int{a.DebitsPending, a.DebitsPosted, a.CreditsPending, a.CreditsPosted} {
+		if sum != nil && sum.Sign() != 0 {
+			return nil, invalid("a new account has no balances; book them by a transfer")
+		}
+	}
 	return &pb.Account{
 		Id:           a.ID.bytes(),
 		Ledger:       a.Ledger,
@@ -108,7 +122,7 @@ func (a Account) message() *pb.Account {
 		UserData_64:  a.UserData64,
 		UserData_32:  a.UserData32,
 		Timestamp:    a.Timestamp,
-	}
+	}, checkCode(a.Code)
 }
 
 // TransferOf reads a generated message, such as that of an event.

@@ -16,6 +16,8 @@ type servers struct {
 	options Options
 	// life ends when the client is closed.
 	life context.Context
+	// turns has an element for each call under way.
+	turns chan struct{}
 
 	mutex sync.Mutex
 	// Calls begin with the address at this index.
@@ -26,6 +28,18 @@ type servers struct {
 	all       map[*connection]bool
 }
 
+// takeTurn waits until few enough calls are under way. It gives false if the context ends first.
+func (s *servers) takeTurn(ctx context.Context) bool {
+	select {
+	case s.turns <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (s *servers) endTurn() { <-s.turns }
+
 // use gives the open or opening connection to a server, and counts the caller among its users.
 // A connection gets longer to open in later rounds.
 func (s *servers) use(address string, round int) *connection {
@@ -34,7 +48,7 @@ func (s *servers) use(address string, round int) *connection {
 	c := s.newest[address]
 	if c == nil || !c.isUsable() {
 		c = &connection{servers: s, address: address, greeted: make(chan struct{})}
-		c.silence = s.options.SilenceTimeout << min(round, 4)
+		c.silence = s.options.SilenceTimeout
 		c.life, c.close = context.WithCancelCause(s.life)
 		s.newest[address], s.all[c] = c, true
 		context.AfterFunc(c.life, func() {
@@ -42,7 +56,7 @@ func (s *servers) use(address string, round int) *connection {
 			defer s.mutex.Unlock()
 			delete(s.all, c)
 		})
-		go c.run()
+		go c.run(c.silence << min(round, 4))
 	}
 	c.users.Add(1)
 	return c

@@ -6,7 +6,7 @@ answers apart.
 """
 
 import asyncio
-from contextlib import aclosing
+from contextlib import aclosing, nullcontext
 from dataclasses import dataclass, replace
 
 from .call import Call
@@ -47,6 +47,7 @@ class Batcher:
         # These two are ordered sets.
         self.queue: dict[_Entry, None] = {}
         self.open: dict[_Batch, None] = {}
+        self.halves: set[_Batch] = set()
         self.fresh = 0
         self._is_flush_due = False
 
@@ -69,7 +70,8 @@ class Batcher:
             timer.cancel()
 
     def close(self) -> None:
-        for entry in [*self.queue, *(one for batch in self.open for one in batch.entries)]:
+        batches = [*self.open, *self.halves]
+        for entry in [*self.queue, *(one for batch in batches for one in batch.entries)]:
             entry.fail(CLOSED)
 
     def flush_soon(self) -> None:
@@ -91,6 +93,7 @@ class Batcher:
             for entry in entries:
                 self.queue.pop(entry, None)
             batch = _Batch(self, entries)
+            self.open[batch] = None
             self.fresh += 1
             batch.freshness = asyncio.get_running_loop().call_later(_FRESH_S, batch.make_room)
 
@@ -106,7 +109,6 @@ class _Batch(Call):
         self._first_waiting = 0
         for entry in entries:
             entry.batch = self
-        batcher.open[self] = None
         self._task = asyncio.create_task(self._run())
 
     def request(self) -> tuple[bytes, float]:
@@ -118,11 +120,13 @@ class _Batch(Call):
         return request.SerializeToString(), STALL_S
 
     def ended(self, failure: Failure) -> Failure:
-        is_vague = failure.is_of_one_transfer and len(self._waiting()) > 1
+        is_vague = failure.is_of_one_transfer and len(self.entries) > 1
         return replace(failure, nothing_done=False) if is_vague else failure
 
     async def _run(self) -> None:
-        async with aclosing(self.answers()) as answers:
+        # A half of a refused batch waits for its turn, as other calls do.
+        turn = self._servers.turns if self in self._batcher.halves else nullcontext()
+        async with turn, aclosing(self.answers()) as answers:
             async for message in answers:
                 answer = pb.CreateTransfersResponse.FromString(message)
                 numbers = answer.messages or [answer.message]
@@ -132,9 +136,9 @@ class _Batch(Call):
                 self.make_room()
         rest = self.end()
         # A refusal may be for the sake of one transfer, so the batch is halved until that is alone.
-        if len(rest) > 1 and (self.last.code in REFUSED or self.last.code == "permission_denied"):
-            _Batch(self._batcher, rest[: len(rest) // 2])
-            _Batch(self._batcher, rest[len(rest) // 2 :])
+        if len(self.entries) > 1 and self.last.code in {*REFUSED, "permission_denied"}:
+            halves = rest[: len(rest) // 2], rest[len(rest) // 2 :]
+            self._batcher.halves.update(_Batch(self._batcher, half) for half in halves if half)
         else:
             for entry in rest:
                 entry.fail()
@@ -151,6 +155,7 @@ class _Batch(Call):
         if self._task is not asyncio.current_task():
             self._task.cancel()
         self._batcher.open.pop(self, None)
+        self._batcher.halves.discard(self)
         self.make_room()
         return rest
 

@@ -3,7 +3,7 @@
 import asyncio
 import random
 from collections.abc import AsyncGenerator
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 
 from .connection import Headers, Servers, TryFailedError
 from .errors import CLOSED, Failure
@@ -51,7 +51,7 @@ class Call:
         at, count = servers.preferred, len(servers.addresses)
         # A server has named these, which are asked before the next of the client's own.
         named: list[str] = []
-        while not servers.is_closed:
+        while not servers.closed.is_set():
             address = named[0] if named else servers.addresses[at % count]
             failure = Failure.unanswered("the call has ended without all answers")
             try:
@@ -78,13 +78,15 @@ class Call:
                 is_final = self._token_refusals > count
             others = failure.trailers.get("evenkeel-servers", "").split(",")
             named = named[1:] if named else list(filter(ADDRESS.fullmatch, others))[:8]
-            if named:
-                continue
-            at, self._failures = at + 1, self._failures + 1
-            pause_s = _pause_s(self._failures, count, failure)
+            pause_s = 0.0
+            if not named:
+                at, self._failures = at + 1, self._failures + 1
+                pause_s = _pause_s(self._failures, count, failure)
             if is_final or not self.goes_on(pause_s):
                 return
-            await asyncio.sleep(pause_s)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(pause_s):
+                    await servers.closed.wait()
         self.last = CLOSED
 
     async def _try(self, address: str, rounds: int) -> AsyncGenerator[bytes, None]:

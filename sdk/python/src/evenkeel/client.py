@@ -21,8 +21,6 @@ from .v1 import ledger_pb2 as pb
 
 Response = TypeVar("Response", bound=Message)
 
-# A connection takes 1,024 calls, and must have room for batches, watches and the probe.
-_CALLS_MAX = 512
 # A try that is cut off would leave the outcome unknown, so none begins with less time.
 _TRY_S_MIN = 0.1
 # A watch's try of this length was served, though the server may have had nothing to send.
@@ -46,7 +44,6 @@ class AsyncClient:
         self._timeout_s = self._options["timeout"]
         self._servers = Servers(addresses, self._options)
         self._batcher = Batcher(self._servers)
-        self._turns = asyncio.Semaphore(_CALLS_MAX)
         self._pending: set[object] = set()
 
     def with_timeout(self, seconds: float) -> Self:
@@ -125,7 +122,7 @@ class AsyncClient:
         has_turn = False
         with self._place():
             try:
-                async with asyncio.timeout(self._timeout_s), self._turns:
+                async with asyncio.timeout(self._timeout_s), self._servers.turns:
                     has_turn = True
                     async with aclosing(call.answers()) as answers:
                         async for message in answers:
@@ -134,12 +131,12 @@ class AsyncClient:
                 pass
         if call.answer is not None:
             return response.FromString(call.answer)
-        failure = CLOSED if self._servers.is_closed else call.last if has_turn else NO_TURN
+        failure = CLOSED if self._servers.closed.is_set() else call.last if has_turn else NO_TURN
         raise failure.to_error(call.may_be_done and not _READS.search(method))
 
     async def close(self) -> None:
         """Ends the connections. Calls under way fail, so wait for them first."""
-        self._servers.is_closed = True
+        self._servers.closed.set()
         self._batcher.close()
         connections = list(self._servers.connections)
         for connection in connections:
@@ -167,7 +164,7 @@ class AsyncClient:
 
     @contextmanager
     def _place(self) -> Iterator[None]:
-        if self._servers.is_closed:
+        if self._servers.closed.is_set():
             raise CLOSED.to_error(False)
         if len(self._pending) >= self._options["max_pending"]:
             text = "max_pending calls are unanswered; ask again later, with less at a time"

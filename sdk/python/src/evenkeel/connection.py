@@ -16,6 +16,8 @@ Headers = Sequence[tuple[str, str]]
 STALL_S = 15
 """A server ends a request of the service Ledger after 10 s by itself."""
 
+# A connection takes 1,024 calls, and must have room for batches, watches and the probe.
+_CALLS_MAX = 512
 _CHANNEL_OPTIONS: Sequence[tuple[str, int | str]] = [
     ("grpc.enable_retries", 0),
     ("grpc.max_receive_message_length", 16 << 20),
@@ -41,7 +43,8 @@ class Servers:
         # Every call names this cluster. It is None until a server has told.
         self.cluster_id = options["cluster_id"] or None
         self.connections: set[Connection] = set()
-        self.is_closed = False
+        self.turns = asyncio.Semaphore(_CALLS_MAX)
+        self.closed = asyncio.Event()
         self._newest: dict[str, Connection] = {}
 
     def connection(self, address: str, rounds: int) -> "Connection":
@@ -83,20 +86,20 @@ class Connection:
     the probe is repeated while calls wait.
     """
 
-    def __init__(self, servers: Servers, address: str, silence_s: float) -> None:
+    def __init__(self, servers: Servers, address: str, greeting_s: float) -> None:
         self.address = address
         self.greeted = asyncio.Event()
         self.refusal: Failure | None = None
         # So many calls wait for the connection, or use it.
         self.users = 0
         self._servers = servers
-        self._silence_s = silence_s
+        self._silence_s = servers.options["silence_timeout"]
         self._channel: grpc.aio.Channel | None = None
         self._authorization: Headers = ()
         self._messages = 0
         self._is_retired = False
         self._closed_because: str | None = None
-        self.life = asyncio.create_task(self._live())
+        self.life = asyncio.create_task(self._live(greeting_s))
         self.life.add_done_callback(lambda _: servers.connections.discard(self))
 
     def is_usable(self) -> bool:
@@ -149,9 +152,9 @@ class Connection:
         if self._closed_because is not None:
             raise TryFailedError(Failure.unanswered(self._closed_because))
 
-    async def _live(self) -> None:
+    async def _live(self, greeting_s: float) -> None:
         try:
-            failure = await self._open() or await self._probe()
+            failure = await self._open() or await self._probe(greeting_s)
             if failure is not None and not failure.is_final:
                 self._servers.failed(self.address)
                 self.refusal = replace(failure, nothing_done=True)
@@ -184,9 +187,9 @@ class Connection:
         self._channel = grpc.aio.secure_channel(target, servers.credentials, options)
         return None
 
-    async def _probe(self) -> Failure | None:
+    async def _probe(self, timeout_s: float) -> Failure | None:
         try:
-            async for _ in self.send("/grpc.health.v1.Health/Check", b"", (), self._silence_s):
+            async for _ in self.send("/grpc.health.v1.Health/Check", b"", (), timeout_s):
                 pass
         except TryFailedError as error:
             return error.failure
@@ -199,7 +202,7 @@ class Connection:
             if self.users == 0 or self._messages != heard:
                 continue
             asked = time.monotonic()
-            failure = await self._probe()
+            failure = await self._probe(self._silence_s)
             # A server that is stopping refuses the probe at once, and still answers its calls.
             is_late = time.monotonic() - asked >= 0.9 * self._silence_s
             if failure is not None and is_late and self._messages == heard:

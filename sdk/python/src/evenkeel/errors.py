@@ -86,7 +86,8 @@ class Failure:
             code = "unavailable"
         # A proxy turns a caller away before it passes anything on.
         is_of_proxy = code in TURNED_AWAY and "evenkeel-code" not in trailers
-        nothing_done = is_of_proxy or code in REFUSED or unbegun is not None
+        is_refused = code in REFUSED and "evenkeel-partly-done" not in trailers
+        nothing_done = is_of_proxy or is_refused or unbegun is not None
         return Failure(cast(Code, code), text, nothing_done, trailers)
 
     @property
@@ -101,8 +102,8 @@ class Failure:
 
     def to_error(self, may_be_done: bool) -> EvenkeelError:
         server_code = self.trailers.get("evenkeel-code", "")
-        # No try of an invalid request can have been booked.
-        if may_be_done and self.code != "invalid_argument":
+        # A request that is invalid was refused in its earlier tries too.
+        if may_be_done and not (self.code == "invalid_argument" and self.nothing_done):
             message = f"{self.text}; it may be booked: ask again with the same id"
             return OutcomeUnknownError("outcome_unknown", message, server_code)
         return NothingDoneError(self.code, self.text, server_code)

@@ -89,10 +89,11 @@ class Transfer(_Record):
     def to_message(self) -> pb.Transfer:
         shared = self._shared()
         # A void, a block and a transfer that only closes an account need no amount.
-        if self.amount is _MISSING and not self.flags & _WITHOUT_AMOUNT:
+        is_missing = isinstance(self.amount, _Missing)
+        if is_missing and not self.flags & _WITHOUT_AMOUNT:
             raise invalid("amount: missing")
         # By its one byte, a post of 0 differs from a forgotten amount.
-        amount = b"" if self.amount is _MISSING else to_bytes(self.amount, "amount") or b"\0"
+        amount = b"" if is_missing else to_bytes(self.amount, "amount") or b"\0"
         return pb.Transfer(
             debit_account_id=to_bytes(self.debit_account_id, "debit_account_id"),
             credit_account_id=to_bytes(self.credit_account_id, "credit_account_id"),

@@ -73,6 +73,7 @@ final class Batcher {
         bytes += bytesOf(entry);
       }
       Batch batch = new Batch(entries);
+      open.add(batch);
       fresh += 1;
       batch.freshness = servers.after(FRESH_MS, batch::makeRoom);
       batch.start();
@@ -98,7 +99,6 @@ final class Batcher {
         entry.waiter.call = this;
         entry.waiter.onGaveUp = this::oneGaveUp;
       }
-      open.add(this);
     }
 
     private List<Entry> waiting() {
@@ -138,13 +138,13 @@ final class Batcher {
       if (unanswered > 0) {
         return Failure.unanswered("the batch has ended without all answers");
       }
-      open.remove(this);
+      leave();
       return null;
     }
 
     @Override
     boolean mayHaveBooked(Failure failure) {
-      return !failure.nothingDone() || (failure.isOfOneTransfer() && unanswered > 1);
+      return !failure.nothingDone() || (failure.isOfOneTransfer() && entries.size() > 1);
     }
 
     @Override
@@ -154,16 +154,21 @@ final class Batcher {
 
     /**
      * A refusal may be for the sake of one transfer, so the batch is halved until that is alone.
+     * The halves wait for their turn as other calls do.
      */
     @Override
     void fail(Failure failure) {
       List<Entry> rest = end();
-      if (!failure.isOfContent() || rest.size() <= 1) {
+      if (!failure.isOfContent() || entries.size() == 1) {
         rest.forEach(one -> one.waiter.fail(failure));
         return;
       }
-      new Batch(rest.subList(0, rest.size() / 2)).start();
-      new Batch(rest.subList(rest.size() / 2, rest.size())).start();
+      int middle = rest.size() / 2;
+      for (List<Entry> half : List.of(rest.subList(0, middle), rest.subList(middle, rest.size()))) {
+        if (!half.isEmpty()) {
+          servers.enter(new Batch(half));
+        }
+      }
     }
 
     private void oneGaveUp() {
@@ -178,9 +183,15 @@ final class Batcher {
       List<Entry> rest = waiting();
       rest.forEach(one -> one.waiter.wasUnanswered |= mayBeDone());
       stop();
-      open.remove(this);
+      leave();
       makeRoom();
       return rest;
+    }
+
+    private void leave() {
+      if (!open.remove(this)) {
+        servers.leave(this);
+      }
     }
 
     private void makeRoom() {

@@ -39,6 +39,8 @@ final class Connection {
   private final Servers servers;
   private final String address;
   private final long silenceMs;
+  private final long greetingMs;
+  private final Future<?> preparing;
   private ManagedChannel channel;
   private String token;
   private String closedBecause;
@@ -51,7 +53,9 @@ final class Connection {
   Connection(Servers servers, String address, int round) {
     this.servers = servers;
     this.address = address;
-    silenceMs = servers.options.silenceTimeout.toMillis() << Math.min(round, 4);
+    silenceMs = servers.options.silenceTimeout.toMillis();
+    greetingMs = silenceMs << Math.min(round, 4);
+    preparing = servers.after(Call.STALL_MS, () -> close("no credentials in time"));
     // The token's source may block, and so does reading the certificates.
     Thread opener = new Thread(this::prepare, "evenkeel-connect");
     opener.setDaemon(true);
@@ -71,12 +75,13 @@ final class Connection {
       String text = servers.options.token == null ? null : servers.options.token.call().strip();
       ManagedChannel opened = open(address, servers.credentials(), servers.options);
       servers.loop.execute(() -> greet(opened, text));
-    } catch (Exception error) {
+    } catch (Throwable error) {
       servers.loop.execute(() -> close("no credentials: " + error));
     }
   }
 
   private void greet(ManagedChannel opened, String text) {
+    preparing.cancel(false);
     channel = opened;
     token = text;
     if (closedBecause != null) {
@@ -84,6 +89,7 @@ final class Connection {
       return;
     }
     probe(
+        greetingMs,
         failure -> {
           if (failure == null || failure.isFinal()) {
             greeted.complete(null);
@@ -166,14 +172,14 @@ final class Connection {
     return status.isOk() ? null : Failure.of(address, status, trailers);
   }
 
-  private void probe(Consumer<Failure> onEnd) {
+  private void probe(long timeoutMs, Consumer<Failure> onEnd) {
     isProbing = true;
     Consumer<Failure> ended =
         failure -> {
           isProbing = false;
           onEnd.accept(failure);
         };
-    send(PROBE, Empty.getDefaultInstance(), new Metadata(), silenceMs, any -> {}, ended).request(1);
+    send(PROBE, Empty.getDefaultInstance(), new Metadata(), timeoutMs, any -> {}, ended).request(1);
   }
 
   private void beat() {
@@ -183,6 +189,7 @@ final class Connection {
       return;
     }
     probe(
+        silenceMs,
         failure -> {
           // A server that is stopping refuses the probe at once, and still answers its calls.
           boolean isLate = Servers.nowMs() - askedMs >= silenceMs * 9 / 10;
@@ -206,6 +213,7 @@ final class Connection {
     }
     closedBecause = address + ": " + reason;
     isRetired = true;
+    preparing.cancel(false);
     servers.connections.remove(this);
     if (channel != null) {
       channel.shutdownNow();

@@ -35,8 +35,9 @@ record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
     Code code = codeOf(status, trailers);
     // A proxy turns a caller away before it passes anything on.
     boolean isOfProxy = TURNED_AWAY.contains(code) && get(trailers, "evenkeel-code").isEmpty();
+    boolean isRefused = REFUSED.contains(code) && get(trailers, "evenkeel-partly-done").isEmpty();
     boolean nothingDone =
-        isOfProxy || REFUSED.contains(code) || !get(trailers, "evenkeel-nothing-done").isEmpty();
+        isOfProxy || isRefused || !get(trailers, "evenkeel-nothing-done").isEmpty();
     String first = text.lines().findFirst().orElseThrow();
     return new Failure(code, cause == null ? text : first + ": " + cause, nothingDone, trailers);
   }
@@ -114,8 +115,8 @@ record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
 
   EvenkeelException toException(boolean mayBeDone) {
     String serverCode = get(trailers, "evenkeel-code");
-    // No try of an invalid request can have been booked.
-    return mayBeDone && code != Code.INVALID_ARGUMENT
+    // A request that is invalid was refused in its earlier tries too.
+    return mayBeDone && !(code == Code.INVALID_ARGUMENT && nothingDone)
         ? new OutcomeUnknownException(serverCode, text)
         : new NothingDoneException(code, serverCode, text);
   }

@@ -2,6 +2,7 @@ package evenkeel;
 
 import static evenkeel.Numbers.toBytes;
 import static evenkeel.Numbers.toUint32;
+import static evenkeel.Numbers.unsigned;
 
 import evenkeel.v1.AccountFlag;
 import java.math.BigInteger;
@@ -20,7 +21,7 @@ public final class NewAccount {
   }
 
   public NewAccount code(long value) {
-    message.setCode(toUint32("code", value));
+    message.setCode((int) unsigned("code", value, 16));
     return this;
   }
 
@@ -50,7 +51,7 @@ public final class NewAccount {
 
   /** Only for an import, in nanoseconds since 1970. */
   public NewAccount timestamp(long value) {
-    message.setTimestamp(value);
+    message.setTimestamp(unsigned("timestamp", value, 63));
     return this;
   }
 

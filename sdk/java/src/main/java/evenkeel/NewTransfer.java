@@ -2,6 +2,7 @@ package evenkeel;
 
 import static evenkeel.Numbers.toBytes;
 import static evenkeel.Numbers.toUint32;
+import static evenkeel.Numbers.unsigned;
 
 import evenkeel.v1.Note;
 import evenkeel.v1.TransferFlag;
@@ -65,7 +66,7 @@ public final class NewTransfer {
   }
 
   public NewTransfer code(long value) {
-    message.setCode(toUint32("code", value));
+    message.setCode((int) unsigned("code", value, 16));
     return this;
   }
 
@@ -95,7 +96,7 @@ public final class NewTransfer {
 
   /** Only for an import, in nanoseconds since 1970. */
   public NewTransfer timestamp(long value) {
-    message.setTimestamp(value);
+    message.setTimestamp(unsigned("timestamp", value, 63));
     return this;
   }
 

@@ -39,10 +39,14 @@ public final class Numbers {
   }
 
   static int toUint32(String field, long value) {
-    if (value >>> 32 != 0) {
-      throw invalid(field + ": " + value + ", must be from 0 to 2^32-1");
+    return (int) unsigned(field, value, 32);
+  }
+
+  static long unsigned(String field, long value, int bits) {
+    if (value >>> bits != 0) {
+      throw invalid(field + ": " + value + ", must be from 0 to 2^" + bits + "-1");
     }
-    return (int) value;
+    return value;
   }
 
   private static BigInteger checked(String field, BigInteger value) {

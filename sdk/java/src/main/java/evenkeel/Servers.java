@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
@@ -26,7 +27,6 @@ final class Servers {
   private static final int CALLS_MAX = 512;
 
   final Options options;
-  final Executor executor;
   final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, Servers::daemon);
   final Set<Connection> connections = new HashSet<>();
 
@@ -36,6 +36,7 @@ final class Servers {
   /** Every call names this cluster. It is null until a server has told. */
   String clusterId;
 
+  private final Executor executor;
   private final Map<String, Connection> newest = new HashMap<>();
   private final Queue<Call<?, ?>> waitingCalls = new ArrayDeque<>();
   private final Set<Call<?, ?>> runningCalls = new HashSet<>();
@@ -66,6 +67,15 @@ final class Servers {
 
   Future<?> after(long ms, Runnable work) {
     return loop.schedule(work, ms, TimeUnit.MILLISECONDS);
+  }
+
+  /** An executor that is full or shut down must not leave a caller waiting for ever. */
+  void runForUser(Runnable work) {
+    try {
+      executor.execute(work);
+    } catch (RejectedExecutionException error) {
+      ForkJoinPool.commonPool().execute(work);
+    }
   }
 
   static long nowMs() {
@@ -117,7 +127,7 @@ final class Servers {
     } else if (sent.equals(clusterId) && resendFrom.matches("\\d+")) {
       clusterId = id;
       Promotion promotion = new Promotion(id, sent, Long.parseUnsignedLong(resendFrom));
-      executor.execute(() -> options.onPromotion.accept(promotion));
+      runForUser(() -> options.onPromotion.accept(promotion));
       // Answers of the former cluster count no longer.
       closeAllBut(from, "the client has followed its cluster's successor");
     }

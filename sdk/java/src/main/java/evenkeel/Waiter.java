@@ -57,7 +57,7 @@ final class Waiter<T> {
     if (!isDone) {
       isDone = true;
       onDone.run();
-      servers.executor.execute(complete);
+      servers.runForUser(complete);
     }
   }
 }
