@@ -74,6 +74,7 @@ export class CallGuard {
   /** The request is whole. It is null if the caller has ended its side without one. */
   begin(request: Buffer | null, pass: () => void): void {
     if (!this.#admits()) return;
+    this.caller.begunMs = performance.now();
     if (request === null || !this.#record.isAdministrative) pass();
     else this.#record.begin(request).then(() => this.#admits() && pass(), this.#refuse);
   }

@@ -264,6 +264,7 @@ export function handler(
     if (door === null) begin(null);
     else {
       const leftMs = Number(call.getDeadline()) - Date.now();
+      caller.begunMs = null;
       place = door.enter(askerOf(caller), call.request.length, begin, finish, leftMs);
     }
   };
