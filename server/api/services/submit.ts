@@ -495,6 +495,8 @@ export class SubmitStream {
     const [head] = this.#waiting;
     if (this.#refusal !== null) this.#endRefused(this.#refusal);
     else if (refused !== undefined) {
+      // Otherwise a steady stream of messages would put the end off for ever.
+      this.#inputEnded = true;
       const drains = this.#call.metadata.get(DRAIN_HEADER).length > 0;
       if (!drains || !this.#waiting.values().some(isOpen)) this.#end(refused);
     } else if (head === undefined) {
