@@ -100,6 +100,8 @@ async function up(flags: Flags): Promise<void> {
   if (!flags.temporary) return run(flags, firstPort, ended.promise);
   const { ppid } = process;
   setInterval(() => process.ppid !== ppid && ended.resolve(), PARENT_LOOK_MS).unref();
+  // A parent that had ended before this process first looked has closed the pipe.
+  process.stdout.on('error', () => ended.resolve());
   const folder = new TemporaryFolder();
   try {
     await run({ ...flags, data: folder.path }, firstPort, ended.promise, folder);

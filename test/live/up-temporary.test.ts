@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { accountId, id, pending } from '../../client/index.ts';
 import { control } from '../../live/cluster/control-client.ts';
@@ -97,6 +97,14 @@ test.each(['SIGTERM', 'SIGKILL', "its parent's death"] as const)(
     expect(serversIn(ready.data)).toEqual([]);
   },
 );
+
+test('nothing is left if the reader has gone before the server was ready', async () => {
+  const temporary = tempFolder(onTestFinished);
+  const script = `TMPDIR='${temporary}' "$@" | true; echo ended`;
+  const program = ['sh', '-c', script, 'sh', ...EVENKEEL];
+  await new Command(onTestFinished, ARGS, {}, undefined, program).says('stdout', /ended/, WAIT_MS);
+  expect(readdirSync(temporary).filter((name) => name.startsWith('evenkeel-'))).toEqual([]);
+});
 
 test('no other server moves its clock', async () => {
   const cluster = await startCluster(
