@@ -6,6 +6,7 @@ import { movedConsole } from '../../server/api/console/addresses.ts';
 import { COPIES_BY_DEFAULT } from '../../server/core/topology.ts';
 import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { certNameOf as certNameOfRow } from '../../server/system/config/servers.ts';
 import { writeWhole, writeWholeText } from '../../server/system/files/whole-file.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { issueServer } from '../../server/system/tls/issue.ts';
@@ -72,9 +73,9 @@ async function sharedNamesOf({ folder, config }: Model): Promise<string[]> {
   if (!existsSync(certFile)) return [];
   const [{ subjectAltName = '' }] = await readCertificates(certFile);
   const names = [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g)].map((one) => one[1]!);
-  const { address, certName } = config.servers.find(({ id }) => id === config.server)!;
+  const row = config.servers.find(({ id }) => id === config.server)!;
   // A certificate that was renewed by hand may have its names in any order.
-  for (const own of [certName ?? '', hostAndPort(address).host]) {
+  for (const own of [certNameOfRow(row), hostAndPort(row.address).host]) {
     const at = names.findIndex((name) => isSameHost(name, own));
     if (at >= 0) names.splice(at, 1);
   }
