@@ -16,11 +16,11 @@ const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'tes
 /** These take too long for `.ci/run`, so only `.ci/long` runs them. */
 const LONG = [
   'server/api/metrics/rules.test.ts',
-  'server/books/{copy/crash,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
-  'sim/scenarios/{copy-loss,log-damage,members,repair}.test.ts',
+  'server/books/{copy/crash,copy/runs,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
+  'sim/scenarios/{consistent-reads,copy-loss,log-damage,members,repair}.test.ts',
   'server/audit/{damage,export/dishonest-bank}.test.ts',
   'test/{backup,bank-lives,bank-neighbour,bank-overdrafts,bank-salvage,salvage}.test.ts',
-  'test/bank-{closing,late,overdrawn,term-deposits}.test.ts',
+  'test/bank-{closing,instalments,late,overdrawn,servicing,strays,term-deposits,twins}.test.ts',
 ];
 
 /** Of the rest, `npm run slow` runs these, and `npm test` all others (docs/internals/hacking.md). */
