@@ -218,9 +218,10 @@ export class Life {
     this.cost = own + twin;
     if (this.plan.twin.extra === null) this.#same('an undone order costs nothing', twin, own);
     else {
-      // What was paid before a waiver is not waived, as the manual says.
-      const most =
-        own + (this.own.waived > this.twin.waived ? this.own.waived - this.twin.waived : 0n);
+      // What was paid before a waiver is not waived, as the manual says. So much more principal
+      // remains, whose interest is under a sixth at the highest rate and over a whole life.
+      const unwaived = this.own.waived - this.twin.waived;
+      const most = own + (unwaived > 0n ? unwaived + unwaived / 6n : 0n);
       this.#same('paying more or earlier costs no more', twin, twin < most ? twin : most);
     }
   }
