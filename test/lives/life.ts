@@ -171,8 +171,9 @@ export class Life {
     const after = await this.#read();
     this.#printed = after;
     if (preview) this.#same('the preview of new terms is booked', viewOf(after), viewOf(preview));
-    // What is deferred bears interest, so in the end more may be due.
-    const days = after.instalments.map(({ due }) => due).filter((due) => due < before.lastDue);
+    // What is deferred bears interest, so in the end more may be due. The last instalments may be paid ahead.
+    const end = before.instalments.findLast(({ due }) => lackOn(before, due) > 0n)?.due;
+    const days = after.instalments.map(({ due }) => due).filter((due) => due < (end ?? Infinity));
     const sooner = [this.#today, ...days].filter((day) => dueBy(after, day) > dueBy(before, day));
     this.#same('a concession makes nothing due sooner', sooner, []);
   }
