@@ -16,6 +16,7 @@ import io.grpc.protobuf.ProtoUtils;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
@@ -32,6 +33,9 @@ final class Connection {
           .setFullMethodName("grpc.health.v1.Health/Check")
           .build();
   private static final int ANSWER_BYTES_MAX = 16 << 20;
+
+  /** A JVM's first connection loads gRPC's classes, which must not pass for a silent server. */
+  private static final AtomicBoolean IS_COLD = new AtomicBoolean(true);
 
   /** This completes on the loop: with null once the server has answered, or with why it has not. */
   final CompletableFuture<Failure> greeted = new CompletableFuture<>();
@@ -54,7 +58,7 @@ final class Connection {
     this.servers = servers;
     this.address = address;
     silenceMs = servers.options.silenceTimeout.toMillis();
-    greetingMs = silenceMs << Math.min(round, 4);
+    greetingMs = silenceMs << Math.min(IS_COLD.getAndSet(false) ? 2 : round, 4);
     preparing = servers.after(Call.STALL_MS, () -> close("no credentials in time"));
     // The token's source may block, and so does reading the certificates.
     Thread opener = new Thread(this::prepare, "evenkeel-connect");
