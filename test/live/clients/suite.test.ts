@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openInstitution, parseCharter } from '../../../bank/index.ts';
 import { accountId, EvenkeelClient, formatId, id, TransferFlag } from '../../../client/index.ts';
 import { SERVER_COMMAND } from '../../../cmd/servers/server-command.ts';
@@ -35,7 +35,7 @@ import {
   LACK,
   type Programs,
 } from './driver.ts';
-import { INSTALL_MS } from './projects.ts';
+import { blocksOf, INSTALL_MS, projectOf, sh } from './projects.ts';
 
 const WAIT_MS = 90_000;
 const CALLERS = 20;
@@ -231,12 +231,13 @@ scene(
       firstDay: '2024-01-01',
     };
     await openInstitution(judge, parseCharter(charter));
-    const link = await linkTo(defer, addresses[0]!);
-    const retrying = await usersOf(defer, judge, { addresses: [link.address, addresses[0]!] });
+    const [link, spare] = [await linkTo(defer, addresses[0]!), await linkTo(defer, addresses[0]!)];
+    // A client that finds the first link slow has nowhere else to go yet.
+    spare.losesAnswers = true;
+    const retrying = await usersOf(defer, judge, { addresses: [link.address, spare.address] });
     const alone = await usersOf(defer, judge, { addresses: [link.address], timeoutMs: 5_000 });
-    // One at a time, so that no client finds the link too slow and leaves it before its time.
     for (const user of [...retrying, ...alone]) expect(await user.pay()).toBe('true created');
-    link.losesAnswers = true;
+    [link.losesAnswers, spare.losesAnswers] = [true, false];
     return each(retrying, async (user) => {
       const other = alone.find(({ name }) => name === user.name)!;
       const answers = [user.pay(), user.driver.ask('open', 7001, accountId() >> 64n), other.pay()];
@@ -343,6 +344,41 @@ scene(
     const { servers, judge, cards } = await startGuarded(defer);
     return underLoad(await usersOf(defer, judge, cards), () => servers[0]!.signal('SIGKILL'));
   },
+);
+
+test.skipIf(LACK !== null)(
+  `a plain stub reaches the next server by the name that init has given all${LACK ? ` (${LACK})` : ''}`,
+  { timeout: 4 * WAIT_MS },
+  async () => {
+    const { root, servers, cards } = await startGuarded(onTestFinished);
+    servers[0]!.signal('SIGKILL');
+    const [channels] = blocksOf('stubs.md', 'Certificates and tokens', 'python');
+    const script = `${channels}
+for name in None, "ledger.bank.example":
+    ask = by_certificate("ipv4:${cards.addresses.join()}", name).unary_unary("/evenkeel.v1.Access/WhoAmI")
+    try:
+        print(b"cert:cards" in ask(b"", timeout=30))
+    except grpc.RpcError as error:
+        print(error.code().name)`;
+    const python = join(await projectOf('Python'), '.venv/bin/python');
+    const seen = await sh(join(root, 'bank'), `'${python}' -c "$SCRIPT"`, { SCRIPT: script });
+    expect(seen).toBe('UNAVAILABLE\nTrue\n');
+  },
+);
+
+scene(
+  'more mistakes than a connection has calls fail no other transfer',
+  { 'true created': 100, 'error permission_denied': 1_500 },
+  async (defer) => {
+    const { judge, cards } = await startGuarded(defer);
+    const seen = [];
+    for (const user of await usersOf(defer, judge, cards, CLIENTS.slice(1, 4))) {
+      const pay = (i: number) => user.pay({ flags: i % 16 === 0 ? 0 : TransferFlag.overdrawing });
+      seen.push([user, tally(await times(1_600, pay))] as const);
+    }
+    return seen;
+  },
+  { names: CLIENTS.slice(1, 4) },
 );
 
 scene(
