@@ -178,7 +178,12 @@ describe('responses that protobufjs encodes', () => {
     });
     // An answer without a rule for commits is of the first release, which has every unit.
     const units = [{ ...unit, role: 'leader', hasCopy: true, survives: 'zone' }];
-    expect(decodeTopology(bytes)).toEqual({ ...topology, survives: 'zone', units });
+    expect(decodeTopology(bytes)).toEqual({
+      ...topology,
+      movableClock: false,
+      survives: 'zone',
+      units,
+    });
     const newer = encode('GetTopologyResponse', { survives: 'SURVIVES_CITY', units: [{ id: 1 }] });
     expect(decodeTopology(newer)).toMatchObject({ survives: 'city', units: [{ hasCopy: false }] });
     const oneByOne = Uint8Array.of(0x42, 7, 0x60, 3, 0x60, 4, 0x62, 1, 5);
