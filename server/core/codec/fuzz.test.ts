@@ -98,6 +98,8 @@ describe.each(DECODERS)('$name', (decoder) => {
     for (const name of decoder.messages) {
       const { fieldsArray } = message(name);
       for (const { id, name: field, resolvedType } of fieldsArray) {
+        // A hint of another form is ignored, as a server that does not know it would do.
+        if (id >= FIRST_HINT) continue;
         for (const wireType of wrongTypes(fieldsArray, id)) {
           expect(outcome(decoder, fieldOf(id, wireType))).toContain(snake(field));
         }
