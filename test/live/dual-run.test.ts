@@ -204,7 +204,7 @@ test('a mirror that errs is found out, with the day and the transfer', async () 
   ]);
   // The page shows this very report, but for amounts and times.
   const shape = (report: string) => report.replace(/-?\d[\d,.]* CHF|\S+Z/g, '').trim();
-  expect(shape(text.stdout)).toBe(shape(/```text\n([^`]*)```/.exec(PAGE)![1]!));
+  expect(shape(text.stdout)).toBe(shape(/```text\n(account [^`]*)```/.exec(PAGE)![1]!));
 
   await run.mirror(core.accounts.slice(-1), [
     ...news,
