@@ -3,7 +3,8 @@ import { Trailer } from '../../../proto/trailers.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
 import { ElsewhereError } from '../../system/net/elsewhere.ts';
-import { eventsOfHolder, runJob } from './bank.ts';
+import type { LedgerCall, LedgerFailure } from '../bank/messages.ts';
+import { type BankDeps, eventsOfHolder, runJob } from './bank.ts';
 import { toCallStatus } from './status.ts';
 
 const HOLDERS = [1, 2].map((id) => ({ id, address: `holder:${id}` }));
@@ -32,21 +33,20 @@ it.each([
   [['CreateAccounts'], ['1']],
 ])('a refusal after the steps %o has the trailer of a part done %o', async (steps, trailer) => {
   const refusal = toCallStatus(new EvenkeelError('unknown_ledger', 'no such ledger'));
-  const handlerOf =
-    ({ name }) =>
-    (_, reply) =>
-      name === 'CreateTransfers' ? reply(refusal) : reply(null, Buffer.alloc(0));
-  const run = async (_kind, _job, { answer }) => {
-    const ask = (step) => answer({ method: `Ledger/${step}`, request: new Uint8Array() });
+  const handlerOf: BankDeps['handlerOf'] = (method) => (_, reply) =>
+    method.name === 'CreateTransfers' ? reply(refusal) : reply(null, Buffer.alloc(0));
+  type Worker = { answer(asked: LedgerCall): Promise<LedgerFailure> };
+  const run = async (_kind: string, _job: unknown, { answer }: Worker) => {
+    const ask = (step: string) => answer({ method: `Ledger/${step}`, request: new Uint8Array() });
     for (const step of steps) await ask(step);
     return (await ask('CreateTransfers')).number;
   };
-  const { code, metadata } = await runJob(
-    { jobs: { run }, handlerOf },
-    { name: 'OpenAccount' },
-    { request: Buffer.alloc(0) },
-    { name: 'cards', line: {}, rights: () => {} },
+  const { code, metadata } = (await runJob(
+    { jobs: { run }, handlerOf } as never,
+    { name: 'OpenAccount' } as never,
+    { request: Buffer.alloc(0) } as never,
+    { name: 'cards', line: {}, rights: () => {} } as never,
     new AbortController().signal,
-  );
+  )) as typeof refusal;
   expect([code, metadata?.get(Trailer.partlyDone) ?? []]).toEqual([refusal.code, trailer]);
 });
