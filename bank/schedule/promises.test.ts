@@ -178,7 +178,10 @@ it('charges a borrower who was late nothing more once the instalments come as th
       return life;
     };
     const { charged } = caughtUp([]).course.lateness;
-    const sent = sentFor(loan, askedOf(caughtUp([])), ways, today + 1);
+    // Money that waits on the account would make a part of a repayment an extra one, which changes what is asked.
+    const isExtra = loan.agreement.early === 'last' && caughtUp([]).current > 0n;
+    const plain = ways.map(([days, isRepayment]) => [days, isRepayment && !isExtra] as const);
+    const sent = sentFor(loan, askedOf(caughtUp([])), plain, today + 1);
     expect(caughtUp(sent).to(lastDueOf(loan) + 5).course.lateness.charged).toBe(charged);
   });
   fc.assert(holds, RUNS);
