@@ -35,7 +35,7 @@ it.each([
   const refusal = toCallStatus(new EvenkeelError('unknown_ledger', 'no such ledger'));
   const handlerOf: BankDeps['handlerOf'] = (method) => (_, reply) =>
     method.name === 'CreateTransfers' ? reply(refusal) : reply(null, Buffer.alloc(0));
-  type Worker = { answer(asked: LedgerCall): Promise<LedgerFailure> };
+  type Worker = { answer: (asked: LedgerCall) => Promise<LedgerFailure> };
   const run = async (_kind: string, _job: unknown, { answer }: Worker) => {
     const ask = (step: string) => answer({ method: `Ledger/${step}`, request: new Uint8Array() });
     for (const step of steps) await ask(step);
