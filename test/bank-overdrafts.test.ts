@@ -26,6 +26,7 @@ import { endingOfOverdraft } from '../bank/overdrafts/interest.ts';
 import { readFunds } from '../bank/overdrafts/limit.ts';
 import {
   AccountFlag,
+  AMOUNT_ALL,
   block,
   blockAccount,
   blockAmount,
@@ -159,6 +160,23 @@ describe('a limit', () => {
     expect(await spender.set(600_00n)).toMatchObject({ limit: 600_00n });
     expect(await idle.set(0n)).toMatchObject({ limit: 0n, balance: 100_00n });
   });
+
+  it.each(['open', 'posted'])(
+    'is used only by a hold that is newer than a blocked amount (%s)',
+    async (state) => {
+      const bank = await bankOf();
+      const { accountId, spend, set } = await bank.customer(1_000_00n, 2_000_00n);
+      const [older, newer] = [id(), id()];
+      await spend(800_00n, { id: older, flags: TransferFlag.pending });
+      const order = { id: id(), accountId, ledger: bank.ledger, amount: 1_000_00n, reason: 'M' };
+      await client.transfer(blockAmount(order));
+      await spend(50_00n, { id: newer, flags: TransferFlag.pending });
+      const flags = TransferFlag.postPendingTransfer;
+      for (const pendingId of state === 'posted' ? [older, newer] : [])
+        expect(await spend(AMOUNT_ALL, { pendingId, flags })).toBe('created');
+      expect(await message(set(49_99n))).toMatch(/^limit: 50\.00 .* are used/);
+    },
+  );
 
   it('is not used by a repayment that bounces under a blocked amount', async () => {
     const { institution, ledger, customer } = await bankOf();

@@ -51,36 +51,47 @@ export async function readFunds(
 
 /**
  * Gives how much of the limit is used, also by holds. A blocked amount keeps the own money that was there
- * or has come since, and that older ones leave. So what the customer has spent of that came out of the limit.
+ * or has come since, and that older ones and older holds leave. So what the customer has spent of that came out of the limit.
  */
 export async function usedOf(institution: Institution, funds: Funds): Promise<bigint> {
   const { account, lender, balance } = funds;
-  let [blocked, kept] = [0n, 0n];
-  if (lender !== undefined && account.flags & AccountFlag.amountBlocked) {
-    const blocks = institution.client.statement(account.id, { blocks: true });
-    for await (const { amount, bookedTimestamp } of blocks) {
-      const left = balance + (await spentSince(institution, account, bookedTimestamp)) - kept;
-      blocked += amount;
-      if (left > 0n) kept += min(left, amount);
-    }
+  const hasBlocks = lender !== undefined && account.flags & AccountFlag.amountBlocked;
+  const blocks = hasBlocks
+    ? await Array.fromAsync(institution.client.statement(account.id, { blocks: true }))
+    : [];
+  const held = blocks.reduce((sum, { amount }) => sum - amount, account.debitsPending);
+  let free = balance - held;
+  for (const { amount, bookedTimestamp } of blocks) {
+    const left = free + (await spentSince(institution, account, bookedTimestamp));
+    if (left > 0n) free -= min(left, amount);
   }
-  const free = balance - kept - (account.debitsPending - blocked);
   return free < 0n ? -free : 0n;
 }
 
-/** Money that only passes through in a chain, as in a correction, is not spent. Archived rows tell of none. */
+/**
+ * A hold spends its money when it is made, and one that takes an older one's place in a chain is as old.
+ * Money that only passes through in a chain, as in a correction, is not spent. Archived rows tell of none.
+ */
 async function spentSince(
   { client }: Institution,
   account: Account,
   from: bigint,
 ): Promise<bigint> {
   const changes: bigint[] = [];
-  let chainEnd = 0n;
+  const newer = new Set<bigint>();
+  let [chainEnd, endsOlder] = [0n, false];
   try {
     for await (const row of client.statement(account.id, { from })) {
-      const before = row.timestamp < chainEnd ? changes.pop()! : 0n;
-      const isOfLimit = otherOf(account, row) === limitAccountId(account.id);
-      changes.push(before + (isOfLimit ? 0n : seenBy(account.id, row).change));
+      const isChained = row.timestamp < chainEnd;
+      const isPayment =
+        row.debitAccountId === account.id && !(row.flags & TransferFlag.blockingAmount);
+      const isOfOlder = isPayment && row.pendingId !== 0n && !newer.has(row.pendingId);
+      endsOlder = isOfOlder || (isChained && endsOlder);
+      if (isPayment && row.flags & TransferFlag.pending && !endsOlder) newer.add(row.id);
+      const held = newer.has(row.id) && row.pendingState === 'pending' ? row.amount : 0n;
+      const counts = !isOfOlder && otherOf(account, row) !== limitAccountId(account.id);
+      const change = counts ? seenBy(account.id, row).change - held : 0n;
+      changes.push((isChained ? changes.pop()! : 0n) + change);
       chainEnd = row.flags & TransferFlag.linked ? row.timestamp + CHAIN_MAX : 0n;
     }
   } catch (error) {

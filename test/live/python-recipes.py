@@ -48,6 +48,13 @@ def block(key, account, amount, flag):
     return transfer(derived(key), account, blocks, amount, EUR, code, "pending", flag, note={"text": "Order"})
 
 
+def give_limit(account, amount):
+    number = int(call("Ledger/LookupAccounts", ids=[account])["accounts"][0]["id"])
+    limit = str(number >> 64 << 64 | number * 0x9E3779B97F4A7C15 % 2**64 >> 32 << 32 | 0xBA4D0001)
+    call("Ledger/CreateAccounts", accounts=[dict(id=limit, ledger=EUR, code=9100)])
+    book(transfer(derived("limit", account), limit, account, amount, EUR, 1))
+
+
 def state(account):
     """Gives the balance, and what is available."""
     found = call("Ledger/GetAccountBalance", accountId=account)
@@ -132,10 +139,7 @@ class Recipes(unittest.TestCase):
 
     def test_a_creditor_gets_nothing_of_the_limit_beside_a_block_without_a_case(self):
         account, creditor = customer(100_00), customer()
-        number = int(call("Ledger/LookupAccounts", ids=[account])["accounts"][0]["id"])
-        limit = str(number >> 64 << 64 | number * 0x9E3779B97F4A7C15 % 2**64 >> 32 << 32 | 0xBA4D0001)
-        call("Ledger/CreateAccounts", accounts=[dict(id=limit, ledger=EUR, code=9100)])
-        book(transfer(derived("f1"), limit, account, 500_00, EUR, 1))
+        give_limit(account, 500_00)
         garnishment.garnish("F", EUR, account, 1_500_00, "Order")
         book(block("f2", account, 50_00, "blocking_amount"))
         self.assertEqual(garnishment.pay_creditors("f3", account, {"F": creditor}), "ok")
@@ -143,12 +147,9 @@ class Recipes(unittest.TestCase):
 
     def test_what_is_spent_under_an_order_comes_out_of_the_limit(self):
         account, creditors = customer(1_000_00), {case: customer() for case in "HIJ"}
-        number = int(call("Ledger/LookupAccounts", ids=[account])["accounts"][0]["id"])
-        limit = str(number >> 64 << 64 | number * 0x9E3779B97F4A7C15 % 2**64 >> 32 << 32 | 0xBA4D0001)
         garnishment.garnish("H", EUR, account, 300_00, "Order")
         garnishment.garnish("I", EUR, account, 200_00, "Order")
-        call("Ledger/CreateAccounts", accounts=[dict(id=limit, ledger=EUR, code=9100)])
-        book(transfer(derived("h1"), limit, account, 2_000_00, EUR, 1))
+        give_limit(account, 2_000_00)
         self.assertEqual(book(transfer(derived("h2"), account, own(), 1_100_00, EUR, 1)), "ok")
         # This order comes too late for any money, and the first has no creditor yet.
         garnishment.garnish("J", EUR, account, 400_00, "Order")
@@ -159,6 +160,18 @@ class Recipes(unittest.TestCase):
         twice(garnishment.pay_creditors, "h3", account, {case: creditors[case] for case in "IJ"})
         twice(garnishment.pay_creditors, "h4", account, creditors)
         self.assertEqual([state(one)[0] for one in creditors.values()], [300_00, 200_00, 0])
+
+    def test_a_hold_before_an_order_has_own_money_and_one_after_it_the_limit(self):
+        for captured in 0, 300_00, 800_00:
+            account, creditor, key = customer(1_000_00), customer(), f"k{captured}"
+            give_limit(account, 2_000_00)
+            _, older = cards.authorise(f"{key}a", EUR, account, own(), 800_00)
+            garnishment.garnish("K", EUR, account, 1_000_00, "Order")
+            _, newer = cards.authorise(f"{key}b", EUR, account, own(), 800_00)
+            for hold in (older, newer) if captured else ():
+                self.assertEqual(cards.capture_part(hold["id"], hold, captured)[0], "ok")
+            self.assertEqual(garnishment.pay_creditors(key, account, {"K": creditor}), "ok")
+            self.assertEqual(state(creditor)[0], 200_00, captured)
 
     def test_a_tip_waits_for_the_end_of_a_block(self):
         account = customer(100_00)

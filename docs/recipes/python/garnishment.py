@@ -5,7 +5,7 @@ from contextlib import suppress
 from ledger import Refused, book, call, derived, lender_of, resolve, seconds_left, spread_id, transfer
 
 BLOCK, SEIZURE, BLOCKING_AMOUNT = 65_535, 700, 8_192
-LINKED, UNPOSTED, CHAIN_MAX = 1, 2 | 8, 8_190
+LINKED, PENDING, UNPOSTED, CHAIN_MAX = 1, 2, 2 | 8, 8_190
 
 
 def garnish(case, ledger, account, amount, reason):
@@ -16,13 +16,14 @@ def garnish(case, ledger, account, amount, reason):
     return book(transfer(derived(case, account), account, blocks, amount, ledger, BLOCK, *flags, note=note))
 
 
-def own_money(account, lender, order):
+def own_money(account, lender, order, held):
     """Gives the customer's own money that an order has found or that has come since, without an overdraft limit.
 
     What the customer has spent of that meanwhile came out of the limit. Money that only passes through in
     a chain, as in a correction, has not come. Once the order's day is archived, only the present balance is known.
+    A hold spends its money when it is made, and one that takes an older one's place in a chain is as old.
     """
-    changes, chain_end = [], 0
+    changes, chain_end, newer, ends_older = [], 0, set(), False
     query = dict(accountId=account["id"], fromTimestamp=order["timestamp"])
     with suppress(Refused):
         while query.get("pageToken") != "":
@@ -30,14 +31,21 @@ def own_money(account, lender, order):
             account, query["pageToken"] = page["account"], page["nextPageToken"]
             for row in (one["transfer"] for one in page["transfers"]):
                 way, at = (row["debitAccountId"], row["creditAccountId"]), int(row["timestamp"])
-                moved = 0 if row["flags"] & UNPOSTED or lender["id"] in way else int(row["amount"])
+                is_payment = way[0] == account["id"] and not row["flags"] & BLOCKING_AMOUNT
+                is_of_older = is_payment and row["pendingId"] != "0" and row["pendingId"] not in newer
+                ends_older = is_of_older or (at < chain_end and ends_older)
+                if is_payment and row["flags"] & PENDING and not ends_older:
+                    newer.add(row["id"])
+                is_held = row["id"] in newer and row["pendingState"] == "pending"
+                is_posted = not (row["flags"] & UNPOSTED or is_of_older)
+                moved = int(row["amount"]) if (is_held or is_posted) and lender["id"] not in way else 0
                 before = changes.pop() if at < chain_end else 0
                 changes.append(before + (-moved if way[0] == account["id"] else moved))
                 # The members of a chain have timestamps that follow each other.
                 chain_end = at + CHAIN_MAX if row["flags"] & LINKED else 0
     limit = int(lender["debitsPosted"]) - int(lender["creditsPosted"])
     spent = -sum(change for change in changes if change < 0)
-    return int(account["creditsPosted"]) - int(account["debitsPosted"]) - limit + spent
+    return int(account["creditsPosted"]) - int(account["debitsPosted"]) - limit - held + spent
 
 
 def pay_creditors(key, account, creditors):
@@ -61,7 +69,7 @@ def pay_creditors(key, account, creditors):
         share = min(money - shared, amount)
         if lender:
             kept = int((given.get("metadata") or {}).get("kept", 0))
-            share = min(share, max(kept, own_money(own, lender, order) - shared))
+            share = min(share, max(kept, own_money(own, lender, order, held) - shared))
         shared += share
         paid = share if case in creditors else 0
         lifts.append(resolve(derived(key, "lift", i), order, 0, "void_pending_transfer", "blocking_amount"))
