@@ -29,7 +29,7 @@ export const RATE: Column = {
 };
 
 const TERMS =
-  /(^|_)(rate|term|fee|due|apr|dpd|emi|upb|type|method|status|count|every|until|ccy|tax)s?(_|$)|interest|principal|balance|amount|payment|instal|arrear|overdue|delinq|frequen|period|matur|margin|balloon|penalt|charge|accru|grace|amorti[sz]|product|currency|renew|roll_?over|variable|floating|fixed|bullet|compound|capitali[sz]|pay_?out|zins|tilgung|laufzeit|währung|利|息|期|还款|币种/u;
+  /(^|_)(rate|term|fee|due|apr|dpd|emi|upb|type|method|status|count|every|until|ccy|curr?|tax)s?(_|$)|interest|principal|balance|amount|payment|instal|arrear|overdue|delinq|freq|pmt|pymnt|repay|cycle|interval|tenor|prolong|block|pledg|period|matur|margin|balloon|penalt|charge|accru|grace|amorti[sz]|product|currency|renew|roll_?over|variable|floating|fixed|bullet|compound|capitali[sz]|pay_?out|zins|tilgung|laufzeit|währung|利|息|期|还款|币种/u;
 /** A rate of 0 says something, since a contract without any follows its product. */
 const RATES = /%|rate|apr|zins|利率/i;
 const HARMLESS =

@@ -93,6 +93,11 @@ describe('a column that is not read', () => {
     ['Taux', '0.00%'],
     ['is_fixed', 'N'],
     ['bullet', 'Y'],
+    ['freq_code', 'Q'],
+    ['billing_cycle', 'W'],
+    ['curr', 'USD'],
+    ['Prolongation', 'ja'],
+    ['blocked', 'Y'],
     ['compounding', 'daily'],
   ])('stops the import as %s with %s, until it is ignored', async (name, cell) => {
     const lines = [`${HEAD},${name}`, '6,1.00,2026-03-15,', `${ROW},${cell}`];

@@ -31,7 +31,7 @@ const COLUMNS = {
     spellings:
       /^((monthly)?install?ment|emi|(monthly|regular|scheduled)(re)?payment)(amount|amt)?$/,
   },
-  every: { spellings: /^((re)?payment|install?ment)?(frequency|freq|interval)$/ },
+  every: { spellings: /^((re)?pay(ment)?|pmt|pymnt|install?ment)?(frequency|freq|interval)$/ },
   due_day: { spellings: /^(paymentday|(due)?dayofmonth)$/ },
   method: { spellings: /^(repayment|amorti[sz]ation)(method|type)$/ },
   balloon: { type: 'amount', spellings: /^balloonamount$/ },
