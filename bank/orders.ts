@@ -5,6 +5,7 @@ import { arrearsAgainst } from './arrears/borrower.ts';
 import { pastDueOf } from './arrears/past-due.ts';
 import { BankError } from './basics/error.ts';
 import { inParallel } from './basics/in-parallel.ts';
+import { assertOpen, isClosed } from './customers/closed.ts';
 import { bookStep, previewStep } from './instalments/book-step.ts';
 import {
   chargeFeeStep,
@@ -84,12 +85,14 @@ export async function draw(loan: Loan, order: Order): Promise<void> {
 
 export async function bookFee(loan: Loan, order: Order): Promise<Receipt> {
   assertOrder(order);
+  await assertMayOwe(loan, order.id);
   return receiptOf(loan, await (isLine(loan) ? sendFee : chargeFeeStep)(loan, order));
 }
 
 /** Works as `bookFee`, and saves the read for the receipt. */
 export async function chargeFee(loan: Loan, order: Order): Promise<void> {
   assertOrder(order);
+  await assertMayOwe(loan, order.id);
   await (isLine(loan) ? sendFee : chargeFeeStep)(loan, order);
 }
 
@@ -139,6 +142,7 @@ export async function reverseRepayment(
   assertId('id', reversal.id);
   assertId('repayment', reversal.repaymentId);
   assertNote(reversal.note);
+  await assertMayOwe(loan, reversal.id);
   return (isLine(loan) ? reverseOnLine : reverseStep)(loan, reversal);
 }
 
@@ -147,6 +151,7 @@ export async function reverseRepayment(
  * once the principal is below the new limit.
  */
 export async function setLimit(loan: Loan, limit: NewLimit): Promise<Receipt> {
+  if (limit.limit > 0n) await assertMayOwe(loan, limit.id);
   if (isLine(loan)) return setLimitOfLine(loan, limit);
   throw new BankError(
     'bad_input',
@@ -237,6 +242,7 @@ export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> 
   assertId('id', undoing.id);
   assertId('order', undoing.orderId ?? 1n);
   assertNote(undoing.note);
+  await assertMayOwe(loan, undoing.id);
   if (!isLine(loan)) return repriced(loan, undoStep(loan, undoing));
   if (undoing.orderId === undefined) return repriced(loan, undoWriteOffOfLine(loan, undoing));
   throw new BankError(
@@ -305,6 +311,14 @@ function assertSchedule(loan: Loan, field: string): void {
       'bad_input',
       `${field}: loan ${loan.number} is a credit line, and has no schedule; change its limit, or its product's rate`,
     );
+}
+
+/** A closed current account could repay no new debt, and these orders may not touch it. A repeat passes. */
+async function assertMayOwe(loan: Loan, id: bigint): Promise<void> {
+  const { client } = loan.institution;
+  const [current] = await client.lookupAccounts([loan.account('current')]);
+  if (current && isClosed(current) && (await client.lookupTransfers([id])).length === 0)
+    assertOpen('borrower', current);
 }
 
 function assertRelief(loan: Loan, order: FeeRefund, what: string): void {

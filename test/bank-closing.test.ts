@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   cancelLoan,
+  chargeFee,
   closeAccount,
   closeDeposit,
   draw,
@@ -11,11 +12,14 @@ import {
   openDeposit,
   openInstalmentLoan,
   openLoan,
+  previewClose,
   readStatement,
   repay,
   setLimit,
   setOverdraft,
   TransferCode,
+  undoOrder,
+  waive,
   workDays,
   writeOff,
 } from '../bank/index.ts';
@@ -201,6 +205,28 @@ describe('closing an account', () => {
     expect(await bank.pay(bank.accountId, bank.cash, 100_00n)).toBe('created');
   });
 
+  it('lets no order bring a debt or a limit back, and answers a repeat', async () => {
+    const bank = await withCustomer();
+    const { institution, party } = bank;
+    const { loan: line } = await openLoan(institution, { ...LINE, party });
+    const { loan } = await openInstalmentLoan(institution, { ...LOAN, party });
+    const [fee, orderId] = [{ id: id(), amount: 5_00n }, id()];
+    await draw(loan, { id: id(), amount: LOAN.principal });
+    await chargeFee(loan, fee);
+    await waive(loan, { id: orderId, debt: 'fees', all: true, note: { text: 'Goodwill' } });
+    await repay(loan, { id: id(), amount: LOAN.principal });
+    await setLimit(line, { id: id(), limit: 0n });
+    await bank.shut();
+    for (const order of [
+      () => chargeFee(loan, { ...fee, id: id() }),
+      () => chargeFee(line, { ...fee, id: id() }),
+      () => setLimit(line, { id: id(), limit: 1n }),
+      () => undoOrder(loan, { id: id(), orderId }),
+    ])
+      expect(await refusal(order())).toBe('account_closed');
+    expect(await refusal(chargeFee(loan, fee))).toBe('done');
+  });
+
   it('stops openings until it is opened again, which no other program can do', async () => {
     const bank = await withCustomer();
     const { institution, ledger, party, accountId } = bank;
@@ -346,10 +372,21 @@ it("the day's work names an instalment whose money a block of debits keeps", asy
   await draw(loan, { id: id(), amount: LOAN.principal });
   await client.transfer(block({ ...bank.order(), sides: 'debits' }));
   await bank.liveThrough(LOAN.every - 2);
-  await bank.close(LOAN.every - 1);
-  expect((await bank.work())[0]!.refusals.named).toEqual([
-    expect.stringMatching(/^borrower \d+, loan 1: .* free of its block/),
-  ]);
+  for (const day of [LOAN.every - 1, LOAN.every]) {
+    await bank.close(day);
+    expect((await bank.work())[0]!.refusals.named).toEqual([
+      expect.stringMatching(/^borrower \d+, loan 1: .* free of its block/),
+    ]);
+  }
+});
+
+it("the preview of a deposit's closing is refused if the current account takes no payout", async () => {
+  const bank = await withCustomer();
+  const asked = { party: bank.party, number: 1, product: 7, amount: 50_00n };
+  const { deposit } = await openDeposit(bank.institution, asked);
+  await client.transfer(block({ ...bank.order(), sides: 'credits' }));
+  for (const act of [previewClose, closeDeposit])
+    expect(await refusal(act(deposit))).toBe('account_blocked');
 });
 
 it.each(['blocked for debits', 'closed'])(

@@ -1,7 +1,9 @@
 import type { NewTransfer } from '../../client/index.ts';
+import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { BankError, refused } from '../basics/error.ts';
+import { assertOpen } from '../customers/closed.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
 import type { Present } from '../institution/institution.ts';
 import { untilBooked } from '../loans/version.ts';
@@ -103,6 +105,7 @@ async function checkedQuoteOf(
   if (obstacle !== null) throw obstacle;
   const posted = contract.maturity === null ? [] : await postingsOf(deposit);
   const quote = quoteOf(reading, posted, present, penalty);
+  if (quote.paidOut > 0n || quote.interest > 0n) await assertPayable(deposit);
   if (hasEnded) return { ...quote, paidOut: quote.interest - quote.tax };
   const balance = quote.paidOut + quote.penalty;
   if (balance < 0n)
@@ -116,6 +119,13 @@ async function checkedQuoteOf(
       `penalty: more than the deposit's ${institution.amountText(balance)}; take less`,
     );
   return quote;
+}
+
+async function assertPayable(deposit: Deposit): Promise<void> {
+  const found = await deposit.institution.client.lookupAccounts([deposit.account('current')]);
+  assertOpen('customer', found[0]);
+  const block = blockOn(WHAT, [sweepOf(deposit)], found);
+  if (block !== null) throw block;
 }
 
 /** Another program has emptied and closed the account, and only the interest is left to pay. */

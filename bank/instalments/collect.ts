@@ -110,11 +110,12 @@ async function book(readings: readonly Reading[], plan: Plan): Promise<Collected
   return collected;
 }
 
-/** Gives those of the loans whose current accounts have something to take, or are closed, which `collect` reports. */
+/** Gives those of the loans whose current accounts have money, even under a block of debits, or are closed. `collect` reports both. */
 export async function withFunds(loans: readonly Loan[]): Promise<Loan[]> {
   const ids = loans.map((loan) => loan.account('current'));
   const accounts = await loans[0]!.institution.client.lookupAccounts(ids);
-  const isFunded = (one: Account) => availableOf(one) > 0n || one.flags & AccountFlag.closed;
+  const isFunded = (one: Account) =>
+    availableOf({ ...one, flags: 0 }) > 0n || one.flags & AccountFlag.closed;
   const funded = new Set(accounts.filter(isFunded).map(({ id }) => id));
   return loans.filter((_, i) => funded.has(ids[i]!));
 }
