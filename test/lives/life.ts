@@ -260,8 +260,11 @@ async function err(
     return () => setOverdraft(institution, { party, limit });
   } else if (mistake.order === 'deposit') {
     const asked = { party, number: 2, product: deposit.product };
-    const opened = await openDeposit(institution, asked);
-    return () => closeDeposit(opened.deposit);
+    const { balance } = await overdraftOf(institution, party);
+    const term = { amount: balance, maturity: (await institution.today()) + 30 };
+    const hasMoney = balance > 0n && customer.garnishment === null;
+    const opened = await openDeposit(institution, { ...asked, ...(hasMoney && term) });
+    return () => closeDeposit(opened.deposit, { penalty: 0n });
   } else if (payOff < 2n) return null;
   else if (mistake.order === 'waiver')
     await waive(loan, { id: orderId, debt: 'interest', all: true, note });
