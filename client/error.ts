@@ -26,7 +26,8 @@ import { type CallEnd, GrpcStatus, type NothingDone } from './connection/call-en
  *   again later, with less at a time.
  * - `unavailable`: no server could be asked in time. Nothing was done.
  * - `outcome_unknown`: the request was sent, and no answer came in time. It may be booked: ask
- *   again with the same id. This holds also if the caller was refused in a later try.
+ *   again with the same id. This holds also if the caller was refused in a later try, or in the
+ *   middle of a call of the bank.
  * - `aborted`: the `signal` of the call was aborted, and nothing was booked. A write that was sent
  *   has `outcome_unknown` instead. `cause` is the signal's reason.
  * - `closed`: the client was closed before the answer. A request that was sent may be booked.
@@ -94,13 +95,19 @@ export function isTurnedAway({ code }: CallEnd): boolean {
  * Gives the error of a call that no other try would change, or null if one might.
  *
  * `mayBeDone` tells that an earlier try had no answer. If that try was booked, the ledger would say
- * so, but a program that refuses the client can't tell.
+ * so, but a program that refuses the client can't tell, nor can a server that is too old for the request.
  */
 export function finalError(end: CallEnd, address: string, mayBeDone = false): ClientError | null {
   const error = refusalOf(end, address);
-  return error !== null && mayBeDone && isTurnedAway(end)
-    ? gaveUp(true, { text: error.message })
-    : error;
+  if (error === null) return null;
+  if (end.isPartlyDone)
+    return new ClientError(
+      'outcome_unknown',
+      `${end.details}; a part may be booked: remove the cause, and send the same request again`,
+      { cause: error },
+    );
+  const cannotTell = isTurnedAway(end) || end.details.includes('older than your client');
+  return mayBeDone && cannotTell ? gaveUp(true, { text: error.message }) : error;
 }
 
 function refusalOf({ code, details, horizon }: CallEnd, address: string): ClientError | null {

@@ -3,6 +3,7 @@ import { onAbort } from './abort.ts';
 import {
   type CallEnd,
   GrpcStatus,
+  isOwnRefusal,
   notAsked,
   unavailable,
   unreadable,
@@ -93,6 +94,8 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
       }
       end = answer.end;
     } else turns.leave(null);
+    // The bank asks for the caller's rights again at each of its steps.
+    mayBeDone ||= call.path.includes('.Bank/') && isOwnRefusal(end) && !isUnbegun(end);
     // New credentials get one try, at the same server.
     isRenewed = !isRenewed && end.isRenewable === true;
     if (isRenewed) {

@@ -38,6 +38,8 @@ export interface CallEnd {
   readonly retryAfterMs?: number;
   /** Set if the server did nothing of the one request that this answers. */
   readonly nothingDone?: NothingDone;
+  /** Some steps of a call of the bank were booked before it failed. */
+  readonly isPartlyDone?: true;
   /** On a stream this is the number of the message that ended it, counted from 0. */
   readonly message?: number;
   /** The server lacks what was asked for, and the servers at these addresses have it. */
@@ -82,6 +84,7 @@ export function endOfTrailers(trailers: Headers): CallEnd {
     ...(Trailer.servers in trailers && { servers: parseServers(trailer(Trailer.servers)) }),
     ...(/^\d+$/.test(trailer(Trailer.horizon)) && { horizon: BigInt(trailer(Trailer.horizon)) }),
     ...(nothingDone === 'certificate_lapsed' && { hasLapsed: true }),
+    ...(Trailer.partlyDone in trailers && { isPartlyDone: true }),
     ...(Trailer.keyUnknown in trailers && { isKeyUnknown: true }),
   };
 }

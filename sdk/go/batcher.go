@@ -236,7 +236,10 @@ func (b *batcher) ended(one *batch, f *failure) *failure {
 	if f == nil {
 		f = unanswered("the batch has ended without all answers")
 	}
-	one.wasUnanswered = one.wasUnanswered || !f.nothingDone || f.isOfOneTransfer() && len(one.entries) > 1
+	if f.isOfOneTransfer() && len(one.entries) > 1 {
+		f.nothingDone = false
+	}
+	one.wasUnanswered = one.wasUnanswered || !f.nothingDone
 	one.isSent, one.last = false, f
 	return f
 }

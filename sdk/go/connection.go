@@ -158,14 +158,15 @@ func (c *connection) send(
 			c.servers.learn(cluster, trailers, c)
 		}
 	}
-	switch code := status.Code(err); {
+	switch {
 	case c.life.Err() != nil:
 		return unanswered(fmt.Sprintf("%s: %v", c.address, context.Cause(c.life)))
 	case err == io.EOF:
 		return nil
-	// The next connection has a new token, and reads the certificate again.
-	case code == codes.Unauthenticated, code == codes.Unavailable:
+	}
+	f := failureOf(c.address, err, trailers)
+	if f.isOfConnection() || status.Code(err) == codes.Unavailable && first(trailers, "evenkeel-code") == "" {
 		c.isRetired.Store(true)
 	}
-	return failureOf(c.address, err, trailers)
+	return f
 }

@@ -3,6 +3,7 @@ package evenkeel
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -81,6 +82,9 @@ var codeOfStatus = map[codes.Code]Code{
 	codes.Unimplemented:      ErrUnimplemented,
 }
 
+// ownRefusal finds the code in the text, where alone servers of release 0.4.0 have it.
+var ownRefusal = regexp.MustCompile(`: (unauthenticated|token_expired|permission_denied): `)
+
 func unsent(code Code, text string) *failure {
 	return &failure{code: code, text: text, nothingDone: true}
 }
@@ -105,7 +109,7 @@ func failureOf(address string, err error, trailers metadata.MD) *failure {
 		f.code = codeOfStatus[ended.Code()]
 	}
 	// A proxy turns a caller away before it passes anything on.
-	isOfProxy := f.isTurnedAway() && first(trailers, "evenkeel-code") == ""
+	isOfProxy := f.isTurnedAway() && first(trailers, "evenkeel-code") == "" && !ownRefusal.MatchString(f.text)
 	isRefused := f.isRefusal() && first(trailers, "evenkeel-partly-done") == ""
 	f.nothingDone = isOfProxy || isRefused || unbegun != ""
 	return f
@@ -132,6 +136,11 @@ func (f *failure) isTurnedAway() bool {
 
 // isFinal tells that no other try would change it.
 func (f *failure) isFinal() bool { return f.isRefusal() || f.isTurnedAway() }
+
+// isOfConnection tells that a new connection may help, with a new token and the certificate read again.
+func (f *failure) isOfConnection() bool {
+	return f.code == ErrUnauthenticated || first(f.trailers, "evenkeel-nothing-done") == "certificate_lapsed"
+}
 
 // isOfOneTransfer tells that it says nothing of the other transfers of a batch.
 func (f *failure) isOfOneTransfer() bool {
@@ -160,8 +169,9 @@ func (f *failure) toError(mayBeDone bool, cause error) error {
 	if errors.Is(cause, ErrClosed) {
 		err.Code, err.Message = ErrClosed, "the client is closed"
 	}
-	// A request that is invalid was refused in its earlier tries too.
-	if mayBeDone && !(f.code == ErrInvalidArgument && f.nothingDone) {
+	// A request that is invalid was refused in its earlier tries too, unless those met a newer server.
+	isInvalid := f.code == ErrInvalidArgument && !strings.Contains(f.text, "older than your client")
+	if mayBeDone && !(isInvalid && f.nothingDone) {
 		err.Code = ErrOutcomeUnknown
 		err.Message += "; it may be booked: ask again with the same id"
 	}

@@ -228,9 +228,10 @@ class JsonApi {
 
   async #failure(failed: CallStatus, request: IncomingMessage, headers: Headers): Promise<Answer> {
     const code = codeOf(failed);
+    const has = (trailer: string) => failed.metadata?.get(trailer)[0] !== undefined;
     const nothingDone =
-      failed.code === status.INVALID_ARGUMENT ||
-      failed.metadata?.get(Trailer.nothingDone)[0] !== undefined;
+      (failed.code === status.INVALID_ARGUMENT && !has(Trailer.partlyDone)) ||
+      has(Trailer.nothingDone);
     const horizon = failed.metadata?.get(Trailer.horizon)[0]?.toString();
     const problem = { code, message: failed.details, nothingDone, ...(horizon && { horizon }) };
     const isWhole = code !== 'request_incomplete' && (await discard(request));

@@ -523,7 +523,7 @@ export class SubmitStream {
     const refused = unanswered.find(({ error }) => isRefusal(error));
     const { code, message } = isRefusal(refused?.error) ? refused.error : first;
     // Answers that must keep their order can't pass a refused message, though they are ready.
-    const error = new EvenkeelError(code, message, { nothingDone: unanswered.every(isUnbegun) });
+    const error = new EvenkeelError(code, message, { nothingDone: unanswered.every(isUnbooked) });
     if (refused !== undefined) this.#end({ ...refused, error });
     else {
       this.#abandon();
@@ -599,4 +599,12 @@ function isUnbegun(pending: Pending): boolean {
   const { response, error, begunBy } = pending;
   if (begunBy !== null) return false;
   return isRefusal(error) || (response === null && error === null && !isUnderWay(pending));
+}
+
+/** True also for a message that the gateway has refused for its content. */
+function isUnbooked(pending: Pending): boolean {
+  const { error, begunBy } = pending;
+  return (
+    isUnbegun(pending) || (begunBy === null && error instanceof EvenkeelError && isAboutOne(error))
+  );
 }

@@ -264,6 +264,7 @@ export class Reader {
  * ask for something.
  */
 export const FIRST_HINT = 1_000;
+/** Clients look for "older than your client". */
 const NEWER_CLIENT =
   ': this server is older than your client, which asks for something new; upgrade the servers first';
 /** Nobody nests groups, which protobuf itself has given up. */

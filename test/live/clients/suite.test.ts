@@ -1,8 +1,6 @@
 // What every client promises, written once. All clients meet each fault at the same time, on real servers.
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -36,6 +34,7 @@ import {
   type Programs,
 } from './driver.ts';
 import { blocksOf, INSTALL_MS, projectOf, sh } from './projects.ts';
+import { linkTo, scriptedServer } from './stand-ins.ts';
 
 const WAIT_MS = 90_000;
 const CALLERS = 20;
@@ -161,22 +160,6 @@ async function underLoad(users: readonly User[], fault: () => unknown, callers =
   });
 }
 
-/** Passes connections on to a server, but once `losesAnswers` is set only their requests. */
-async function linkTo(defer: Defer, address: string) {
-  const link = { address: '', losesAnswers: false };
-  const listener = createServer((near) => {
-    const far = createConnection(Number(address.split(':')[1]), '127.0.0.1');
-    near.pipe(far);
-    far.on('data', (bytes) => link.losesAnswers || near.write(bytes));
-    near.on('error', () => {}).on('close', () => far.destroy());
-    far.on('error', () => {}).on('close', () => near.destroy());
-  });
-  defer(() => void listener.close());
-  await once(listener.listen(0, '127.0.0.1'), 'listening');
-  link.address = `127.0.0.1:${(listener.address() as AddressInfo).port}`;
-  return link;
-}
-
 /** Leaves out the server's code, which TypeScript's errors don't have. */
 const brief = (answer: string) => answer.split(' ').slice(0, 2).join(' ');
 const tally = (answers: readonly string[]) =>
@@ -252,6 +235,47 @@ scene(
         ],
       };
     });
+  },
+);
+
+const LOST = { 'grpc-status': 14, 'evenkeel-code': 'outcome_unknown' };
+const DENIED = { 'grpc-status': 7, 'grpc-message': 'permission_denied: no grant' };
+const TOO_OLD = { 'grpc-status': 3, 'grpc-message': 'all: this server is older than your client' };
+/** Real servers end the tries of a call so only if a fault comes at just the right moment. */
+const ENDINGS = {
+  'revoked between two steps': [[{ ...DENIED, 'evenkeel-partly-done': 1 }], 'outcome_unknown'],
+  'the same at release 0.4.0': [[DENIED], 'outcome_unknown'],
+  'invalid in a later step': [[{ 'grpc-status': 3, 'evenkeel-partly-done': 1 }], 'outcome_unknown'],
+  'denied at once': [
+    [{ ...DENIED, 'evenkeel-nothing-done': 'permission_denied' }],
+    'permission_denied',
+  ],
+  'denied by a proxy': [[{ 'grpc-status': 7 }], 'permission_denied'],
+  'too new': [[TOO_OLD], 'invalid_argument'],
+  'lost, and too new for the next server': [[LOST, TOO_OLD], 'outcome_unknown'],
+  'lost, and invalid': [[LOST, LOST, { 'grpc-status': 3 }], 'invalid_argument'],
+} as const;
+
+scene(
+  'a refusal says that nothing was done only if that is sure, and costs no connection',
+  {
+    verdicts: Object.entries(ENDINGS).map(([name, [, code]]) => `${name}: error ${code}`),
+    connections: 1,
+  },
+  async (defer) => {
+    const { judge } = await start(defer, { zones: 1 });
+    const seen = [];
+    for (const client of CLIENTS) {
+      const server = await scriptedServer(defer);
+      const [user] = await usersOf(defer, judge, { addresses: [server.address] }, [client]);
+      const verdicts = [];
+      for (const [name, [tries]] of Object.entries(ENDINGS)) {
+        server.endings.push(...tries);
+        verdicts.push(`${name}: ${brief(await user!.driver.ask('open', 7001, 7))}`);
+      }
+      seen.push([user!, { verdicts, connections: server.used.size }] as const);
+    }
+    return seen;
   },
 );
 
@@ -389,7 +413,7 @@ scene(
     otherCa: 'error untrusted_server',
     nobody: 'error unauthenticated',
     token: ['error unauthenticated', 'true created', 'true created'],
-    denied: { 'true created': 90, 'error permission_denied': 10 },
+    denied: { 'true created': 80, 'error invalid_argument': 10, 'error permission_denied': 10 },
   },
   async (defer) => {
     const { root, evenkeel, judge, provider, anonymous, cards } = await startGuarded(defer);
@@ -416,10 +440,9 @@ scene(
         await sleep(6_000);
         return [expired, expiring, await user.pay()];
       });
-      const [user, denied] = await as(cards, async (own) =>
-        tally(
-          await times(100, (i) => own.pay({ flags: i % 10 === 5 ? TransferFlag.overdrawing : 0 })),
-        ),
+      const mistakes = [{}, { ledger: 4_242 }, { flags: TransferFlag.overdrawing }];
+      const [user, denied] = await as({ ...anonymous, token: file }, async (own) =>
+        tally(await times(100, (i) => own.pay(mistakes[i % 10]))),
       );
       const own = {
         sharedName: await pay({ ...cards, name: 'ledger.bank.example' }),

@@ -140,7 +140,9 @@ class Connection:
             trailers = _texts(error.trailing_metadata())
             self._servers.learn(cluster, trailers, self)
             # The next connection has a new token, and reads the certificates again.
-            self._is_retired |= error.code().name in ("UNAUTHENTICATED", "UNAVAILABLE")
+            is_of_connection = trailers.get("evenkeel-code") in (None, "certificate_lapsed")
+            self._is_retired |= error.code().name == "UNAUTHENTICATED"
+            self._is_retired |= error.code().name == "UNAVAILABLE" and is_of_connection
             raise TryFailedError(Failure.of(self.address, error, trailers)) from None
         except asyncio.CancelledError:
             # gRPC raises this also in the calls of a channel that is closed.

@@ -28,6 +28,8 @@ Code = Literal[
 
 REFUSED = {"invalid_argument", "failed_precondition", "already_exists", "not_found", "archived"}
 TURNED_AWAY = {"unauthenticated", "permission_denied", "unimplemented"}
+# Servers of release 0.4.0 have their code only in the text.
+_OWN_REFUSAL = re.compile(": (unauthenticated|token_expired|permission_denied): ")
 _DISTRUST = re.compile("handshake failed|verification (check )?failed|Peer name", re.IGNORECASE)
 
 
@@ -85,7 +87,8 @@ class Failure:
         elif code not in REFUSED | TURNED_AWAY:
             code = "unavailable"
         # A proxy turns a caller away before it passes anything on.
-        is_of_proxy = code in TURNED_AWAY and "evenkeel-code" not in trailers
+        is_own = "evenkeel-code" in trailers or _OWN_REFUSAL.search(text)
+        is_of_proxy = code in TURNED_AWAY and not is_own
         is_refused = code in REFUSED and "evenkeel-partly-done" not in trailers
         nothing_done = is_of_proxy or is_refused or unbegun is not None
         return Failure(cast(Code, code), text, nothing_done, trailers)
@@ -102,8 +105,9 @@ class Failure:
 
     def to_error(self, may_be_done: bool) -> EvenkeelError:
         server_code = self.trailers.get("evenkeel-code", "")
-        # A request that is invalid was refused in its earlier tries too.
-        if may_be_done and not (self.code == "invalid_argument" and self.nothing_done):
+        # An invalid request was refused in its earlier tries too, unless those met a newer server.
+        is_invalid = self.code == "invalid_argument" and "older than your client" not in self.text
+        if may_be_done and not (is_invalid and self.nothing_done):
             message = f"{self.text}; it may be booked: ask again with the same id"
             return OutcomeUnknownError("outcome_unknown", message, server_code)
         return NothingDoneError(self.code, self.text, server_code)

@@ -172,7 +172,9 @@ final class Connection {
     }
     // The next connection has a new token, and reads the certificates again.
     Status.Code code = status.getCode();
-    isRetired |= code == Status.Code.UNAUTHENTICATED || code == Status.Code.UNAVAILABLE;
+    boolean isOfConnection = Failure.get(trailers, "evenkeel-code").matches("|certificate_lapsed");
+    isRetired |= code == Status.Code.UNAUTHENTICATED;
+    isRetired |= code == Status.Code.UNAVAILABLE && isOfConnection;
     return status.isOk() ? null : Failure.of(address, status, trailers);
   }
 

@@ -7,6 +7,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLHandshakeException;
 
 /** Says why one try at one server has failed. */
@@ -21,6 +22,10 @@ record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
           Code.NOT_FOUND,
           Code.ARCHIVED);
 
+  /** Servers of release 0.4.0 have their code only in the text. */
+  private static final Pattern OWN_REFUSAL =
+      Pattern.compile(": (unauthenticated|token_expired|permission_denied): ");
+
   static Failure unsent(Code code, String text) {
     return new Failure(code, text, true, new Metadata());
   }
@@ -34,7 +39,8 @@ record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
     Throwable cause = status.getCause();
     Code code = codeOf(status, trailers);
     // A proxy turns a caller away before it passes anything on.
-    boolean isOfProxy = TURNED_AWAY.contains(code) && get(trailers, "evenkeel-code").isEmpty();
+    boolean isOwn = !get(trailers, "evenkeel-code").isEmpty() || OWN_REFUSAL.matcher(text).find();
+    boolean isOfProxy = TURNED_AWAY.contains(code) && !isOwn;
     boolean isRefused = REFUSED.contains(code) && get(trailers, "evenkeel-partly-done").isEmpty();
     boolean nothingDone =
         isOfProxy || isRefused || !get(trailers, "evenkeel-nothing-done").isEmpty();
@@ -115,8 +121,9 @@ record Failure(Code code, String text, boolean nothingDone, Metadata trailers) {
 
   EvenkeelException toException(boolean mayBeDone) {
     String serverCode = get(trailers, "evenkeel-code");
-    // A request that is invalid was refused in its earlier tries too.
-    return mayBeDone && !(code == Code.INVALID_ARGUMENT && nothingDone)
+    // An invalid request was refused in its earlier tries too, unless those met a newer server.
+    boolean isInvalid = code == Code.INVALID_ARGUMENT && !text.contains("older than your client");
+    return mayBeDone && !(isInvalid && nothingDone)
         ? new OutcomeUnknownException(serverCode, text)
         : new NothingDoneException(code, serverCode, text);
   }

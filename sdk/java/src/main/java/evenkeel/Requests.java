@@ -96,6 +96,7 @@ final class Requests {
     Runnable close =
         () -> {
           isClosed = true;
+          servers.dropWaiting();
           List.copyOf(waiters).forEach(one -> one.giveUp(CLOSED));
           watches.forEach(one -> one.close(CLOSED));
           servers.closeAllBut(null, CLOSED.text());

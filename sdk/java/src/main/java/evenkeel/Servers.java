@@ -151,6 +151,11 @@ final class Servers {
     }
   }
 
+  /** The calls that wait for their turn will never get it. */
+  void dropWaiting() {
+    waitingCalls.clear();
+  }
+
   private void startWaiting() {
     while (runningCalls.size() < CALLS_MAX && !waitingCalls.isEmpty()) {
       Call<?, ?> call = waitingCalls.remove();

@@ -1,0 +1,43 @@
+// What a client talks to in place of a server, for faults that no signal can cause.
+import { once } from 'node:events';
+import {
+  createServer as createHttp2Server,
+  type OutgoingHttpHeaders,
+  type ServerHttp2Stream,
+} from 'node:http2';
+import { type AddressInfo, createConnection, createServer } from 'node:net';
+import type { Defer } from '../support/defer.ts';
+
+/** Passes connections on to a server, but once `losesAnswers` is set only their requests. */
+export async function linkTo(defer: Defer, address: string) {
+  const link = { address: '', losesAnswers: false };
+  const listener = createServer((near) => {
+    const far = createConnection(Number(address.split(':')[1]), '127.0.0.1');
+    near.pipe(far);
+    far.on('data', (bytes) => link.losesAnswers || near.write(bytes));
+    near.on('error', () => {}).on('close', () => far.destroy());
+    far.on('error', () => {}).on('close', () => near.destroy());
+  });
+  defer(() => void listener.close());
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  link.address = `127.0.0.1:${(listener.address() as AddressInfo).port}`;
+  return link;
+}
+
+/** Ends each call of the bank with the next of `endings`, notes its connection, and knows no other call. */
+export async function scriptedServer(defer: Defer) {
+  const [endings, used] = [[] as OutgoingHttpHeaders[], new Set<unknown>()];
+  const listener = createHttp2Server().on('stream', (stream: ServerHttp2Stream, headers) => {
+    const isOfBank = headers[':path']!.includes('.Bank/');
+    if (isOfBank) used.add(stream.session);
+    const ending = isOfBank ? endings.shift() : { 'grpc-status': 12 };
+    stream.on('error', () => {}).resume();
+    stream.on('end', () => {
+      if (!stream.closed)
+        stream.respond({ 'content-type': 'application/grpc', ...ending }, { endStream: true });
+    });
+  });
+  defer(() => void listener.close());
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  return { address: `127.0.0.1:${(listener.address() as AddressInfo).port}`, endings, used };
+}
