@@ -39,7 +39,7 @@ describe('an allowance of 100 transfers a second', () => {
     call(allowance, 100);
     const gone: string[] = [];
     const streams = ['a', 'b', 'c'].map((name) => () => gone.push(name));
-    for (const go of streams) allowance.takeInTurn(200, go);
+    for (const go of streams) allowance.takeInTurn({}, 200, go);
     allowance.forget(streams[1]!);
     const flood = setInterval(() => call(allowance, 1), 1);
     vi.advanceTimersByTime(1_900);
@@ -47,5 +47,20 @@ describe('an allowance of 100 transfers a second', () => {
     vi.advanceTimersByTime(200);
     expect(gone).toEqual(['a', 'c']);
     clearInterval(flood);
+  });
+
+  it('gives a stream of single transfers its share beside batches, within the limit', () => {
+    const allowance = new Allowance('cert:a', () => 100);
+    const gone = { 1: 0, 20: 0 };
+    const send = (size: 1 | 20, stream?: object) =>
+      allowance.takeInTurn(stream ?? {}, size, () => {
+        gone[size] += size;
+        setTimeout(() => send(size, stream), 1);
+      });
+    send(1, {});
+    for (let i = 0; i < 4; i += 1) send(20);
+    vi.advanceTimersByTime(60_000);
+    expect(Math.min(gone[1], gone[20])).toBeGreaterThan(2_000);
+    expect(gone[1] + gone[20]).toBeLessThanOrEqual(6_200);
   });
 });

@@ -26,6 +26,13 @@ export class Allowances {
   }
 }
 
+interface Waiting {
+  readonly stream: object;
+  readonly transfers: number;
+  /** `#inBatches` stood at this when the message came. */
+  readonly since: number;
+}
+
 /**
  * A token bucket that holds one second's transfers. While anything is left, a request of any size
  * may begin, and what it overdraws must be earned before the next. So large ones never starve.
@@ -36,8 +43,15 @@ export class Allowance {
   readonly #perSecond: () => number;
   #left = Number.POSITIVE_INFINITY;
   #filledMs = performance.now();
-  /** Each stream has at most one message here, with the count of its transfers. */
-  readonly #waiting = new Map<() => void, number>();
+  /** Each stream has at most one message here. */
+  readonly #waiting = new Map<() => void, Waiting>();
+  /** Counts the transfers that have gone in messages of several. */
+  #inBatches = 0;
+  /**
+   * With one message a turn, a stream of single transfers would starve beside batches. So its turn lasts
+   * for as many transfers as it has waited behind, and at most for those of one second.
+   */
+  readonly #restOfTurn = new WeakMap<object, number>();
   /** Calls don't wait, and would take all before a waiting stream is looked at. */
   #isTurnOfStreams = false;
   #timer: NodeJS.Timeout | null = null;
@@ -60,8 +74,15 @@ export class Allowance {
   }
 
   /** Takes for a stream's message, and then calls `go`: at once, or later in its turn. */
-  takeInTurn(transfers: number, go: () => void): void {
-    this.#waiting.set(go, transfers);
+  takeInTurn(stream: object, transfers: number, go: () => void): void {
+    const rest = (this.#restOfTurn.get(stream) ?? 0) - transfers;
+    if (rest >= 0 && this.#waiting.size > 0) {
+      this.#restOfTurn.set(stream, rest);
+      this.#left -= transfers;
+      go();
+      return;
+    }
+    this.#waiting.set(go, { stream, transfers, since: this.#inBatches });
     if (this.#waiting.size === 1) this.#letGo();
   }
 
@@ -70,10 +91,15 @@ export class Allowance {
   }
 
   #letGo(): void {
-    for (const [go, transfers] of this.#waiting) {
+    for (const [go, { stream, transfers, since }] of this.#waiting) {
       if (!this.#hasSome()) break;
       this.#waiting.delete(go);
       this.#left -= transfers;
+      this.#restOfTurn.set(
+        stream,
+        Math.min(this.#inBatches - since, this.#perSecond()) - transfers,
+      );
+      if (transfers > 1) this.#inBatches += transfers;
       this.#isTurnOfStreams = false;
       go();
     }

@@ -439,7 +439,7 @@ export class SubmitStream {
       this.#regulate();
     };
     this.#leaveAllowance = () => allowance.forget(go);
-    allowance.takeInTurn(transfers, go);
+    allowance.takeInTurn(this, transfers, go);
   }
 
   /** A refusal of the caller stops all messages, and that of one message only the later ones. */
