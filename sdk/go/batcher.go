@@ -18,6 +18,9 @@ const (
 	// So many batches may be without any answer. One counts as such for freshTime at most.
 	freshMax  = 2
 	freshTime = 50 * time.Millisecond
+	// A batch of this size takes all their places, unless it is full. Otherwise the first callers
+	// that come back from a large batch would each get a call of their own.
+	largeBatch = 16
 	// Beyond this many batches, as while a unit is down, the rest of the oldest goes with the next.
 	openMax = 256
 	// A transfer takes its own size, and at most transferBytes more in a request.
@@ -54,7 +57,7 @@ type entry struct {
 type batch struct {
 	// The server numbers these from 0 in each try.
 	entries               []*entry
-	unanswered            int
+	unanswered, places    int
 	isSent, wasUnanswered bool
 	last                  *failure
 	freshness             *time.Timer
@@ -116,6 +119,10 @@ func (b *batcher) flush() {
 			entries, bytes = append(entries, b.queue[0]), bytes+b.queue[0].bytes
 		}
 		made := b.start(entries, false)
+		if made.places = 1; len(entries) >= largeBatch && len(b.queue) == 0 {
+			made.places = freshMax
+		}
+		b.fresh += made.places - 1
 		b.open = append(b.open, made)
 		made.freshness = time.AfterFunc(freshTime, func() {
 			b.mutex.Lock()
@@ -129,7 +136,7 @@ func (b *batcher) makeRoom(one *batch) {
 	if one.freshness != nil {
 		one.freshness.Stop()
 		one.freshness = nil
-		b.fresh--
+		b.fresh -= one.places
 		b.flush()
 	}
 }

@@ -162,6 +162,8 @@ async function underLoad(users: readonly User[], fault: () => unknown, callers =
 
 /** Leaves out the server's code, which TypeScript's errors don't have. */
 const brief = (answer: string) => answer.split(' ').slice(0, 2).join(' ');
+/** A client's own retry finds its transfer booked. */
+const asBooked = (answer: string) => answer.replace('exists', 'created');
 const tally = (answers: readonly string[]) =>
   Object.fromEntries([...Map.groupBy(answers, brief)].map(([key, all]) => [key, all.length]));
 const times = <Item>(count: number, make: (i: number) => Promise<Item>) =>
@@ -442,7 +444,7 @@ scene(
       });
       const mistakes = [{}, { ledger: 4_242 }, { flags: TransferFlag.overdrawing }];
       const [user, denied] = await as({ ...anonymous, token: file }, async (own) =>
-        tally(await times(100, (i) => own.pay(mistakes[i % 10]))),
+        tally((await times(100, (i) => own.pay(mistakes[i % 10]))).map(asBooked)),
       );
       const own = {
         sharedName: await pay({ ...cards, name: 'ledger.bank.example' }),
@@ -481,7 +483,7 @@ scene(
     const seen = [];
     for (const user of await usersOf(defer, judge, { addresses })) {
       const answers = await times(20_000, () => user.pay());
-      const booked = tally(answers.map((one) => one.replace('exists', 'created')));
+      const booked = tally(answers.map(asBooked));
       seen.push([user, { answers: booked, debits: await user.debits() }] as const);
     }
     return seen;

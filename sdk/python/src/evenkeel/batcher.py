@@ -17,6 +17,9 @@ from .v1 import ledger_pb2 as pb
 # So many batches may be without any answer. One counts as such for _FRESH_S at most.
 _FRESH_MAX = 2
 _FRESH_S = 0.05
+# A batch of this size takes all their places, unless it is full. Otherwise the first callers
+# that come back from a large batch would each get a call of their own.
+_LARGE = 16
 # Beyond this many batches, as while a unit is down, the rest of the oldest goes with the next.
 _OPEN_MAX = 256
 # A transfer takes its own size, and at most _TRANSFER_BYTES more in a request.
@@ -94,7 +97,8 @@ class Batcher:
                 self.queue.pop(entry, None)
             batch = _Batch(self, entries)
             self.open[batch] = None
-            self.fresh += 1
+            batch.places = _FRESH_MAX if len(entries) >= _LARGE and not self.queue else 1
+            self.fresh += batch.places
             batch.freshness = asyncio.get_running_loop().call_later(_FRESH_S, batch.make_room)
 
 
@@ -105,6 +109,7 @@ class _Batch(Call):
         # The server numbers these from 0 in each try.
         self.entries = entries
         self.freshness: asyncio.TimerHandle | None = None
+        self.places = 0
         self._batcher = batcher
         self._first_waiting = 0
         for entry in entries:
@@ -163,7 +168,7 @@ class _Batch(Call):
         if self.freshness is not None:
             self.freshness.cancel()
             self.freshness = None
-            self._batcher.fresh -= 1
+            self._batcher.fresh -= self.places
             self._batcher.flush_soon()
 
     def is_complete(self) -> bool:

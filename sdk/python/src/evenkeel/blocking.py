@@ -2,7 +2,6 @@
 
 import asyncio
 import copy
-import functools
 import os
 import threading
 from collections.abc import AsyncGenerator, Awaitable, Generator, Iterable, Sequence
@@ -13,20 +12,13 @@ from google.protobuf.message import Message
 
 from .client import AsyncClient, Response
 from .errors import invalid
+from .loop_thread import thread_of
 from .options import Options, with_defaults
 from .records import Account, Booking, Result, Transfer
 from .v1 import ledger_pb2 as pb
 
 _T = TypeVar("_T")
 _TRACE: ContextVar[str | None] = ContextVar("traceparent", default=None)
-
-
-@functools.cache
-def _loop_of(_pid: int) -> asyncio.AbstractEventLoop:
-    """The blocking clients of a process share one thread."""
-    loop = asyncio.new_event_loop()
-    threading.Thread(target=loop.run_forever, name="evenkeel-client", daemon=True).start()
-    return loop
 
 
 class Client:
@@ -45,7 +37,7 @@ class Client:
         ).start()
         self._client = AsyncClient(addresses, **options)
         self._pid = os.getpid()
-        self._loop = _loop_of(self._pid)
+        self._thread = thread_of(self._pid)
 
     def with_timeout(self, seconds: float) -> Self:
         view = copy.copy(self)
@@ -100,12 +92,7 @@ class Client:
             _TRACE.set(trace)
             return await work
 
-        future = asyncio.run_coroutine_threadsafe(traced(), self._loop)
-        try:
-            return future.result()
-        finally:
-            # An interrupt ends the call too.
-            future.cancel()
+        return self._thread.run(traced())
 
     def _each(self, items: AsyncGenerator[_T, None]) -> Generator[_T]:
         try:
@@ -113,4 +100,4 @@ class Client:
                 yield item
         finally:
             # The garbage collector may come here on the loop's own thread, so this must not wait.
-            asyncio.run_coroutine_threadsafe(items.aclose(), self._loop)
+            asyncio.run_coroutine_threadsafe(items.aclose(), self._thread.loop)

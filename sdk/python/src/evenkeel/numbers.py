@@ -35,8 +35,10 @@ def new_id() -> int:
     Ids ascend. Store one before its first use, so that it can be sent again after a crash.
     """
     now = time.time_ns() // 1_000_000 << 80
+    # Drawing lets other threads run. Under the lock, they would all queue up behind it.
+    drawn = now | secrets.randbits(80) if now > _IDS.last else 0
     with _IDS.lock:
-        _IDS.last = now | secrets.randbits(80) if now > _IDS.last else _IDS.last + 1
+        _IDS.last = drawn if now > _IDS.last else _IDS.last + 1
         return _IDS.last
 
 

@@ -25,6 +25,12 @@ final class Batcher {
 
   private static final long FRESH_MS = 50;
 
+  /**
+   * A batch of this size takes all their places, unless it is full. Otherwise the first callers
+   * that come back from a large batch would each get a call of their own.
+   */
+  private static final int LARGE = 16;
+
   /** Beyond this many, as while a unit is down, the rest of the oldest goes with the next. */
   private static final int OPEN_MAX = 256;
 
@@ -74,7 +80,8 @@ final class Batcher {
       }
       Batch batch = new Batch(entries);
       open.add(batch);
-      fresh += 1;
+      batch.places = entries.size() >= LARGE && queue.isEmpty() ? FRESH_MAX : 1;
+      fresh += batch.places;
       batch.freshness = servers.after(FRESH_MS, batch::makeRoom);
       batch.start();
     }
@@ -89,6 +96,7 @@ final class Batcher {
     private List<Entry> entries;
 
     private int unanswered;
+    private int places;
     private Future<?> freshness;
 
     Batch(List<Entry> entries) {
@@ -198,7 +206,7 @@ final class Batcher {
       if (freshness != null) {
         freshness.cancel(false);
         freshness = null;
-        fresh -= 1;
+        fresh -= places;
         flushSoon();
       }
     }
