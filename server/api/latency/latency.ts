@@ -7,6 +7,8 @@ export const SLOW_LINES_BURST = 100;
 export const SLOW_LINES_PER_SECOND = 10;
 /** A batch with more traces takes several lines. */
 const SLOW_TRACES_PER_LINE = 100;
+/** A client asks again after these, so its payment may be slow although no try is. */
+const RETRIED = /^(outcome_unknown|unavailable|overloaded|disk_full|cancelled|rights_unknown)$/;
 
 /** A unary call, or transfers of a stream that were booked together. Times are those of `performance.now`. */
 export interface TimedRequest {
@@ -17,7 +19,7 @@ export interface TimedRequest {
   readonly count: number;
   /** This is `ok`, or the error's code. */
   readonly outcome: string;
-  /** These two are asked only for a request that is logged. */
+  /** These two are asked only for a request that is slow or has failed. */
   firstId(): string | undefined;
   traceparents(): readonly (string | undefined)[];
 }
@@ -36,7 +38,7 @@ export class Latency {
 
   /** With a `slowMs` of 0 nothing is logged. */
   constructor(slowMs = 0, log: LogLine = () => {}) {
-    this.#slowMs = slowMs || Number.POSITIVE_INFINITY;
+    this.#slowMs = slowMs;
     this.#log = log;
   }
 
@@ -48,7 +50,10 @@ export class Latency {
       this.requests.set(method, histogram);
     }
     histogram.add(nowMs - arrivedMs, count);
-    if (nowMs - arrivedMs < this.#slowMs) return;
+    const isSlow = nowMs - arrivedMs >= this.#slowMs;
+    const isRetried =
+      outcome !== 'ok' && RETRIED.test(outcome) && request.traceparents().some(isTraceparent);
+    if (this.#slowMs === 0 || !(isSlow || isRetried)) return;
     const earned = ((nowMs - this.#refilledMs) * SLOW_LINES_PER_SECOND) / 1_000;
     this.#linesLeft = Math.min(SLOW_LINES_BURST, this.#linesLeft + earned);
     this.#refilledMs = nowMs;
@@ -68,7 +73,11 @@ export class Latency {
     // The lines of a large batch are paid for afterwards, so that none of its traces is missing.
     do {
       const traceparent = traces.splice(0, SLOW_TRACES_PER_LINE).join(' ');
-      this.#log('warn', 'slow request', { ...fields, traceparent, suppressed: this.#suppressed });
+      this.#log('warn', isSlow ? 'slow request' : 'failed try', {
+        ...fields,
+        traceparent,
+        suppressed: this.#suppressed,
+      });
       this.#suppressed = 0;
       this.#linesLeft -= 1;
     } while (traces.length > 0);

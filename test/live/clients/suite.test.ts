@@ -166,6 +166,7 @@ const brief = (answer: string) => answer.split(' ').slice(0, 2).join(' ');
 const asBooked = (answer: string) => answer.replace('exists', 'created');
 const tally = (answers: readonly string[]) =>
   Object.fromEntries([...Map.groupBy(answers, brief)].map(([key, all]) => [key, all.length]));
+const trace = () => `00-${randomBytes(16).toString('hex')}-${randomBytes(8).toString('hex')}-01`;
 const times = <Item>(count: number, make: (i: number) => Promise<Item>) =>
   Promise.all(Array.from({ length: count }, (_, i) => make(i)));
 
@@ -620,6 +621,30 @@ scene(
 );
 
 scene(
+  'a payment that is slow by its retries is found in the log too',
+  { paid: 'true created', logged: 'failed try' },
+  async (defer) => {
+    const overrides = { limits: { slowRequestMs: 3_600_000 } };
+    const { cluster, judge, addresses } = await start(defer, { overrides });
+    const users = await usersOf(defer, judge, { addresses: addresses.slice(0, 1), traces: 1 });
+    const traces = new Map(users.map((user) => [user, trace()]));
+    const lineOf = (user: User) =>
+      readFileSync(cluster.server(1).logFile, 'utf8')
+        .split('\n')
+        .find((line) => line.includes(traces.get(user)!));
+    for (const server of [2, 3]) cluster.kill(server, 'SIGSTOP');
+    const paid = each(users, (user) => user.pay({ trace: traces.get(user) }));
+    await until('the lines', WAIT_MS, () => users.every(lineOf)).finally(() => {
+      for (const server of [2, 3]) cluster.kill(server, 'SIGCONT');
+    });
+    return (await paid).map(([user, own]) => [
+      user,
+      { paid: asBooked(own), logged: JSON.parse(lineOf(user)!).msg },
+    ]);
+  },
+);
+
+scene(
   'a slow payment is found in the log by its trace id, also in a batch',
   { missing: [], chain: 'Ledger/CreateTransfers', first: true, waitedForCommit: true },
   async (defer) => {
@@ -628,8 +653,6 @@ scene(
     const users = await usersOf(defer, judge, { addresses: addresses.slice(0, 1), traces: 1 });
     for (const user of users) await user.pay();
     await cluster.addLinks([{ from: '*', to: '*', delayMs: 130 }]);
-    const trace = () =>
-      `00-${randomBytes(16).toString('hex')}-${randomBytes(8).toString('hex')}-01`;
     return each(users, async (user) => {
       const [traces, ids] = [Array.from({ length: 21 }, trace), Array.from({ length: 20 }, id)];
       const [a, b] = user.accounts;
