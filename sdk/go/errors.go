@@ -156,7 +156,7 @@ func (f *failure) pushback() time.Duration {
 // servers lists those that have the unit which this one lacks.
 func (f *failure) servers() (addresses []string) {
 	for address := range strings.SplitSeq(first(f.trailers, "evenkeel-servers"), ",") {
-		if addressForm.MatchString(address) && len(addresses) < 8 {
+		if isAddress(address) && len(addresses) < 8 {
 			addresses = append(addresses, address)
 		}
 	}

@@ -85,7 +85,7 @@ func ParseAmount(text string, scale int) (*big.Int, error) {
 	whole, decimals, _ := strings.Cut(text, ".")
 	decimals = strings.TrimRight(decimals, "0")
 	if !amountForm.MatchString(text) || len(decimals) > scale {
-		return nil, invalid("amount: %q, must be 0 or more, with at most %d decimals", text, scale)
+		return nil, invalid("amount: %q, must be written as 12.5, without a sign and with at most %d decimals", text, scale)
 	}
 	amount, _ := new(big.Int).SetString(whole+decimals+strings.Repeat("0", scale-len(decimals)), 10)
 	if _, err := amountBytes(amount); err != nil {

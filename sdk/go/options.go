@@ -9,6 +9,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -41,7 +42,7 @@ type Promotion struct {
 }
 
 var (
-	addressForm = regexp.MustCompile(`^(\[[0-9a-fA-F:.]+]|[\w.-]+):[1-9]\d{0,4}$`)
+	addressForm = regexp.MustCompile(`^(\[[0-9a-fA-F:.]+]|[\w.-]+):([1-9]\d{0,4})$`)
 	clusterForm = regexp.MustCompile(`^([0-9a-f]{32})?$`)
 	traceForm   = regexp.MustCompile(`^[0-9a-f-]{55}$`)
 )
@@ -74,7 +75,7 @@ func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 }
 
 func (o Options) checked() (Options, error) {
-	isBad := func(address string) bool { return !addressForm.MatchString(address) }
+	isBad := func(address string) bool { return !isAddress(address) }
 	switch {
 	case len(o.Addresses) == 0 || slices.ContainsFunc(o.Addresses, isBad):
 		return o, invalid("Addresses: %q, must be at least one host:port", o.Addresses)
@@ -103,4 +104,13 @@ func (o *Options) traceOf(ctx context.Context) string {
 		}
 	}
 	return ""
+}
+
+func isAddress(text string) bool {
+	parts := addressForm.FindStringSubmatch(text)
+	if parts == nil {
+		return false
+	}
+	_, err := strconv.ParseUint(parts[2], 10, 16)
+	return err == nil
 }

@@ -7,7 +7,7 @@ from contextlib import aclosing, suppress
 
 from .connection import Headers, Servers, TryFailedError
 from .errors import CLOSED, Failure
-from .options import ADDRESS
+from .options import is_address
 
 
 class Call:
@@ -77,7 +77,7 @@ class Call:
                     continue
                 is_final = self._token_refusals > count
             others = failure.trailers.get("evenkeel-servers", "").split(",")
-            named = named[1:] if named else list(filter(ADDRESS.fullmatch, others))[:8]
+            named = named[1:] if named else list(filter(is_address, others))[:8]
             pause_s = 0.0
             if not named:
                 at, self._failures = at + 1, self._failures + 1

@@ -9,7 +9,7 @@ from dataclasses import replace
 import grpc
 
 from .errors import EvenkeelError, Failure, invalid
-from .options import ADDRESS, Options, Promotion
+from .options import Options, Promotion, is_address
 
 Headers = Sequence[tuple[str, str]]
 
@@ -33,7 +33,7 @@ class TryFailedError(Exception):
 
 class Servers:
     def __init__(self, addresses: Sequence[str], options: Options) -> None:
-        if not addresses or not all(map(ADDRESS.fullmatch, addresses)):
+        if not addresses or not all(map(is_address, addresses)):
             raise invalid(f"addresses: {addresses!r}, must be a list of at least one host:port")
         self.addresses = list(addresses)
         self.options = options

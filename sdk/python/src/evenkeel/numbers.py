@@ -56,7 +56,8 @@ def amount(value: Decimal | str, scale: int) -> int:
     text = f"{value:f}" if isinstance(value, Decimal) else value
     found = isinstance(text, str) and re.fullmatch(r"([0-9]{1,39})(?:\.(?=.)([0-9]*?)0*)?", text)
     if not found or len(found[2] or "") > scale:
-        raise invalid(f"amount: {value!r}, must be 0 or more, with at most {scale} decimals")
+        form = f"a Decimal or a text such as '12.5', of 0 or more, with at most {scale} decimals"
+        raise invalid(f"amount: {value!r}, must be {form}")
     return checked("amount", int(found[1] + (found[2] or "").ljust(scale, "0")))
 
 

@@ -11,7 +11,7 @@ import grpc
 
 from .errors import invalid
 
-ADDRESS = re.compile(r"(\[[0-9a-fA-F:.]+]|[\w.-]+):[1-9]\d{0,4}")
+_ADDRESS = re.compile(r"(\[[0-9a-fA-F:.]+]|[\w.-]+):[1-9]\d{0,4}")
 
 
 @dataclass(frozen=True)
@@ -82,6 +82,10 @@ def with_defaults(given: Options) -> Options:
     for name in ("timeout", "silence_timeout", "max_pending"):
         positive(name, options[name])
     return options
+
+
+def is_address(text: str) -> bool:
+    return _ADDRESS.fullmatch(text) is not None and int(text.rpartition(":")[2]) < 2**16
 
 
 def positive(name: str, value: float) -> float:

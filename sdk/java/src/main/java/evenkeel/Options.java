@@ -136,7 +136,8 @@ public final class Options {
   }
 
   static boolean isAddress(String text) {
-    return text.matches("(\\[[0-9a-fA-F:.]+]|[\\w.-]+):[1-9]\\d{0,4}");
+    return text.matches("(\\[[0-9a-fA-F:.]+]|[\\w.-]+):[1-9]\\d{0,4}")
+        && Integer.parseInt(text.substring(text.lastIndexOf(':') + 1)) < 1 << 16;
   }
 
   static Duration positive(String name, Duration value) {
