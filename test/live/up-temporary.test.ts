@@ -1,12 +1,13 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { accountId, id, pending } from '../../client/index.ts';
+import { id, pending } from '../../client/index.ts';
 import { control } from '../../live/cluster/control-client.ts';
 import { until } from '../../live/until.ts';
 import { checkConfig } from '../../server/system/config/config.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, EVENKEEL, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
+import { idIn } from './support/placed-accounts.ts';
 import { serversIn } from './support/processes.ts';
 
 const WAIT_MS = 90_000;
@@ -23,7 +24,7 @@ async function up(program?: readonly string[]) {
 
 test('a test moves the clock past a hold, and to the end of a month', async () => {
   const { ready, advance, client } = await up();
-  const [a, b] = [accountId(), accountId()];
+  const [a, b] = [await idIn(client, 1), await idIn(client, 2)];
   await client.createAccounts([a, b].map((one) => ({ id: one, ledger: 978, code: 1 })));
   const payment = {
     id: id(),
@@ -33,13 +34,15 @@ test('a test moves the clock past a hold, and to the end of a month', async () =
     ledger: 978,
     code: 1,
   };
-  await client.transfer({ ...pending(payment), timeout: 604_800 });
   const held = async () =>
     (await client.lookupAccounts([a, b])).map((one) => one.debitsPending + one.creditsPending);
-  await advance({ seconds: 600_000 });
-  expect(await held()).toEqual([5n, 5n]);
-  await advance({ seconds: 4_800 });
-  expect(await held()).toEqual([0n, 0n]);
+  for (let week = 0; week < 50; week += 1) {
+    await client.transfer({ ...pending(payment), id: id(), timeout: 604_800 });
+    await advance({ seconds: 600_000 });
+    expect(await held()).toEqual([5n, 5n]);
+    await advance({ seconds: 4_800 });
+    expect(await held()).toEqual([0n, 0n]);
+  }
 
   await advance({ to: '2090-01-30T12:00:00Z' });
   const terms = [{ product: 1, from: '2090-01-30', rate: '36%', dayCount: 'ACT/360' }];

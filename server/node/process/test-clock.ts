@@ -6,6 +6,8 @@ import type { ProcessParts } from './parts.ts';
 const LAST_MS = Date.UTC(2200, 0);
 const EXPIRY_MS_MAX = 60_000;
 const POLL_MS = 2;
+/** A crossing's age rests on another reading of the clock. */
+const SLACK_MS = 1_000;
 
 /** Moves the clock of a server for tests, and gives its time once all holds that are due have expired. */
 export async function advanceClock(
@@ -26,11 +28,23 @@ export async function advanceClock(
     );
   advanceWallClock(toMs - nowMs);
   const isDue = (deadline: bigint | null) => deadline !== null && deadline / 1_000_000n < toMs + 1;
+  await waitWhile(() => core.units.some(({ machine }) => isDue(machine.nextDeadline)));
+  // The payee's unit hears of an expiry by a crossing. Those of later transfers don't count.
+  const expiredMs = wallMs();
+  await waitWhile(() =>
+    core.units.some(
+      ({ openCrossings: { count, ageNs } }) =>
+        count > 0 && wallMs() - Number(ageNs) / 1e6 <= expiredMs + SLACK_MS,
+    ),
+  );
+  return new Date(wallMs()).toISOString();
+}
+
+async function waitWhile(isExpiring: () => boolean): Promise<void> {
   const untilMs = performance.now() + EXPIRY_MS_MAX;
-  while (core.units.some(({ machine }) => isDue(machine.nextDeadline))) {
+  while (isExpiring()) {
     if (performance.now() > untilMs)
       throw new Error('unavailable: the clock has moved, but holds are still expiring');
     await sleep(POLL_MS);
   }
-  return new Date(wallMs()).toISOString();
 }
