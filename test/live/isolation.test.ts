@@ -138,7 +138,13 @@ describe('on these servers', () => {
       Array.from({ length: 8_000 }, (_, i) => idIn(client, (i % UNITS) + 1)),
     );
     expectAllOk(await client.createAccounts(staff.map((id) => ({ id, ledger: EUR, code: 1 }))));
-    const indexes = async () => (await client.topology()).units.map((unit) => unit.commitIndex);
+    // A follower hears of a commit later, and would count the firm's funding among the payroll's entries.
+    const indexes = async () => {
+      const views = await Promise.all(clients.map((one) => one.topology()));
+      return views[0]!.units.map((_, i) =>
+        Math.max(...views.map(({ units }) => units[i]!.commitIndex)),
+      );
+    };
     const fewest = new Array<number>(UNITS).fill(Infinity);
     // Idle units write an entry now and then too, so the least of three payrolls counts.
     for (let month = 0; month < 3; month += 1) {
