@@ -61,7 +61,8 @@ export default defineConfig({
         },
       },
       { extends: true, test: { name: 'slow', include: SLOW, exclude: [...ELSEWHERE, ...LONG] } },
-      { extends: true, test: { name: 'long', include: LONG } },
+      // One of these mocks a module, which has no effect once an earlier file has loaded it.
+      { extends: true, test: { name: 'long', include: LONG, isolate: true } },
     ],
     // Processes, not threads: native addons and process-wide handlers stay apart.
     pool: 'forks',
