@@ -163,6 +163,8 @@ export const RuleVersion = {
   linkedBundles: 26,
   /** The registry can reserve a ledger for the bank. No rule of the ledger changes. */
   reservedLedgers: 26,
+  /** Leaders report the results of a bundle as they come. No rule of the ledger changes. */
+  partialResults: 26,
   /** This release can apply no newer rules. */
   last: 26,
 } as const;

@@ -83,9 +83,9 @@ it('answers a bundle without a transfer that has to wait, and that one later', a
     count,
     balances,
     done,
-    isBundle,
+    bundle,
   ) {
-    expect(isBundle).toBe(true);
+    expect(bundle).toBeDefined();
     return this.createTransfers(records, count, balances, (error, words) =>
       done(error, words.fill(0, RESULT_WORDS, 2 * RESULT_WORDS)),
     );

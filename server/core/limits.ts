@@ -205,6 +205,11 @@ export const RESEND_ANSWER_TIMES = 5;
 export const RESEND_MS_MIN = 1_000;
 export const RESEND_MS_MAX = 20_000;
 /**
+ * A bundle keeps all its memory until its last result. What is open this long after its first one
+ * goes on in smaller requests.
+ */
+export const PARTIAL_MS_MAX = 5_000;
+/**
  * A server without a copy of the unit waits only this long for a leader that is out of touch, and
  * then asks the unit's other servers.
  */

@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../ledger/layout.ts';
 import { slotOf } from '../../ledger/slot.ts';
+import { RELEASE } from '../../server/core/release.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import { World } from '../world/world.ts';
@@ -17,8 +18,9 @@ export class LinkedUnits {
   /** The account of unit 1 comes first. */
   readonly accounts: readonly number[];
 
-  constructor(seed: number, units: number) {
+  constructor(seed: number, units: number, release = RELEASE) {
     this.world = new World({ seed, units });
+    for (const host of this.world.hosts) host.release = release;
     this.world.start();
     const owners = () => this.world.host(1).server!.registry.slotOwners;
     this.until(() => owners() !== null);

@@ -10,6 +10,7 @@ import { detailOfLoanTransfer } from './loan-log.ts';
 
 /** So many lines share a sync. The log takes only WRITES_WAITING_MAX at once from a caller. */
 const LINES_TOGETHER = 128;
+const NO_WORDS = new Uint32Array(0);
 const STATUS_NAMES = new Map<number, string>(
   Object.entries(TransferStatus).map(([name, status]) => [status, name]),
 );
@@ -17,7 +18,7 @@ const STATUS_NAMES = new Map<number, string>(
 /**
  * Calls `create` for a request of transfers. Each one that sets or lifts a block, or books a decision
  * on a loan, is first written to the access log, and again with its outcome, like an administrative
- * call. The lines have no note.
+ * call. The lines have no note. `partial` gives the results that a bundle has had before its end.
  */
 export function withDecisionsLogged(
   caller: Caller,
@@ -25,6 +26,7 @@ export function withDecisionsLogged(
   count: number,
   done: GatewayDone,
   create: (done: GatewayDone) => RequestHandle,
+  partial: () => Uint32Array = () => NO_WORDS,
 ): RequestHandle {
   const rights = caller.lastRights;
   const mayBlock = rights.roles.has('compliance');
@@ -50,19 +52,19 @@ export function withDecisionsLogged(
   };
   const beginning = write(events.map(() => 'begun'));
   let hasEnded = false;
-  const end = (outcomeOf: (event: number) => string): void => {
+  const end = (results: Uint32Array, otherwise: string): void => {
     if (hasEnded) return;
     hasEnded = true;
-    const outcomes = events.map(outcomeOf);
+    const statusOf = (i: number) => results[(i * results.length) / count + ResultWord.status]!;
+    const outcomes = events.map((i) => STATUS_NAMES.get(statusOf(i)) ?? otherwise);
     // What was done can't be refused any more, and the log tells of its own failure.
     const writeOutcomes = () => write(outcomes.slice(0, begun));
     beginning.then(writeOutcomes, writeOutcomes).catch(() => {});
   };
   const finish: GatewayDone = (error, results) => {
     if (hasEnded) return;
-    const statusOf = (i: number) => results[(i * results.length) / count + ResultWord.status]!;
     // A transfer of a bundle may have no result yet, and is then sent and logged again.
-    end((i) => error?.code ?? STATUS_NAMES.get(statusOf(i)) ?? 'repeated');
+    end(error === null ? results : partial(), error?.code ?? 'repeated');
     done(error, results);
   };
   let handle: RequestHandle | null = null;
@@ -70,11 +72,11 @@ export function withDecisionsLogged(
     () => {
       if (!hasEnded) handle = create(finish);
     },
-    (error: EvenkeelError) => finish(error, new Uint32Array(0)),
+    (error: EvenkeelError) => finish(error, NO_WORDS),
   );
   return {
     cancel: () => {
-      end(() => 'cancelled');
+      end(partial(), 'cancelled');
       handle?.cancel();
     },
   };

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { status } from '@grpc/grpc-js';
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TransferFlag } from '../../../ledger/layout.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { until, useTurnClock } from '../../../proto/testing/clock.ts';
@@ -20,7 +20,7 @@ const inUnit = (unit: number) =>
   );
 const [a, b] = inUnit(1) as [number, number];
 const [far] = inUnit(2) as [number];
-const CROSSES = { creditAccountId: [far] };
+const FROM_FAR = { debitAccountId: [far] };
 const ANY_ORDER = { anyOrder: true };
 
 beforeEach(() => useTurnClock(0));
@@ -53,8 +53,12 @@ function finish(call: RawCall): Promise<number | null> {
 const numbersOf = ({ answers }: RawCall) =>
   answers.map((bytes) => server.decode('CreateTransfersResponse', bytes).message ?? 0);
 
-it('books the messages of one read together where they need the same units', async () => {
-  const call = submit([1, 2, 3, 4, 5].map((id) => message(id, id % 2 === 0 ? CROSSES : {})));
+it('books the messages of one read together where they have the same debit unit', async () => {
+  const call = submit(
+    [1, 2, 3, 4, 5].map((id) =>
+      message(id, id % 2 === 0 ? FROM_FAR : { creditAccountId: [id === 3 ? far : b] }),
+    ),
+  );
   expect(await finish(call)).toBe(status.OK);
   expect(server.gateway.transferRequests.map(String)).toEqual(['1,3,5', '2,4']);
   expect([call.answers.length, server.timedWrites]).toEqual([5, 5]);
@@ -72,7 +76,6 @@ it.each([
   ['is linked', { flags: TransferFlag.linked }, {}],
   ['is imported', { flags: TransferFlag.imported }, {}],
   ['names no debit account', { flags: TransferFlag.voidPendingTransfer, debitAccountId: [] }, {}],
-  ['asks for balances', {}, { balances: true }],
 ])(
   'keeps a message that %s apart from its neighbours, and in its place',
   async (_, fields, options) => {
@@ -88,10 +91,20 @@ it.each([
   },
 );
 
+it.each([
+  ['asks for balances', {}, { balances: true }],
+  ['begins at its credit side', { flags: TransferFlag.balancingCredit }, {}],
+])('bundles by both units what %s', async (_, fields, options) => {
+  const special = (id: number, to: number) =>
+    message(id, { ...fields, creditAccountId: [to] }, options);
+  await finish(submit([message(1), special(2, b), special(3, far), special(4, b), message(5)]));
+  expect(server.gateway.transferRequests.map(String)).toEqual(['1,5', '2,4', '3']);
+});
+
 it('holds up no message for a unit that it does not need, or for a transfer that waits', async () => {
   server.gateway.holding = true;
   server.gateway.slowIds.add(2).add(3);
-  const call = submit([1, 2, 3, 4].map((id) => message(id, id === 1 ? CROSSES : {}, ANY_ORDER)));
+  const call = submit([1, 2, 3, 4].map((id) => message(id, id === 1 ? FROM_FAR : {}, ANY_ORDER)));
   await until(() => server.gateway.held.length === 2);
   server.gateway.release(1);
   expect(server.gateway.transferRequests.map(String)).toEqual(['1', '2,3,4', '2', '3']);
@@ -100,13 +113,75 @@ it('holds up no message for a unit that it does not need, or for a transfer that
   expect(numbersOf(call)).toEqual([3, 2]);
 });
 
+describe.each([
+  ['messages', (ids: number[]) => ids.map((id) => message(id, {}, ANY_ORDER))],
+  [
+    "a client's bundle",
+    (ids: number[]) => {
+      const transfers = ids.map((id) => ({
+        ...transfer(id),
+        debitAccountId: [a],
+        creditAccountId: [b],
+      }));
+      return [message(0, {}, { transfers, bundle: true })];
+    },
+  ],
+])('transfers that came as %s', (_, messagesOf) => {
+  /** The fake gateway's timestamps count up, so they tell whose result an answer has. */
+  const answeredOf = ({ answers }: RawCall) =>
+    answers.flatMap((bytes) => {
+      const {
+        message = 0,
+        messages,
+        results,
+      } = server.decode('CreateTransfersResponse', bytes) as {
+        message?: number;
+        messages?: number[];
+        results: { timestamp: number }[];
+      };
+      return results.map(({ timestamp }, i) => `${messages?.[i] ?? message}@${timestamp}`);
+    });
+  const begin = async () => {
+    server.gateway.holding = true;
+    server.gateway.slowIds.add(4);
+    const call = submit(messagesOf([1, 2, 3, 4, 5]));
+    await until(() => server.gateway.held.length === 1);
+    server.gateway.endEarly(0, 2, 3);
+    server.gateway.release(1);
+    await until(() => answeredOf(call).length === 3);
+    expect(server.gateway.transferRequests.map(String)).toEqual(['1,2,3,4,5', '4']);
+    return call;
+  };
+
+  it('are answered as they end, each once', async () => {
+    const call = await begin();
+    server.gateway.release(0);
+    expect(await finish(call)).toBe(status.OK);
+    expect(answeredOf(call)).toEqual(['0@1004', '2@1006', '3@1008', '1@1005', '4@1007']);
+  });
+
+  it('get no error once they have their answer', async () => {
+    const call = await begin();
+    server.gateway.fail(0, new EvenkeelError('unavailable', 'no quorum'));
+    expect([await finish(call), call.details]).toEqual([
+      status.UNAVAILABLE,
+      'message 1: no quorum',
+    ]);
+  });
+
+  it('are cancelled when the client leaves before the last', async () => {
+    (await begin()).stream.close(constants.NGHTTP2_CANCEL);
+    await until(() => server.gateway.cancelled === 1);
+  });
+});
+
 it.each([
   [{}, []],
   [{ 'evenkeel-drain': '1' }, [0]],
 ])('with the headers %o answers %o before a mistake ends the stream', async (headers, answered) => {
   server.gateway.holding = true;
   server.gateway.refusals.set(2, new EvenkeelError('unknown_ledger', 'no such ledger'));
-  const call = submit([message(1, CROSSES, ANY_ORDER), message(2, {}, ANY_ORDER)], headers);
+  const call = submit([message(1, FROM_FAR, ANY_ORDER), message(2, {}, ANY_ORDER)], headers);
   await until(() => server.gateway.transferRequests.length === 2);
   server.gateway.release(0);
   expect([await finish(call), numbersOf(call)]).toEqual([status.INVALID_ARGUMENT, answered]);
@@ -116,7 +191,7 @@ it('finishes a transfer that had begun and waits, though an earlier message is r
   server.gateway.holding = true;
   server.gateway.refusals.set(1, refusal('permission_denied', 'outside'));
   server.gateway.slowIds.add(2);
-  const call = submit([1, 2, 3].map((id) => message(id, id === 1 ? CROSSES : {}, ANY_ORDER)));
+  const call = submit([1, 2, 3].map((id) => message(id, id === 1 ? FROM_FAR : {}, ANY_ORDER)));
   await until(() => server.gateway.held.length === 2);
   server.gateway.holding = false;
   server.gateway.release(0, 1);
@@ -147,7 +222,7 @@ it('does not claim that nothing was done of a transfer that it has sent twice', 
 
 it('names the first message of a request that fails, after the answers before it', async () => {
   server.gateway.holding = true;
-  const call = submit([message(1), message(2, CROSSES), message(3), message(4, CROSSES)]);
+  const call = submit([message(1), message(2, FROM_FAR), message(3), message(4, FROM_FAR)]);
   await until(() => server.gateway.held.length === 2);
   server.gateway.fail(1, new EvenkeelError('unavailable', 'no quorum'));
   server.gateway.release(0);
@@ -184,7 +259,9 @@ it('cancels a shared request at the deadline', async () => {
 });
 
 it('counts each message that waits for admission, and reads no further', async () => {
-  const entering = vi.spyOn(Door.prototype, 'enter').mockReturnValue({ leave: () => {} });
+  const entering = vi
+    .spyOn(Door.prototype, 'enter')
+    .mockReturnValue({ leave: () => {}, shrink: () => {} });
   onTestFinished(() => entering.mockRestore());
   const one = message(1);
   const call = submit(Array.from({ length: 2 * STREAM_BUNDLED_MAX }, () => one));

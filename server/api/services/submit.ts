@@ -13,11 +13,17 @@ import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket, Asker } from '../../core/gateway/admission.ts';
-import type { GatewayDone, LedgerGateway, RequestHandle } from '../../core/gateway/api.ts';
+import type {
+  BundleProgress,
+  GatewayDone,
+  LedgerGateway,
+  RequestHandle,
+} from '../../core/gateway/api.ts';
 import {
   type BundlePart,
   hasResult,
   isAboutOne,
+  pickResults,
   routeOf,
   splitBundle,
 } from '../../core/gateway/bundle.ts';
@@ -25,7 +31,6 @@ import { joinTransfers, pickTransfers, RequestNotes } from '../../core/gateway/n
 import type { Slab } from '../../core/gateway/slab.ts';
 import { NOTED_REQUEST_BYTES_MAX } from '../../core/limits.ts';
 import { renewed } from '../../core/renewed.ts';
-import { concat } from '../../core/words.ts';
 import type { Allowance, Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
 import { isRefusal } from '../access/refusals.ts';
@@ -64,6 +69,10 @@ interface Arrival {
  * a client's bundle.
  */
 interface Pending extends BundlePart {
+  /** These three shrink when some transfers of a part end before the rest. `records` keeps all. */
+  count: number;
+  numbers: readonly number[];
+  bytes: number;
   readonly arrival: Arrival;
   /** It has taken this many bytes on the wire. */
   readonly cost: number;
@@ -82,6 +91,12 @@ interface Pending extends BundlePart {
 /** One request to the gateway. If it has several members, each is a message of one transfer. */
 interface Request {
   members: Pending[];
+  readonly cost: number;
+  /** It has begun with these numbers. Those at the indexes in `open` have not ended. */
+  numbers: readonly number[];
+  open: readonly number[];
+  /** The results so far of a shared request. */
+  results: Uint32Array;
   place: AdmissionTicket | null;
   /** This is set while the request is under way. */
   handle: RequestHandle | null;
@@ -193,14 +208,15 @@ export class SubmitStream {
     this.#received += isBundle ? count : 1;
     // A limited rate is met more evenly one by one.
     this.#offersBundles = allowance === null;
-    const route = count === 1 && allowance === null ? routeOf(records, 0, slotOwners) : null;
+    const route =
+      count === 1 && allowance === null ? routeOf(records, 0, slotOwners, balances) : null;
     if (route !== null) {
       const message = { records, count, numbers: [number] };
       this.#bundle(this.#add(message, shared, bytes.length), route);
       return;
     }
     const parts = isBundle
-      ? splitBundle(records, count, number, slotOwners, slab)
+      ? splitBundle(records, count, number, slotOwners, slab, balances)
       : [{ records, count, numbers: [number] }];
     // This message overtakes none that was read before it, and none overtakes it.
     this.#enterBundled();
@@ -223,6 +239,7 @@ export class SubmitStream {
       records,
       count,
       numbers,
+      bytes: records.byteLength,
       balances,
       anyOrder,
       cost,
@@ -270,12 +287,18 @@ export class SubmitStream {
 
   #enter(members: Pending[]): void {
     if (this.#closed || !this.#mayBegin(members[0]!)) return;
-    const request: Request = { members, place: null, handle: null, begunMs: null };
-    let cost = 0;
-    for (const member of members) {
-      member.request = request;
-      cost += member.cost;
-    }
+    const cost = members.reduce((sum, member) => sum + member.cost, 0);
+    const request: Request = {
+      members,
+      cost,
+      numbers: [],
+      open: [],
+      results: NO_WORDS,
+      place: null,
+      handle: null,
+      begunMs: null,
+    };
+    for (const member of members) member.request = request;
     this.#moreWaiting += members.length - 1;
     const begin = (place: AdmissionTicket) => this.#begin(request, place);
     request.place = this.#deps.door.enter(this.#asker, cost, begin, null);
@@ -302,16 +325,20 @@ export class SubmitStream {
       members.length === 1
         ? members[0]!
         : { records: joinTransfers(members, this.#deps.slab), count: members.length };
-    const { balances, begunBy } = members[0]!;
+    const { balances, begunBy, numbers } = members[0]!;
+    request.numbers = members.length === 1 ? numbers : members.map((member) => member.numbers[0]!);
+    request.open = request.numbers.map((_, i) => i);
     try {
       const gateway = begunBy ?? this.#caller.gateway();
       const done: GatewayDone = (error, words) => this.#answered(request, gateway, error, words);
-      const isBundle = isShared(request);
+      const bundle: BundleProgress | undefined = isShared(request)
+        ? (events, words) => this.#endSome(request, gateway, events, words)
+        : undefined;
+      const book = (then: GatewayDone) =>
+        gateway.createTransfers(records, count, balances, then, bundle, members.length);
       const create = (finish: GatewayDone) =>
-        withDecisionsLogged(this.#caller, records, count, finish, (then) =>
-          gateway.createTransfers(records, count, balances, then, isBundle, members.length),
-        );
-      request.handle = isBundle
+        withDecisionsLogged(this.#caller, records, count, finish, book, () => request.results);
+      request.handle = bundle
         ? create(done)
         : withChainRetries(this.#deps.lookups, 'lookupTransfers', { records, count }, done, create);
     } catch (error) {
@@ -330,27 +357,40 @@ export class SubmitStream {
     if (this.#closed) return;
     request.handle = null;
     this.#scheduleFlush();
-    const { members, place } = request;
+    const { members, place, open } = request;
     const first = members[0]!;
     if (isShared(request) && (isAboutOne(error) || isRefusal(error))) {
       // Nothing was begun, for the sake of one transfer that must fail alone.
-      const singles = members.length > 1 ? members : this.#split(first, NO_WORDS);
-      for (const single of singles) single.request = null;
+      const singles = this.#takeOut(request, open, NO_WORDS);
       place!.leave(false);
       this.#enterEach(singles);
     } else if (isRefusal(error)) {
       first.error = error;
       this.#refuse(error, first.numbers[0]!);
     } else if (error !== null || !isShared(request)) {
-      for (const member of members) this.#settle(member, error, words);
-      place!.leave(true, members.length);
-    } else {
-      const open =
-        members.length > 1 ? this.#settleEach(members, words) : this.#split(first, words);
-      for (const single of open) single.begunBy = gateway;
-      place!.leave(true, members.length > 1 ? members.length - open.length : 1);
-      this.#enterEach(open);
-    }
+      const rest = members.length > 1 ? open.map((event) => members[event]!) : members;
+      for (const member of rest) this.#settle(member, error, words);
+      place!.leave(true, rest.length);
+    } else this.#endSome(request, gateway, open, words);
+  }
+
+  /** These transfers of a shared request have ended in it. Those without a result go on alone. */
+  #endSome(
+    request: Request,
+    gateway: LedgerGateway,
+    events: readonly number[],
+    words: Uint32Array,
+  ): void {
+    if (this.#closed) return;
+    this.#scheduleFlush();
+    const { members, place, cost, numbers } = request;
+    request.results = words;
+    const singles = this.#takeOut(request, events, words);
+    for (const single of singles) single.begunBy = gateway;
+    const messages = Math.min(members.length, events.length - singles.length);
+    if (request.open.length === 0) place!.leave(messages > 0, messages);
+    else place!.shrink(Math.floor((cost * events.length) / numbers.length), messages);
+    this.#enterEach(singles);
   }
 
   #settle(pending: Pending, error: EvenkeelError | null, words: Uint32Array): void {
@@ -384,51 +424,57 @@ export class SubmitStream {
     });
   }
 
-  /** Answers each message that has a result, and returns the others. */
-  #settleEach(members: readonly Pending[], words: Uint32Array): Pending[] {
-    const stride = words.length / members.length;
-    return members.filter((member, i) => {
-      if (!hasResult(words, members.length, i)) return true;
-      this.#settle(member, null, words.subarray(i * stride, (i + 1) * stride));
-      return false;
-    });
+  /**
+   * Takes these transfers, which ascend, out of a shared request. Answers those that have a result in
+   * `words`, and returns each of the others as a message of its own.
+   */
+  #takeOut(request: Request, events: readonly number[], words: Uint32Array): Pending[] {
+    const { members, numbers } = request;
+    const stride = words.length / numbers.length;
+    const [finished, unfinished]: [number[], number[]] = [[], []];
+    for (const i of events)
+      (stride > 0 && hasResult(words, numbers.length, i) ? finished : unfinished).push(i);
+    request.open = without(request.open, events);
+    if (members.length === 1) return this.#split(request, finished, unfinished, words);
+    for (const i of finished)
+      this.#settle(members[i]!, null, words.subarray(i * stride, (i + 1) * stride));
+    return unfinished.map((i) => Object.assign(members[i]!, { request: null }));
   }
 
-  /**
-   * Answers together those transfers of a part of a client's bundle that have a result in `words`,
-   * and returns each of the others as a message of its own.
-   */
-  #split(part: Pending, words: Uint32Array): Pending[] {
-    const { records, numbers, cost, request } = part;
-    const lacksResult = (i: number) => words.length === 0 || !hasResult(words, numbers.length, i);
-    if (!numbers.some((_, i) => lacksResult(i))) {
+  /** Does that for a part of a client's bundle, whose finished transfers are answered together. */
+  #split(
+    request: Request,
+    finished: readonly number[],
+    unfinished: readonly number[],
+    words: Uint32Array,
+  ): Pending[] {
+    const { members, numbers, cost, open } = request;
+    const part = members[0]!;
+    if (finished.length === numbers.length) {
       this.#settle(part, null, words);
       return [];
     }
-    this.#waiting.delete(part);
-    this.#hasSplit = true;
-    this.#recordBytes -= records.byteLength;
-    const stride = words.length / numbers.length;
-    const resultsOf = (some: readonly number[]) =>
-      concat(some.map((i) => words.subarray(i * stride, (i + 1) * stride)));
-    const notes = RequestNotes.of(records, numbers.length);
-    const partOf = (some: readonly number[]) => {
-      const own = {
-        records: pickTransfers(records, notes, some, this.#deps.slab),
-        count: some.length,
-        numbers: some.map((i) => numbers[i]!),
-      };
-      return this.#add(
-        own,
-        { ...part, anyOrder: true },
-        Math.ceil((cost * some.length) / numbers.length),
-      );
+    const { slab } = this.#deps;
+    const pieceOf = (some: readonly number[], notes: RequestNotes | null): Pending => {
+      const records = pickTransfers(part.records, notes, some, slab);
+      const own = { records, count: some.length, numbers: some.map((i) => numbers[i]!) };
+      return this.#add(own, part, Math.ceil((cost * some.length) / numbers.length));
     };
-    const all = [...numbers.keys()];
-    const finished = all.filter((i) => !lacksResult(i));
-    if (finished.length > 0)
-      this.#settle(Object.assign(partOf(finished), { request }), null, resultsOf(finished));
-    return all.filter(lacksResult).map((i) => partOf([i]));
+    const bytesLeft = Math.floor((part.records.byteLength * open.length) / numbers.length);
+    this.#recordBytes -= part.bytes - bytesLeft;
+    part.bytes = bytesLeft;
+    part.count = open.length;
+    part.numbers = open.map((i) => numbers[i]!);
+    if (open.length === 0) this.#waiting.delete(part);
+    if (finished.length > 0) {
+      const piece = pieceOf(finished, null);
+      piece.request = request;
+      this.#settle(piece, null, pickResults(words, numbers.length, finished, slab));
+    }
+    if (unfinished.length === 0) return [];
+    this.#hasSplit = true;
+    const notes = RequestNotes.of(part.records, numbers.length);
+    return unfinished.map((i) => pieceOf([i], notes));
   }
 
   /** Nothing more is read meanwhile, so no message overtakes this one. */
@@ -508,7 +554,7 @@ export class SubmitStream {
 
   #sent(): void {
     if (this.#closed) return;
-    for (const { records } of this.#sending) this.#recordBytes -= records.byteLength;
+    for (const { bytes } of this.#sending) this.#recordBytes -= bytes;
     this.#sending = [];
     this.#writes += 1;
     if (this.#writes % RENEW_EVERY === 0) this.#waiting = renewed(this.#waiting);
@@ -581,8 +627,15 @@ export class SubmitStream {
 }
 
 /** True if the request holds transfers that have nothing to do with each other. */
-function isShared({ members }: Request): boolean {
-  return members.length > 1 || members[0]!.numbers.length > 1;
+function isShared({ numbers }: Request): boolean {
+  return numbers.length > 1;
+}
+
+/** Both lists ascend, and the first holds all of the second. */
+function without(all: readonly number[], some: readonly number[]): number[] {
+  const rest: number[] = [];
+  for (let i = 0; i < all.length; i += 1) if (all[i] !== some[i - rest.length]) rest.push(all[i]!);
+  return rest;
 }
 
 function isOpen({ response, error }: Pending): boolean {

@@ -34,7 +34,7 @@ function setUp(atOnce: number, quantum = 1) {
   const answer = (...names: string[]) => {
     for (const name of names) places.get(name)!.leave(true);
   };
-  return { clock, admission, begun, refused, enter, answer };
+  return { clock, admission, begun, refused, enter, answer, places };
 }
 
 describe('requests at a server that has more to do than it can', () => {
@@ -125,4 +125,15 @@ describe('requests at a server that has more to do than it can', () => {
     enter('b', '5');
     expect(begun).toContain('5');
   });
+});
+
+it('gives others the room of a part that has ended, and the rest when its request ends', () => {
+  const { admission, begun, enter, answer, places } = setUp(4);
+  enter('a', 'bundle', 4);
+  for (const name of ['1', '2', '3', '4', '5']) enter('a', name);
+  places.get('bundle')!.shrink(3, 3);
+  expect(begun).toEqual(['bundle', '1', '2', '3']);
+  answer('bundle');
+  admission.step();
+  expect(begun).toEqual(['bundle', '1', '2', '3', '4']);
 });

@@ -39,11 +39,13 @@ export interface AdmissionTicket {
    * duration counts as an answer time, for each of the `messages` that were bundled in it.
    */
   leave(answered: boolean, messages?: number): void;
+  /** A part of this cost has ended, in which so many `messages` were answered. The rest goes on. */
+  shrink(cost: number, messages: number): void;
 }
 
 interface Entry extends AdmissionTicket {
   readonly share: Share;
-  readonly cost: number;
+  cost: number;
   readonly begin: (place: AdmissionTicket) => void;
   readonly refuse: ((error: EvenkeelError) => void) | null;
   readonly enteredMs: number;
@@ -133,6 +135,7 @@ export class Admission {
       state: 'waiting',
       begunMs: 0,
       leave: (answered, messages = 1) => this.#leave(entry, answered, messages),
+      shrink: (part, messages) => this.#shrink(entry, part, messages),
     };
     if (this.#needsNoTurn(entry)) this.#begin(entry, 'underWay', nowMs);
     else if (this.#fitsReserve(entry)) this.#begin(entry, 'inReserve', nowMs);
@@ -311,18 +314,31 @@ export class Admission {
     }
   }
 
+  #noteAnswer({ state, enteredMs, begunMs }: Entry, cost: number, messages: number): void {
+    const nowMs = this.#options.nowMs();
+    this.#options.onAnswered?.(nowMs - enteredMs, messages);
+    if (state === 'waiting' || state === 'inReserve') return;
+    this.#pace.answered(state === 'overdue' ? 0 : cost, this.#costUnderWay, nowMs - begunMs, nowMs);
+  }
+
+  #shrink(entry: Entry, cost: number, messages: number): void {
+    if (entry.state === 'left') return;
+    invariant(entry.state !== 'waiting' && cost <= entry.cost, 'a part ends that has not begun');
+    if (messages > 0) this.#noteAnswer(entry, cost, messages);
+    entry.cost -= cost;
+    entry.share.cost -= cost;
+    if (this.#begun.has(entry)) this.#countBegun(entry, -cost);
+    this.#next();
+  }
+
   #leave(entry: Entry, answered: boolean, messages: number): void {
     const { state, queue, cost } = entry;
     if (state === 'left') return;
     entry.share.cost -= cost;
-    if (answered) this.#options.onAnswered?.(this.#options.nowMs() - entry.enteredMs, messages);
+    if (answered) this.#noteAnswer(entry, cost, messages);
     if (state === 'waiting') {
       queue!.entries = queue!.entries.filter((other) => other !== entry);
       this.#countWaiting(entry, -1);
-    } else if (answered && state !== 'inReserve') {
-      const nowMs = this.#options.nowMs();
-      const used = state === 'overdue' ? 0 : cost;
-      this.#pace.answered(used, this.#costUnderWay, nowMs - entry.begunMs, nowMs);
     }
     this.#release(entry);
     entry.state = 'left';

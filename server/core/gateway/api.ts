@@ -15,17 +15,19 @@ export interface Gateway {
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle;
   /**
    * The notes of the transfers follow their records (noted-records.ts). The result has
-   * RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`. The transfers of a
-   * bundle have different callers, so none waits for another's result: those that would have to
-   * wait have the status 0, and must be sent again one by one. If each has come in a message of its
-   * own, `messages` is their count, by which the request is counted and limited.
+   * RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`.
+   *
+   * The transfers of a `bundle` have one route (bundle.ts) and different callers, so none waits for
+   * another's result: those that would have to wait have the status 0, and must be sent again one by
+   * one. If each has come in a message of its own, `messages` is their count, by which the request is
+   * counted and limited.
    */
   createTransfers(
     records: Uint32Array,
     count: number,
     balances: boolean,
     done: GatewayDone,
-    isBundle?: boolean,
+    bundle?: BundleProgress,
     messages?: number,
   ): RequestHandle;
   /**
@@ -162,6 +164,11 @@ export type NotesDone = Done<RowNotes>;
 export type Done<Answer> = (error: EvenkeelError | null, answer: Answer) => void;
 export type TrialBalanceDone = Done<TrialBalance | null>;
 export type GatewayDone = Done<Uint32Array>;
+/**
+ * These transfers of a bundle have ended before the rest. `results` has room for all. What the request
+ * ends with, be it an error, does not concern them.
+ */
+export type BundleProgress = (ended: readonly number[], results: Uint32Array) => void;
 export type StatementsDone = Done<readonly StatementPage[]>;
 /** The next page goes on at `nextPageToken`, which is empty after the last page. */
 export type PageDone = (

@@ -420,7 +420,7 @@ export class EventRequest implements RequestHandle {
  * `mayBeDone` says that other units, or an earlier try, may have done a part. With the same ids the
  * request can be sent again.
  */
-function diskFull(unit: number, mayBeDone: boolean): EvenkeelError {
+export function diskFull(unit: number, mayBeDone: boolean): EvenkeelError {
   const known = mayBeDone ? '' : ': nothing is booked';
   return new EvenkeelError(
     'disk_full',

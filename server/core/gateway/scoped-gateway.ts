@@ -19,7 +19,14 @@ import type {
   TransferQuery,
 } from '../reads/query.ts';
 import { concat } from '../words.ts';
-import type { GatewayDone, LedgerGateway, PageDone, RequestHandle, StatementsDone } from './api.ts';
+import type {
+  BundleProgress,
+  GatewayDone,
+  LedgerGateway,
+  PageDone,
+  RequestHandle,
+  StatementsDone,
+} from './api.ts';
 import {
   eventsToLookUp,
   isBarredAccount,
@@ -100,7 +107,7 @@ export class ScopedGateway implements LedgerGateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
-    isBundle = false,
+    bundle?: BundleProgress,
     messages = 1,
   ): RequestHandle {
     if (balances && !this.#rights.roles.has('reader')) {
@@ -110,7 +117,7 @@ export class ScopedGateway implements LedgerGateway {
     if (lacking !== null)
       return refused(done, this.#denied(`transfers[${lacking.event}].flags`, lacking.what));
     const book = () =>
-      this.#gateway.createTransfers(records, count, balances, done, isBundle, messages);
+      this.#gateway.createTransfers(records, count, balances, done, bundle, messages);
     const create = mayBeBarred(this.#rights)
       ? () => this.#unlessBarred(records, count, done, book)
       : book;

@@ -102,6 +102,11 @@ export const RequestKind = {
   /** The body is a query of reads/old-notes.ts. */
   oldNotes: 25,
   /**
+   * Proposes one sub-batch, and asks for partial results. Once the sender has some, it repeats the
+   * request without a body, so that nothing is tried again whose caller has its answer.
+   */
+  bundle: 26,
+  /**
    * Asks the registry to add a ledger. The body is the ledger; the answer is a LedgerOutcome and
    * the ledger that is there (registry/request.ts).
    */
@@ -153,6 +158,8 @@ export const ReplyOutcome = {
   overloaded: 3,
   /** Nothing was done, because the leader's disk is full and no other server could take over. */
   diskFull: 4,
+  /** The body holds a bundle's results so far, with `crossing_opened` for the rest. More follows. */
+  partial: 5,
 } as const;
 
 /** A reply of outcome `done` answers one ref; any other answers `count` consecutive refs alike. */

@@ -30,6 +30,7 @@ import {
   ANSWER_MS_AT_FIRST,
   DISK_FULL_MS_MAX,
   OUT_OF_TOUCH_ANSWER_MS,
+  PARTIAL_MS_MAX,
   REFUSED_MS_MAX,
   REFUSED_MS_MIN,
   RESEND_ANSWER_TIMES,
@@ -45,7 +46,8 @@ import { type ReplyMessage, ReplyOutcome, RequestKind, type RequestMessage } fro
 
 /**
  * Called once with the answer and ReplyOutcome.done, or with diskFull if the caller asked to hear
- * of that; never called after cancel().
+ * of that; never called after cancel(). A bundle may get partial results first, and may then end
+ * with the outcome `unknown`.
  */
 export type RouterDone = (outcome: number, words: Uint32Array) => void;
 
@@ -82,7 +84,7 @@ export interface RouterOptions {
 interface PendingRequest extends SentRequest {
   readonly unit: number;
   readonly kind: number;
-  readonly words: Uint32Array;
+  words: Uint32Array;
   readonly done: RouterDone;
   /** The request may fail because the leader's disk is full. */
   readonly mayFail: boolean;
@@ -99,6 +101,8 @@ interface PendingRequest extends SentRequest {
   sentMs: number;
   sentTo: ServerId;
   tries: number;
+  /** The first partial results came at this time, or none have. */
+  partialMs: number | null;
 }
 
 interface UnitQueue {
@@ -113,6 +117,7 @@ interface UnitQueue {
 /** New leaders are looked for this often, and overdue requests that often. */
 const SCAN_MS = 5;
 const RESEND_SCAN_MS = 100;
+const NO_WORDS = new Uint32Array(0);
 
 /**
  * Takes requests to the leaders of units, and repeats them until they are answered. A leader that
@@ -176,6 +181,7 @@ export class Router {
       sentMs: 0,
       sentTo: 0,
       tries: 0,
+      partialMs: null,
       cancel: () => this.#cancel(pending),
     };
     this.#queue(unit).waiting.push(pending);
@@ -253,7 +259,8 @@ export class Router {
   ): void {
     invariant(outcome !== ReplyOutcome.done || count === 1, 'one result answers several requests');
     const { self } = this.#options;
-    const leader = outcome === ReplyOutcome.done ? 0 : this.#options.hint(request.unit);
+    const hasResults = outcome === ReplyOutcome.done || outcome === ReplyOutcome.partial;
+    const leader = hasResults ? 0 : this.#options.hint(request.unit);
     const reply: ReplyMessage = {
       type: 'reply',
       unit: request.unit,
@@ -292,11 +299,22 @@ export class Router {
       pending.mayBeDone ||= message.outcome === ReplyOutcome.unknown;
       // The request waits to be sent again, or another server has it by now.
       if (pending.state === 'waiting' || pending.sentTo !== from) continue;
-      if (message.outcome === ReplyOutcome.diskFull && this.#hasTriedLongEnough(pending)) {
+      if (message.outcome === ReplyOutcome.partial) {
+        pending.partialMs ??= this.#options.nowMs();
+        pending.words = NO_WORDS;
+        pending.done(ReplyOutcome.partial, words);
+      } else if (pending.partialMs !== null) this.#giveUp(pending);
+      else if (message.outcome === ReplyOutcome.diskFull && this.#hasTriedLongEnough(pending)) {
         this.#end(pending);
         pending.done(ReplyOutcome.diskFull, words);
       } else this.#refused(pending, message);
     }
+  }
+
+  /** Only its sender knows which transfers of a bundle with partial results may be tried again. */
+  #giveUp(pending: PendingRequest): void {
+    this.#cancel(pending);
+    pending.done(ReplyOutcome.unknown, NO_WORDS);
   }
 
   /**
@@ -388,6 +406,9 @@ export class Router {
     if (changed.size === 0 && now < this.#resendScanDueMs) return;
     this.#resendScanDueMs = now + RESEND_SCAN_MS;
     this.#sent = renewed(this.#sent);
+    for (const pending of this.#sent.values()) {
+      if (now - (pending.partialMs ?? now) >= PARTIAL_MS_MAX) this.#giveUp(pending);
+    }
     this.#forgetSilentLeaders(now, changed);
     this.#resend(
       (pending) =>
@@ -443,7 +464,8 @@ export class Router {
     for (const pending of queue.waiting) {
       if (pending.state === 'ended') continue;
       if (pending.dueMs > now) later.push(pending);
-      else if (pending.kind === RequestKind.propose) proposals.push(pending);
+      else if (pending.kind === RequestKind.propose || pending.kind === RequestKind.bundle)
+        proposals.push(pending);
       else this.#sendNow(queue.unit, to, [pending], now);
     }
     queue.waiting = later;
@@ -453,10 +475,11 @@ export class Router {
     let from = 0;
     let bytes = 0;
     for (let i = 0; i < proposals.length; i += 1) {
-      const { words, ref } = proposals[i]!;
+      const { kind, words, ref } = proposals[i]!;
       bytes += words.byteLength;
       const next = proposals[i + 1];
-      const isNext = next?.ref === (ref! + 1) >>> 0;
+      const isNext =
+        kind === RequestKind.propose && next?.kind === kind && next.ref === (ref! + 1) >>> 0;
       if (isNext && bytes + next!.words.byteLength <= ENTRY_BYTES_FULL) continue;
       this.#sendNow(queue.unit, to, proposals.slice(from, i + 1), now);
       from = i + 1;

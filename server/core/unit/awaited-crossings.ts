@@ -10,7 +10,10 @@ import { copyWords } from '../../../ledger/words.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { safeIntegerAt } from '../words.ts';
 
-/** Whoever proposed a sub-batch is told once, either its results, or why there are none. */
+/**
+ * Whoever proposed a sub-batch is told once, either its results, or why there are none. Partial
+ * results may come before that, if they were asked for.
+ */
 export type ProposalDone = (outcome: number, results: Uint32Array) => void;
 
 export const NO_RESULTS = new Uint32Array(0);
@@ -21,6 +24,8 @@ interface PartialResults {
   readonly stride: number;
   readonly done: ProposalDone;
   missing: number;
+  /** The proposer wants partial results, and has all that there are. */
+  awaitsNews: boolean;
 }
 
 /** One sub-batch waits for the crossings to one unit whose sequences count up from `first`. */
@@ -47,15 +52,16 @@ interface Ranges {
 /** Holds back the results of sub-batches until the crossings that they opened are complete. */
 export class AwaitedCrossings {
   #byUnit: (Ranges | undefined)[] = [];
+  #toReport: PartialResults[] = [];
 
   /** Answers with these results at once, unless some of them are of open crossings. */
-  add(results: Uint32Array, stride: number, done: ProposalDone): void {
+  add(results: Uint32Array, stride: number, done: ProposalDone, wantsPartial = false): void {
     let partial: PartialResults | null = null;
     const growing: (Range | undefined)[] = [];
     for (let at = 0; at < results.length; at += stride) {
       if (results[at + ResultWord.status] !== InternalStatus.crossing_opened) continue;
       // The results may wait for hours, and must not keep the whole entry's results in memory.
-      partial ??= { words: results.slice(), stride, done, missing: 0 };
+      partial ??= { words: results.slice(), stride, done, missing: 0, awaitsNews: wantsPartial };
       partial.missing += 1;
       const unit = results[at + ResultWord.unit]!;
       const sequence = safeIntegerAt(results, at + ResultWord.sequence);
@@ -65,6 +71,20 @@ export class AwaitedCrossings {
       } else growing[unit] = this.#insert(unit, { first: sequence, offsets: [at], partial });
     }
     if (partial === null) done(ReplyOutcome.done, results);
+    else if (partial.missing * stride < results.length) this.#noteNews(partial);
+  }
+
+  /** Call this after each entry. */
+  reportPartial(): void {
+    for (const partial of this.#toReport.splice(0)) {
+      partial.awaitsNews = true;
+      if (partial.missing > 0) partial.done(ReplyOutcome.partial, partial.words.slice());
+    }
+  }
+
+  #noteNews(partial: PartialResults): void {
+    if (partial.awaitsNews) this.#toReport.push(partial);
+    partial.awaitsNews = false;
   }
 
   /**
@@ -82,6 +102,7 @@ export class AwaitedCrossings {
       if (sequence - first >= offsets.length) break;
       putOutcome(partial, offsets[sequence - first]!, results, at, stride, far);
       partial.missing -= 1;
+      this.#noteNews(partial);
       if (partial.missing > 0) continue;
       this.#removeAnswered();
       partial.done(ReplyOutcome.done, partial.words);

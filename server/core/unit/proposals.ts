@@ -151,7 +151,8 @@ export class Proposals {
     const words = results.words.slice(0, endOf(results));
     entry.proposals.forEach((proposal, i) => {
       const { offset, count, stride } = results.subBatches[i]!;
-      this.crossings.add(words.subarray(offset, offset + count * stride), stride, proposal.done);
+      const own = words.subarray(offset, offset + count * stride);
+      this.crossings.add(own, stride, proposal.done, proposal.request?.partial !== undefined);
     });
     return entry.proposedMs;
   }

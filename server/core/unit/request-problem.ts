@@ -23,7 +23,10 @@ export function requestProblem(unit: number, { kind, body }: RequestMessage): st
   const bytes = body.byteLength;
   switch (kind) {
     case RequestKind.propose:
-      return bytes % WORD_BYTES === 0 ? proposalProblem(unit, asWords(body)) : 'no whole words';
+    case RequestKind.bundle:
+      return bytes % WORD_BYTES === 0
+        ? proposalProblem(unit, asWords(body), kind === RequestKind.bundle)
+        : 'no whole words';
     case RequestKind.lookupAccounts:
     case RequestKind.lookupTransfers:
     case RequestKind.locateTransfers:
@@ -59,13 +62,14 @@ export function requestProblem(unit: number, { kind, body }: RequestMessage): st
   }
 }
 
-function proposalProblem(unit: number, words: Uint32Array): string | null {
+function proposalProblem(unit: number, words: Uint32Array, isBundle: boolean): string | null {
   let subBatches: Uint32Array[];
   try {
     subBatches = splitSubBatches(words);
   } catch (error) {
     return (error as RangeError).message;
   }
+  if (isBundle && subBatches.length > 1) return 'a bundle has several sub-batches';
   for (const subBatch of subBatches) {
     const problem = subBatchProblem(subBatch);
     if (problem !== null) return problem;

@@ -7,7 +7,7 @@ it('what is asked twice is here once, until it is answered', () => {
   expect(underWay.begin(2, 7, 100)).toBe(null);
   expect(underWay.begin(3, 7, 100)).not.toBe(null);
   underWay.end(2, 7, 100);
-  expect(underWay.has(2, 7, 100)).toBe(false);
+  expect(underWay.find(2, 7, 100)).toBeUndefined();
   expect(underWay.begin(2, 7, 100)).not.toBe(null);
 });
 

@@ -4,6 +4,8 @@ import type { ServerId } from '../../../consensus/types.ts';
 export interface UnansweredRequest {
   /** True if nobody waits for the answer any more, so that the request need not begin. */
   isCancelled: boolean;
+  /** This is set if the sender wants partial results. It has the last ones, and is empty before. */
+  partial?: Uint32Array;
 }
 
 interface Requester {
@@ -35,9 +37,9 @@ export class UnansweredRequests {
     return request;
   }
 
-  has(from: ServerId, epoch: number, ref: number): boolean {
+  find(from: ServerId, epoch: number, ref: number): UnansweredRequest | undefined {
     const requester = this.#requesters.get(from);
-    return requester?.epoch === epoch && requester.requests.has(ref);
+    return requester?.epoch === epoch ? requester.requests.get(ref) : undefined;
   }
 
   /** Call this when the request is answered. */

@@ -14,6 +14,7 @@ import {
 import { AccountStatus, TransferStatus } from '../../../../ledger/status.ts';
 import type { EvenkeelError } from '../../../core/error.ts';
 import type {
+  BundleProgress,
   CrossingsQuery,
   ErasureDone,
   ErasureRequest,
@@ -61,6 +62,8 @@ export class FakeGateway implements Gateway {
   readonly refusals = new Map<number, EvenkeelError>();
   /** The transfers with these ids get no result in a bundle. */
   readonly slowIds = new Set<number>();
+  /** Ends the transfers at these indexes of the last bundle before the rest. */
+  endEarly: (...events: number[]) => void = () => {};
 
   readonly #accounts = new Map<string, Uint32Array>();
   readonly #transfers = new Map<string, Uint32Array>();
@@ -88,7 +91,7 @@ export class FakeGateway implements Gateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
-    isBundle = false,
+    bundle?: BundleProgress,
     messages = 1,
   ): RequestHandle {
     this.started += messages - 1;
@@ -105,9 +108,9 @@ export class FakeGateway implements Gateway {
     const results = new Uint32Array(count * stride);
     for (let i = 0; i < count; i += 1) {
       const record = records.slice(i * RECORD_WORDS, (i + 1) * RECORD_WORDS);
-      if (!isBundle || !this.slowIds.has(ids[i]!))
-        this.#book(record, results, i * stride, balances);
+      if (!bundle || !this.slowIds.has(ids[i]!)) this.#book(record, results, i * stride, balances);
     }
+    this.endEarly = (...events) => bundle!(events, results);
     return this.#answer(done, results);
   }
 

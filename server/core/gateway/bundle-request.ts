@@ -1,0 +1,115 @@
+import { RECORD_WORDS, RESULT_WORDS, ResultWord } from '../../../ledger/layout.ts';
+import { isNoted } from '../../../ledger/note.ts';
+import { creditHome } from '../../../ledger/spread.ts';
+import { InternalStatus, isRepeated, TransferStatus } from '../../../ledger/status.ts';
+import { copyWords } from '../../../ledger/words.ts';
+import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
+import type { BundleProgress, GatewayDone, RequestHandle } from './api.ts';
+import { Attempts } from './attempts.ts';
+import type { GatewayContext } from './context.ts';
+import { diskFull, EventRequest } from './event-request.ts';
+import { pickTransfers } from './noted-records.ts';
+
+const NO_WORDS = new Uint32Array(0);
+
+/**
+ * Books transfers of different callers that begin in one unit and may cross to any (bundle.ts).
+ *
+ * They go there in one sub-batch. Its leader reports each result as soon as it has it, so no transfer
+ * waits for the far unit of another. What that one try leaves undecided goes on in a request for
+ * each far unit.
+ */
+export class BundleRequest implements RequestHandle {
+  readonly #context: GatewayContext;
+  readonly #records: Uint32Array;
+  readonly #attempts: Attempts;
+  readonly #results: Uint32Array;
+  readonly #progress: BundleProgress;
+  readonly #done: GatewayDone;
+  readonly #sent = new Set<RequestHandle>();
+  /** The first try has yet to report these transfers. */
+  #awaited: number[] = [];
+  #unsettled: number;
+
+  constructor(
+    context: GatewayContext,
+    records: Uint32Array,
+    count: number,
+    progress: BundleProgress,
+    done: GatewayDone,
+  ) {
+    this.#context = context;
+    this.#records = records;
+    this.#attempts = new Attempts(context, 'transfers', records, count);
+    this.#results = context.slab.take(count * RESULT_WORDS);
+    this.#progress = progress;
+    this.#done = done;
+    this.#unsettled = count;
+    for (let event = 0; event < count; event += 1) this.#awaited.push(event);
+  }
+
+  /** Leaders of older releases give no partial results, so with them there is no first try. */
+  start(unit: number, hasPartialResults: boolean): void {
+    if (!hasPartialResults) {
+      this.#sendByFarUnit(this.#awaited);
+      return;
+    }
+    const answered = (outcome: number, results: Uint32Array): void => {
+      if (outcome === ReplyOutcome.diskFull) this.#done(diskFull(unit, sent.mayBeDone), NO_WORDS);
+      else if (outcome === ReplyOutcome.unknown) this.#sendByFarUnit(this.#awaited);
+      else this.#takeResults(results);
+    };
+    const words = this.#attempts.subBatch(this.#awaited, 0, 0);
+    const sent = this.#context.router.request(unit, RequestKind.bundle, words, answered, true);
+    this.#sent.add(sent);
+  }
+
+  cancel(): void {
+    for (const sent of this.#sent) sent.cancel();
+  }
+
+  #takeResults(results: Uint32Array): void {
+    const [awaited, ended, undecided]: [number[], number[], number[]] = [[], [], []];
+    for (const event of this.#awaited) {
+      const at = event * RESULT_WORDS;
+      const status = results[at + ResultWord.status]!;
+      // A note that is sent again must be compared with the stored one (repeated-notes.ts).
+      const isRepeatedNote =
+        status === TransferStatus.exists && isNoted(this.#records, event * RECORD_WORDS);
+      if (status === InternalStatus.crossing_opened) awaited.push(event);
+      else if (isRepeated(status) || isRepeatedNote) undecided.push(event);
+      else {
+        copyWords(results, at, this.#results, at, RESULT_WORDS);
+        ended.push(event);
+      }
+    }
+    this.#awaited = awaited;
+    if (undecided.length > 0) this.#sendByFarUnit(undecided);
+    if (ended.length > 0) this.#end(ended);
+  }
+
+  #sendByFarUnit(all: readonly number[]): void {
+    const [context, records] = [this.#context, this.#records];
+    const farUnitOf = (event: number): number =>
+      context.unitOf(records, creditHome(records, event * RECORD_WORDS));
+    for (const events of Map.groupBy(all, farUnitOf).values()) {
+      const answered: GatewayDone = (error, results) => {
+        this.#sent.delete(request);
+        // After an error they have no result. Each is then sent alone, and fails alone.
+        for (const [i, event] of error === null ? events.entries() : [])
+          copyWords(results, i * RESULT_WORDS, this.#results, event * RESULT_WORDS, RESULT_WORDS);
+        this.#end(events);
+      };
+      const own = pickTransfers(records, this.#attempts.notes, events, context.slab);
+      const request = new EventRequest(context, 'transfers', own, events.length, false, answered);
+      this.#sent.add(request);
+      request.start(true);
+    }
+  }
+
+  #end(events: readonly number[]): void {
+    this.#unsettled -= events.length;
+    if (this.#unsettled > 0) this.#progress(events, this.#results);
+    else this.#done(null, this.#results);
+  }
+}
