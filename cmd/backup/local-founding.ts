@@ -12,7 +12,10 @@ export function localFounding(
   settings: CutSettings | null,
 ): DescribedFounding {
   const zones = ZONES.map(({ name }) => name);
-  const cluster = { ...clusterIn(root, units.length, zones), ledgers: ledgersOf(registry) };
+  const cluster = {
+    ...clusterIn(root, { units: units.length }, zones),
+    ledgers: ledgersOf(registry),
+  };
   return {
     clusterId: cluster.clusterId,
     servers: zones.length,

@@ -34,6 +34,8 @@ export interface LocalClusterPlanOptions {
   /** The whole cluster keeps its data in this folder, which is made if there is none. */
   readonly dataDir: string;
   readonly units: number;
+  /** So many of the units are spare. @default 0 */
+  readonly spareUnits?: number;
   readonly zones: 1 | 3;
   /** How many servers each zone has; one unless said otherwise. */
   readonly serversPerZone?: readonly number[];
@@ -103,7 +105,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
   const zoneOfServers = zones.flatMap(({ name }, i) =>
     new Array<string>(options.serversPerZone?.[i] ?? 1).fill(name),
   );
-  const cluster = clusterIn(root, units, zoneOfServers);
+  const cluster = clusterIn(root, options, zoneOfServers);
   // The configuration of a promoted server must not be written anew.
   for (const [i, zone] of zoneOfServers.entries()) {
     const folder = serverFolderOf(root, zone, i + 1);
@@ -130,6 +132,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       zones,
       servers: rows,
       units,
+      ...(cluster.spareUnits !== undefined && { spareUnits: cluster.spareUnits }),
       ...(cluster.ledgers !== undefined && { ledgers: cluster.ledgers }),
       links: linksOf(zones, options.grows === true),
       ...(tls && { tls: { ...tlsFilesIn(certs, certNameOf(id)), plaintext: 'loopback' } }),

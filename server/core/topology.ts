@@ -31,6 +31,8 @@ export interface Topology {
   readonly ledgers: readonly LedgerDefinition[];
   /** Units are numbered from 1. */
   readonly units: number;
+  /** So many of the units, the last ones, have a single slot each. Without it none. */
+  readonly spareUnits?: number;
   /** Ids of removed servers are never used again. */
   readonly removed?: readonly ServerId[];
   /** Each placed unit has this many copies that vote: 3 or 5. Without it COPIES_BY_DEFAULT. */
@@ -38,6 +40,9 @@ export interface Topology {
   /** This is absent until the first entry about the layout. */
   readonly layout?: Layout;
 }
+
+/** These decide which unit holds an account, and never change. */
+export type UnitCounts = Pick<Topology, 'units' | 'spareUnits'>;
 
 export const COPIES_BY_DEFAULT = 3;
 
@@ -129,11 +134,19 @@ export interface LedgerDefinition {
 
 export const REGISTRY_UNIT = 0;
 
-/** The unit that owns each slot: even, contiguous ranges in unit order. */
-export function slotOwners(units: number): Uint16Array {
+/**
+ * The unit that owns each slot: contiguous ranges in unit order. A spare unit has one slot, so it
+ * stays nearly empty until parties are chosen for it. The other units share the rest evenly.
+ */
+export function slotOwners(units: number, spareUnits = 0): Uint16Array {
+  const [evenUnits, evenSlots] = [units - spareUnits, SLOT_COUNT - spareUnits];
   const owners = new Uint16Array(SLOT_COUNT);
   for (let slot = 0; slot < SLOT_COUNT; slot += 1) {
-    owners[slot] = 1 + Math.floor((slot * units) / SLOT_COUNT);
+    owners[slot] =
+      1 +
+      (slot < evenSlots
+        ? Math.floor((slot * evenUnits) / evenSlots)
+        : evenUnits + slot - evenSlots);
   }
   return owners;
 }

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { z } from 'zod';
 import type { LogsPlace } from '../../server/audit/export/open-logs.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
+import type { UnitCounts } from '../../server/core/topology.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { writeWhole, writeWholeText } from '../../server/system/files/whole-file.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
@@ -18,6 +19,7 @@ const clusterSchema = z.strictObject({
   version: z.literal(CLUSTER_VERSION),
   clusterId: z.string().regex(/^[0-9a-f]{32}$/),
   units: z.int(),
+  spareUnits: z.int().optional(),
   /** Each server has the zone at its place in this list. */
   zones: z.array(z.string()),
   /** A cluster that was restored from a backup has begun with these, and not with the default ones. */
@@ -31,14 +33,27 @@ type ClusterFile = z.infer<typeof clusterSchema>;
  * Reads the cluster that the folder holds, or draws a new one for an empty folder and writes
  * nothing yet. Throws `data_folder_foreign` if the folder has other units or zones.
  */
-export function clusterIn(root: string, units: number, zones: readonly string[]): ClusterFile {
+export function clusterIn(
+  root: string,
+  { units, spareUnits = 0 }: UnitCounts,
+  zones: readonly string[],
+): ClusterFile {
   const found = readCluster(root);
   if (found === null) {
     const clusterId = randomBytes(16).toString('hex');
-    return { version: CLUSTER_VERSION, clusterId, units, zones: [...zones] };
+    return {
+      version: CLUSTER_VERSION,
+      clusterId,
+      units,
+      ...(spareUnits > 0 && { spareUnits }),
+      zones: [...zones],
+    };
   }
   if (found.units !== units) {
     throw foreign(`${root} was made with ${found.units} units, not ${units}`);
+  }
+  if ((found.spareUnits ?? 0) !== spareUnits) {
+    throw foreign(`${root} was made with ${found.spareUnits ?? 0} spare units, not ${spareUnits}`);
   }
   if (found.zones.join() !== zones.join()) {
     const [was, wanted] = [found.zones.join(', '), zones.join(', ')];

@@ -22,7 +22,6 @@ import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
 import type { ArchiveOperation } from '../../core/registry/access-change.ts';
-import { slotOwners } from '../../core/topology.ts';
 import { plainStatuses } from '../../system/net/plain-statuses.ts';
 import type { AccessParts } from '../access/access.ts';
 import { Allowances } from '../access/allowance.ts';
@@ -93,6 +92,7 @@ export interface ServiceDeps {
   readonly probeArbiter: (url: string, probeId: string, address?: string) => Promise<Probed>;
   readonly calls: BankDeps['calls'];
   readonly feeds: Feeds;
+  readonly slotOwners: Uint16Array;
   /** A server without an audit log has null here. */
   readonly audit: Audit | null;
   readonly archiving: {
@@ -118,7 +118,6 @@ export interface ServicesHandle {
 export function registerServices(server: Server, deps: ServiceDeps): ServicesHandle {
   const { gateway, feeds, onDefect } = deps;
   const slab = new Slab();
-  const owners = slotOwners(feeds.units);
   const doors = openDoors(gateway, deps.onWritten);
   const allowances = new Allowances(deps.access.authority);
   const watches = new WatchStreams(feeds, gateway, onDefect);
@@ -137,7 +136,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
       new SubmitStream(call, {
         lookups: gateway,
         slab,
-        slotOwners: owners,
+        slotOwners: deps.slotOwners,
         door: doors.writes,
         allowances,
         report: onDefect,

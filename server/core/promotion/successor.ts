@@ -28,6 +28,7 @@ export function successorTopology({ self, topology }: Survivor): Topology {
     servers: [{ id: self, zone: name }],
     ledgers: topology.ledgers,
     units: topology.units,
+    ...(topology.spareUnits !== undefined && { spareUnits: topology.spareUnits }),
     removed: [...(topology.removed ?? []), ...others].sort((a, b) => a - b),
     ...(topology.copies !== undefined && { copies: topology.copies }),
   };

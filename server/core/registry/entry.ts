@@ -37,9 +37,23 @@ export type RegistryEntry =
   | { readonly entry: 'currency'; readonly ledger: LedgerDefinition }
   | { readonly entry: 'cluster'; readonly change: ClusterChange };
 
+/**
+ * The first entry of a cluster with spare units is stored inside this one. A release that knows none
+ * ends at this kind, where it would pass over a mere field and look for accounts in the wrong units.
+ */
+interface WithSpareUnits {
+  readonly entry: 'withSpareUnits';
+  readonly first: RegistryEntry;
+}
+
 /** An entry always gives the same bytes: only known fields are written, in a fixed order. */
 export function encodeRegistryEntry(entry: RegistryEntry): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(plainEntry(entry)));
+  const plain = plainEntry(entry);
+  const hasSpareUnits = 'topology' in plain && (plain.topology.spareUnits ?? 0) > 0;
+  const stored: RegistryEntry | WithSpareUnits = hasSpareUnits
+    ? { entry: 'withSpareUnits', first: plain }
+    : plain;
+  return new TextEncoder().encode(JSON.stringify(stored));
 }
 
 function plainEntry(entry: RegistryEntry): RegistryEntry {
@@ -99,7 +113,8 @@ const KNOWN: readonly string[] = [
  * leave this server with another registry than the others.
  */
 export function decodeRegistryEntry(payload: Uint8Array): RegistryEntry {
-  const decoded = JSON.parse(new TextDecoder().decode(payload)) as RegistryEntry;
+  const stored = JSON.parse(new TextDecoder().decode(payload)) as RegistryEntry | WithSpareUnits;
+  const decoded = stored.entry === 'withSpareUnits' ? stored.first : stored;
   if (KNOWN.includes(decoded.entry)) return decoded;
   throw new EvenkeelError(
     'registry_entry_unknown',
@@ -107,12 +122,14 @@ export function decodeRegistryEntry(payload: Uint8Array): RegistryEntry {
   );
 }
 
-export function plainTopology({ zones, servers, ledgers, units, copies }: Topology): Topology {
+export function plainTopology(topology: Topology): Topology {
+  const { zones, servers, ledgers, units, spareUnits = 0, copies } = topology;
   return {
     zones: zones.map(({ name, city, leaderWeight }) => ({ name, city, leaderWeight })),
     servers: servers.map(({ id, zone }) => ({ id, zone })),
     ledgers: ledgers.map(plainLedger),
     units,
+    ...(spareUnits > 0 && { spareUnits }),
     ...(copies !== undefined && { copies }),
   };
 }

@@ -213,7 +213,7 @@ export class RegistryState {
       this.#noteServers(entry.topology, index);
       this.#isSpreadDue =
         entry.topology.servers.length > (entry.topology.copies ?? Number.POSITIVE_INFINITY);
-      this.#slotOwners = slotOwners(entry.topology.units);
+      this.#slotOwners = slotOwners(entry.topology.units, entry.topology.spareUnits);
       for (const ledger of entry.topology.ledgers) this.#ledgers.set(ledger.ledger, ledger);
       return LedgerOutcome.created;
     }
@@ -255,6 +255,8 @@ export function checkConfigured(state: RegistryState, configured: Topology): voi
   if (topology === null) return;
   const told = plainTopology(configured);
   if (topology.units !== told.units) throw differs(`units ${topology.units}`, `${told.units}`);
+  const [spare, toldSpare] = [topology.spareUnits ?? 0, told.spareUnits ?? 0];
+  if (spare !== toldSpare) throw differs(`spareUnits ${spare}`, `${toldSpare}`);
   for (const server of told.servers) {
     const known = topology.servers.find(({ id }) => id === server.id);
     if (known === undefined || known.zone === server.zone) continue;

@@ -40,6 +40,7 @@ import type { LogLine } from '../../core/log-line.ts';
 import { RELEASE, type Release } from '../../core/release.ts';
 import type { Environment } from '../../core/server/environment.ts';
 import { Server } from '../../core/server/server.ts';
+import { slotOwners } from '../../core/topology.ts';
 import { type ServerConfig, warningsOf } from '../../system/config/config.ts';
 import { coreOptions, memoryOf } from '../../system/config/core-options.ts';
 import { type DataFolder, openDataFolder } from '../../system/files/data-folder.ts';
@@ -328,6 +329,7 @@ export class ServerProcess {
           ? probe(this.#arbiter, url, config.clusterId, probeId)
           : this.#calls.call(address, Cluster.method.probeArbiter, { url, probeId }, PROBE_MS_MAX),
       calls: this.#calls,
+      slotOwners: slotOwners(config.units, config.spareUnits),
       feeds: feedsOf(config, this.#core, (error) => this.#fatal(error)),
       audit: this.#audit,
       archiving,

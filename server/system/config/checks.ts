@@ -15,6 +15,7 @@ export function problemsOf(config: ConfigFields): string[] {
   return [
     ...placeProblems(config),
     ...quorumProblems(config),
+    ...unitProblems(config),
     ...uniqueProblems(config),
     ...ledgerProblems(config),
     ...timeProblems(config.consensus),
@@ -83,6 +84,11 @@ function quorumProblems({ zones, servers, join }: ConfigFields): string[] {
     const how = `without ${name} only ${rest} of ${servers.length} servers are left, and a quorum is ${quorum}`;
     return [`servers: ${how}; use three zones, such as 1-1-1 or 2-2-1, or one for a trial`];
   });
+}
+
+function unitProblems({ units, spareUnits }: ConfigFields): string[] {
+  if (spareUnits < units) return [];
+  return [`spareUnits: ${spareUnits} must be below units (${units}), which counts them too`];
 }
 
 function uniqueProblems(config: ConfigFields): string[] {

@@ -20,6 +20,7 @@ export function coreOptions(
       servers: config.servers.map(({ id, zone }) => ({ id, zone })),
       ledgers: config.ledgers,
       units: config.units,
+      spareUnits: config.spareUnits,
       copies: config.copies,
     },
     beginsWithRights: config.access.administrators.length > 0,

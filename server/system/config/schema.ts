@@ -407,6 +407,10 @@ export const configSchema = z.strictObject({
     description:
       'The number of units (shards). It is fixed when the cluster is created, and must be the same on all servers.',
   }),
+  spareUnits: z.int().min(0).max(255).default(0).meta({
+    description:
+      'How many of the units, the last ones, stay nearly empty until programs choose them for new customers. It must be below `units`, is fixed when the cluster is created, and must be the same on all servers.',
+  }),
   ledgers: z
     .array(ledgerSchema)
     .min(1)

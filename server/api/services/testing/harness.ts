@@ -12,6 +12,7 @@ import {
 } from '@grpc/grpc-js';
 import { GetTopologyResponseSchema, Role } from '../../../../proto/evenkeel/v1/cluster_pb.ts';
 import { schema } from '../../../core/codec/testing/schema.ts';
+import { slotOwners } from '../../../core/topology.ts';
 import { bind } from '../../../system/net/bind.ts';
 import type { LineRules } from '../../../system/net/line.ts';
 import type { Lineage } from '../cluster-check.ts';
@@ -114,6 +115,7 @@ export class Harness {
       probeArbiter: () => Promise.reject(new Error('no bucket')),
       calls: { call: () => Promise.reject(new Error('no other server')) },
       feeds: this.feeds,
+      slotOwners: slotOwners(this.feeds.units),
       audit: null,
       archiving: { check: async () => true, store: async () => {}, reportFeed: async () => {} },
       onWritten: (_, messages) => {
