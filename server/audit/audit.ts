@@ -96,7 +96,7 @@ export class Audit {
     this.#log = log;
     this.#lagMax = limits.auditLagMax;
     this.#ledgers = new LedgersFile(dataDir, log);
-    this.#place = { clusterId, units, dataDir, secretFile };
+    this.#place = { clusterId, units, spareUnits: config.spareUnits, dataDir, secretFile };
     const task = {
       ...this.#place,
       server,

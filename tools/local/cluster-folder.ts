@@ -106,10 +106,11 @@ export function placesOf(dataDir: string): LogsPlace[] {
   if (cluster === null) {
     throw foreign(`${root} has no ${CLUSTER_FILE}, so no cluster has kept its data there`);
   }
-  const { clusterId, units, zones } = cluster;
+  const { clusterId, units, spareUnits, zones } = cluster;
   return zones.map((zone, i) => ({
     clusterId,
     units,
+    spareUnits,
     dataDir: join(serverFolderOf(root, zone, i + 1), 'data'),
     secretFile: secretFileOf(root),
   }));

@@ -32,7 +32,7 @@ const LEFT_OUT: readonly string[] = [
   ...['clusterId', 'server', 'zone', 'join', 'dataDir', 'listen', 'peerListen', 'metricsListen'],
   ...['allowNonLoopback', 'tls.certFile', 'tls.keyFile', 'tls.caFile', 'audit.secretFile'],
   ...['drill', 'controlPort', 'links'],
-  ...['zones', 'servers', 'copies', 'units', 'ledgers'],
+  ...['zones', 'servers', 'copies', 'units', 'spareUnits', 'ledgers'],
 ];
 
 export function cutSettingsOf(

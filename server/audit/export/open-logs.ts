@@ -25,6 +25,8 @@ import { wordsOfId } from './scope.ts';
 export interface LogsPlace {
   readonly clusterId: string;
   readonly units: number;
+  /** Only an export of one account needs this, to find its unit. */
+  readonly spareUnits?: number | undefined;
   readonly dataDir: string;
   readonly secretFile: string;
   /** A running server knows its ledgers better than its files do. */
@@ -92,7 +94,7 @@ function furthest<Log extends Closing<object>>(
 
 /** Opens a server's log of epochs to be read, whether the server runs or not. */
 export function openEpochs(place: LogsPlace, connect?: Connect): Closing<Omit<ClusterLogs, 'ask'>> {
-  const { clusterId, units } = place;
+  const { clusterId, units, spareUnits } = place;
   const keys = AuditKeys.read(place.secretFile);
   const ledgers = place.ledgers ?? readLedgers(place.dataDir);
   const epochs = openStore(place, keys, EPOCHS_LOG, connect);
@@ -101,7 +103,8 @@ export function openEpochs(place: LogsPlace, connect?: Connect): Closing<Omit<Cl
     clusterId,
     isRestored: keys.isRestored,
     epochs,
-    unitsOf: (id) => (id === null ? all : [slotOwners(units)[slotOf(wordsOfId(id), 0)]!]),
+    unitsOf: (id) =>
+      id === null ? all : [slotOwners(units, spareUnits)[slotOf(wordsOfId(id), 0)]!],
     ledgers,
     policy: ownPolicy(keys.verifierKeys(clusterId, units)),
     keyOf: (generation) => keys.logKey(bundleName(clusterId), generation),
