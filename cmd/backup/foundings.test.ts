@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import type { CutAbout } from '../../server/audit/export/cut-about.ts';
 import { type CutSettings, cutSettingsOf } from '../../server/audit/export/cut-settings.ts';
 import { revised } from '../../server/core/placement/revision.ts';
 import { UNTOUCHED } from '../../server/core/registry/access-state.ts';
@@ -8,7 +7,7 @@ import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { registryEntries } from '../../tools/backup/restore/registry.ts';
 import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
-import { machinesFounding } from './foundings.ts';
+import { type FormerCluster, machinesFounding } from './foundings.ts';
 import { localFounding } from './local-founding.ts';
 
 const FOLDERS = { configDir: '/etc/evenkeel', dataDir: '/var/lib/evenkeel' };
@@ -22,8 +21,9 @@ const TOKENS = {
 const ABOUT = {
   time: '2026-01-31T12:00:00.000Z',
   units: [{}],
+  spareUnits: 0,
   registry: { ledgers: [{ ledger: 978, currency: 'EUR', scale: 2 }], fourEyes: true, grants: [] },
-} as unknown as CutAbout;
+} as unknown as FormerCluster;
 
 /** Gives the settings in a cut of a cluster that survives a city, and whose first server has these. */
 function settingsOf(changes: Partial<ConfigInput> = {}, revision = {}): CutSettings {
@@ -132,4 +132,14 @@ test("a folder for 'up' keeps the commit rule, and names the rest", () => {
   const { survives, dropped } = localFounding('new', ABOUT, settingsOf());
   expect(survives).toBe('city');
   expect(dropped.map(({ what }) => what)).toEqual(['rights', 'access.administrators']);
+});
+
+test('spare units come back, in the configurations and in the registry', () => {
+  const about = { ...ABOUT, units: [...ABOUT.units, ...ABOUT.units], spareUnits: 1 };
+  const settings = settingsOf({ units: 2, spareUnits: 1 });
+  const layout = { ...FOLDERS, server: TWO_CITIES, administrator: [] };
+  const { configs, dropped } = machinesFounding('new', about, settings, layout);
+  expect([configs.map(({ spareUnits }) => spareUnits), dropped]).toEqual([[1, 1, 1], []]);
+  const [first] = registryEntries(about, checkConfig(configs[0], 'test'), 'zone');
+  expect(first).toMatchObject({ topology: { units: 2, spareUnits: 1 } });
 });

@@ -15,6 +15,11 @@ import { table } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
 import { DEFAULT_ADMINISTRATOR } from '../init/questions.ts';
 
+/** A backup tells this of its cluster. */
+export interface FormerCluster extends CutAbout {
+  readonly spareUnits: number;
+}
+
 /** A new cluster, and what its operator does with it. */
 export interface DescribedFounding extends Founding {
   readonly nextSteps: string;
@@ -26,14 +31,14 @@ export interface DescribedFounding extends Founding {
 /** Founds a cluster of machines: each gets the files that `init` writes, and a data folder. */
 export function machinesFounding(
   root: string,
-  { units, registry }: CutAbout,
+  { units, spareUnits, registry }: FormerCluster,
   settings: CutSettings | null,
   layout: Omit<LayoutFlags, 'units'>,
 ): DescribedFounding & Carried {
   const clusterId = newClusterId();
   const isNamed = layout.administrator.length > 0;
   const administrator = isNamed ? layout.administrator : issuedAgain(settings);
-  const flags = { ...layout, administrator, units: `${units.length}` };
+  const flags = { ...layout, administrator, units: `${units.length}`, spareUnits: `${spareUnits}` };
   const given = configsOf(clusterId, flags).map((config) => ({
     ...config,
     ledgers: ledgersOf(registry),

@@ -1,19 +1,20 @@
 import { planCluster, ZONES } from '../../live/cluster/cluster-plan.ts';
-import type { CutAbout } from '../../server/audit/export/cut-about.ts';
 import type { CutSettings } from '../../server/audit/export/cut-settings.ts';
 import { carryToLocal } from '../../tools/backup/restore/settings.ts';
+import { unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { clusterIn, writeCluster } from '../../tools/local/cluster-folder.ts';
-import { type DescribedFounding, ledgersOf } from './foundings.ts';
+import { type DescribedFounding, type FormerCluster, ledgersOf } from './foundings.ts';
 
 /** Founds three zones on this machine, in a folder for `evenkeel up`. */
 export function localFounding(
   root: string,
-  { units, registry }: CutAbout,
+  { units, spareUnits, registry }: FormerCluster,
   settings: CutSettings | null,
 ): DescribedFounding {
   const zones = ZONES.map(({ name }) => name);
+  const counts = { units: units.length, spareUnits };
   const cluster = {
-    ...clusterIn(root, { units: units.length }, zones),
+    ...clusterIn(root, counts, zones),
     ledgers: ledgersOf(registry),
   };
   return {
@@ -22,10 +23,10 @@ export function localFounding(
     ...carryToLocal(ZONES, settings, registry),
     async write(secret) {
       writeCluster(root, cluster, secret);
-      const plans = await planCluster({ dataDir: root, units: units.length, zones: 3 });
+      const plans = await planCluster({ dataDir: root, ...counts, zones: 3 });
       return plans.map(({ config }) => ({ config, dataFolder: config.dataDir }));
     },
-    nextSteps: `Run it on this machine, where no rights are in force: evenkeel up --data ${root} --units ${units.length}`,
+    nextSteps: `Run it on this machine, where no rights are in force: evenkeel up --data ${root} ${unitFlagsText(counts)}`,
     facts: {},
   };
 }

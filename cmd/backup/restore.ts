@@ -35,7 +35,7 @@ const UNSIGNED_BASE =
 const REPEAT_ERASURES =
   "Repeat the erasures of notes that were made after the backup's newest cut.";
 
-interface Flags extends BackupFlags, Partial<Omit<LayoutFlags, 'units' | 'server'>> {
+interface Flags extends BackupFlags, Partial<Omit<LayoutFlags, 'units' | 'spareUnits' | 'server'>> {
   readonly into: string;
   readonly server: readonly string[];
 }
@@ -74,7 +74,7 @@ async function run(place: string, flags: Flags): Promise<void> {
     `restoring into ${into}`,
     async (work) => {
       const chain = await Chain.open(work.store, point, policy, await identitiesIn(flags), from);
-      const { about } = chain.last;
+      const about = { ...chain.last.about, spareUnits: await chain.spareUnits() };
       if (policy === null) work.progress.note(NO_POLICY);
       for (const { text } of lostHistory(chain)) work.progress.note(`not restored: ${text}`);
       if (policy !== null && chain.hasUnsignedBase) work.progress.note(UNSIGNED_BASE);

@@ -22,7 +22,7 @@ import { CLUSTER_FILE } from '../../tools/local/cluster-folder.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
+import { DEFAULT_UNITS, givenUnits, ONE_UNIT_ADVICE, SPARE_UNITS_HELP } from '../options/units.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
 import { addFounder, withServices } from './service-flags.ts';
 
@@ -47,6 +47,7 @@ export function register(program: Command): void {
       `number of units (shards), which cannot be changed later. ${ONE_UNIT_ADVICE}`,
       DEFAULT_UNITS,
     )
+    .option('--spare-units <n>', SPARE_UNITS_HELP)
     .addOption(new Option('--copies <n>', 'replicas of each unit (default: 3)').choices(['3', '5']))
     .option('--config-dir <dir>', 'where each machine will have these files', CONFIG_DIR)
     .option('--data-dir <dir>', 'where each machine will keep its data', DATA_DIR)
@@ -59,7 +60,15 @@ export function register(program: Command): void {
       new Option(
         '--join <place>',
         "[CITY/]ZONE=HOST[:PORT]: add one more server's files to a folder that init wrote",
-      ).conflicts(['server', 'units', 'copies', 'configDir', 'dataDir', 'administrator']),
+      ).conflicts([
+        'server',
+        'units',
+        'spareUnits',
+        'copies',
+        'configDir',
+        'dataDir',
+        'administrator',
+      ]),
     )
     .option(
       '--id <n>',
@@ -71,8 +80,8 @@ export function register(program: Command): void {
       if (given.join !== undefined) return initJoiner(folder, { ...given, join: given.join });
       if (given.id !== undefined) throw new MisuseError('--id goes with --join');
       checkEmpty(folder);
-      const hasUnits = command.getOptionValueSource('units') !== 'default';
-      init(folder, await completed(given, hasUnits));
+      const units = givenUnits(command);
+      init(folder, await completed({ ...given, units: units ?? given.units }, units !== undefined));
     });
 }
 

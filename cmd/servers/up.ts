@@ -7,13 +7,14 @@ import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
 import { writeWhole } from '../../server/system/files/whole-file.ts';
 import { tlsFilesIn } from '../../server/system/tls/names.ts';
+import { parseUnits, type UnitFlags } from '../../tools/init/unit-flags.ts';
 import { certsFolderOf } from '../../tools/local/certificates.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
-import { DEFAULT_UNITS, ONE_UNIT_ADVICE } from '../options/units.ts';
+import { DEFAULT_UNITS, givenUnits, ONE_UNIT_ADVICE, SPARE_UNITS_HELP } from '../options/units.ts';
 import { SERVER_COMMAND } from './server-command.ts';
 
 const DEFAULT_PORT = 7_401;
@@ -21,10 +22,9 @@ const DEFAULT_PORT = 7_401;
 const FIRST_PORT_MAX = 65_500;
 const PARENT_LOOK_MS = 250;
 
-interface Flags {
+interface Flags extends UnitFlags {
   readonly port: string;
   readonly data: string;
-  readonly units: string;
   readonly single?: true;
   readonly temporary?: true;
   readonly drill?: true;
@@ -67,6 +67,7 @@ export function register(program: Command): void {
       `number of units (shards), fixed when the folder is first used. ${ONE_UNIT_ADVICE}`,
       DEFAULT_UNITS,
     )
+    .option('--spare-units <n>', SPARE_UNITS_HELP)
     .option(
       '--port <n>',
       'the first gRPC port; the other ports are up to 32 above it. 0 takes any free ports',
@@ -91,7 +92,8 @@ export function register(program: Command): void {
     .action(up);
 }
 
-async function up(flags: Flags): Promise<void> {
+async function up(given: Flags, command: Command): Promise<void> {
+  const flags = { ...given, units: givenUnits(command) ?? given.units };
   const firstPort =
     flags.port === '0' ? 0 : parseWhole('--port', flags.port, FIRST_PORT_MAX, 1_024);
   const ended = Promise.withResolvers<void>();
@@ -125,7 +127,7 @@ async function run(
   );
   const cluster = await LocalCluster.create({
     dataDir: flags.data,
-    units: parseWhole('--units', flags.units, 256, 1),
+    ...parseUnits(flags),
     zones: flags.single ? 1 : 3,
     ...(firstPort > 0 && { firstPort }),
     ...(movableClock && { overrides: { movableClock } }),

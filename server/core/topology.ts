@@ -151,6 +151,11 @@ export function slotOwners(units: number, spareUnits = 0): Uint16Array {
   return owners;
 }
 
+/** Counts the spare units by how many slots each unit has. Any other unit has at least four. */
+export function spareUnitsAmong(slotCounts: readonly number[]): number {
+  return slotCounts.filter((count) => count === 1).length;
+}
+
 /** The part of a topology that says who holds and leads a unit. */
 export type Places = Pick<Topology, 'zones' | 'servers' | 'units' | 'layout'>;
 

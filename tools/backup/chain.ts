@@ -8,9 +8,11 @@ import {
   decodeCrossings,
   erasuresFile,
 } from '../../ledger/backup/cut.ts';
+import { slotsAt } from '../../ledger/entry.ts';
 import type { CrossingRows } from '../../ledger/state/channels.ts';
 import type { CutSettings } from '../../server/audit/export/cut-settings.ts';
 import type { ClusterHorizon } from '../../server/core/registry/horizon.ts';
+import { spareUnitsAmong } from '../../server/core/topology.ts';
 import type { Files, Store } from '../../server/system/store/store.ts';
 import type { Base } from './base.ts';
 import { Cut, getFile } from './cut.ts';
@@ -138,6 +140,19 @@ export class Chain {
       if (block !== null) yield block;
     }
     check.finish();
+  }
+
+  /** Reads the number of spare units from the slot map, which each unit's log begins with. */
+  async spareUnits(): Promise<number> {
+    const owners = this.base?.stateOf(1).slots ?? (await this.#firstSlots());
+    return spareUnitsAmong(this.units.map((unit) => owners.filter((one) => one === unit).length));
+  }
+
+  /** Only seals have a content besides, and a unit seals nothing before it has its slots. */
+  async #firstSlots(): Promise<Uint16Array> {
+    for await (const { contents } of this.blocksOf(1))
+      if (contents.length > 0) return slotsAt(contents[0]!, 0);
+    throw changed('the records of unit 1 have no slot map');
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { CLUSTER_VERSION_MIN } from '../../server/core/release.ts';
+import { spareUnitsAmong } from '../../server/core/topology.ts';
 import { VERSION } from '../../server/node/process/version.ts';
 import type { Answer, Trouble, Visit } from '../../server/node/process/visit.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
@@ -90,6 +91,15 @@ function answerFindings(
   if (topology.arbiter?.problem) {
     const text = `${name} can't use the arbiter: ${topology.arbiter.problem}`;
     findings.push(warn('servers', text, 'see docs/operate/city-loss.md#the-arbiter'));
+  }
+  const slotCounts = topology.units.map(({ slotCount }) => slotCount);
+  const spareUnits = spareUnitsAmong(slotCounts);
+  // A server that has yet to hear from the registry tells of no slots.
+  if (slotCounts.some((count) => count > 0) && spareUnits !== config.spareUnits) {
+    const text = `${name} has ${spareUnits} spare units, and this configuration ${config.spareUnits}`;
+    findings.push(
+      fail('servers', text, 'give all servers the spareUnits that the cluster began with'),
+    );
   }
   if (topology.units.length !== config.units) {
     const text = `${name} has ${topology.units.length} units, and this configuration ${config.units}`;

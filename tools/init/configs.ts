@@ -6,6 +6,7 @@ import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { type TokenFlags, tokenSettingsOf } from './tokens.ts';
+import { parseUnits, type UnitFlags } from './unit-flags.ts';
 
 export const SECRET_FILE = 'audit-secret.txt';
 /** Each machine has its own pair under this name. */
@@ -25,9 +26,8 @@ export interface ServiceFlags extends TokenFlags {
   readonly host?: readonly string[];
 }
 
-export interface LayoutFlags extends ServiceFlags {
+export interface LayoutFlags extends ServiceFlags, UnitFlags {
   readonly server: readonly string[];
-  readonly units: string;
   readonly copies?: '3' | '5';
   readonly configDir: string;
   readonly dataDir: string;
@@ -54,7 +54,7 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
     throw new MisuseError(`--copies 5 needs five servers, and there are ${places.length}`);
   const shared = {
     dataDir: flags.dataDir,
-    units: parseWhole('--units', flags.units, 256, 1),
+    ...parseUnits(flags),
     ...(flags.copies && { copies: Number(flags.copies) as 3 | 5 }),
     zones: zonesOf(places),
     servers: places.map(({ zone, address, peerAddress }, i) => ({

@@ -12,10 +12,10 @@ import type { ServerConfig } from '../../../server/system/config/config.ts';
  */
 export function registryEntries(
   { registry, time }: Pick<CutAbout, 'registry' | 'time'>,
-  { zones, servers, units, copies, access }: ServerConfig,
+  { zones, servers, units, spareUnits, copies, access }: ServerConfig,
   survives: Survives,
 ): RegistryEntry[] {
-  const topology = { zones, servers, units, copies, ledgers: registry.ledgers };
+  const topology = { zones, servers, units, spareUnits, copies, ledgers: registry.ledgers };
   const hasRights = access.administrators.length > 0;
   const changes = registry.grants.map(({ ledger, ...grant }): RightsChange => {
     return { change: 'grant', ...grant, ledgers: ledger === ALL_LEDGERS ? [] : [ledger] };

@@ -1,0 +1,35 @@
+import type { UnitCounts } from '../../server/core/topology.ts';
+import { MisuseError } from '../terminal/exit.ts';
+import { parseWhole } from '../terminal/parse.ts';
+
+const UNITS_MAX = 256;
+
+export interface UnitFlags {
+  readonly units: string;
+  readonly spareUnits?: string | undefined;
+}
+
+/** The result names spare units only if there are any, so that earlier releases can read it. */
+export function parseUnits(flags: UnitFlags): UnitCounts {
+  const units = parseWhole('--units', flags.units, UNITS_MAX, 1);
+  const spareUnits = parseSpare(flags.spareUnits);
+  if (spareUnits >= units)
+    throw new MisuseError(
+      `--spare-units must be below --units, which counts them too: got ${spareUnits} of ${units}`,
+    );
+  return { units, ...(spareUnits > 0 && { spareUnits }) };
+}
+
+/** Gives the `--units` that `--spare-units` means by itself: one unit beside the spare ones. */
+export function impliedUnits(spareText: string | undefined): string | undefined {
+  const spareUnits = parseSpare(spareText);
+  return spareUnits === 0 ? undefined : `${spareUnits + 1}`;
+}
+
+export function unitFlagsText({ units, spareUnits = 0 }: UnitCounts): string {
+  return `--units ${units}${spareUnits === 0 ? '' : ` --spare-units ${spareUnits}`}`;
+}
+
+function parseSpare(text = '0'): number {
+  return parseWhole('--spare-units', text, UNITS_MAX - 1);
+}
