@@ -2,13 +2,18 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Leg, RECORD_WORDS, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../error.ts';
-import { packAccountQuery, packAccountTransfers, packTransferQuery } from '../reads/filter.ts';
+import {
+  FilterWord,
+  packAccountQuery,
+  packAccountTransfers,
+  packTransferQuery,
+} from '../reads/filter.ts';
 import type { AccountQuery, AccountsRequest } from '../reads/query.ts';
 import { legOf, rowTimestampOf } from '../reads/row.ts';
 import { steps } from '../reads/testing/arbitrary.ts';
 import type { ModelUnit } from '../reads/testing/model.ts';
 import { ALL, accountIdOf } from '../reads/testing/query.ts';
-import { AccountPage, QueryPage, UnitAccountsPage } from './pages.ts';
+import { AccountPage, QueryPage, UnitAccountsPage, unitLimit } from './pages.ts';
 import { contextOf, unitsOf } from './testing/model-units.ts';
 
 interface Page {
@@ -159,4 +164,15 @@ describe('pages over units', () => {
       EvenkeelError,
     );
   });
+});
+
+it('asks the only busy unit for a whole page, and later spare units for less and less', () => {
+  const filter = new Uint32Array(FilterWord.limit + 1).fill(6_000);
+  const limits = (spareUnits: number, asked: number) => {
+    const context = { ...contextOf([]), spareUnits: () => spareUnits };
+    return Array.from({ length: asked }, (_, place) => unitLimit(context, filter, place, asked));
+  };
+  expect(limits(0, 4)).toEqual([3_000, 3_000, 3_000, 3_000]);
+  expect(limits(3, 4)).toEqual([6_000, 6_000, 4_000, 3_000]);
+  expect(limits(3, 1)).toEqual([6_000]);
 });

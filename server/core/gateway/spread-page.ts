@@ -67,7 +67,8 @@ export class SpreadPage implements RequestHandle {
     let waiting = units.length;
     this.#sent = cursors.map((cursor, i) => {
       const isOver = isPast(filter, cursor);
-      const asked = isOver ? edgeFilter(filter) : partFilter(filter, cursor, units.length);
+      const limit = unitLimit(context, filter, i, units.length);
+      const asked = isOver ? edgeFilter(filter) : partFilter(filter, cursor, limit);
       return context.router.request(cursor.unit, kind, asked, (_outcome, words) => {
         if (words.length > 0) told[i] = read(words, filter, isOver);
         waiting -= 1;
@@ -87,8 +88,7 @@ export class SpreadPage implements RequestHandle {
  * Asks for the next rows of the unit's part. If a condition may leave out many of them, more are
  * asked for.
  */
-function partFilter(filter: Uint32Array, cursor: Cursor, units: number): Uint32Array {
-  const limit = unitLimit(filter[FilterWord.limit]!, units);
+function partFilter(filter: Uint32Array, cursor: Cursor, limit: number): Uint32Array {
   if (!hasBit(filter, FilterBit.balances)) return unitFilter(filter, cursor, limit);
   const wanted = hasConditions(filter) ? Math.max(limit, READ_UNIT_ROWS_MIN) : limit;
   const asked = unitFilter(filter, cursor, wanted);

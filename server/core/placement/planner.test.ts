@@ -193,3 +193,39 @@ it('keeps the voters of a list of four in three zones, whatever its aim becomes'
     { numRuns: 2_000 },
   );
 });
+
+describe('a cluster with spare units', () => {
+  const setsOf = (topology: Topology) =>
+    listsOf(topology).map((list) => list.toSorted((a, b) => a - b).join());
+  function grown(topology: Topology, more: readonly string[]): Topology {
+    const { zones, servers } = topologyOf([...topology.servers.map(({ zone }) => zone), ...more]);
+    return carriedOut(decided({ ...topology, zones, servers }, { change: 'balance' })).topology;
+  }
+
+  it('gives each three new servers the next spare unit, and moves none before it', () => {
+    let topology = balanced({ ...topologyOf(THREE, 4), spareUnits: 3 });
+    const sets = ['1,2,3', '4,5,6', '7,8,9', '10,11,12'];
+    for (const used of [2, 3, 4]) {
+      topology = grown(topology, THREE);
+      expect(setsOf(topology).slice(0, used)).toEqual(sets.slice(0, used));
+    }
+  });
+
+  it('divides the even units first', () => {
+    const topology = grown(balanced({ ...topologyOf(THREE, 4), spareUnits: 2 }), THREE);
+    expect(counts(topology, listsOf(topology).slice(0, 2).flat())).toEqual([1, 1, 1, 1, 1, 1]);
+  });
+
+  it('leaves its one busy unit in place however it grows, and comes to rest', () => {
+    const more = fc.array(fc.constantFrom(...FIVE, 'hz3'), { maxLength: 7 });
+    fc.assert(
+      fc.property(fc.integer({ min: 1, max: 7 }), more, (spareUnits, zones) => {
+        const before = balanced({ ...topologyOf(THREE, spareUnits + 1), spareUnits });
+        const after = grown(before, zones);
+        expect(listsOf(after)[0]).toEqual(listsOf(before)[0]);
+        expect(listsOf(grown(after, []))).toEqual(listsOf(after));
+      }),
+      { seed: 1 },
+    );
+  });
+});

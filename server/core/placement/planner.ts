@@ -44,10 +44,19 @@ export class Planner {
     for (const placement of topology.layout?.placements ?? []) this.#count(aimOf(placement), 1);
   }
 
-  /** Gives every unit the list with which copies and leaders are spread evenly. */
+  /**
+   * Gives every unit the list with which copies and leaders are spread evenly. Spare units come into
+   * use in order, so each counts as smaller than all before it, and none of those moves for its sake.
+   */
   balanced(): Lists {
-    const units = Array.from({ length: this.#topology.units }, (_, i) => i + 1);
-    const leaders = this.#leaders(units, (unit) => this.#allowed(unit));
+    const { units: count, spareUnits = 0 } = this.#topology;
+    const all = Array.from({ length: count }, (_, i) => i + 1);
+    // A single unit beside spare ones has no equal to be evened out with.
+    const units =
+      spareUnits > 0 && count - spareUnits === 1 ? [] : all.slice(0, count - spareUnits);
+    const unequal = all.slice(units.length);
+    for (const unit of unequal) this.#count(this.#aim(unit), -1);
+    const leaders = this.#leaders(units, (unit) => this.#allowed(unit), units.length);
     const cost: Cost = (list) => RISK * this.#riskOf(list) + this.#discomfortOf(list);
     const lists: Lists = new Map();
     for (const unit of units) {
@@ -55,7 +64,26 @@ export class Planner {
       lists.set(unit, this.#replan(unit, start, cost, 1));
     }
     while (this.#evenOut(lists, cost));
+    for (const unit of unequal) lists.set(unit, this.#outOfTheWay(unit, cost));
     return lists;
+  }
+
+  /** Puts a unit that is not counted yet on the emptiest servers, as far as that costs nothing. */
+  #outOfTheWay(unit: number, cost: Cost): readonly ServerId[] {
+    const shares = new LeadShares(this.#topology);
+    const kept = this.#kept(unit);
+    const leader = best(this.#allowed(unit), (id) => [
+      Number(!shares.mayLead(id)),
+      this.#loadOf(id),
+      Number(id !== this.#leaderOf(unit)),
+      Number(!kept.includes(id)),
+      Number(!this.#isAvailable(id)),
+      Number(this.#siteOf(id)?.zone !== this.#siteOf(this.#leaderOf(unit))?.zone),
+    ])!;
+    this.#count(this.#aim(unit), 1);
+    const own: Lists = new Map([[unit, this.#replan(unit, withFirst(kept, leader), cost, 1)]]);
+    while (this.#evenOut(own, cost));
+    return own.get(unit)!;
   }
 
   /**
@@ -95,10 +123,14 @@ export class Planner {
   }
 
   /** A leader stays if its share allows, else one that has a copy takes over, else any other. */
-  #leaders(units: readonly number[], among: (unit: number) => readonly ServerId[]) {
-    const shares = new LeadShares(this.#topology);
+  #leaders(
+    units: readonly number[],
+    among: (unit: number) => readonly ServerId[],
+    shared = this.#topology.units,
+  ) {
+    const shares = new LeadShares({ ...this.#topology, units: shared });
     const leaders = new Map<number, ServerId>();
-    const present = (unit: number) => this.#aim(unit)[0] ?? preferredLeader(this.#topology, unit);
+    const present = (unit: number) => this.#leaderOf(unit);
     const hasRoom = (id: ServerId) => shares.hasRoom(id);
     const choices = [
       (unit: number) => among(unit).filter((id) => id === present(unit) && hasRoom(id)),
@@ -220,6 +252,10 @@ export class Planner {
   #aim(unit: number): readonly ServerId[] {
     const placement = placementOf(this.#topology, unit);
     return placement === undefined ? [] : aimOf(placement);
+  }
+
+  #leaderOf(unit: number): ServerId {
+    return this.#aim(unit)[0] ?? preferredLeader(this.#topology, unit);
   }
 
   #kept(unit: number): ServerId[] {
