@@ -25,7 +25,7 @@ export type {
   ReadOptions,
   TlsOptions,
 } from './options.ts';
-export { unitOfAccount } from './party.ts';
+export { partyFor, unitOfAccount } from './party.ts';
 export * from './read-types.ts';
 export type { AccountStatus, TransferStatus } from './status.ts';
 export {

@@ -1,13 +1,40 @@
 import { inspect } from 'node:util';
-import { bigintOf } from './encode.ts';
+import { bigintOf, refuse } from './encode.ts';
 import { ClientError } from './error.ts';
 import { newParty } from './id.ts';
 import type { Topology, TopologyUnit } from './types.ts';
 
 export type UnitSlots = Pick<TopologyUnit, 'id' | 'slots'>;
 
-/** Draws parties until one falls into the unit, which takes as many tries as there are units. */
+const NUMBER_BITS = 48n;
+const NUMBER_MAX = 2n ** NUMBER_BITS - 1n;
+/** The highest prefix is left out, since the reserved parties have it. */
+const PREFIXES = 0xffff;
+
+/** Gives a random party of the unit. The search begins anywhere, so that it may end at any. */
 export function drawParty(units: readonly UnitSlots[], unit: number): bigint {
+  const drawn = newParty();
+  return findParty(units, unit, drawn & NUMBER_MAX || 1n, Number(drawn >> NUMBER_BITS));
+}
+
+/**
+ * Derives a party in this unit from a customer's number, 1 to 2^48-1, without asking a server; `units`
+ * are those of `topology`. It is the lowest party of the unit whose low 48 bits are the number, and
+ * that never changes. Throws `invalid_argument` for another number, or if there is no such unit.
+ */
+export function partyFor(units: Topology['units'], unit: number, number: bigint): bigint {
+  if (typeof number !== 'bigint' || number < 1n || number > NUMBER_MAX)
+    refuse('number', undefined, number, 'a bigint, 1 .. 2^48-1');
+  return findParty(units, unit, number, 0);
+}
+
+/** Counts the high 16 bits up from `from`, which takes about 1,024 tries for a spare unit. */
+function findParty(
+  units: readonly UnitSlots[],
+  unit: number,
+  number: bigint,
+  from: number,
+): bigint {
   const slots = units.find(({ id }) => id === unit)?.slots;
   if (slots === undefined)
     throw new ClientError(
@@ -15,10 +42,14 @@ export function drawParty(units: readonly UnitSlots[], unit: number): bigint {
       `unit: ${inspect(unit)}, must be 1 .. ${units.length}`,
     );
   if (slots.length === 0) throw noUnitsYet();
-  for (;;) {
-    const party = newParty();
-    if (hasSlot(slots, slotOfParty(party))) return party;
+  const [high, low] = halvesOf(number);
+  for (let tries = 0; tries < PREFIXES; tries += 1) {
+    const prefix = (from + tries) % PREFIXES;
+    if (hasSlot(slots, slotOfParty((prefix << 16) | high, low)))
+      return (BigInt(prefix) << NUMBER_BITS) | number;
   }
+  // Even with a single slot, the chance that all tries miss is e^-64.
+  throw new ClientError('invalid_argument', `units: the slots of unit ${unit} hold no party`);
 }
 
 /**
@@ -28,7 +59,7 @@ export function drawParty(units: readonly UnitSlots[], unit: number): bigint {
 export function unitOfAccount(units: Topology['units'], accountId: bigint): number {
   const id = bigintOf(accountId, 128, 'accountId');
   // Where the party is 0 the low 64 bits decide.
-  const slot = slotOfParty(id >> 64n || id);
+  const slot = slotOfParty(...halvesOf(id >> 64n || id));
   const unit = units.find(({ slots }) => hasSlot(slots, slot));
   if (unit === undefined) throw noUnitsYet();
   return unit.id;
@@ -43,8 +74,12 @@ function noUnitsYet(): ClientError {
 }
 
 /** The ledger finds the slot in the same way, and that never changes. */
-function slotOfParty(party: bigint): number {
-  return fmix32(Number(party >> 32n) ^ fmix32(Number(party & 0xffff_ffffn))) >>> 22;
+function slotOfParty(high: number, low: number): number {
+  return fmix32(high ^ fmix32(low)) >>> 22;
+}
+
+function halvesOf(party: bigint): [high: number, low: number] {
+  return [Number(party >> 32n), Number(party & 0xffff_ffffn)];
 }
 
 /** This is the finalizer of MurmurHash3. */

@@ -4,6 +4,7 @@ import { withConnection, withServers } from './connect.ts';
 import { CROSSINGS_MAX, printCrossings } from './unit-crossings.ts';
 import { printUnits } from './unit-list.ts';
 import { registerMoves } from './unit-moves.ts';
+import { printParty } from './unit-party.ts';
 
 export function register(program: Command): void {
   const unit = program.command('unit');
@@ -17,5 +18,6 @@ export function register(program: Command): void {
       )
       .option('--limit <n>', `how many to list, up to ${CROSSINGS_MAX}`, '20'),
   ).action(printCrossings);
+  withConnection(unit.command('party <unit> [number]')).action(printParty);
   registerMoves(unit);
 }

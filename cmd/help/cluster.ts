@@ -112,6 +112,11 @@ export const CLUSTER: Readonly<Record<string, HelpText>> = {
     'List the transfers between units that are not yet complete, oldest first.',
     'unit crossings --older-than 5s',
   ],
+  'unit party': [
+    'choose a party for a new customer of a unit',
+    "Print a party whose accounts live in this unit. A customer's number, from 1 to 2^48-1, always gives the same party. Without one it is random.",
+    'unit party 2 4711',
+  ],
   'unit move': [
     'move a replica to another server',
     'Move one replica of a unit to another server. The unit keeps booking meanwhile.',

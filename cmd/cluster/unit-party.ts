@@ -1,0 +1,22 @@
+import { partyFor } from '../../client/index.ts';
+import { parseWhole } from '../../tools/terminal/parse.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { type ConnectionFlags, withClient } from './connect.ts';
+
+const NUMBER_MAX = 2 ** 48 - 1;
+
+/** Prints the party that a customer's number has in a unit, or without a number a random one. */
+export async function printParty(
+  unitText: string,
+  numberText: string | undefined,
+  flags: ConnectionFlags,
+): Promise<void> {
+  const number =
+    numberText === undefined ? null : BigInt(parseWhole('number', numberText, NUMBER_MAX, 1));
+  await withClient(flags, async (client) => {
+    const { units } = await client.topology();
+    const unit = parseWhole('unit', unitText, units.length, 1);
+    const party = number === null ? await client.partyIn(unit) : partyFor(units, unit, number);
+    console.log(flags.json ? toJson({ unit, party }) : `${party}`);
+  });
+}
