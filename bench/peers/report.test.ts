@@ -23,7 +23,7 @@ function measured(name: string, counts: readonly number[], settledSeconds: numbe
   return { name, version: '1', durable: '', deferred: '', runs, openLoops, ...space };
 }
 
-const CONTEST = contestOf(3, 4, [
+const CONTEST = contestOf(3, { units: 4 }, [
   measured('own', [100, 200, 600], 4),
   measured('peer', [50, 400, 150], 2),
 ]);

@@ -1,3 +1,4 @@
+import type { UnitCounts } from '../../server/core/topology.ts';
 import { median } from '../../sim/report/quantile.ts';
 import type { Latency } from '../runner/timings.ts';
 import { type ThreadUsage, threadUsageBy } from '../threads.ts';
@@ -101,6 +102,7 @@ export interface Result {
 export interface Contest {
   readonly replicas: number;
   readonly units: number;
+  readonly spareUnits?: number;
   readonly results: readonly Result[];
   readonly systems: readonly Measured[];
 }
@@ -113,7 +115,11 @@ export interface PeersReport {
 }
 
 /** Evenkeel must be the first of the systems. */
-export function contestOf(replicas: number, units: number, systems: readonly Measured[]): Contest {
+export function contestOf(
+  replicas: number,
+  { units, spareUnits }: UnitCounts,
+  systems: readonly Measured[],
+): Contest {
   const workloads = new Set(systems[0]!.runs.map(({ workload }) => workload));
   const results = [...workloads].flatMap((workload) => {
     const runs = systems.map((system) => system.runs.filter((run) => run.workload === workload));
@@ -121,7 +127,7 @@ export function contestOf(replicas: number, units: number, systems: readonly Mea
       runs[i]!.length === 0 ? [] : [resultOf(name, runs[i]!, runs[0]!)],
     );
   });
-  return { replicas, units, results, systems };
+  return { replicas, units, ...(spareUnits && { spareUnits }), results, systems };
 }
 
 function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]): Result {
@@ -157,6 +163,7 @@ export function replicasText(replicas: number): string {
   return replicas === 1 ? '1 replica' : `${replicas} replicas`;
 }
 
-export function unitsText(units: number): string {
+export function unitsText({ units, spareUnits = 0 }: UnitCounts): string {
+  if (spareUnits > 0) return `${unitsText({ units: units - spareUnits })} and ${spareUnits} spare`;
   return units === 1 ? '1 unit' : `${units} units`;
 }

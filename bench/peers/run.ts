@@ -48,17 +48,17 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   ];
   // PostgreSQL may run as another user, who must get through to a folder in this one.
   if (options.postgres) chmodSync(dataDir, 0o711);
-  const clusters = [plan, ...plan.otherLayouts].map(({ units, accounts, crossings }, i) => {
-    const name = i === 0 ? 'Evenkeel' : `Evenkeel, ${unitsText(units)}`;
-    return { name, units, accounts, crossings, command: options.command, bundles: true };
+  const clusters = [plan, ...plan.otherLayouts].map((layout, i) => {
+    const name = i === 0 ? 'Evenkeel' : `Evenkeel, ${unitsText(layout)}`;
+    return { ...layout, name, command: options.command, bundles: true };
   });
   const contests: Contest[] = [];
   for (const replicas of plan.replicas) {
     const peers = options.sqlite && replicas === 1 ? [...servers, startSqlite] : servers;
     const measured = await measureInTurns(options, replicas, clusters, peers);
     const ofPeers = measured.slice(clusters.length).filter(({ runs }) => runs.length > 0);
-    for (const [i, { units }] of clusters.entries()) {
-      contests.push(contestOf(replicas, units, [measured[i]!, ...ofPeers]));
+    for (const [i, layout] of clusters.entries()) {
+      contests.push(contestOf(replicas, layout, [measured[i]!, ...ofPeers]));
     }
   }
   const memoryGib = Math.round(totalmem() / 2 ** 30);
@@ -67,7 +67,7 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
 }
 
 function otherCheckout(main: string, units: number): Start {
-  const name = `Other checkout, ${unitsText(units)}`;
+  const name = `Other checkout, ${unitsText({ units })}`;
   const command = [process.execPath, main, 'server'];
   return (site) => startEvenkeel(site, { name, units, command, bundles: true });
 }

@@ -37,7 +37,7 @@ export function conditionsOf({ machine, plan }: PeersReport): string[] {
     `Client and all servers share ${machine}.`,
     `${count(plan.accounts)} accounts with limits, random amounts, an indexed random reference, batches of ${count(plan.batch)}.`,
     ...[plan, ...plan.otherLayouts].map(
-      ({ units, crossings }) =>
+      ({ crossings, ...units }) =>
         `Evenkeel with ${unitsText(units)}: ${percent(crossings)} of the transfers are between units.`,
     ),
     `Rounds: ${plan.turns}, with ${plan.seconds} s a run.`,
@@ -45,7 +45,7 @@ export function conditionsOf({ machine, plan }: PeersReport): string[] {
   ];
 }
 
-export function speedTable({ replicas, units, results }: Contest, workload: Workload): Table {
+export function speedTable({ replicas, results, ...units }: Contest, workload: Workload): Table {
   return {
     title: `${replicasText(replicas)}, ${unitsText(units)}: ${WORKLOADS[workload]}`,
     head: [
@@ -102,7 +102,7 @@ export function spaceTable({ replicas, systems }: Contest): Table {
 }
 
 /** Tells where Evenkeel's time goes. The first column names the workload. */
-export function threadsTable({ replicas, units, results, systems }: Contest): Table {
+export function threadsTable({ replicas, results, systems, ...units }: Contest): Table {
   const threads = ['logic', 'books', 'audit', 'flush', 'rest'] as const;
   const rows = results.flatMap(({ system, workload, threadsPerTransfer: used }) => {
     if (used === undefined || system !== systems[0]!.name) return [];

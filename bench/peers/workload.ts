@@ -1,5 +1,6 @@
 import { id, type Topology } from '../../client/index.ts';
-import { accountsByUnit } from '../accounts.ts';
+import { slotOwners, type UnitCounts } from '../../server/core/topology.ts';
+import { accountsByUnit, FIRST_ID } from '../accounts.ts';
 
 export const WORKLOADS = {
   batches: 'full batches between random accounts',
@@ -36,8 +37,7 @@ export interface Sums {
 }
 
 /** A cluster of Evenkeel, with the load that depends on its units. */
-export interface Layout {
-  readonly units: number;
+export interface Layout extends UnitCounts {
   /** This is a multiple of `units`. */
   readonly accounts: number;
   /** The share of transfers between units. */
@@ -53,9 +53,23 @@ export function layoutOf(units: number, accounts: number, crossings: number | nu
   };
 }
 
+/** With spare units customers fall where their ids put them, and anybody pays anybody. */
+export function spareLayoutOf(counts: UnitCounts, accounts: number): Layout {
+  const owners = slotOwners(counts.units, counts.spareUnits);
+  let within = 0;
+  for (const slots of Map.groupBy(owners, (unit) => unit).values())
+    within += (slots.length / owners.length) ** 2;
+  return { ...layoutOf(counts.units, accounts, 1 - within), ...counts };
+}
+
 /** Gives the payments of a layout on this cluster. */
-export function paymentsOn(topology: Topology, { units, accounts, crossings }: Layout): Payments {
-  return new Payments(accountsByUnit(topology, 1 + accounts / units), crossings);
+export function paymentsOn(
+  topology: Topology,
+  { units, spareUnits = 0, accounts, crossings }: Layout,
+): Payments {
+  if (spareUnits === 0)
+    return new Payments(accountsByUnit(topology, 1 + accounts / units), crossings);
+  return new Payments([Array.from({ length: 1 + accounts }, (_, i) => FIRST_ID + BigInt(i))], 0);
 }
 
 /** Draws the transfers of one system, and keeps the books that the system must then have. */

@@ -4,7 +4,13 @@ import type { Plan } from '../../bench/peers/report.ts';
 import { benchPeers } from '../../bench/peers/run.ts';
 import { TURNS_MIN } from '../../bench/peers/tables.ts';
 import { reportMarkdown, reportText } from '../../bench/peers/text.ts';
-import { BATCH, layoutOf, WORKLOADS, type Workload } from '../../bench/peers/workload.ts';
+import {
+  BATCH,
+  layoutOf,
+  spareLayoutOf,
+  WORKLOADS,
+  type Workload,
+} from '../../bench/peers/workload.ts';
 import { COMMAND } from '../../package/command.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
@@ -44,7 +50,8 @@ interface PlanFlags
     'workloads' | 'turns' | 'seconds' | 'accounts' | 'batches' | 'callers' | 'rates'
   > {
   readonly replicas: Plan['replicas'] | null;
-  readonly units: readonly number[];
+  /** Each is a number of even units, and perhaps a plus and a number of spare ones. */
+  readonly units: readonly string[];
   readonly crossings: number | null;
   readonly clients: number | null;
   readonly sqlite: boolean;
@@ -93,7 +100,7 @@ export const peers = preset({
     crossings: CROSSINGS,
     units: flag(
       '--units <n>',
-      'number of units (shards); a list such as 4,1 compares both with the same runs of the other systems',
+      'number of units (shards); 1+3 adds three spare units to one, and a list such as 4,1 compares each with the same runs of the other systems',
       4,
       parseUnits,
     ),
@@ -127,7 +134,13 @@ export const peers = preset({
 
 function planOf(flags: PlanFlags): Plan {
   const { workloads, turns, seconds, batches, callers } = flags;
-  const layouts = flags.units.map((units) => layoutOf(units, flags.accounts, flags.crossings));
+  const layouts = flags.units.map((text) => {
+    const [even = 1, spareUnits] = text.split('+').map(Number);
+    if (spareUnits === undefined) return layoutOf(even, flags.accounts, flags.crossings);
+    if (flags.crossings !== null)
+      throw new MisuseError('--crossings needs even units: leave it out, or the spare units');
+    return spareLayoutOf({ units: even + spareUnits, spareUnits }, flags.accounts);
+  });
   return {
     workloads,
     replicas: flags.replicas ?? (flags.sqlite ? [3, 1] : [3]),
@@ -144,8 +157,15 @@ function planOf(flags: PlanFlags): Plan {
   };
 }
 
-function parseUnits(name: string, text: string): number[] {
-  return [...new Set(text.split(',').map((units) => parseWhole(name, units.trim(), UNITS_MAX, 1)))];
+function parseUnits(name: string, text: string): string[] {
+  const layouts = text.split(',').map((layout) => {
+    const [first, ...rest] = layout.trim().split('+');
+    const even = parseWhole(name, first!, UNITS_MAX, 1);
+    return rest.length === 0
+      ? `${even}`
+      : `${even}+${parseWhole(name, rest.join('+'), UNITS_MAX - even, 1)}`;
+  });
+  return [...new Set(layouts)];
 }
 
 function parseRates(name: string, text: string): number[] {

@@ -32,7 +32,8 @@ export const transferOf: Shape<NewTransfer> = (
   code: 1,
 });
 
-export interface EvenkeelOptions extends Pick<LocalClusterOptions, 'units' | 'command'> {
+export interface EvenkeelOptions
+  extends Pick<LocalClusterOptions, 'units' | 'spareUnits' | 'command'> {
   readonly name: string;
   /** Single transfers may share a message. */
   readonly bundles: boolean;
@@ -41,7 +42,7 @@ export interface EvenkeelOptions extends Pick<LocalClusterOptions, 'units' | 'co
 /** Starts servers as `up` does, but without the emulated distance between zones. */
 export async function startEvenkeel(
   site: Site,
-  { name, units, command, bundles }: EvenkeelOptions,
+  { name, units, spareUnits = 0, command, bundles }: EvenkeelOptions,
 ): Promise<System & { readonly topology: Topology }> {
   const { folder: dataDir, replicas: zones } = site;
   const overrides = { links: [], audit: NO_TIMED_SEALS };
@@ -49,6 +50,7 @@ export async function startEvenkeel(
     dataDir,
     zones,
     units,
+    spareUnits,
     command,
     overrides,
     metrics: true,
