@@ -20,7 +20,14 @@ export function onCluster<T>(
   options: OnClusterOptions,
   more: Pick<
     LocalClusterOptions,
-    'zones' | 'grows' | 'drill' | 'overrides' | 'tls' | 'administrators' | 'metrics'
+    | 'zones'
+    | 'serversPerZone'
+    | 'grows'
+    | 'drill'
+    | 'overrides'
+    | 'tls'
+    | 'administrators'
+    | 'metrics'
   >,
   work: (cluster: LocalCluster, clients: readonly EvenkeelClient[]) => Promise<T>,
 ): Promise<T> {

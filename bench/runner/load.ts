@@ -71,14 +71,18 @@ export function loadFully(
 }
 
 /** Books so many transfers, as fast as the servers take them. */
-export async function loadCount(load: Load, count: number): Promise<void> {
+export async function loadCount(
+  load: Load,
+  count: number,
+  inFlight = IN_FLIGHT_BATCHES,
+): Promise<void> {
   let left = count;
   const send = (caller: number): Promise<number> => {
     const batch = Math.min(load.batch, left);
     left -= batch;
     return book({ ...load, batch }, caller);
   };
-  await closedLoop(IN_FLIGHT_BATCHES, () => left <= 0, send);
+  await closedLoop(inFlight, () => left <= 0, send);
 }
 
 /** Books so many transfers a second, whatever the servers take. */
