@@ -4,7 +4,7 @@ import { loneClientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
-import { type Load, loadAtRate, loadFully, openLoad } from '../runner/load.ts';
+import { knownLoad, type Load, loadAtRate, loadFully, openLoad } from '../runner/load.ts';
 import { type ThreadUsage, threadUsageBy, threadUsageOf } from '../threads.ts';
 import type { Sample } from './solve.ts';
 
@@ -15,11 +15,16 @@ export interface Regime {
   readonly batch: number;
   /** How many transfers a second are asked for; `most` means as many as the cluster takes. */
   readonly rate: number | 'most';
+  /** This share of transfers goes between units. By default none does. */
+  readonly crossings?: number;
+  /** Only the server at this index gets requests. By default all get the same. */
+  readonly gateway?: number;
 }
 
 /**
  * Regimes with the same number of units stand together, so that a cluster is started once for each
- * number.
+ * number. Where all gateways get the same, a server's transfers as a gateway are a fixed multiple of
+ * those that it applies. Only the regimes with crossings, or with one gateway, tell these costs apart.
  */
 export const REGIMES: readonly Regime[] = [
   { units: 4, batch: 1, rate: 0 },
@@ -30,6 +35,10 @@ export const REGIMES: readonly Regime[] = [
   { units: 4, batch: 20, rate: 4_000 },
   { units: 4, batch: 500, rate: 20_000 },
   { units: 4, batch: 8_190, rate: 'most' },
+  { units: 4, batch: 8_190, rate: 'most', gateway: 2 },
+  { units: 4, batch: 8_190, rate: 'most', crossings: 0.75 },
+  { units: 4, batch: 8_190, rate: 'most', crossings: 0.75, gateway: 0 },
+  { units: 4, batch: 500, rate: 'most', crossings: 0.75, gateway: 2 },
   { units: 1, batch: 1, rate: 3_000 },
   { units: 1, batch: 1, rate: 'most' },
   { units: 24, batch: 1, rate: 0 },
@@ -74,8 +83,9 @@ function measureAll(
   const dataDir = `${options.dataDir}/units-${units}`;
   mkdirSync(dataDir);
   return onCluster({ ...options, dataDir, units }, { zones: 3, drill: true }, async (cluster) => {
-    // Crossings are no other work than their steps are, and those are counted worse.
-    const load = await openLoad(loneClientsOf(cluster), { accounts: ACCOUNTS, crossings: 0 });
+    const clients = loneClientsOf(cluster);
+    const mostCrossings = Math.max(...regimes.map(({ crossings = 0 }) => crossings));
+    const load = await openLoad(clients, { accounts: ACCOUNTS, crossings: mostCrossings });
     for (const batch of new Set(regimes.map((regime) => regime.batch))) {
       progress(`${units} units: warming up with ${batch} a request`);
       await loadFully({ ...load, batch }, WARM_UP_SECONDS);
@@ -84,7 +94,10 @@ function measureAll(
     for (const regime of regimes) {
       signal.throwIfAborted();
       progress(`${units} units, ${regime.batch} a request, ${regime.rate} transfers/s`);
-      await measure(cluster, regime, () => book(regime, load, seconds), samples);
+      const { gateway, crossings = 0 } = regime;
+      const senders = gateway === undefined ? clients : [clients[gateway]!];
+      const own = await knownLoad(senders, { accounts: ACCOUNTS, crossings });
+      await measure(cluster, regime, () => book(regime, own, seconds), samples);
     }
   });
 }
@@ -127,6 +140,10 @@ async function measure(
     const work = workOf(i, id, before, after, servers.length);
     const led = before.statuses[i]!.work.units.filter(({ leads }) => leads).length / regime.units;
     const requests = transfers / regime.batch;
+    const asGateway =
+      regime.gateway === undefined ? 1 / servers.length : Number(regime.gateway === i);
+    // The simulator counts each of a crossing's three steps as a transfer.
+    const steps = transfers * (1 + 2 * (regime.crossings ?? 0));
     // A request of random accounts meets so many units.
     const parts = regime.units * (1 - (1 - 1 / regime.units) ** regime.batch);
     const used = threadUsageBy((field) => after.cpu[i]![field] - before.cpu[i]![field]);
@@ -135,11 +152,11 @@ async function measure(
       us: used.logicUs + used.flushUs + used.restUs,
       counts: {
         ...work.logic,
-        requestUs: requests / servers.length,
-        requestTransferUs: transfers / servers.length,
+        requestUs: requests * asGateway,
+        requestTransferUs: transfers * asGateway,
         leaderPartUs: requests * parts * led,
-        leaderTransferUs: transfers * led,
-        followerTransferUs: transfers * (1 - led),
+        leaderTransferUs: steps * led,
+        followerTransferUs: steps * (1 - led),
       },
     });
     samples.storage.push({ us: used.booksUs + used.auditUs, counts: work.storage });
