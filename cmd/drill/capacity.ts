@@ -2,8 +2,6 @@ import type { Command } from 'commander';
 import { findKnee, type Probe } from '../../sim/capacity/knee.ts';
 import { probeRate } from '../../sim/capacity/probe.ts';
 import { COSTS } from '../../sim/world/costs.ts';
-import type { TopologyName } from '../../sim/world/topologies.ts';
-import { TOPOLOGIES } from '../../sim/world/topologies.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration, parseShare, parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
@@ -11,6 +9,8 @@ import { Progress } from '../../tools/terminal/progress.ts';
 interface Flags {
   readonly cores?: string;
   readonly topology: string;
+  readonly fullReplica: boolean;
+  readonly clients: string;
   readonly units: string;
   readonly batch: string;
   readonly crossings?: string;
@@ -35,9 +35,11 @@ export function register(drill: Command): void {
     .option('--cores <n>', 'servers and clients share one machine of so many cores, and its disk')
     .option(
       '--topology <servers>',
-      'servers in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1',
+      'servers in each of three or five zones, such as 2-2-2, 3-3-3 or 6-6-6',
       '1-1-1',
     )
+    .option('--no-full-replica', 'no server holds every unit')
+    .option('--clients <n>', 'client processes that share the load', '1')
     .option('--units <n>', 'number of units (shards)', '4')
     .option('--batch <n>', 'transfers a request, up to 8190', '1')
     .option(
@@ -76,9 +78,11 @@ function run(flags: Flags): void {
     batch: options.batch,
   });
   const easy = knee === null ? null : at(Math.round(knee.offeredPerSecond * LATENCY_LOAD));
-  const { seed, topology, units, cores, batch, crossings } = options;
+  const { seed, clients, units, cores, batch, crossings } = options;
   const report = {
-    topology,
+    topology: flags.topology,
+    no_full_replica: !flags.fullReplica,
+    clients,
     units,
     cores,
     batch,
@@ -94,16 +98,25 @@ function run(flags: Flags): void {
 }
 
 function optionsOf(flags: Flags) {
-  if (!Object.hasOwn(TOPOLOGIES, flags.topology)) {
-    const known = Object.keys(TOPOLOGIES).join(' or ');
-    throw new MisuseError(`--topology takes ${known}, got '${flags.topology}'`);
+  if (!/^[1-6](-[1-6]-[1-6]){1,2}$/.test(flags.topology)) {
+    throw new MisuseError(
+      `--topology takes 1 to 6 servers for each of three or five zones, such as 3-3-3, got '${flags.topology}'`,
+    );
+  }
+  const serversPerZone = flags.topology.split('-').map(Number);
+  if (!flags.fullReplica && serversPerZone.length === 3 && serversPerZone.includes(1)) {
+    throw new MisuseError(
+      '--no-full-replica: the only server of a zone holds every unit; give each zone two, as in --topology 2-2-2',
+    );
   }
   const units = parseWhole('--units', flags.units, 256, 1);
   const crossings =
     flags.crossings === undefined ? 1 - 1 / units : parseShare('--crossings', flags.crossings);
   return {
     seed: parseWhole('--seed', flags.seed, 0xffff_ffff),
-    topology: flags.topology as TopologyName,
+    serversPerZone,
+    hasFullReplica: flags.fullReplica,
+    clients: parseWhole('--clients', flags.clients, 1_024, 1),
     units,
     cores: flags.cores === undefined ? null : parseWhole('--cores', flags.cores, 1_024, 1),
     batch: parseWhole('--batch', flags.batch, 8_190, 1),
@@ -117,6 +130,8 @@ function optionsOf(flags: Flags) {
 
 function describe(report: {
   readonly topology: string;
+  readonly no_full_replica: boolean;
+  readonly clients: number;
   readonly units: number;
   readonly cores: number | null;
   readonly batch: number;
@@ -128,6 +143,7 @@ function describe(report: {
   return [
     `${report.transfers_per_second.toLocaleString('en-US')} transfers/s`,
     `  servers ${topology}, ${where}, ${units} units, ${batch} a request`,
+    `  client processes: ${report.clients}${report.no_full_replica ? '; no full replica' : ''}`,
     ...(latency === null
       ? []
       : [`  latency at 70 % of that: p50 ${latency.p50} ms, p99 ${latency.p99} ms`]),

@@ -10,19 +10,23 @@ import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { BooksFolder } from '../books/folder.ts';
 import { Accounts, CODE, LEDGER } from '../load/accounts.ts';
 import { quantile } from '../report/quantile.ts';
-import { goHome } from '../run/founding.ts';
+import { dropFullReplica, goHome } from '../run/founding.ts';
 import type { Costs } from '../world/costs.ts';
 import { EventLoop } from '../world/event-loop.ts';
 import { Random } from '../world/random.ts';
 import { hashOf } from '../world/run-hash.ts';
-import type { TopologyName } from '../world/topologies.ts';
-import { foundingOf } from '../world/topologies.ts';
+import { foundingWith } from '../world/topologies.ts';
 import { World } from '../world/world.ts';
 import type { Probe } from './knee.ts';
 
 export interface CapacityOptions {
   readonly seed: number;
-  readonly topology: TopologyName;
+  /** There are three zones, or five. */
+  readonly serversPerZone: readonly number[];
+  /** One server holds every unit, as it does by default in two cities. */
+  readonly hasFullReplica: boolean;
+  /** So many processes share the load. */
+  readonly clients: number;
   readonly units: number;
   /**
    * Servers and clients share one machine with so many cores and one disk. Null gives every thread
@@ -58,7 +62,7 @@ export function probeRate(options: CapacityOptions, perSecond: number): Probe {
 }
 
 /**
- * Clients are like those of `bench`: one process with a connection to each server, over which
+ * Clients are like those of `bench`: each process has a connection to each server, over which
  * requests are spread evenly.
  */
 class RateProbe {
@@ -67,18 +71,16 @@ class RateProbe {
   readonly #world: World;
   readonly #random: Random;
   readonly #accounts: Accounts;
-  readonly #clients: EventLoop<() => void>;
-  readonly #leaving: (() => void)[] = [];
+  readonly #clients: readonly Client[];
   readonly #latenciesMs: number[] = [];
   #requests = 0;
-  #taken = 0;
   #sent = 0;
   #answered = 0;
   #answeredInTime = 0;
   #endUs = 0;
 
   constructor(options: CapacityOptions, perSecond: number, folder: BooksFolder) {
-    const { seed, topology, units, cores, costs } = options;
+    const { seed, serversPerZone, units, cores, costs } = options;
     this.#options = options;
     this.#perSecond = perSecond;
     this.#random = new Random(seed, 'capacity');
@@ -88,25 +90,11 @@ class RateProbe {
       units,
       costs,
       books: { folder },
-      ...foundingOf(topology, '1:1:0'),
+      ...foundingWith(serversPerZone),
       ...(cores === null ? {} : { sharedCores: cores }),
       server: { residentTransfersMax: 16_384, segmentBytes: 16 << 20, logCacheBytes: 16 << 20 },
     });
-    const { requestUs, transferUs } = costs.client;
-    this.#clients = new EventLoop<() => void>({
-      cores: this.#world.cores,
-      what: hashOf('clients'),
-      atOnceMax: Number.POSITIVE_INFINITY,
-      round: (inputs) => {
-        for (const input of inputs) input();
-        const requests = this.#taken;
-        this.#taken = 0;
-        return requests * (requestUs + options.batch * transferUs);
-      },
-      roundEnded: () => {
-        for (const leave of this.#leaving.splice(0)) leave();
-      },
-    });
+    this.#clients = Array.from({ length: options.clients }, () => newClient(this.#world));
   }
 
   run(): Probe {
@@ -114,6 +102,7 @@ class RateProbe {
     const { scheduler } = this.#world;
     this.#world.start();
     goHome(this.#world);
+    if (!this.#options.hasFullReplica) dropFullReplica(this.#world);
     this.#createAccounts();
     const startUs = scheduler.nowUs + warmUpMs * MS_US;
     this.#endUs = startUs + durationMs * MS_US;
@@ -148,7 +137,8 @@ class RateProbe {
 
   #request(dueUs: number, startUs: number): void {
     const { scheduler, hosts } = this.#world;
-    const { batch } = this.#options;
+    const { batch, costs } = this.#options;
+    const client = this.#clients[this.#requests % this.#clients.length]!;
     const host = hosts[this.#requests % hosts.length]!;
     const records = new Uint32Array(batch * RECORD_WORDS);
     for (let i = 0; i < batch; i += 1) {
@@ -162,22 +152,19 @@ class RateProbe {
       this.#answeredInTime += 1;
       if (dueUs > startUs) this.#latenciesMs.push((scheduler.nowUs - dueUs) / 1_000);
     };
-    this.#clients.push(() => {
-      this.#taken += 1;
-      this.#leaving.push(() =>
-        host.serve((gateway) =>
-          gateway.createTransfers(records, batch, false, (error, results) => {
-            if (error !== null) throw error;
-            for (let at = ResultWord.status; at < results.length; at += RESULT_WORDS) {
-              const status = results[at];
-              if (status !== TransferStatus.created && status !== TransferStatus.exists)
-                throw new Error(`a transfer had status ${status}`);
-            }
-            this.#clients.push(() => this.#leaving.push(answered));
-          }),
-        ),
+    const send = () =>
+      host.serve((gateway) =>
+        gateway.createTransfers(records, batch, false, (error, results) => {
+          if (error !== null) throw error;
+          for (let at = ResultWord.status; at < results.length; at += RESULT_WORDS) {
+            const status = results[at];
+            if (status !== TransferStatus.created && status !== TransferStatus.exists)
+              throw new Error(`a transfer had status ${status}`);
+          }
+          client.push({ us: 0, after: answered });
+        }),
       );
-    });
+    client.push({ us: costs.client.requestUs + batch * costs.client.transferUs, after: send });
   }
 
   #transfer(records: Uint32Array, at: number, number: number): void {
@@ -219,6 +206,29 @@ class RateProbe {
     scheduler.run(scheduler.nowUs + READY_MS_MAX * MS_US, () => left === 0);
     if (left > 0) throw new Error(`no accounts within ${READY_MS_MAX} ms`);
   }
+}
+
+/** A client's process works for so long, and then sends a request or takes its answer. */
+interface ClientWork {
+  readonly us: number;
+  readonly after: () => void;
+}
+type Client = EventLoop<ClientWork>;
+
+function newClient({ cores }: World): Client {
+  let inRound: readonly ClientWork[] = [];
+  return new EventLoop<ClientWork>({
+    cores,
+    what: hashOf('clients'),
+    atOnceMax: Number.POSITIVE_INFINITY,
+    round: (inputs) => {
+      inRound = inputs;
+      return inputs.reduce((sum, { us }) => sum + us, 0);
+    },
+    roundEnded: () => {
+      for (const { after } of inRound) after();
+    },
+  });
 }
 
 /** Accounts have no limits, so that nothing is refused. */

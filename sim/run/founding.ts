@@ -2,6 +2,7 @@ import { MEMBERS_STEP_MS } from '../../server/core/limits.ts';
 import { membersAreThere } from '../check/members.ts';
 import { leadersAreHome } from '../check/settle.ts';
 import { Orders } from '../plan/apply/orders.ts';
+import type { Order } from '../plan/faults.ts';
 import type { World } from '../world/world.ts';
 
 const START_MS_MAX = 60_000;
@@ -27,6 +28,22 @@ export function goHome(world: World, survives?: 'city', arbiter?: true): void {
     until(world, "the arbiter's first record", () => world.bucket.newest?.says === 'both');
   const isPlaced = () => world.topology.layout === undefined || membersAreThere(world);
   until(world, 'all leaders home', () => isPlaced() && leadersAreHome(world));
+}
+
+/** Spreads the units of a world that has gone home so that no server holds them all. */
+export function dropFullReplica(world: World): void {
+  const orders = new Orders(world, 'dropping');
+  const give = (order: Order): void => {
+    let isTaken = false;
+    const taken = (): void => {
+      isTaken = true;
+    };
+    orders.give(order, { isWanted: () => true, taken });
+    until(world, `the order '${order.kind}' taken`, () => isTaken);
+  };
+  for (const server of world.topology.layout?.keepers ?? []) give({ kind: 'keeper', server });
+  give({ kind: 'balance' });
+  goHome(world);
 }
 
 function until(world: World, what: string, isSo: () => boolean): void {

@@ -78,3 +78,13 @@ export function foundingOf(
     ...(isSpread(topology) && { copies }),
   };
 }
+
+/** Does the same for any numbers of servers in the zones. The first two zones lead. */
+export function foundingWith(serversPerZone: readonly number[]): ReturnType<typeof foundingOf> {
+  const name = serversPerZone.join('-');
+  if (Object.hasOwn(TOPOLOGIES, name)) return foundingOf(name as TopologyName, '1:1:0');
+  const zones = serversPerZone.map((_, i) => ({ ...ALL_ZONES[i]!, leaderWeight: Number(i < 2) }));
+  const places = zones.flatMap((zone, i) => Array<string>(serversPerZone[i]!).fill(zone.name));
+  const servers = places.map((zone, i) => ({ id: i + 1, zone }));
+  return { servers, zones, copies: COPIES_BY_DEFAULT };
+}
