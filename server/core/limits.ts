@@ -58,6 +58,11 @@ export const HOLD_STALL_MS = 5_000;
 export const GATEWAY_BYTES_MAX = 64 << 20;
 export const GATEWAY_REQUESTS_MAX = 65_536;
 /**
+ * A bundle keeps all its memory until its last result. So while a gateway holds more than this, it
+ * bundles by pairs of units, and a unit that is down ties up no more than its own transfers.
+ */
+export const GATEWAY_MIXING_BYTES_MAX = GATEWAY_BYTES_MAX / 4;
+/**
  * A gateway begins requests that may change the books as long as answers take no longer than this
  * on average. Requests are weighed by their bytes (a transfer has some 128), while each read counts
  * as one.
@@ -204,11 +209,6 @@ export const FEED_ACCOUNTS_MAX = 65_536;
 export const RESEND_ANSWER_TIMES = 5;
 export const RESEND_MS_MIN = 1_000;
 export const RESEND_MS_MAX = 20_000;
-/**
- * A bundle keeps all its memory until its last result. What is open this long after its first one
- * goes on in smaller requests.
- */
-export const PARTIAL_MS_MAX = 5_000;
 /**
  * A server without a copy of the unit waits only this long for a leader that is out of touch, and
  * then asks the unit's other servers.

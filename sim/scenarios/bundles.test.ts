@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import { AccountWord, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
 import { TransferStatus } from '../../ledger/status.ts';
-import { PARTIAL_MS_MAX } from '../../server/core/limits.ts';
+import { GATEWAY_MIXING_BYTES_MAX } from '../../server/core/limits.ts';
 import { LinkedUnits } from '../testing/linked-units.ts';
 import { statusesOf } from '../testing/three-units.ts';
 import { SOUND_LINK } from '../world/network.ts';
@@ -53,11 +53,19 @@ const gatewayOf = ({ world }: LinkedUnits) => world.host(GATEWAY).server!.gatewa
 const leaderOf = (units: LinkedUnits, unit: number) =>
   units.world.hosts.find(({ server }) => server === units.led(unit))!.id;
 
-it.each([
-  ['this', undefined],
-  ['the previous', OLDER_RELEASE],
-])('no transfer waits for the far unit of another, in a cluster of %s release', (_, release) => {
-  const units = new LinkedUnits(SEED, 4, release);
+it('bundles by pairs beside the previous release, and while much is unanswered', () => {
+  expect(gatewayOf(new LinkedUnits(SEED, 2, OLDER_RELEASE)).bundlesByDebitUnit).toBe(false);
+  const units = new LinkedUnits(SEED, 2);
+  const gateway = gatewayOf(units);
+  while (gateway.load.bytes < GATEWAY_MIXING_BYTES_MAX) {
+    expect(gateway.bundlesByDebitUnit).toBe(true);
+    send(units, 1, [1, ...Array(8_000).fill(2)]);
+  }
+  expect([gateway.bundlesByDebitUnit, gateway.hasRoom]).toEqual([false, true]);
+});
+
+it('lets no transfer wait for the far unit of another', () => {
+  const units = new LinkedUnits(SEED, 4);
   units.hold(3, true);
   const { answered } = gatewayOf(units).ends;
   const statuses = send(units, 100, [2, 3, 1, 4, 3]);
@@ -65,14 +73,14 @@ it.each([
   expect(statuses).toEqual([created, 0, refused, created, 0]);
   expect(gatewayOf(units).load.requests).toBe(2);
   // The request is repeated meanwhile, and still gets the results of its first try.
-  units.runMs(3_500);
+  units.runMs(8_000);
   units.hold(3, false);
   units.until(() => !statuses.includes(0));
   expect(statuses).toEqual([created, created, refused, created, created]);
   expect(gatewayOf(units).ends.answered - answered).toBe(5);
 });
 
-it('gets partial results that were lost, and frees a bundle whose last unit stays away', () => {
+it('gets partial results that were lost', () => {
   const units = new LinkedUnits(SEED, 4);
   units.hold(3, true);
   units.world.network.cut(leaderOf(units, 1), GATEWAY);
@@ -82,10 +90,6 @@ it('gets partial results that were lost, and frees a bundle whose last unit stay
   units.world.network.heal();
   units.until(() => statuses[0] !== 0);
   expect(statuses).toEqual([created, 0, created]);
-  units.runMs(PARTIAL_MS_MAX + 500);
-  expect(gatewayOf(units).load).toEqual({ requests: 1, bytes: RECORD_WORDS * 4 });
-  units.hold(3, false);
-  units.until(() => statuses[1] === exists);
 });
 
 it('sends a new leader only the transfers that have no answer', () => {

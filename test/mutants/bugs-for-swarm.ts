@@ -528,7 +528,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault: 'A leader does what it is asked for again although it has it under way.',
       in: 'UnansweredRequests.begin',
       find: 'if (requester.requests.has(ref)) return null',
-      replace: 'if (asker.asked.has(ref)) return { isCancelled: false }',
+      replace: 'if (requester.requests.has(ref)) return { isCancelled: false }',
     },
   ],
   'audit log': [

@@ -101,6 +101,12 @@ it.each([
   expect(server.gateway.transferRequests.map(String)).toEqual(['1,5', '2,4', '3']);
 });
 
+it('bundles by both units while the gateway asks for that', async () => {
+  server.gateway.bundlesByDebitUnit = false;
+  await finish(submit([message(1), message(2, { creditAccountId: [far] }), message(3)]));
+  expect(server.gateway.transferRequests.map(String)).toEqual(['1,3', '2']);
+});
+
 it('holds up no message for a unit that it does not need, or for a transfer that waits', async () => {
   server.gateway.holding = true;
   server.gateway.slowIds.add(2).add(3);

@@ -1,6 +1,6 @@
 import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
 import { formatId } from '../../../client/index.ts';
-import { TransferWord } from '../../../ledger/layout.ts';
+import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
 import {
   BUNDLES_HEADER,
@@ -208,15 +208,17 @@ export class SubmitStream {
     this.#received += isBundle ? count : 1;
     // A limited rate is met more evenly one by one.
     this.#offersBundles = allowance === null;
+    // Balances may have to be read in the credit unit afterwards.
+    const byPairs = balances || this.#caller.gateway().bundlesByDebitUnit !== true;
     const route =
-      count === 1 && allowance === null ? routeOf(records, 0, slotOwners, balances) : null;
+      count === 1 && allowance === null ? routeOf(records, 0, slotOwners, byPairs) : null;
     if (route !== null) {
       const message = { records, count, numbers: [number] };
       this.#bundle(this.#add(message, shared, bytes.length), route);
       return;
     }
     const parts = isBundle
-      ? splitBundle(records, count, number, slotOwners, slab, balances)
+      ? splitBundle(records, count, number, slotOwners, slab, byPairs)
       : [{ records, count, numbers: [number] }];
     // This message overtakes none that was read before it, and none overtakes it.
     this.#enterBundled();
@@ -407,14 +409,17 @@ export class SubmitStream {
     this.#time(pending, error?.code ?? 'ok');
   }
 
-  #time({ arrival, numbers, records, count, request }: Pending, outcome: string): void {
+  #time(pending: Pending, outcome: string): void {
+    const { arrival, numbers, records, count, request } = pending;
+    const isWhole = request?.members.length === 1 && request.members[0] === pending;
+    const firstOpen = isWhole ? (request.open[0] ?? 0) : 0;
     const { first, traceparents } = arrival;
     this.#caller.timed({
       arrivedMs: arrival.ms,
       begunMs: request?.begunMs ?? null,
       count: numbers.length,
       outcome,
-      firstId: () => formatId(toBigInt(records, TransferWord.id)),
+      firstId: () => formatId(toBigInt(records, firstOpen * RECORD_WORDS + TransferWord.id)),
       traceparents: () => [
         ...(count > numbers.length
           ? traceparents

@@ -30,6 +30,8 @@ export interface Gateway {
     bundle?: BundleProgress,
     messages?: number,
   ): RequestHandle;
+  /** Unless this is true, the transfers of a bundle must have the same credit unit too. */
+  readonly bundlesByDebitUnit?: boolean;
   /**
    * `ids` has four words for each account. The result has the records of those found, in the order
    * of the ids. Linearizable. A `consistent` read has whole transfers and chains

@@ -48,12 +48,7 @@ export class BundleRequest implements RequestHandle {
     for (let event = 0; event < count; event += 1) this.#awaited.push(event);
   }
 
-  /** Leaders of older releases give no partial results, so with them there is no first try. */
-  start(unit: number, hasPartialResults: boolean): void {
-    if (!hasPartialResults) {
-      this.#sendByFarUnit(this.#awaited);
-      return;
-    }
+  start(unit: number): void {
     const answered = (outcome: number, results: Uint32Array): void => {
       if (outcome === ReplyOutcome.diskFull) this.#done(diskFull(unit, sent.mayBeDone), NO_WORDS);
       else if (outcome === ReplyOutcome.unknown) this.#sendByFarUnit(this.#awaited);

@@ -68,3 +68,13 @@ it('passes `consistent` on, and leaves out the statements of accounts outside', 
   scoped.consistentStatements([], (_error, some) => shown.push(...some));
   expect(shown).toEqual([pages[1]]);
 });
+
+it.each([
+  [{}, true],
+  [{ ledger: OWN_LEDGER }, false],
+])('lets a writer with the limits %o bundle by debit unit: %s', (limits, expected) => {
+  const rights = rightsOf([{ ...unlimitedGrant('teller', 'writer'), ...limits }]);
+  const gateway = { bundlesByDebitUnit: true } as LedgerGateway;
+  const scoped = new ScopedGateway(gateway, () => undefined, 'teller', rights);
+  expect(scoped.bundlesByDebitUnit).toBe(expected);
+});

@@ -72,6 +72,11 @@ export class ScopedGateway implements LedgerGateway {
     this.#rights = rights;
   }
 
+  /** A narrower grant may have to ask each credit unit before anything of a request is booked. */
+  get bundlesByDebitUnit(): boolean {
+    return this.#rights.writes.isAll && this.#gateway.bundlesByDebitUnit === true;
+  }
+
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle {
     const { writes } = this.#rights;
     const ids = Array.from({ length: count }, (_, event) => event * RECORD_WORDS + AccountWord.id);

@@ -30,7 +30,6 @@ import {
   ANSWER_MS_AT_FIRST,
   DISK_FULL_MS_MAX,
   OUT_OF_TOUCH_ANSWER_MS,
-  PARTIAL_MS_MAX,
   REFUSED_MS_MAX,
   REFUSED_MS_MIN,
   RESEND_ANSWER_TIMES,
@@ -101,8 +100,7 @@ interface PendingRequest extends SentRequest {
   sentMs: number;
   sentTo: ServerId;
   tries: number;
-  /** The first partial results came at this time, or none have. */
-  partialMs: number | null;
+  hasPartialResults: boolean;
 }
 
 interface UnitQueue {
@@ -181,7 +179,7 @@ export class Router {
       sentMs: 0,
       sentTo: 0,
       tries: 0,
-      partialMs: null,
+      hasPartialResults: false,
       cancel: () => this.#cancel(pending),
     };
     this.#queue(unit).waiting.push(pending);
@@ -300,10 +298,10 @@ export class Router {
       // The request waits to be sent again, or another server has it by now.
       if (pending.state === 'waiting' || pending.sentTo !== from) continue;
       if (message.outcome === ReplyOutcome.partial) {
-        pending.partialMs ??= this.#options.nowMs();
+        pending.hasPartialResults = true;
         pending.words = NO_WORDS;
         pending.done(ReplyOutcome.partial, words);
-      } else if (pending.partialMs !== null) this.#giveUp(pending);
+      } else if (pending.hasPartialResults) this.#giveUp(pending);
       else if (message.outcome === ReplyOutcome.diskFull && this.#hasTriedLongEnough(pending)) {
         this.#end(pending);
         pending.done(ReplyOutcome.diskFull, words);
@@ -406,9 +404,6 @@ export class Router {
     if (changed.size === 0 && now < this.#resendScanDueMs) return;
     this.#resendScanDueMs = now + RESEND_SCAN_MS;
     this.#sent = renewed(this.#sent);
-    for (const pending of this.#sent.values()) {
-      if (now - (pending.partialMs ?? now) >= PARTIAL_MS_MAX) this.#giveUp(pending);
-    }
     this.#forgetSilentLeaders(now, changed);
     this.#resend(
       (pending) =>

@@ -48,6 +48,7 @@ interface Held {
  */
 export class FakeGateway implements Gateway {
   hasRoom = true;
+  bundlesByDebitUnit = true;
   /** With null it gives a small trial balance, of whatever epoch is asked for. */
   balance: TrialBalance | null = null;
   /** Requests wait in `held` until the test calls `release` or `fail`. */
