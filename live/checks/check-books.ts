@@ -9,8 +9,10 @@ import {
   TransferRowWord,
   WORD_BYTES,
 } from '../../ledger/layout.ts';
+import { BaseReader } from '../../server/books/file/base.ts';
 import { CheckedFile } from '../../server/books/file/checked-file.ts';
 import { openToRead } from '../../server/books/file/connection.ts';
+import { eventChunks } from '../../server/books/read/events.ts';
 import { readAccounts, readSmallTable } from '../../server/books/read/image-reader.ts';
 import { converting } from '../../server/books/upgrade/convert.ts';
 import { rowChunks } from '../../server/books/verify/chunk.ts';
@@ -38,7 +40,6 @@ const TABLES = [
   'SELECT row_sum FROM meta',
   'SELECT other_unit, row FROM channel ORDER BY other_unit',
   'SELECT epoch, part, row FROM seal ORDER BY epoch, part',
-  'SELECT sequence, row FROM event ORDER BY sequence',
 ] as const;
 
 /**
@@ -81,6 +82,8 @@ function readCopy(files: readonly string[]): CopyOfBooks {
     for (const row of accountsOf(opened)) digest.update(row);
     digest.update(readSmallTable(opened, 'opened', OPEN_ROW_WORDS));
     digest.update(readSmallTable(opened, 'decision', DECISION_ROW_WORDS));
+    const archived = new BaseReader(books).base?.eventCount ?? 0;
+    for (const events of eventChunks(opened, archived)) digest.update(events);
     for (const sql of TABLES) {
       for (const row of books.prepare(sql).raw().safeIntegers().iterate() as Iterable<unknown[]>) {
         for (const value of row)

@@ -144,7 +144,7 @@ export class CopyReader {
     yield* rows.requested(after, upTo);
     if (this.#runs === null) yield* rows.history(after, upTo);
     const end = Math.min(events + this.#partRows, eventCount);
-    yield* rows.events(BigInt(events), BigInt(end));
+    yield* rows.events(events, end);
     if (this.#runs !== null && this.#runs !== 'later') yield* runChunks(this.#file, this.#runs);
   }
 
@@ -177,7 +177,7 @@ export class CopyReader {
       yield* chunksOf(table, readSmallTable(file, name, words));
     }
     yield* chunksOf(CopyTable.seals, readSeals(file));
-    yield* rows.events(BigInt(this.#afterEvent), LAST);
+    yield* rows.events(this.#afterEvent, this.offer.state.eventCount);
   }
 
   *#burnt(): Generator<BooksChunk> {

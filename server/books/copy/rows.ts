@@ -1,19 +1,17 @@
 import {
   EVENT_ROW_WORDS,
-  EventRowWord,
   REQUESTED_ROW_WORDS,
   RequestedRowWord,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
-import { joinRows } from '../../../ledger/state/seals.ts';
 import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../core/books/copy.ts';
 import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { tableOf, tablesOf } from '../file/checksums/tables.ts';
+import { tablesOf } from '../file/checksums/tables.ts';
 import { requestedBetween } from '../file/requested-rows.ts';
 import { WHOLE_ROW_BYTES } from '../file/stored-row.ts';
-import { stripCrc } from '../file/with-crc.ts';
+import { readEvents } from '../read/events.ts';
 import { NoteReader } from '../read/note-reader.ts';
 import { StoredRows } from '../read/stored-rows.ts';
 import { HISTORY, historyRows, keyAfter, timestampOf } from '../runs/entries.ts';
@@ -91,17 +89,19 @@ export class CopyRows {
   }
 
   /** Each chunk of events is followed by its notes, as they are by then. */
-  *events(after: bigint, upTo: bigint): Generator<BooksChunk> {
+  *events(after: number, upTo: number): Generator<BooksChunk> {
     const notes = new NoteReader(this.#file);
-    const table = tableOf(this.#file.database, 'event');
-    const range = { end: [upTo], limit: copyRowsMax(CopyTable.events) };
-    for (let last = after; ; ) {
-      const rows = this.#read('event', eventRow, () => table.rows({ ...range, after: [last] }));
-      if (rows.length === 0) return;
-      const before = Number(last);
-      last = u64At(rows, rows.length - EVENT_ROW_WORDS + EventRowWord.sequence);
+    for (let last = after; last < upTo; ) {
+      const rows = readEvents(
+        this.#file,
+        last,
+        Math.min(copyRowsMax(CopyTable.events), upTo - last),
+      );
+      const count = rows.length / EVENT_ROW_WORDS;
+      if (count === 0) return;
       yield { table: CopyTable.events, rows };
-      yield* chunksOf(CopyTable.notes, notes.between(before, Number(last), Number(last) - before));
+      yield* chunksOf(CopyTable.notes, notes.between(last, last + count, count));
+      last += count;
     }
   }
 
@@ -129,22 +129,4 @@ export class CopyRows {
       else if (quiet % QUIET_SEARCHES === 0) yield { table: CopyTable.history, rows };
     }
   }
-
-  /** `decode` turns the columns of a row into a packed row, or gives null if the row is damaged. */
-  #read<Columns extends unknown[]>(
-    table: string,
-    decode: (columns: Columns) => Uint32Array | null,
-    read: () => unknown[],
-  ): Uint32Array {
-    const rows = this.#file.reading(table, read).map((columns) => {
-      const row = decode(columns as Columns);
-      if (row !== null) return row;
-      throw this.#file.damage(table, `row ${String((columns as Columns)[0])} fails its CRC-32`);
-    });
-    return joinRows(rows);
-  }
-}
-
-function eventRow([, row]: [number, Uint8Array]): Uint32Array | null {
-  return stripCrc(row, EVENT_ROW_WORDS);
 }

@@ -38,7 +38,7 @@ import {
 } from '../file/schema.ts';
 import { unpackStored } from '../file/stored-row.ts';
 import { appendCrc } from '../file/with-crc.ts';
-import { putErasedIndex, putNotes } from '../notes/writer.ts';
+import { NoteWriter, putErasedIndex } from '../notes/writer.ts';
 import { countAccounts, readLastRowTimestamp } from '../read/image-reader.ts';
 import { WRITE_SIZES, type WriteSizes } from '../runs/sizes.ts';
 import { BulkTables } from '../write/bulk.ts';
@@ -74,6 +74,7 @@ export class CopyWriter {
   readonly #rows: BulkTransfers;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
+  readonly #notes: NoteWriter;
   /** This is null while the books wait for the runs of a source. */
   #indexes: BulkIndexes | null;
   #runs: CopiedRuns | null = null;
@@ -81,6 +82,8 @@ export class CopyWriter {
   #isWithoutRuns = false;
   #transfers: Uint32Array[] = [];
   #transferRows = 0;
+  /** The last chunk of events, which its notes follow. */
+  #events: Uint32Array = new Uint32Array(0);
   #has: BooksState;
   #hasErased = false;
 
@@ -121,6 +124,7 @@ export class CopyWriter {
     this.#rows = new BulkTransfers(database);
     this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
+    this.#notes = new NoteWriter(database);
     const listed = Number(tableOf(database, 'run_list').only()[1]);
     this.#indexes = listed === LACKS_RUNS ? null : new BulkIndexes(database, sizes);
     database.exec('BEGIN');
@@ -214,11 +218,12 @@ export class CopyWriter {
         break;
       case CopyTable.events:
         this.#bulk.insertEvents(rows);
-        putNotes(this.#database, erasuresIn(rows));
+        this.#events = rows;
+        this.#notes.put(erasuresIn(rows), rows);
         this.#hasErased ||= hasAskedErasure(rows);
         break;
       case CopyTable.notes:
-        putNotes(this.#database, rows);
+        this.#notes.put(rows, this.#events);
         break;
       default:
         this.#addToBase(chunk);
@@ -280,7 +285,7 @@ export class CopyWriter {
     }
     if (table === CopyTable.keptRequested) insertRequested(this.#database, rows);
     if (table === CopyTable.keptIds) this.#indexes?.insertKeptIds(rows);
-    if (table === CopyTable.keptNotes) putNotes(this.#database, rows);
+    if (table === CopyTable.keptNotes) this.#notes.put(rows, null);
   }
 
   finish(state: BooksState): void {

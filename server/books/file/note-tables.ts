@@ -9,7 +9,7 @@
 
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EventRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
-import { ERASURE_REASON_WORD, ErasureReason, NoteWord, noteWords } from '../../../ledger/note.ts';
+import { ERASURE_REASON_WORD, ErasureReason, NoteWord } from '../../../ledger/note.ts';
 import { IS_ASKED_ERASURE } from './checksums/layouts.ts';
 
 /** Tells whether the EVENT row at `at` meets the condition of the index event_erasure. */
@@ -21,7 +21,7 @@ export function isAskedErasure(events: Uint32Array, at: number): boolean {
 }
 
 /**
- * - note_row.row: the packed note and its CRC-32. An erased one has zeros for nonce and content.
+ * - note_row: blocks of notes, which stand for their events too (notes/block.ts).
  * - note_part and note_reference: the index of references (notes/references.ts).
  * - note_erasure: at most one row, with `Books.erasedIndex`.
  * - event_erasure: the events of the erasures that users have asked for.
@@ -52,8 +52,3 @@ export const NOTE_TABLES = `
 
 /** SQL counts bytes from 1. */
 export const CONTENT_BYTE = NoteWord.content * WORD_BYTES + 1;
-
-/** Gives the words that the note at `at` takes in note_row, without the CRC-32. */
-export function storedWords(notes: Uint32Array, at: number): number {
-  return noteWords(notes[at + NoteWord.contentBytes]!);
-}

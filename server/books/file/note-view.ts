@@ -1,4 +1,6 @@
+import { WORD_BYTES } from '../../../ledger/layout.ts';
 import { NoteForm, NoteWord } from '../../../ledger/note.ts';
+import { TRAILER_WORDS } from '../notes/block.ts';
 import { CONTENT_BYTE } from './note-tables.ts';
 import { bigEndianHex, integer } from './views.ts';
 import { ONCE, WITH_BYTES } from './whole-rows.ts';
@@ -28,12 +30,29 @@ const METADATA = `(WITH RECURSIVE pairs(more) AS (SELECT rest WHERE ${hasField('
       FROM (SELECT pair, ${after('pair')} AS value
         FROM (SELECT ${fieldOf('more')} AS pair FROM pairs ${ONCE}) ${ONCE}))`;
 
+/**
+ * Gives each note of each block as `row`. The recursion has only places and serves one block at a
+ * time, so SQLite puts no text into a temporary file.
+ */
+function noteRows(): string {
+  const byte = (at: string, i: number): string =>
+    `(instr(b, substr(row, ${at} + ${NoteWord.contentBytes * WORD_BYTES + i}, 1)) - 1)`;
+  const size = (at: string): string =>
+    `${CONTENT_BYTE - 1} + (${byte(at, 0)} + 256 * ${byte(at, 1)} + 3) / 4 * 4`;
+  const places = `WITH RECURSIVE places(at) AS (SELECT 1 UNION ALL SELECT at + ${size('at')}
+        FROM places WHERE at + ${size('at')} <= length(row) - ${TRAILER_WORDS * WORD_BYTES})
+      SELECT json_group_array(at) FROM places`;
+  return `SELECT substr(row, place.value, ${size('place.value')}) AS row, b
+    FROM note_row CROSS JOIN bytes CROSS JOIN json_each((${places})) AS place ${ONCE}`;
+}
+
 /** A text that a note lacks is NULL, and `metadata` is a JSON object. */
 export function noteView(): string {
   const word = (at: number): string => integer(at, 4);
-  let rows = `SELECT sequence, timestamp, row, b,
+  let rows = `SELECT ${integer(NoteWord.sequence, 8)} AS sequence,
+      ${integer(NoteWord.timestamp, 8)} AS timestamp, row, b,
       substr(row, ${CONTENT_BYTE}, ${word(NoteWord.contentBytes)}) AS rest
-    FROM note_row CROSS JOIN bytes ${ONCE}`;
+    FROM (${noteRows()}) ${ONCE}`;
   for (const [i, name] of TEXTS.entries()) {
     const has = hasField('rest', i + 1);
     rows = `SELECT ${['sequence, timestamp, row, b', ...TEXTS.slice(0, i)].join(', ')},
@@ -46,6 +65,6 @@ export function noteView(): string {
     SELECT ${bigEndianHex(NoteWord.id)} AS id, timestamp, ${TEXTS.join(', ')},
       ${METADATA} AS metadata,
       iif(day = 0, NULL, printf('%04d-%02d-%02d', day / 10000, day / 100 % 100, day % 100)) AS value_day,
-      ${word(NoteWord.form)} = ${NoteForm.erased} AS erased, sequence
+      ${integer(NoteWord.form, 2)} = ${NoteForm.erased} AS erased, sequence
     FROM (SELECT *, ${word(NoteWord.valueDay)} AS day FROM (${rows}) ${ONCE})`;
 }

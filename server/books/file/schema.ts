@@ -30,7 +30,8 @@ export const FORMAT_VERSION = 17;
  * - account_row.row: ACCOUNT_ROW_WORDS. The handle's word holds the CRC-32 of the row with its
  *   handle, which is rowid - 1. Newer balances may be in account_block.
  * - pending_row: columns, because an index needs them. The CRC-32 is that of the packed row.
- * - opened, decision, channel, seal, event: the whole row, followed by its CRC-32.
+ * - opened, decision, channel, seal, event: the whole row, followed by its CRC-32. The events of
+ *   notes need no row (read/events.ts).
  * - requested_row.amount: the last words of the row, followed by the CRC-32 of the whole row.
  *
  * All tables are STRICT, so that SQLite's own check names a value whose type was damaged. SQL

@@ -1,15 +1,18 @@
 import type { Database } from 'better-sqlite3';
-import { NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { noteEnd } from '../../../ledger/note.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
-import { u64At } from '../../core/words.ts';
-import type { Table } from '../file/checksums/table.ts';
+import type { Range, Table } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
+import { PAGE_BYTES } from '../file/connection.ts';
+import type { NoteBlock } from './block.ts';
 import { PART_PIECES, PART_SEQUENCES, partOf, removeEntries } from './references.ts';
-import { readNotes } from './rows.ts';
-import { lastSequence } from './writer.ts';
+import { blocksBetween, lastSequence, readNotes } from './rows.ts';
+import { insertBlock } from './writer.ts';
 
-/** SQLite moves rows between three pages, which hold fewer rows than this. */
-const NEIGHBOURS = 256;
+/** SQLite moves rows between three pages, which hold less than this. */
+const NEIGHBOUR_BYTES = 4 * PAGE_BYTES;
+
+type Row = [key: bigint, ...columns: bigint[], value: Buffer];
 
 /** Deletes those of these stored notes that don't stay, and takes them out of the index. */
 export function deleteNotes(
@@ -19,12 +22,9 @@ export function deleteNotes(
 ): void {
   const gone: number[] = [];
   for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
-    if (stays(notes, at)) continue;
-    const entry = [u64At(notes, at + NoteWord.timestamp), sequenceOfNote(notes, at)] as const;
-    tableOf(database, 'note_time').unlist({ start: entry, end: entry });
-    gone.push(entry[1]);
+    if (!stays(notes, at)) gone.push(sequenceOfNote(notes, at));
   }
-  deleteWithoutTrace(tableOf(database, 'note_row'), gone);
+  if (gone.length > 0) deleteFromBlocks(database, gone);
   const newest = partOf(lastSequence(database));
   const parts = Map.groupBy(gone, partOf);
   // The newest part has no index, and it may be an older one now.
@@ -41,20 +41,58 @@ export function deleteNotes(
   }
 }
 
+/** A block of which some notes stay is replaced by a smaller one. */
+function deleteFromBlocks(database: Database, sequences: readonly number[]): void {
+  const gone = new Set(sequences);
+  const keys: number[] = [];
+  const rests: NoteBlock[] = [];
+  for (const block of blocksBetween(database, sequences[0]! - 1, sequences.at(-1)!)) {
+    const places = block.places.filter((at) => !gone.has(sequenceOfNote(block.words, at)));
+    if (places.length === block.places.length) continue;
+    const entry = [block.timestamp, block.sequence];
+    tableOf(database, 'note_time').unlist({ start: entry, end: entry });
+    keys.push(block.sequence);
+    if (places.length > 0) rests.push(block.only(places));
+  }
+  const table = tableOf(database, 'note_row');
+  deleteWithoutTrace(table, keys, () => {
+    for (const rest of rests) insertBlock(database, rest, new Uint32Array(rest.words.length));
+  });
+  for (const rest of rests) table.put(rest.sequence, rest.encode());
+}
+
 /**
  * Deleting moves the rows nearby, and SQLite may leave copies of them that no later erasure would
- * reach (file/note-tables.ts). So they are overwritten in place while they move.
+ * reach (file/note-tables.ts). So they are overwritten in place while they move. Inserting moves
+ * them too, so `insertBlanks` may put rows of zeros where the deleted ones were.
  */
-function deleteWithoutTrace(table: Table, gone: readonly number[]): void {
-  if (gone.length === 0) return;
+function deleteWithoutTrace(
+  table: Table,
+  gone: readonly number[],
+  insertBlanks?: () => void,
+): void {
   const [start, end] = [gone.slice(0, 1), gone.slice(-1)];
   const rows = [
-    ...table.rows({ after: start, reversed: true, limit: NEIGHBOURS }),
-    ...table.rows({ start, end }),
-    ...table.rows({ after: end, limit: NEIGHBOURS }),
+    ...neighbours(table, { after: start, reversed: true }),
+    ...table.rows<Row>({ start, end }),
+    ...neighbours(table, { after: end }),
   ];
-  for (const row of rows) table.put(...row.with(-1, Buffer.alloc((row.at(-1) as Buffer).length)));
+  for (const row of rows) table.put(...row.with(-1, Buffer.alloc(bytesOf(row))));
   for (const key of gone) table.delete([key]);
+  insertBlanks?.();
   const deleted = new Set(gone);
   for (const row of rows) if (!deleted.has(Number(row[0]))) table.put(...row);
+}
+
+function* neighbours(table: Table, range: Range): Generator<Row> {
+  let bytes = 0;
+  for (const row of table.each<Row>(range)) {
+    yield row;
+    bytes += bytesOf(row);
+    if (bytes >= NEIGHBOUR_BYTES) return;
+  }
+}
+
+function bytesOf(row: Row): number {
+  return (row.at(-1) as Buffer).length;
 }

@@ -1,6 +1,7 @@
 /**
  * The index of references is cut into parts by the sequences of the notes. A part is written once,
- * when the first note of a later part comes. The newest part has no index, and is scanned.
+ * when the first note of a later part comes. The newest part has no index, and is scanned. No
+ * block has notes of two parts.
  *
  * A part has one word for each of its notes: the high bits of the reference's CRC-32, and in the low
  * bits the note's place in the part. The words ascend, and are stored in pieces of about half a

@@ -1,11 +1,14 @@
 import type { Database } from 'better-sqlite3';
-import { noteEnd } from '../../../ledger/note.ts';
-import { concat } from '../../core/words.ts';
+import { NoteWord } from '../../../ledger/note.ts';
+import { sameId } from '../../core/books/row.ts';
+import { concat, u64At } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/damage.ts';
 import type { Range } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { crc32OfWords } from '../file/crc32.ts';
-import { storedWords } from '../file/note-tables.ts';
+import { NoteBlock, valueWords, windowOf } from './block.ts';
+
+/** One statement reads at most this many blocks, which take up to a page each. */
+const BLOCKS_AT_ONCE = 256;
 
 /** Gives packed notes as `Books.notesBetween` does. */
 export function readNotes(
@@ -14,41 +17,87 @@ export function readNotes(
   through: number,
   limit: number,
 ): Uint32Array {
-  return unseal(database, storedNotes(database, { after: [after], end: [through], limit }));
-}
-
-/** Gives joined rows of note_row, each of which takes `rowWords`. */
-export function storedNotes(database: Database, range: Range): Uint32Array {
-  return tableOf(database, 'note_row').joined(range, rowWords);
-}
-
-export function rowWords(rows: Uint32Array, at: number): number {
-  return storedWords(rows, at) + 1;
-}
-
-/** Gives the packed notes of all transfers with this timestamp, ascending by sequence. */
-export function readNotesAt(database: Database, timestamp: bigint): Uint32Array {
-  if (timestamp >= 2n ** 63n) return new Uint32Array(0);
-  const range = { start: [timestamp, 0], end: [timestamp, Number.MAX_SAFE_INTEGER] };
-  const sequences = tableOf(database, 'note_time')
-    .rows(range)
-    .map((row) => Number(row[1]));
-  return concat(sequences.map((sequence) => readNotes(database, sequence - 1, sequence, 1)));
-}
-
-/** Packs joined rows in their own memory, and throws if one is damaged. */
-function unseal(database: Database, words: Uint32Array): Uint32Array {
-  const damage = () => new BooksDamage(database.name, 'note_row', 'a row fails its CRC-32');
-  let end = 0;
-  for (let at = 0; at < words.length; ) {
-    const count = storedWords(words, at);
-    const isSound =
-      at + count < words.length && crc32OfWords(words, at, count) === words[at + count];
-    if (!isSound) throw damage();
-    const packed = noteEnd(words, at) - at;
-    words.copyWithin(end, at, at + packed);
-    end += packed;
-    at += count + 1;
+  const notes: Uint32Array[] = [];
+  let count = 0;
+  for (const block of blocksBetween(database, after, through)) {
+    const places = block.between(after, through).slice(0, limit - count);
+    notes.push(...block.packed(places));
+    count += places.length;
+    if (count >= limit) break;
   }
-  return words.subarray(0, end);
+  return concat(notes);
+}
+
+/** Yields the blocks that may have notes in this range. A caller who stops early has read few in vain. */
+export function* blocksBetween(
+  database: Database,
+  after: number,
+  through: number,
+): Generator<NoteBlock> {
+  for (let last = after, limit = 1; last < through; limit = Math.min(2 * limit, BLOCKS_AT_ONCE)) {
+    let blocks = readBlocks(database, { after: [last], end: [through], limit });
+    // The block that reaches past `through` may have notes before it too.
+    if (blocks.length === 0) blocks = readBlocks(database, { after: [last], limit: 1 });
+    if (blocks.length === 0) return;
+    for (const block of blocks) {
+      if (block.sequence <= last) throw damage(database, `row ${block.sequence} is out of order`);
+      last = block.sequence;
+      yield block;
+    }
+  }
+}
+
+/** The result is 0 if there is no note. */
+export function lastSequence(database: Database): number {
+  return Number(tableOf(database, 'note_row').last()?.[0] ?? 0);
+}
+
+/** Finds notes by id and timestamp. It keeps blocks, so it must not outlive its transaction. */
+export class NoteFinder {
+  readonly #database: Database;
+  /** Notes that are asked for together mostly lie together. */
+  #last: { readonly window: bigint; readonly blocks: readonly NoteBlock[] } | null = null;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** Gives all notes with the key at `key`, ascending by sequence. */
+  find(keys: Uint32Array, key: number): [block: NoteBlock, at: number][] {
+    const timestamp = u64At(keys, key + NoteWord.timestamp);
+    if (timestamp >= 2n ** 63n) return [];
+    const window = windowOf(timestamp);
+    if (this.#last?.window !== window) this.#last = { window, blocks: this.#blocksAt(window) };
+    const ofEarlierReleases = timestamp === window ? [] : this.#blocksAt(timestamp);
+    const found: [NoteBlock, number][] = [];
+    for (const block of [...ofEarlierReleases, ...this.#last.blocks]) {
+      for (const at of block.places) {
+        if (!sameId(block.words, at + NoteWord.id, keys, key + NoteWord.id)) continue;
+        if (u64At(block.words, at + NoteWord.timestamp) === timestamp) found.push([block, at]);
+      }
+    }
+    return found;
+  }
+
+  #blocksAt(timestamp: bigint): NoteBlock[] {
+    return tableOf(this.#database, 'note_time')
+      .rows<[bigint, bigint]>({ start: [timestamp, 0], end: [timestamp, Number.MAX_SAFE_INTEGER] })
+      .flatMap(([, key]) => readBlocks(this.#database, { start: [key], end: [key] }));
+  }
+}
+
+function readBlocks(database: Database, range: Range): NoteBlock[] {
+  const values = tableOf(database, 'note_row').joined(range, valueWords);
+  const blocks: NoteBlock[] = [];
+  for (let at = 0; at < values.length; ) {
+    const block = NoteBlock.decode(values.subarray(at, at + valueWords(values, at)));
+    if (block === null) throw damage(database, 'a row fails its CRC-32');
+    blocks.push(block);
+    at += block.words.length;
+  }
+  return blocks;
+}
+
+function damage(database: Database, text: string): BooksDamage {
+  return new BooksDamage(database.name, 'note_row', text);
 }

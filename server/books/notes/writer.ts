@@ -1,100 +1,142 @@
 import type { Database } from 'better-sqlite3';
-import { WORD_BYTES } from '../../../ledger/layout.ts';
-import { isErased, NOTE_HEAD_WORDS, NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
-import { copyWords } from '../../../ledger/words.ts';
+import { invariant } from '../../../ledger/invariant.ts';
+import { EVENT_ROW_WORDS, EventRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { isErased, NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
-import { sameId } from '../../core/books/row.ts';
-import { u64At } from '../../core/words.ts';
+import { safeIntegerAt } from '../../core/words.ts';
 import { prepared } from '../file/checksums/prepared.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { NUMBER_BYTES, numberAt, putNumber } from '../file/columns.ts';
-import { NUMBERS } from '../file/connection.ts';
-import { crc32OfWords } from '../file/crc32.ts';
-import { storedWords } from '../file/note-tables.ts';
+import { PAGE_BYTES } from '../file/connection.ts';
+import { NoteBlock, shareWindow, storedWords, TRAILER_WORDS } from './block.ts';
 import { addPart, partOf, removeEntries } from './references.ts';
-import { readNotesAt } from './rows.ts';
+import { lastSequence, NoteFinder } from './rows.ts';
 
-const INSERT = `INSERT OR FAIL INTO note_row
-  SELECT ${numberAt('sequences')}, ${numberAt('timestamps')},
-    substr(:rows, ${numberAt('starts')}, ${numberAt('lengths')})
-  FROM temp.numbers WHERE i < :count`;
+const INSERT = 'INSERT OR FAIL INTO note_row VALUES (?, ?, ?)';
 
-/**
- * Stores notes and applies erasures, both as a fold has them. The caller must roll back after an
- * error.
- */
-export function putNotes(database: Database, notes: Uint32Array): void {
-  // A table's first page becomes an inner one when it is full, and must not keep its rows then.
-  database.pragma('secure_delete = FAST');
-  const added: number[] = [];
-  const erasures: number[] = [];
-  for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
-    (notes[at + NoteWord.form] === NoteForm.erasure ? erasures : added).push(at);
+/** A page has this much for its rows, none of which then needs an overflow page. */
+const PAGE_WORDS = PAGE_BYTES / WORD_BYTES - 8;
+/** A block takes this much of its page besides its notes, with what SQLite adds. */
+const BLOCK_EXTRA_WORDS = TRAILER_WORDS + 6;
+
+const NO_ROW_TIMESTAMP = new Uint32Array(2);
+const derivedEvent = new Uint32Array(EVENT_ROW_WORDS);
+
+/** Writes the tables of notes. The caller must roll back after an error. */
+export class NoteWriter {
+  readonly #database: Database;
+  /**
+   * Blocks are cut to fill the table's last page. This is a guess of its free words: a wrong one only
+   * wastes space, until a block begins a page where the guess expects it to.
+   */
+  #freeWords = 0;
+
+  constructor(database: Database) {
+    this.#database = database;
   }
-  let last = lastSequence(database);
-  const complete: number[] = [];
-  for (const at of added) {
-    const sequence = sequenceOfNote(notes, at);
-    if (sequence <= last) throw new Error(`the note of event ${sequence} comes twice or late`);
-    if (last > 0 && partOf(sequence) > partOf(last)) complete.push(partOf(last));
-    last = sequence;
+
+  /**
+   * Stores notes and applies erasures, both as a fold has them. `events` are consecutive EVENT rows
+   * with those of the notes among them. Notes behind a base have none.
+   */
+  put(notes: Uint32Array, events: Uint32Array | null): void {
+    const database = this.#database;
+    // A table's first page becomes an inner one when it is full, and must not keep its rows then.
+    database.pragma('secure_delete = FAST');
+    const added: number[] = [];
+    const erasures: number[] = [];
+    for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+      (notes[at + NoteWord.form] === NoteForm.erasure ? erasures : added).push(at);
+    }
+    let last = lastSequence(database);
+    const complete: number[] = [];
+    for (const at of added) {
+      const sequence = sequenceOfNote(notes, at);
+      if (sequence <= last) throw new Error(`the note of event ${sequence} comes twice or late`);
+      if (last > 0 && partOf(sequence) > partOf(last)) complete.push(partOf(last));
+      last = sequence;
+    }
+    for (let from = 0; from < added.length; ) {
+      const block = this.#nextBlock(notes, added, from, events);
+      if (events !== null) assertEvents(block, events);
+      insertBlock(database, block, block.encode());
+      from += block.places.length;
+    }
+    for (const part of complete) addPart(database, part);
+    for (const [part, sequences] of Map.groupBy(this.#erase(notes, erasures), partOf)) {
+      if (part < partOf(last)) removeEntries(database, part, sequences);
+    }
   }
-  for (let from = 0; from < added.length; from += NUMBERS) {
-    insert(database, notes, added.slice(from, from + NUMBERS));
+
+  /** Makes a block of as many notes as may share one, from `places[from]` on. */
+  #nextBlock(
+    notes: Uint32Array,
+    places: readonly number[],
+    from: number,
+    events: Uint32Array | null,
+  ): NoteBlock {
+    const times = events ?? NO_ROW_TIMESTAMP;
+    const timeOf = (at: number): number =>
+      events === null ? 0 : eventOf(notes, at, events) + EventRowWord.rowTimestamp;
+    const first = places[from]!;
+    const time = timeOf(first);
+    const part = partOf(sequenceOfNote(notes, first));
+    let words = BLOCK_EXTRA_WORDS + storedWords(notes, first);
+    if (words > this.#freeWords) this.#freeWords = PAGE_WORDS;
+    let end = from + 1;
+    for (; end < places.length; end += 1) {
+      const at = places[end]!;
+      if (words + storedWords(notes, at) > this.#freeWords || !shareWindow(notes, first, at)) break;
+      if (partOf(sequenceOfNote(notes, at)) !== part) break;
+      const own = timeOf(at);
+      if (times[own] !== times[time] || times[own + 1] !== times[time + 1]) break;
+      words += storedWords(notes, at);
+    }
+    this.#freeWords -= words;
+    return NoteBlock.of(notes, places.slice(from, end), times.subarray(time, time + 2));
   }
-  for (const part of complete) addPart(database, part);
-  const erased = erasures.flatMap((at) => erase(database, notes, at));
-  for (const [part, sequences] of Map.groupBy(erased, partOf)) {
-    if (part < partOf(last)) removeEntries(database, part, sequences);
+
+  /** Applies the erasures at these places, and gives the sequences of the notes that they have hit. */
+  #erase(erasures: Uint32Array, places: readonly number[]): number[] {
+    const finder = new NoteFinder(this.#database);
+    const hit: number[] = [];
+    for (const erasure of places) {
+      for (const [block, at] of finder.find(erasures, erasure)) {
+        const sequence = sequenceOfNote(block.words, at);
+        if (isErased(block.words, at) || sequence > sequenceOfNote(erasures, erasure)) continue;
+        block.erase(at);
+        tableOf(this.#database, 'note_row').put(block.sequence, block.encode());
+        hit.push(sequence);
+      }
+    }
+    return hit;
   }
 }
 
-/** The result is 0 if there is no note. */
-export function lastSequence(database: Database): number {
-  return Number(tableOf(database, 'note_row').last()?.[0] ?? 0);
+/** Inserts `value` under the keys of the block. */
+export function insertBlock(database: Database, block: NoteBlock, value: Uint32Array): void {
+  const { sequence, timestamp } = block;
+  prepared(database, INSERT).run(sequence, timestamp, value);
+  tableOf(database, 'note_row').list(sequence, value);
+  tableOf(database, 'note_time').list(timestamp, sequence);
 }
 
 export function putErasedIndex(database: Database, index: number): void {
   tableOf(database, 'note_erasure').put(1, index);
 }
 
-function insert(database: Database, notes: Uint32Array, places: readonly number[]): void {
-  const count = places.length;
-  const column = () => new Uint32Array(count * (NUMBER_BYTES / WORD_BYTES));
-  const [sequences, timestamps, starts, lengths] = [column(), column(), column(), column()];
-  const rows = new Uint32Array(places.reduce((sum, at) => sum + storedWords(notes, at) + 1, 0));
-  const [table, byTime] = [tableOf(database, 'note_row'), tableOf(database, 'note_time')];
-  for (let row = 0, to = 0; row < count; row += 1) {
-    const at = places[row]!;
-    const words = storedWords(notes, at);
-    copyWords(notes, at, rows, to, noteEnd(notes, at) - at);
-    rows[to + words] = crc32OfWords(rows, to, words);
-    putNumber(sequences, row, rows[to + NoteWord.sequence]!, rows[to + NoteWord.sequence + 1]!);
-    putNumber(timestamps, row, rows[to + NoteWord.timestamp]!, rows[to + NoteWord.timestamp + 1]!);
-    putNumber(starts, row, to * WORD_BYTES + 1, 0);
-    putNumber(lengths, row, (words + 1) * WORD_BYTES, 0);
-    table.listWords(sequenceOfNote(rows, to), rows, to, words + 1);
-    byTime.list(u64At(rows, to + NoteWord.timestamp), sequenceOfNote(rows, to));
-    to += words + 1;
-  }
-  prepared(database, INSERT).run({ sequences, timestamps, starts, lengths, rows, count });
+/** Gives the place in `events` of the event of the note at `at`. */
+function eventOf(notes: Uint32Array, at: number, events: Uint32Array): number {
+  const first = safeIntegerAt(events, EventRowWord.sequence);
+  return (sequenceOfNote(notes, at) - first) * EVENT_ROW_WORDS;
 }
 
-/** Applies the erasure at `erasure`, and gives the sequences of the notes that it has hit. */
-function erase(database: Database, erasures: Uint32Array, erasure: number): number[] {
-  const notes = readNotesAt(database, u64At(erasures, erasure + NoteWord.timestamp));
-  const hit: number[] = [];
-  for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
-    const sequence = sequenceOfNote(notes, at);
-    if (isErased(notes, at) || sequence > sequenceOfNote(erasures, erasure)) continue;
-    if (!sameId(notes, at + NoteWord.id, erasures, erasure + NoteWord.id)) continue;
-    const words = storedWords(notes, at);
-    const row = new Uint32Array(words + 1);
-    copyWords(notes, at, row, 0, NOTE_HEAD_WORDS);
-    row[NoteWord.form] = NoteForm.erased;
-    row[words] = crc32OfWords(row, 0, words);
-    tableOf(database, 'note_row').put(sequence, row);
-    hit.push(sequence);
+/** The events of notes are stored nowhere else, so the block must give each back word for word. */
+function assertEvents(block: NoteBlock, events: Uint32Array): void {
+  for (const at of block.places) {
+    block.copyEvent(at, derivedEvent, 0);
+    const event = eventOf(block.words, at, events);
+    let word = 0;
+    while (word < EVENT_ROW_WORDS && derivedEvent[word] === events[event + word]) word += 1;
+    invariant(word === EVENT_ROW_WORDS, 'a note differs from its event');
   }
-  return hit;
 }

@@ -16,19 +16,18 @@ import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { prepared } from '../file/checksums/prepared.ts';
-import { tableOf, tablesOf } from '../file/checksums/tables.ts';
+import { tablesOf } from '../file/checksums/tables.ts';
 import { idWords } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
-import { crc32OfWords } from '../file/crc32.ts';
 import { requestedBetween } from '../file/requested-rows.ts';
 import { readMeta } from '../file/schema.ts';
+import { readEvents } from './events.ts';
 import { findHandle } from './image-reader.ts';
 import { NoteReader } from './note-reader.ts';
 import { StoredRows, TIMESTAMP_MAX } from './stored-rows.ts';
 
 /** The audit log reads each row once and in order, so a larger cache would not help. */
 const CACHE_KIB = 512;
-const STORED_EVENT_WORDS = EVENT_ROW_WORDS + 1;
 
 /**
  * Events are few among transfers, so a read begins with this many and takes more only if they don't
@@ -147,7 +146,7 @@ class OpenFile {
     const pieces: Uint32Array[] = [];
     let [last, rowCount] = [after.row, 0];
     for (let count = Math.min(limit, FIRST_EVENTS); ; count *= 4) {
-      const more = this.#readEventRows(after.event + events.length / EVENT_ROW_WORDS, count);
+      const more = readEvents(this.file, after.event + events.length / EVENT_ROW_WORDS, count);
       events = joinRows([events, more]);
       const whole = wholeEvents(events);
       const isAll = more.length < count * EVENT_ROW_WORDS;
@@ -163,23 +162,6 @@ class OpenFile {
       const requested = rowCount === 0 ? rows : requestedBetween(this.file, after.row, last);
       return mergeRecords(after, { rows, requested, events: whole.rows }, limit);
     }
-  }
-
-  #readEventRows(after: number, count: number): Uint32Array {
-    const table = tableOf(this.file.database, 'event');
-    const read = () => table.joined({ after: [after], limit: count }, () => STORED_EVENT_WORDS);
-    const withCrc = this.file.reading('event', read);
-    const rows = new Uint32Array((withCrc.length / STORED_EVENT_WORDS) * EVENT_ROW_WORDS);
-    for (let at = 0, from = 0; at < rows.length; at += EVENT_ROW_WORDS) {
-      const crc = crc32OfWords(withCrc, from, EVENT_ROW_WORDS);
-      const sequence = after + 1 + at / EVENT_ROW_WORDS;
-      if (crc !== withCrc[from + EVENT_ROW_WORDS] || withCrc[from] !== sequence % 2 ** 32) {
-        throw this.file.damage('event', `row ${sequence} is lost, or fails its CRC-32`);
-      }
-      rows.set(withCrc.subarray(from, from + EVENT_ROW_WORDS), at);
-      from += STORED_EVENT_WORDS;
-    }
-    return rows;
   }
 }
 

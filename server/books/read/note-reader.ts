@@ -1,21 +1,18 @@
 import { EVENT_ROW_WORDS, WORD_BYTES } from '../../../ledger/layout.ts';
-import { NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { isErased, NoteWord, noteEnd } from '../../../ledger/note.ts';
 import {
   NOTE_KEY_WORDS,
   pageOfKeys,
   type ReferencePage,
   type ReferenceQuery,
 } from '../../core/books/notes.ts';
-import { sameId } from '../../core/books/row.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { BooksDamage } from '../file/checksums/damage.ts';
-import type { Range } from '../file/checksums/table.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { stripCrc } from '../file/with-crc.ts';
 import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
-import { readNotes, readNotesAt, rowWords, storedNotes } from '../notes/rows.ts';
-import { lastSequence } from '../notes/writer.ts';
+import { lastSequence, NoteFinder, readNotes } from '../notes/rows.ts';
 import { TIMESTAMP_MAX } from './stored-rows.ts';
 
 /** A search ends after this many parts of the index, which takes some milliseconds. */
@@ -37,8 +34,14 @@ export class NoteReader {
 
   at(keys: Uint32Array): (Uint32Array | null)[] {
     const length = keys.length / NOTE_KEY_WORDS;
-    const read = () => Array.from({ length }, (_, i) => this.#newest(keys, i * NOTE_KEY_WORDS));
-    return this.#reading(read);
+    const finder = new NoteFinder(this.#file.database);
+    const newest = (key: number): Uint32Array | null => {
+      const found = finder.find(keys, key).at(-1);
+      if (found === undefined) return null;
+      const [{ words }, at] = found;
+      return words.slice(at, noteEnd(words, at));
+    };
+    return this.#reading(() => Array.from({ length }, (_, i) => newest(i * NOTE_KEY_WORDS)));
   }
 
   between(after: number, through: number, limit: number): Uint32Array {
@@ -74,15 +77,6 @@ export class NoteReader {
     return this.#file.reading('note_row', () => tablesOf(this.#file.database).atomically(read));
   }
 
-  #newest(keys: Uint32Array, key: number): Uint32Array | null {
-    const notes = readNotesAt(this.#file.database, u64At(keys, key + NoteWord.timestamp));
-    let newest: Uint32Array | null = null;
-    for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
-      if (sameId(notes, at, keys, key)) newest = notes.subarray(at, noteEnd(notes, at));
-    }
-    return newest;
-  }
-
   /**
    * Imported transfers bring their own timestamps, so parts may overlap in time. They are taken by
    * the edge that the search meets first, and all before the edge of the next one is then known.
@@ -92,8 +86,9 @@ export class NoteReader {
     const { reference, fromTimestamp: from, reversed, limit } = query;
     const to = query.toTimestamp < TIMESTAMP_MAX ? query.toTimestamp : TIMESTAMP_MAX;
     if (from > to) return { keys: NONE, next: null };
-    const keysOf = (range: Range) => keysWithReference(storedNotes(database, range), query);
-    const found = [keysOf({ start: [partOf(lastSequence(database)) * PART_SEQUENCES] })];
+    const keysOf = (first: number, count: number): Uint32Array =>
+      keysWithReference(readNotes(database, first - 1, first + count - 1, count), query);
+    const found = [keysOf(partOf(lastSequence(database)) * PART_SEQUENCES, PART_SEQUENCES)];
     const parts = this.#allParts()
       .filter(([, first, last]) => last >= from && first <= to)
       .sort((a, b) => Number(reversed ? b[2] - a[2] : a[1] - b[1]));
@@ -107,9 +102,7 @@ export class NoteReader {
       searched += 1;
       const candidates = candidatesIn(database, Number(number), fences, reference);
       if (candidates.length === 0) continue;
-      found.push(
-        concat(candidates.map((sequence) => keysOf({ start: [sequence], end: [sequence] }))),
-      );
+      found.push(concat(candidates.map((sequence) => keysOf(sequence, 1))));
       count += found.at(-1)!.length / NOTE_KEY_WORDS;
     }
     return pageOfKeys(concat(found), query, null);
@@ -123,12 +116,13 @@ export class NoteReader {
   }
 }
 
-/** Gives the keys of those stored notes that the query asks for. */
+/** Gives the keys of those packed notes that the query asks for. */
 function keysWithReference(rows: Uint32Array, query: ReferenceQuery): Uint32Array {
   const field = fieldOf(query.reference);
   const bytes = new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength);
   const keys: Uint32Array[] = [];
-  for (let at = 0; at < rows.length; at += rowWords(rows, at)) {
+  for (let at = 0; at < rows.length; at = noteEnd(rows, at)) {
+    if (isErased(rows, at)) continue;
     const content = (at + NoteWord.content) * WORD_BYTES;
     if (!field.every((byte, i) => byte === bytes[content + i])) continue;
     const timestamp = u64At(rows, at + NoteWord.timestamp);

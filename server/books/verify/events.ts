@@ -10,14 +10,12 @@ import { addSums, burntSum, eventsSum } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import type { Meta } from '../file/schema.ts';
-import { stripCrc } from '../file/with-crc.ts';
+import { eventChunks } from '../read/events.ts';
 import type { VerifiedAccounts } from './accounts.ts';
 import { differ, mustEqual } from './difference.ts';
 import { NoteCheck } from './notes.ts';
 
 const TABLE = 'event';
-const CHUNK_ROWS = 16_384;
-const SQL = `SELECT sequence, row FROM event WHERE sequence > ? ORDER BY sequence LIMIT ${CHUNK_ROWS}`;
 const BURNT_WORDS = BurntRowWord.timestamp + 4;
 
 /**
@@ -78,28 +76,18 @@ export function checkEvents(
 
 /** Yields events after checking each by itself, and that it follows the one before. */
 function* eventRows(file: CheckedFile, after: number): Generator<Uint32Array> {
-  const next = file.database.prepare(SQL).raw().safeIntegers();
   let before: Uint32Array = new Uint32Array(EVENT_ROW_WORDS);
-  let last = after === 0 ? -(2n ** 63n) : BigInt(after);
-  let expected = BigInt(after + 1);
-  for (;;) {
-    const all = file.reading(TABLE, () => next.all(last)) as [bigint, Uint8Array][];
-    if (all.length === 0) break;
-    for (const [sequence, blob] of all) {
-      mustEqual(TABLE, `row ${expected}`, expected, sequence);
-      const row = stripCrc(blob, EVENT_ROW_WORDS);
-      if (row === null) {
-        return differ(TABLE, `row ${sequence}`, 'a row that fits its CRC-32', 'one that fails it');
-      }
-      mustEqual(TABLE, `row ${sequence} sequence`, sequence, u64At(row, EventRowWord.sequence));
+  let sequence = BigInt(after);
+  for (const rows of eventChunks(file, after)) {
+    for (let at = 0; at < rows.length; at += EVENT_ROW_WORDS) {
+      const row = rows.subarray(at, at + EVENT_ROW_WORDS);
+      sequence += 1n;
       checkPlace(before, row, sequence);
       yield row;
       before = row;
-      expected += 1n;
     }
-    last = expected - 1n;
   }
-  checkEnd(before, expected - 1n);
+  checkEnd(before, sequence);
 }
 
 function checkPlace(before: Uint32Array, row: Uint32Array, sequence: bigint): void {

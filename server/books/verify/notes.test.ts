@@ -22,18 +22,18 @@ test('damage to notes or to the index of references is found', () => {
   const books = booksWith(notes);
   const before = new Sqlite(books.file, { readonly: true });
   const hexOf = (sql: string) => `x'${before.prepare(sql).pluck().get() as string}'`;
-  const row = hexOf('SELECT hex(row) FROM note_row WHERE sequence = 8');
+  const row = hexOf('SELECT hex(row) FROM note_row WHERE sequence = 32');
   const piece = hexOf('SELECT hex(entries) FROM note_reference WHERE place = 8');
   before.close();
   books.writer.commit(books.maker.next({ notes: [erasureOf(notes[7]!)] }));
   books.expectSound();
   const cases = {
-    [`UPDATE note_row SET row = ${row} WHERE sequence = 8`]: 'note_row: an erased note',
+    [`UPDATE note_row SET row = ${row} WHERE sequence = 32`]: 'note_row: an erased note',
     [`UPDATE note_reference SET entries = ${piece} WHERE place = 8`]:
       'note_reference: the index of its notes',
-    'DELETE FROM note_row WHERE sequence = 5': 'note_row: 5',
-    'UPDATE note_row SET timestamp = 0 WHERE sequence = 5': 'note_row: 5,4',
-    'UPDATE note_row SET row = zeroblob(length(row)) WHERE sequence = 5': 'note_row: sound rows',
+    'DELETE FROM note_row WHERE sequence = 32': 'event: sound rows',
+    'UPDATE note_row SET timestamp = 0 WHERE sequence = 32': 'note_row: 31',
+    'UPDATE note_row SET row = zeroblob(length(row)) WHERE sequence = 32': 'note_row: sound rows',
     'UPDATE note_part SET last_timestamp = 9': `note_part: ${PART_SEQUENCES - 2}`,
   };
   for (const [sql, expected] of Object.entries(cases)) {

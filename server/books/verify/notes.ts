@@ -1,9 +1,8 @@
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EventRowWord } from '../../../ledger/layout.ts';
-import { fitsHash, isErased, NOTE_BODY_WORDS, NoteWord, noteEnd } from '../../../ledger/note.ts';
-import { NOTE_KEY_WORDS, sequenceOfNote } from '../../core/books/notes.ts';
-import { sameId } from '../../core/books/row.ts';
-import { joinWords, safeIntegerAt, u64At } from '../../core/words.ts';
+import { fitsHash, isErased, NOTE_BODY_WORDS, noteEnd } from '../../../ledger/note.ts';
+import { sequenceOfNote } from '../../core/books/notes.ts';
+import { joinWords, safeIntegerAt } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import {
   computePart,
@@ -12,14 +11,11 @@ import {
   PART_SEQUENCES,
   readEntries,
 } from '../notes/references.ts';
-import { readNotesAt } from '../notes/rows.ts';
-import { NoteReader } from '../read/note-reader.ts';
+import { blocksBetween, NoteFinder } from '../notes/rows.ts';
 import { differ, mustEqual } from './difference.ts';
 
 const TABLE = 'note_row';
-const CHUNK_NOTES = 4_096;
-const TIMES =
-  'SELECT sequence, timestamp FROM note_row WHERE sequence > ? ORDER BY sequence LIMIT ? + 0';
+const TIMESTAMP = 'SELECT timestamp FROM note_row WHERE sequence = ?';
 
 /**
  * Checks that the books have exactly the notes that the events tell of, that each has the content
@@ -95,12 +91,10 @@ export class NoteCheck {
   }
 
   #checkErasure(sequence: number, body: Uint32Array): void {
-    const key = body.subarray(0, NOTE_KEY_WORDS);
-    const notes = readNotesAt(this.#file.database, u64At(key, NoteWord.timestamp));
-    for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
-      const hit = sequenceOfNote(notes, at);
-      if (hit > sequence || !sameId(notes, at, key, 0)) continue;
-      if (!isErased(notes, at)) differ(TABLE, `row ${hit}`, 'an erased note', 'its content');
+    for (const [{ words }, at] of new NoteFinder(this.#file.database).find(body, 0)) {
+      const hit = sequenceOfNote(words, at);
+      if (hit > sequence) continue;
+      if (!isErased(words, at)) differ(TABLE, `row ${hit}`, 'an erased note', 'its content');
       this.#owed.delete(hit);
     }
   }
@@ -108,18 +102,16 @@ export class NoteCheck {
 
 /** Yields all notes, after checking the columns by which each is found. */
 function* allNotes(file: CheckedFile, after: number): Generator<Uint32Array> {
-  const reader = new NoteReader(file);
-  const times = file.database.prepare(TIMES).raw().safeIntegers();
-  for (let last = after || -Number.MAX_VALUE; ; ) {
-    const notes = reader.between(last, Number.MAX_VALUE, CHUNK_NOTES);
-    if (notes.length === 0) return;
-    const columns = times.all(last, CHUNK_NOTES) as bigint[][];
-    for (let at = 0, i = 0; at < notes.length; at = noteEnd(notes, at), i += 1) {
-      last = sequenceOfNote(notes, at);
-      const expected = `${last},${u64At(notes, at + NoteWord.timestamp)}`;
-      mustEqual(TABLE, `row ${last} sequence and timestamp`, expected, String(columns[i]));
-      yield notes.subarray(at, noteEnd(notes, at));
-    }
+  const column = file.database.prepare(TIMESTAMP).pluck().safeIntegers();
+  const blocks = blocksBetween(file.database, after, Number.MAX_VALUE);
+  for (;;) {
+    const next = file.reading(TABLE, () => blocks.next());
+    if (next.done === true) return;
+    const { sequence, timestamp, words } = next.value;
+    const found = file.reading(TABLE, () => column.get(sequence) as bigint | undefined);
+    if (found !== timestamp) differ(TABLE, `row ${sequence} timestamp`, timestamp, found ?? 'none');
+    for (const at of next.value.between(after, sequence))
+      yield words.subarray(at, noteEnd(words, at));
   }
 }
 

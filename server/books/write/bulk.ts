@@ -1,4 +1,5 @@
 import type { Database, Statement } from 'better-sqlite3';
+import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import {
   ACCOUNT_ROW_WORDS,
   AccountRowWord,
@@ -6,8 +7,9 @@ import {
   EventRowWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
+import { copyWords, WordBuffer } from '../../../ledger/words.ts';
 import { addSums } from '../../core/books/sum.ts';
-import { safeIntegerAt, u64At } from '../../core/words.ts';
+import { safeIntegerAt } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/damage.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import {
@@ -19,14 +21,15 @@ import {
   putId,
   slice,
   u32Column,
+  u64Column,
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { isAskedErasure } from '../file/note-tables.ts';
-import { appendCrc } from '../file/with-crc.ts';
 
 const ACCOUNT_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
-const STORED_EVENT_BYTES = (EVENT_ROW_WORDS + 1) * WORD_BYTES;
+const STORED_EVENT_WORDS = EVENT_ROW_WORDS + 1;
+const STORED_EVENT_BYTES = STORED_EVENT_WORDS * WORD_BYTES;
 const ID_WORDS = ID_BYTES / WORD_BYTES;
 const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 
@@ -39,9 +42,8 @@ const PUT_ACCOUNTS = `INSERT OR FAIL INTO account_row (rowid, id, row)
   FROM temp.numbers WHERE i < :count
   ON CONFLICT (rowid) DO UPDATE SET row = excluded.row WHERE id = excluded.id`;
 
-/** Events are numbered without a gap, so the number of the first gives those of the others. */
 const INSERT_EVENTS = `INSERT OR FAIL INTO event (sequence, row)
-  SELECT :first + i, substr(:rows, i * ${STORED_EVENT_BYTES} + 1, ${STORED_EVENT_BYTES})
+  SELECT ${numberAt('sequences')}, substr(:rows, i * ${STORED_EVENT_BYTES} + 1, ${STORED_EVENT_BYTES})
   FROM temp.numbers WHERE i < :count`;
 
 /**
@@ -87,22 +89,31 @@ export class BulkTables {
     }
   }
 
-  /** Gives the sum of their CRC-32s, as `eventsSum` does. */
+  /**
+   * Leaves the events of notes to `NoteWriter`. Gives the sum of the CRC-32s of all, as `eventsSum`
+   * does.
+   */
   insertEvents(rows: Uint32Array): number {
-    const withCrc = appendCrc(rows, EVENT_ROW_WORDS);
-    for (const [from, count] of chunks(rows.length / EVENT_ROW_WORDS, NUMBERS)) {
-      const first = u64At(rows, from * EVENT_ROW_WORDS + EventRowWord.sequence);
-      this.#events.run({ first, rows: slice(withCrc, EVENT_ROW_WORDS + 1, from, count), count });
-    }
     const events = tableOf(this.#database, 'event');
     const erasures = tableOf(this.#database, 'event_erasure');
+    const stored = new WordBuffer();
     let sum = 0;
-    for (let at = 0; at < withCrc.length; at += EVENT_ROW_WORDS + 1) {
-      const sequence = safeIntegerAt(withCrc, at + EventRowWord.sequence);
-      events.listWords(sequence, withCrc, at, EVENT_ROW_WORDS + 1);
-      if (isAskedErasure(withCrc, at))
-        erasures.listWords(sequence, withCrc, at, EVENT_ROW_WORDS + 1);
-      sum = addSums(sum, withCrc[at + EVENT_ROW_WORDS]!);
+    for (let at = 0; at < rows.length; at += EVENT_ROW_WORDS) {
+      const crc = crc32OfWords(rows, at, EVENT_ROW_WORDS);
+      sum = addSums(sum, crc);
+      if (rows[at + EventRowWord.kind] === RECORD_KIND.note) continue;
+      const to = stored.addRow(STORED_EVENT_WORDS);
+      const { words } = stored;
+      copyWords(rows, at, words, to, EVENT_ROW_WORDS);
+      words[to + EVENT_ROW_WORDS] = crc;
+      const sequence = safeIntegerAt(rows, at + EventRowWord.sequence);
+      events.listWords(sequence, words, to, STORED_EVENT_WORDS);
+      if (isAskedErasure(rows, at)) erasures.listWords(sequence, words, to, STORED_EVENT_WORDS);
+    }
+    for (const [from, count] of chunks(stored.length / STORED_EVENT_WORDS, NUMBERS)) {
+      const some = slice(stored.words, STORED_EVENT_WORDS, from, count);
+      const sequences = u64Column(some, STORED_EVENT_WORDS, EventRowWord.sequence);
+      this.#events.run({ sequences, rows: some, count });
     }
     return sum;
   }

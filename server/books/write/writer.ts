@@ -32,7 +32,7 @@ import { insertRequested } from '../file/requested-rows.ts';
 import { readMeta, writeMeta } from '../file/schema.ts';
 import { WalUpkeep } from '../file/wal-upkeep.ts';
 import { appendCrc } from '../file/with-crc.ts';
-import { putErasedIndex, putNotes } from '../notes/writer.ts';
+import { NoteWriter, putErasedIndex } from '../notes/writer.ts';
 import { countAccounts } from '../read/image-reader.ts';
 import { WRITE_SIZES, type WriteSizes } from '../runs/sizes.ts';
 import { BalanceBlocks } from './balance-blocks.ts';
@@ -63,6 +63,7 @@ export class BooksWriter {
   readonly #rows: BulkTransfers;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
+  readonly #notes: NoteWriter;
   #balances: BalanceBlocks | null = null;
   #pruning: { readonly file: CheckedFile; readonly steps: Generator<void> } | null = null;
 
@@ -81,6 +82,7 @@ export class BooksWriter {
       this.#rows = new BulkTransfers(database);
       this.#crossings = new BulkCrossings(database);
       this.#pending = new BulkPending(database);
+      this.#notes = new NoteWriter(database);
     } catch (error) {
       database.close();
       throw error;
@@ -189,7 +191,7 @@ export class BooksWriter {
     assertDenseEvents(fold, meta.eventCount);
     const eventsSum = this.#bulk.insertEvents(fold.events);
     if (fold.notes.length > 0) {
-      putNotes(this.#database, fold.notes);
+      this.#notes.put(fold.notes, fold.events);
       if (hasAskedErasure(fold.events)) putErasedIndex(this.#database, fold.throughIndex);
     }
     if (fold.horizon !== undefined) putHorizon(this.#database, fold.horizon);

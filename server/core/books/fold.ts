@@ -81,7 +81,7 @@ export function assertDenseEvents(fold: Fold, eventCount: number): void {
   for (let at = EventRowWord.sequence; at < fold.events.length; at += EVENT_ROW_WORDS) {
     next += 1;
     const sequence = fold.events[at + 1]! * 2 ** 32 + fold.events[at]!;
-    check(fold, sequence === next, `has event ${sequence}, where ${next} is the next`);
+    if (sequence !== next) check(fold, false, `has event ${sequence}, where ${next} is the next`);
   }
 }
 
@@ -109,6 +109,10 @@ function assertAscending(
 function assertNotes(fold: Fold): void {
   const { notes, events } = fold;
   const first = safeIntegerAt(events, EventRowWord.sequence);
+  let owed = 0;
+  for (let at = EventRowWord.kind; at < events.length; at += EVENT_ROW_WORDS) {
+    if (events[at] === RECORD_KIND.note) owed += 1;
+  }
   for (let at = 0, last = 0; at < notes.length; at = noteEnd(notes, at)) {
     check(fold, noteEnd(notes, at) <= notes.length, 'has a broken note');
     const sequence = sequenceOfNote(notes, at);
@@ -117,7 +121,9 @@ function assertNotes(fold: Fold): void {
     const hasEvent = kind === (isErasure ? RECORD_KIND.erasure : RECORD_KIND.note);
     check(fold, hasEvent && sequence > last, 'has a note without its event');
     last = sequence;
+    if (!isErasure) owed -= 1;
   }
+  check(fold, owed === 0, 'has an event without its note');
 }
 
 /** Each transfer is either pending, or resolved and names the row that did it. */
