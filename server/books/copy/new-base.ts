@@ -34,7 +34,7 @@ export function* newBase(
         yield* rows.transfers(after, horizon.row, Number.POSITIVE_INFINITY);
         yield* rows.requested(after, horizon.row);
         yield* rows.history(after, horizon.row);
-        yield* rows.events(BigInt(former?.eventCount ?? 0), BigInt(eventCount));
+        yield* rows.events(former?.eventCount ?? 0, eventCount);
       },
       kept: (extent) => new Kept(file, extent).chunks(),
     });
