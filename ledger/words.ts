@@ -25,6 +25,15 @@ export class WordBuffer {
     return at;
   }
 
+  /** Adds a copy of the rows, and returns where it starts in `words`. */
+  append(rows: Uint32Array): number {
+    const at = this.#length;
+    if (at + rows.length > this.#words.length) this.#grow(at + rows.length);
+    this.#words.set(rows, at);
+    this.#length = at + rows.length;
+    return at;
+  }
+
   push(word: number): void {
     if (this.#length === this.#words.length) this.#grow(this.#length + 1);
     this.#words[this.#length] = word;
@@ -44,8 +53,10 @@ export class WordBuffer {
   }
 
   /** Returns a copy of all rows, for another owner, and leaves the buffer empty. */
-  take(): Uint32Array {
-    const taken = this.#words.slice(0, this.#length);
+  take(roomFor?: (words: number) => Uint32Array): Uint32Array {
+    const rows = this.#words.subarray(0, this.#length);
+    const taken = roomFor?.(rows.length) ?? new Uint32Array(rows.length);
+    taken.set(rows);
     this.#length = 0;
     return taken;
   }

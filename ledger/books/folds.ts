@@ -132,8 +132,8 @@ export class Folds {
       burnt: ids.burnt.copyFrom(this.#taken.burnt),
       ...channels.takeChanges(),
       seals: seals.takeFresh(),
-      events: events.rows.take(),
-      notes: notes.take(),
+      events: events.rows.take(roomForRows),
+      notes: notes.take(roomForRows),
       keyGeneration,
       horizon: ids.horizon === this.#horizonTaken ? undefined : ids.horizon?.words.slice(),
     };

@@ -479,8 +479,8 @@ export class Machine {
   }
 
   /**
-   * Takes everything since the last fold; null: no index was applied since. The rows of transfers
-   * are written into what `roomForRows` gives.
+   * Takes everything since the last fold; null: no index was applied since. Transfers, balances,
+   * events and notes are written into what `roomForRows` gives.
    */
   takeFold(roomForRows?: RoomFor): Fold | null {
     return this.#folds.take(this, roomForRows);

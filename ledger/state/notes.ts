@@ -49,9 +49,8 @@ export function storeNotes(
     const result = offset + i * stride;
     const status = results.words[result + ResultWord.status]!;
     if (status === CREATED || status === InternalStatus.crossing_opened) {
-      const note = state.notes.addRow(end - from);
+      const note = state.notes.append(words.subarray(from, end));
       const notes = state.notes.words;
-      copyWords(words, from, notes, note, end - from);
       copy(words, at + TransferWord.id, notes, note + NoteWord.id);
       const timestamp = note + NoteWord.timestamp;
       if (isImported(words, at)) copyWords(words, at + TransferWord.timestamp, notes, timestamp, 2);
@@ -65,9 +64,7 @@ export function storeNotes(
 
 /** Stores a note that a restore has found in a backup. It may be erased. */
 export function restoreNote(state: LedgerState, note: Uint32Array): void {
-  const at = state.notes.addRow(note.length);
-  state.notes.words.set(note, at);
-  record(state, at);
+  record(state, state.notes.append(note));
 }
 
 /**

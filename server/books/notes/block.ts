@@ -10,7 +10,14 @@
 import { crc32 } from 'node:zlib';
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EventRowWord } from '../../../ledger/layout.ts';
-import { NOTE_BODY_WORDS, NoteForm, NoteWord, noteEnd, noteWords } from '../../../ledger/note.ts';
+import {
+  isErased,
+  NOTE_BODY_WORDS,
+  NoteForm,
+  NoteWord,
+  noteEnd,
+  noteWords,
+} from '../../../ledger/note.ts';
 import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { u64At } from '../../core/words.ts';
@@ -60,10 +67,14 @@ export class NoteBlock {
   static of(notes: Uint32Array, places: readonly number[], rowTimestamp: Uint32Array): NoteBlock {
     const length = places.reduce((sum, at) => sum + storedWords(notes, at), 0);
     const words = new Uint32Array(length + TRAILER_WORDS);
-    let to = 0;
-    for (const at of places) {
-      copyWords(notes, at, words, to, noteEnd(notes, at) - at);
-      to += storedWords(notes, at);
+    for (let i = 0, first = 0, to = 0; i < places.length; i += 1) {
+      const at = places[i]!;
+      // Neighbours are copied together, up to one that is packed without its content.
+      const end = at + storedWords(notes, at);
+      if (end === places[i + 1] && !isErased(notes, at)) continue;
+      words.set(notes.subarray(places[first], noteEnd(notes, at)), to);
+      to += end - places[first]!;
+      first = i + 1;
     }
     words.set(rowTimestamp, length);
     return new NoteBlock(words, true);

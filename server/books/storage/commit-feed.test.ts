@@ -20,18 +20,23 @@ test('small commits are left out, and so are all while the receiver holds too mu
   sender.port.close();
 });
 
-test('shared rows stay untouched until the receiver has released them', () => {
+const SHARED = [
+  ['transfers', 'rows'],
+  ['events', 'events'],
+] as const;
+
+test.each(SHARED)('shared %s stay untouched until the receiver has released them', (sent, got) => {
   const { sender, receiver } = openFeed();
   const pool = new SharedRows();
-  const fold = new FoldMaker(1, { mix: 'plain' }).next({ accounts: 2, transfers: 1_000 });
-  const { length } = fold.transfers;
-  const transfers = pool.take(length);
-  transfers.set(fold.transfers);
-  expect(handOn(sender, { ...fold, transfers })).toBe(true);
+  const fold = new FoldMaker(1, { mix: 'plain' }).next({ accounts: 1_000, transfers: 1_000 });
+  const { length } = fold[sent];
+  const room = pool.take(length);
+  room.set(fold[sent]);
+  expect(handOn(sender, { ...fold, [sent]: room })).toBe(true);
   const held = receiveMessageOnPort(receiver.port)!.message as Commit;
   pool.take(length).fill(0);
-  expect(Buffer.compare(bytesOf(held.rows), bytesOf(fold.transfers))).toBe(0);
+  expect(Buffer.compare(bytesOf(held[got]), bytesOf(fold[sent]))).toBe(0);
   release(receiver, held);
-  expect(pool.take(length).buffer).toBe(transfers.buffer);
+  expect(pool.take(length).buffer).toBe(room.buffer);
   sender.port.close();
 });

@@ -34,11 +34,11 @@ export function openFeed(bytesMax = FEED_BYTES_MAX): {
   return { sender: { port: port1, freeBytes }, receiver: { port: port2, freeBytes } };
 }
 
-/** The fold must be committed. The result is true if its rows are the receiver's now. */
+/** The fold must be committed. The result is true if its rows and events are the receiver's now. */
 export function handOn({ port, freeBytes }: FeedEnd, fold: Fold): boolean {
   const { unit, transfers: rows, requested, events } = fold;
   if (rows.length < FEED_ROWS_MIN * TRANSFER_ROW_WORDS) return false;
-  const bytes = rows.buffer.byteLength + requested.byteLength + events.byteLength;
+  const bytes = rows.buffer.byteLength + requested.byteLength + events.buffer.byteLength;
   if (bytes > Atomics.load(freeBytes, 0)) return false;
   Atomics.sub(freeBytes, 0, bytes);
   port.postMessage({ unit, bytes, rows, requested, events } satisfies Commit);
@@ -46,7 +46,8 @@ export function handOn({ port, freeBytes }: FeedEnd, fold: Fold): boolean {
 }
 
 /** The receiver calls this once for each commit, and must not read its rows afterwards. */
-export function release({ freeBytes }: FeedEnd, { rows, bytes }: Commit): void {
+export function release({ freeBytes }: FeedEnd, { rows, events, bytes }: Commit): void {
   freeRows(rows);
+  freeRows(events);
   Atomics.add(freeBytes, 0, bytes);
 }

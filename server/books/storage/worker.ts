@@ -119,13 +119,16 @@ function commit(unit: number, id: number, fold: Fold): void {
     if (throttle !== null) waitAsSlow(throttle, performance.now() - startMs);
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
-    freeRows(fold.balances);
-    freeRows(fold.transfers);
+    for (const rows of [fold.balances, fold.notes, fold.transfers, fold.events]) freeRows(rows);
     post({ kind: 'done', id, error: describe(error), isCorrupt: tellIfCorrupt(unit, error) });
     return;
   }
   freeRows(fold.balances);
-  if (feed === null || !handOn(feed, fold)) freeRows(fold.transfers);
+  freeRows(fold.notes);
+  if (feed === null || !handOn(feed, fold)) {
+    freeRows(fold.transfers);
+    freeRows(fold.events);
+  }
   post({ kind: 'done', id, error: null });
   keepUpWal(unit, writer);
 }

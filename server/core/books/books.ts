@@ -45,8 +45,8 @@ export interface Books {
    */
   load(): BooksImage;
   /**
-   * Gives memory of any content for the `transfers` or `balances` of the next commit. Once that is
-   * begun, the memory is the books' again, and must not be touched.
+   * Gives memory of any content for the `transfers`, `balances`, `events` or `notes` of the next
+   * commit. Once that is begun, the memory is the books' again, and must not be touched.
    */
   roomForRows(words: number): Uint32Array;
   /**

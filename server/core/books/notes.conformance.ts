@@ -109,6 +109,22 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
       expect(target.erasedIndex).toBe(2);
     });
 
+    test('notes stay as they were committed, though later ones get the same room', async () => {
+      const notes = Array.from({ length: 3_600 }, (_, i) =>
+        madeNote(i, BigInt(i), `R${i}`, 'Rent for May'),
+      );
+      const inRoom = (rows: Uint32Array): Uint32Array => {
+        const room = books.roomForRows(rows.length);
+        room.set(rows);
+        return room;
+      };
+      for (let from = 0; from < notes.length; from += 1_200) {
+        const fold = maker.next({ notes: notes.slice(from, from + 1_200) });
+        await commit(books, { ...fold, events: inRoom(fold.events), notes: inRoom(fold.notes) });
+      }
+      expect(books.notesBetween(0, ALL, ALL).join()).toBe(notes.join());
+    });
+
     test('a fold is refused if a note lacks its event', async () => {
       const fold = maker.next({ notes: [madeNote(1, 1n, 'a')] });
       await expect(commit(books, { ...fold, events: new Uint32Array(0) })).rejects.toThrow('event');
