@@ -5,7 +5,7 @@ import { concat, u64At } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/damage.ts';
 import type { Range } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { NoteBlock, valueWords, windowOf } from './block.ts';
+import { NoteBlock, storedWords, TRAILER_WORDS, valueWords, windowOf } from './block.ts';
 
 /** One statement reads at most this many blocks, which take up to a page each. */
 const BLOCKS_AT_ONCE = 256;
@@ -45,6 +45,20 @@ export function* blocksBetween(
       yield block;
     }
   }
+}
+
+/**
+ * Gives the joined blocks from this sequence on, and where their notes begin. They are checked by
+ * their tree alone, because decoding many small blocks would double the time of a search.
+ */
+export function scanNotes(database: Database, first: number): [Uint32Array, number[]] {
+  const values = tableOf(database, 'note_row').joined({ start: [first] }, valueWords);
+  const places: number[] = [];
+  for (let start = 0; start < values.length; start += valueWords(values, start)) {
+    const end = start + valueWords(values, start) - TRAILER_WORDS;
+    for (let at = start; at < end; at += storedWords(values, at)) places.push(at);
+  }
+  return [values, places];
 }
 
 /** The result is 0 if there is no note. */

@@ -1,5 +1,5 @@
 import { EVENT_ROW_WORDS, WORD_BYTES } from '../../../ledger/layout.ts';
-import { isErased, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { NoteWord, noteEnd } from '../../../ledger/note.ts';
 import {
   NOTE_KEY_WORDS,
   pageOfKeys,
@@ -12,7 +12,7 @@ import { BooksDamage } from '../file/checksums/damage.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { stripCrc } from '../file/with-crc.ts';
 import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
-import { lastSequence, NoteFinder, readNotes } from '../notes/rows.ts';
+import { lastSequence, NoteFinder, readNotes, scanNotes } from '../notes/rows.ts';
 import { TIMESTAMP_MAX } from './stored-rows.ts';
 
 /** A search ends after this many parts of the index, which takes some milliseconds. */
@@ -86,9 +86,10 @@ export class NoteReader {
     const { reference, fromTimestamp: from, reversed, limit } = query;
     const to = query.toTimestamp < TIMESTAMP_MAX ? query.toTimestamp : TIMESTAMP_MAX;
     if (from > to) return { keys: NONE, next: null };
-    const keysOf = (first: number, count: number): Uint32Array =>
-      keysWithReference(readNotes(database, first - 1, first + count - 1, count), query);
-    const found = [keysOf(partOf(lastSequence(database)) * PART_SEQUENCES, PART_SEQUENCES)];
+    const keysOf = (sequence: number): Uint32Array =>
+      keysWithReference(readNotes(database, sequence - 1, sequence, 1), [0], query);
+    const [newest, places] = scanNotes(database, partOf(lastSequence(database)) * PART_SEQUENCES);
+    const found = [keysWithReference(newest, places, query)];
     const parts = this.#allParts()
       .filter(([, first, last]) => last >= from && first <= to)
       .sort((a, b) => Number(reversed ? b[2] - a[2] : a[1] - b[1]));
@@ -102,7 +103,7 @@ export class NoteReader {
       searched += 1;
       const candidates = candidatesIn(database, Number(number), fences, reference);
       if (candidates.length === 0) continue;
-      found.push(concat(candidates.map((sequence) => keysOf(sequence, 1))));
+      found.push(concat(candidates.map(keysOf)));
       count += found.at(-1)!.length / NOTE_KEY_WORDS;
     }
     return pageOfKeys(concat(found), query, null);
@@ -116,13 +117,17 @@ export class NoteReader {
   }
 }
 
-/** Gives the keys of those packed notes that the query asks for. */
-function keysWithReference(rows: Uint32Array, query: ReferenceQuery): Uint32Array {
+/** Gives the keys of those notes at `places` that the query asks for. */
+function keysWithReference(
+  rows: Uint32Array,
+  places: readonly number[],
+  query: ReferenceQuery,
+): Uint32Array {
   const field = fieldOf(query.reference);
   const bytes = new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength);
   const keys: Uint32Array[] = [];
-  for (let at = 0; at < rows.length; at = noteEnd(rows, at)) {
-    if (isErased(rows, at)) continue;
+  for (const at of places) {
+    if (rows[at + NoteWord.contentBytes]! < field.length) continue;
     const content = (at + NoteWord.content) * WORD_BYTES;
     if (!field.every((byte, i) => byte === bytes[content + i])) continue;
     const timestamp = u64At(rows, at + NoteWord.timestamp);

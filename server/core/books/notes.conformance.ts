@@ -93,6 +93,11 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
       }
     });
 
+    test('a note without texts has no reference, even if the next id reads like one', async () => {
+      await put([madeNote(1, 1n, ''), madeNote(0x61_01_0a, 2n, 'b')]);
+      expect(search(books, 'a')).toEqual([]);
+    });
+
     test('a copy brings the new notes, and the erasures that its receiver has missed', async () => {
       hosts.push(make());
       const target = hosts[1]!.open(UNIT);
