@@ -232,7 +232,7 @@ export class EvenkeelClient {
 
   /**
    * Books one transfer: plain, pending, post or void. Call this as often as you like without
-   * waiting: all transfers share one stream, and each is answered as soon as it is done. Transfers
+   * waiting: transfers share a stream, and each is answered as soon as it is done. Transfers
    * in flight together have no order among each other.
    *
    * @example

@@ -7,7 +7,10 @@ export type ClientEvent =
    * many tries fail.
    */
   | { readonly kind: 'failed'; readonly address: string; readonly reason: string }
-  /** The server at `address` has answered after the one at `from` had not, for `reason`. */
+  /**
+   * The server at `address` has answered after the one at `from` had not, for `reason`. A change
+   * within a group is no move.
+   */
   | {
       readonly kind: 'moved';
       readonly address: string;

@@ -37,6 +37,12 @@ describe('the constructor', () => {
     );
   });
 
+  it('refuses a group that is empty, has a bad member, or has a group', () => {
+    expect(refusalOf({ addresses: [ADDRESSES, []] })).toContain('addresses[1]: none');
+    expect(refusalOf({ addresses: [['a:1', 'b']] })).toContain("addresses[0][1]: 'b' is not");
+    expect(refusalOf({ addresses: [[['a:1', 'b:1']]] })).toContain('addresses[0][0]: ');
+  });
+
   it('refuses addresses that are no list, or none', () => {
     for (const addresses of ['127.0.0.1:7401', [], undefined, null]) {
       expect(refusalOf({ addresses })).toMatch(/^\[invalid_argument\] addresses: /);

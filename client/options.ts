@@ -6,8 +6,11 @@ export interface ClientOptions {
   /**
    * The servers as host:port, nearest first. Any server accepts any request, and the client fails
    * over to the next when one is down.
+   *
+   * An element may be a group of equally near servers, as in `[[a, b, c], far]`. Its healthy members
+   * take batches in turn, and the client goes farther only while all of them fail.
    */
-  readonly addresses: readonly string[];
+  readonly addresses: readonly (string | readonly string[])[];
   /**
    * The id of the cluster, in 32 hex digits. Servers of any other cluster refuse this client, unless
    * theirs has succeeded that one by a promotion. @default the cluster that answers first
@@ -206,7 +209,7 @@ export function checkedObject<Value extends object>(name: string, value: Value):
   throw new ClientError('invalid_argument', `${name}: ${String(value)}, must be an object`);
 }
 
-function checkedAddresses(addresses: unknown): string[] {
+function checkedAddresses(addresses: unknown): ClientOptions['addresses'] {
   if (!Array.isArray(addresses)) {
     throw new ClientError('invalid_argument', 'addresses: must be a list of host:port');
   }
@@ -214,14 +217,22 @@ function checkedAddresses(addresses: unknown): string[] {
     throw new ClientError('invalid_argument', 'addresses: none, at least 1');
   }
   return addresses.map((given: unknown, i) => {
-    const address = String(given).trim();
-    try {
-      hostAndPort(address);
-    } catch (error) {
-      throw new ClientError('invalid_argument', `addresses[${i}]: ${(error as Error).message}`);
+    if (!Array.isArray(given)) return checkedAddress(`addresses[${i}]`, given);
+    if (given.length === 0) {
+      throw new ClientError('invalid_argument', `addresses[${i}]: none, at least 1`);
     }
-    return address;
+    return given.map((member: unknown, j) => checkedAddress(`addresses[${i}][${j}]`, member));
   });
+}
+
+function checkedAddress(name: string, given: unknown): string {
+  const address = String(given).trim();
+  try {
+    hostAndPort(address);
+  } catch (error) {
+    throw new ClientError('invalid_argument', `${name}: ${(error as Error).message}`);
+  }
+  return address;
 }
 
 function checkedClusterId(id: string | undefined): string | undefined {

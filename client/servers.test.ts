@@ -25,7 +25,7 @@ async function serve(books?: FakeBooks): Promise<FakeServer> {
   return server;
 }
 
-function connect(addresses: readonly string[], options: Partial<ClientOptions> = {}) {
+function connect(addresses: ClientOptions['addresses'], options: Partial<ClientOptions> = {}) {
   const client = new EvenkeelClient({ addresses, ...options });
   onTestFinished(() => client.close());
   return client;
@@ -105,4 +105,79 @@ it('says soon what was tried when no server answers', async () => {
   await expect(client.connect()).rejects.toThrow(
     `[unavailable] no server answers (127.0.0.1:1: connect ECONNREFUSED 127.0.0.1:1; ${mute}: `,
   );
+});
+
+/** Gives a client that has a stream to each member of a group of three. */
+async function spread(options: Partial<ClientOptions> = {}) {
+  const books = new FakeBooks();
+  const members = [await serve(books), await serve(books), await serve(books)] as const;
+  const far = await serve(books);
+  const kinds: string[] = [];
+  const onEvent = ({ kind }: ClientEvent) => kinds.push(kind);
+  const addresses = [members.map(({ address }) => address), far.address];
+  const client = connect(addresses, { onEvent, ...options });
+  let ids = 0;
+  const pay = () =>
+    client.transfer(transfer(++ids)).then(
+      ({ status }) => status,
+      ({ code }) => code,
+    );
+  while (members.some(({ streams }) => streams === 0)) await pay();
+  for (const member of members) member.received = 0;
+  const received = () => members.map((member) => member.received);
+  /** Sends each member one transfer, without waiting for answers. */
+  const payAtEach = async () => {
+    const answers = [];
+    for (const count of [1, 2, 3]) {
+      answers.push(pay());
+      await until(() => received().filter(Boolean).length >= count);
+    }
+    return answers;
+  };
+  return { client, members, far, kinds, pay, payAtEach, received };
+}
+
+it('gives whole batches to the members of a group in turn, which is no move', async () => {
+  const { client, kinds, pay, received } = await spread();
+  for (const length of [10, 20, 30]) await Promise.all(Array.from({ length }, pay));
+  for (const id of [901, 902, 903]) await client.createTransfers([transfer(id)]);
+  expect(new Set(received())).toEqual(new Set([11, 21, 31]));
+  expect(kinds).toEqual(['connected']);
+});
+
+it.each([0, 1, 2])('sends again only what member %d had when it is lost', async (lost) => {
+  const { members, far, kinds, payAtEach } = await spread();
+  for (const member of members) member.silent = true;
+  const answers = await payAtEach();
+  members[lost]!.kill();
+  await until(() => kinds.includes('failed'));
+  for (const member of members) member.speak();
+  expect((await Promise.all(answers)).filter((one) => one !== 'created')).toEqual(['exists']);
+  expect([far.received, kinds]).toEqual([0, ['connected', 'failed']]);
+});
+
+it('goes farther when all members stall, and returns', async () => {
+  const { members, far, pay, payAtEach, received } = await spread({ stallTimeoutMs: 100 });
+  for (const member of members) member.silent = true;
+  expect(await Promise.all(await payAtEach())).toEqual(['exists', 'exists', 'exists']);
+  expect(far.received).toBe(3);
+  for (const member of members) Object.assign(member, { silent: false, received: 0 });
+  vi.advanceTimersByTime(1_000);
+  while (received().includes(0)) expect(await pay()).toBe('created');
+});
+
+it('has one limit for the streams of a group, and closes them all', async () => {
+  const { client, members, pay, payAtEach, received } = await spread({ maxInFlight: 3 });
+  for (const member of members) member.silent = true;
+  const answers = [...(await payAtEach()), pay()];
+  await new Promise((resolve) => setTimeout(resolve, 50));
+  expect(received()).toEqual([1, 1, 1]);
+  client.close();
+  expect(await Promise.all(answers)).toEqual(Array(4).fill('closed'));
+});
+
+it('gives up in time on all streams of a group', async () => {
+  const { members, payAtEach } = await spread({ retryWindowMs: 200 });
+  for (const member of members) member.silent = true;
+  expect(await Promise.all(await payAtEach())).toEqual(Array(3).fill('outcome_unknown'));
 });

@@ -7,6 +7,7 @@ import type { Reason } from './error.ts';
 import { type ClientEvent, tell } from './events.ts';
 import { type CheckedOptions, TIMER_MS_MAX } from './options.ts';
 import { OwnCluster, type Succession } from './own-cluster.ts';
+import { Route } from './route.ts';
 
 /** Once every address has failed, the pause before a retry doubles between these bounds. */
 const DELAY_MS_MIN = 20;
@@ -21,12 +22,9 @@ type ServersOptions = Pick<
 
 /** The servers that a client may ask, and its connections to them. */
 export class Servers {
-  readonly #addresses: readonly string[];
+  readonly route: Route;
   readonly #connections = new Map<string, Connection>();
-  /** The last call succeeded at this server, so everything starts there. */
-  #preferred = 0;
-  /** The server at `#preferred`, once it has answered. */
-  #answering: string | null = null;
+  #hasAnswer = false;
   /** Servers that have not answered since their last failure, with its reason. */
   readonly #failing = new Map<string, string>();
   /** Servers that did not prove who they are at the last attempt, or belong to another cluster. */
@@ -51,13 +49,13 @@ export class Servers {
     this.#cluster = new OwnCluster(clusterId);
     this.#tls = tls === undefined ? undefined : new ClientTls(tls);
     this.#token = token === undefined ? undefined : new ClientToken(token, stallTimeoutMs);
-    this.#addresses = addresses;
+    this.route = new Route(addresses, (address) => this.#probe(address));
     this.#silenceTimeoutMs = silenceTimeoutMs;
     this.#onEvent = onEvent;
   }
 
   get count(): number {
-    return this.#addresses.length;
+    return this.route.addresses.length;
   }
 
   /** Gives the reasons of all servers that have not answered since their last failure. */
@@ -70,9 +68,9 @@ export class Servers {
    * none is trusted. One bad certificate is only a server that is away.
    */
   distrust(failures: number): Reason | null {
-    const isOfAll = this.#addresses.every((address) => this.#distrusted.has(address));
+    const isOfAll = this.route.addresses.every((address) => this.#distrusted.has(address));
     if (failures < this.count || !isOfAll) return null;
-    return this.#distrusted.get(this.#addresses[0]!)!;
+    return this.#distrusted.get(this.route.addresses[0]!)!;
   }
 
   /** Another cluster at one address says more than the silence of the address that was tried last. */
@@ -91,41 +89,33 @@ export class Servers {
     return isKeyUnknown === true && failures + 1 < this.count;
   }
 
-  /** Gives the address for the next try after this many failures in a row, counted from `start`. */
-  address(start: number, failures: number): string {
-    return this.#addresses[(start + failures) % this.#addresses.length]!;
-  }
-
-  positionOf(address: string): number {
-    return this.#addresses.indexOf(address);
-  }
-
-  get preferred(): number {
-    return this.#preferred;
-  }
-
-  /** Gives the position of the address. */
-  succeeded(address: string): number {
+  succeeded(address: string): void {
     this.#distrusted.delete(address);
     const isBack = this.#failing.delete(address);
-    const from = this.#answering;
-    if (isBack || from !== address) {
-      this.#answering = address;
-      this.#preferred = this.positionOf(address);
-      const reason = this.#failing.get(from ?? '') ?? `${address} answers again`;
-      const isMove = from !== null && from !== address;
-      const event: ClientEvent = isMove
-        ? { kind: 'moved', address, from, reason }
-        : { kind: 'connected', address };
-      tell(this.#onEvent, event);
-    }
-    return this.#preferred;
+    const from = this.route.preferred;
+    if (this.route.answered(address) && this.#hasAnswer) {
+      const reason = this.#failing.get(from) ?? `${address} answers again`;
+      tell(this.#onEvent, { kind: 'moved', address, from, reason });
+    } else if (isBack || !this.#hasAnswer) tell(this.#onEvent, { kind: 'connected', address });
+    this.#hasAnswer = true;
   }
 
   /** Call this when a server has given no answer, whatever the reason. */
   failed(address: string, reason: string): void {
     if (!this.#failing.has(address)) tell(this.#onEvent, { kind: 'failed', address, reason });
     this.#failing.set(address, reason);
+    this.route.rest(address);
+  }
+
+  async #probe(address: string): Promise<boolean> {
+    try {
+      await this.connection(address, 0).expectServing();
+      if (this.#failing.delete(address)) tell(this.#onEvent, { kind: 'connected', address });
+      return true;
+    } catch (error) {
+      this.failed(address, `${address}: ${(error as Error).message}`);
+      return false;
+    }
   }
 
   /**
@@ -140,7 +130,7 @@ export class Servers {
       const delayMs = Math.min(afterMs * 2 ** Math.min(failures - 1, 16), OVERLOADED_MS_MAX);
       return delayMs * (0.5 + Math.random());
     }
-    const rounds = failures - this.#addresses.length;
+    const rounds = failures - this.count;
     if (rounds < 0) return 0;
     const delayMs = Math.min(DELAY_MS_MIN * 2 ** Math.min(rounds, 16), DELAY_MS_MAX);
     return delayMs * (0.5 + Math.random() / 2);
@@ -148,7 +138,7 @@ export class Servers {
 
   /** The time-out grows with every round over all servers, because a slow server is not dead. */
   timeoutMs(baseMs: number, failures: number): number {
-    const rounds = Math.min(Math.floor(failures / this.#addresses.length), 4);
+    const rounds = Math.min(Math.floor(failures / this.count), 4);
     return Math.min(baseMs * 2 ** rounds, TIMER_MS_MAX);
   }
 

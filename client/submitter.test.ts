@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { CallEvents } from './connection/call.ts';
+import { Route } from './route.ts';
 import type { Servers } from './servers.ts';
 import { Submitter } from './submitter.ts';
 import { encode } from './testing/schema.ts';
@@ -24,6 +25,7 @@ async function busy(unanswered: number, answerMs: number) {
   let sent = 0;
   const nothing = () => {};
   const connection = {
+    address: '',
     opened: true,
     open: () => Promise.resolve(),
     onLeaving: nothing,
@@ -34,10 +36,9 @@ async function busy(unanswered: number, answerMs: number) {
     },
   };
   const servers = {
-    preferred: 0,
-    address: () => '',
+    route: new Route([''], () => Promise.resolve(true)),
     connection: () => connection,
-    succeeded: () => 0,
+    succeeded: nothing,
     timeoutMs: (ms: number) => ms,
   } as unknown as Servers;
   const limits = { retryWindowMs: 60_000, stallTimeoutMs: 60_000, maxInFlight: 8_192 };

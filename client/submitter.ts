@@ -59,6 +59,8 @@ export interface SubmitterOptions {
 }
 
 interface Entry extends StreamTransfer {
+  /** So many were submitted before it. */
+  readonly serial: number;
   readonly promise: Promise<TransferResult>;
   readonly resolve: (result: TransferResult) => void;
   readonly reject: (error: Error) => void;
@@ -66,9 +68,9 @@ interface Entry extends StreamTransfer {
   readonly onSent: (() => void) | undefined;
   /** A server had the message on an earlier stream, and did not answer. */
   mayBeDone: boolean;
-  /** The current stream has the message. */
+  /** A stream has the message. */
   isSent: boolean;
-  /** The time at which the current stream got the message. */
+  /** The time at which that stream got the message. */
   sentMs: number;
   /** The caller has given up, so an answer that still comes goes to nobody. */
   settled: boolean;
@@ -77,10 +79,7 @@ interface Entry extends StreamTransfer {
 
 interface Stream {
   readonly call: Call;
-  /**
-   * Maps the number of each unanswered message to its entry, in the order in which they were
-   * submitted.
-   */
+  /** Maps the number of each unanswered message to its entry, in the order of sending. */
   unanswered: Map<number, Entry>;
   /** Counts the messages modulo 2^32. */
   sent: number;
@@ -96,25 +95,29 @@ interface Stream {
 }
 
 /**
- * Sends single transfers over one SubmitTransfers stream. Many are in flight and are answered in
+ * Sends single transfers over a SubmitTransfers stream. Many are in flight and are answered in
  * any order, so that a slow one, such as between units, delays no other. When the stream ends or
  * stalls, everything unanswered goes to the next server with the same bytes.
+ *
+ * The members of a group have a stream each, and take the writes in turn. They share the queue and
+ * the window, so a write is as large as with one server. Only the current stream counts failures
+ * and pauses. Any other that ends just gives its messages back to the queue.
  */
 export class Submitter {
   readonly #options: SubmitterOptions;
-  /**
-   * The entries from `#head` on are still to be sent on the current stream. All of them were
-   * submitted after those that the stream has.
-   */
+  /** The entries from `#head` on are still to be sent, in the order of their serials. */
   #queue: Entry[] = [];
   #head = 0;
-  #stream: Stream | null = null;
+  #submitted = 0;
+  readonly #streams = new Map<string, Stream>();
+  /** The next write may go to another member. A retry stays until its server has answered. */
+  #isTurnOver = true;
   /** A connection is being opened, or will be after a pause. */
   #connecting = false;
   #retryTimer: NodeJS.Timeout | null = null;
-  /** Counts the tries without an answer in a row, beginning with the address at `#start`. */
+  /** Counts the tries without an answer in a row, beginning with the first of `#order`. */
   #failures = 0;
-  #start: number;
+  #order: readonly string[];
   /** The last stream has ended for its credentials, and new ones get one try. */
   #isRenewed = false;
   #lastReason: Reason = { text: 'not connected yet' };
@@ -128,7 +131,7 @@ export class Submitter {
 
   constructor(options: SubmitterOptions) {
     this.#options = options;
-    this.#start = options.servers.preferred;
+    this.#order = options.servers.route.from();
     const max = options.maxInFlight;
     const { answerMsMax, min, start } = STREAM_PACE;
     this.#window = new Pace({
@@ -157,6 +160,7 @@ export class Submitter {
       return promise;
     }
     const entry: Entry = {
+      serial: this.#submitted,
       promise,
       encoded,
       hasNote: transfer.note !== undefined,
@@ -171,6 +175,7 @@ export class Submitter {
       settled: false,
       defects: 0,
     };
+    this.#submitted += 1;
     this.#queue.push(entry);
     this.#limit(entry, options);
     this.#scheduleFlush();
@@ -197,6 +202,21 @@ export class Submitter {
     entry.promise.then(settled, settled);
   }
 
+  /** The current server, which gets the next write. */
+  get #address(): string {
+    return this.#order[this.#failures % this.#order.length]!;
+  }
+
+  get #stream(): Stream | undefined {
+    return this.#streams.get(this.#address);
+  }
+
+  get #inFlight(): number {
+    let count = 0;
+    for (const { unanswered } of this.#streams.values()) count += unanswered.size;
+    return count;
+  }
+
   /** The reason why messages in the queue are not sent yet. */
   get #reasonToWait(): Reason {
     return this.#stream?.answered === true ? NO_TURN : this.#lastReason;
@@ -204,7 +224,7 @@ export class Submitter {
 
   /** Everything that is unanswered. */
   get promises(): Promise<unknown>[] {
-    const sent = this.#stream?.unanswered.values() ?? [];
+    const sent = [...this.#streams.values()].flatMap(({ unanswered }) => [...unanswered.values()]);
     return [...sent, ...this.#queue.slice(this.#head)]
       .filter(({ settled }) => !settled)
       .map(({ promise }) => promise);
@@ -213,8 +233,8 @@ export class Submitter {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    const unanswered = this.#takeAll();
-    this.#dropStream();
+    for (const address of this.#streams.keys()) this.#dropStream(address, false);
+    const unanswered = this.#takeQueue();
     clearTimeout(this.#retryTimer ?? undefined);
     clearTimeout(this.#gatherTimer ?? undefined);
     clearInterval(this.#checkTimer ?? undefined);
@@ -229,14 +249,11 @@ export class Submitter {
   }
 
   get #isIdle(): boolean {
-    return this.#head === this.#queue.length && (this.#stream?.unanswered.size ?? 0) === 0;
+    return this.#head === this.#queue.length && this.#inFlight === 0;
   }
 
-  /** Removes everything that is unanswered, and gives it in the order in which it was submitted. */
-  #takeAll(): Entry[] {
-    const sent = this.#stream?.unanswered;
-    const all = [...(sent?.values() ?? []), ...this.#queue.slice(this.#head)];
-    sent?.clear();
+  #takeQueue(): Entry[] {
+    const all = this.#queue.slice(this.#head);
     this.#queue = [];
     this.#head = 0;
     return all;
@@ -255,19 +272,21 @@ export class Submitter {
   #flush(): void {
     if (this.#closed || this.#isIdle) return;
     this.#checkTimer ??= setInterval(() => this.#check(), this.#checkEveryMs());
+    if (this.#connecting || this.#head === this.#queue.length) return;
+    if (this.#isTurnOver) this.#passTurn();
     const stream = this.#stream;
-    if (stream === null) {
-      if (!this.#connecting) void this.#connect();
+    if (stream === undefined) {
+      void this.#connect();
       return;
     }
     if (stream.leaving) return;
     const nowMs = performance.now();
     clearTimeout(this.#gatherTimer ?? undefined);
-    const gatherMs = this.#gatherMs(stream.unanswered.size, nowMs);
+    const gatherMs = this.#gatherMs(this.#inFlight, nowMs);
     this.#gatherTimer = gatherMs > 0 ? setTimeout(() => this.#flush(), Math.ceil(gatherMs)) : null;
     if (gatherMs > 0) return;
     if (stream.unanswered.size === 0) stream.progressMs = nowMs;
-    let room = Math.floor(this.#window.limit) - stream.unanswered.size;
+    let room = Math.floor(this.#window.limit) - this.#inFlight;
     const toTell: Entry[] = [];
     while (room > 0 && this.#head < this.#queue.length) {
       const piece: Entry[] = [];
@@ -287,6 +306,7 @@ export class Submitter {
       const offer = this.#options.bundles ? stream.call.headers[BUNDLES_HEADER] : undefined;
       stream.call.write(streamMessages(piece, offer !== undefined, offer === BUNDLES_WITH_NOTES));
       this.#writtenMs = nowMs;
+      this.#isTurnOver = stream.answered && this.#failures === 0;
     }
     stream.call.isWaiting = stream.unanswered.size > 0;
     if (this.#head >= COMPACT_AT || this.#head === this.#queue.length) {
@@ -296,6 +316,13 @@ export class Submitter {
     // The function of a caller may do anything, such as close this client or throw, so it is called
     // last.
     for (const entry of toTell) tell(entry);
+  }
+
+  #passTurn(): void {
+    const { route } = this.#options.servers;
+    const member = route.member(true);
+    if (member !== undefined) this.#order = route.from(member);
+    this.#isTurnOver = false;
   }
 
   /** Gives the time for which the queue should still gather. It is sent at once unless that is above 0. */
@@ -309,7 +336,7 @@ export class Submitter {
   async #connect(): Promise<void> {
     this.#connecting = true;
     const { servers } = this.#options;
-    const address = servers.address(this.#start, this.#failures);
+    const address = this.#address;
     const connection = servers.connection(address, this.#failures);
     try {
       await connection.open();
@@ -331,6 +358,7 @@ export class Submitter {
     });
     const onLeaving = () => {
       stream.leaving = true;
+      this.#options.servers.route.rest(connection.address);
       call.finish();
     };
     const stream: Stream = {
@@ -345,32 +373,49 @@ export class Submitter {
       answeredSentMs: 0,
     };
     connection.onLeaving(onLeaving);
-    this.#stream = stream;
+    this.#streams.set(connection.address, stream);
     if (this.#failures === 0) this.#lastReason = { text: `${connection.address}: no answer yet` };
   }
 
-  #dropStream(): void {
-    this.#stream?.call.cancel();
-    this.#stream?.connection.forgetLeaving(this.#stream.onLeaving);
-    this.#stream = null;
+  /**
+   * Ends a server's stream, and queues again what that has not answered. `unprocessed` tells that
+   * the server has not begun with any of it.
+   */
+  #dropStream(address: string, unprocessed: boolean): void {
+    const stream = this.#streams.get(address);
+    this.#streams.delete(address);
+    stream?.call.cancel();
+    stream?.connection.forgetLeaving(stream.onLeaving);
+    const sent = [...(stream?.unanswered.values() ?? [])];
+    stream?.unanswered.clear();
+    for (const entry of sent) {
+      entry.mayBeDone ||= !unprocessed;
+      entry.isSent = false;
+    }
+    const waiting = [...sent, ...this.#takeQueue()].filter((entry) => !entry.settled);
+    this.#queue = waiting.sort((a, b) => a.serial - b.serial);
   }
 
   #answered(message: Buffer, stream: Stream): void {
-    if (this.#stream !== stream) return;
     const { messages, results } = decodeStreamAnswer(message);
     if (results.length < messages.length) throw new Error('answer without a result');
     const { unanswered } = stream;
     if (!messages.every((number) => unanswered.has(number)))
       throw new Error('an answer that matches no request');
-    if (!stream.answered) {
-      stream.answered = true;
+    if (stream === this.#stream && (!stream.answered || this.#failures > 0)) {
+      const { servers } = this.#options;
+      servers.succeeded(this.#address);
+      this.#order = servers.route.from(this.#address);
       this.#failures = 0;
-      this.#start = this.#options.servers.succeeded(stream.connection.address);
+      this.#isRenewed = false;
+      this.#isTurnOver = true;
     }
+    stream.answered = true;
     const nowMs = performance.now();
+    const inFlight = this.#inFlight;
     messages.forEach((number, i) => {
       const entry = unanswered.get(number)!;
-      this.#window.answered(1, unanswered.size, nowMs - entry.sentMs, nowMs);
+      this.#window.answered(1, inFlight - i, nowMs - entry.sentMs, nowMs);
       unanswered.delete(number);
       stream.answeredSentMs = Math.max(stream.answeredSentMs, entry.sentMs);
       if (!entry.settled) entry.resolve(results[i]!);
@@ -381,23 +426,22 @@ export class Submitter {
   }
 
   #ended(end: CallEnd, stream: Stream): void {
-    if (this.#stream !== stream) return;
     const { servers } = this.#options;
     const { address } = stream.connection;
     const reason = reasonOf(address, end);
     const refused = end.message;
-    this.#isRenewed = (stream.answered || !this.#isRenewed) && end.isRenewable === true;
+    const isRenewed = (stream.answered || !this.#isRenewed) && end.isRenewable === true;
+    if (stream === this.#stream) this.#isRenewed = isRenewed;
     if (end.code === GrpcStatus.ok && stream.leaving) {
-      this.#failures += 1;
       servers.failed(address, `${address}: the server is shutting down`);
-      this.#reconnect(reason, 0);
-    } else if (!this.#isRenewed && servers.mayKnowKey(end, this.#failures)) {
+      this.#reconnect(address, reason, { movesOn: true });
+    } else if (!isRenewed && servers.mayKnowKey(end, this.#failures)) {
       this.#failed(address, reason, end.unprocessed);
     } else if (isTurnedAway(end) && refused === undefined) {
-      this.#turnedAway(stream, end, reason);
+      this.#turnedAway(stream, end, reason, isRenewed);
     } else if (finalError(end, address) !== null) {
       this.#refuse(stream, refused, end);
-      this.#reconnect(reason, 0, end.unprocessed);
+      this.#reconnect(address, reason, { unprocessed: end.unprocessed === true });
     } else if (refused !== undefined && end.nothingDone === 'disk_full') {
       this.#refuseForDisk(stream, refused, end, reason);
     } else {
@@ -408,24 +452,24 @@ export class Submitter {
   }
 
   /** The caller is refused, whatever it sends. That is final only at the beginning of a stream. */
-  #turnedAway(stream: Stream, end: CallEnd, reason: Reason): void {
+  #turnedAway(stream: Stream, end: CallEnd, reason: Reason, isRenewed: boolean): void {
     const { address } = stream.connection;
     // A proxy refuses before it passes anything on. A server says so if it has begun nothing.
     const mayHaveBegun = !end.unprocessed && (stream.answered || isOwnRefusal(end));
-    if (mayHaveBegun && !this.#isRenewed && stream.answered) {
+    if (mayHaveBegun && !isRenewed && stream.answered) {
       this.#failed(address, reason);
       return;
     }
-    this.#reconnect(reason, 0, !mayHaveBegun);
-    if (stream.answered || this.#isRenewed) return;
+    this.#reconnect(address, reason, { unprocessed: !mayHaveBegun });
+    if (stream.answered || isRenewed) return;
     this.#rejectAll((mayBeDone) => finalError(end, address, mayBeDone)!);
   }
 
   /** Very many entries may end here, so they share their errors. Later ones try all servers anew. */
   #rejectAll(errorOf: (mayBeDone: boolean) => ClientError): void {
     const [unknown, unbegun] = [errorOf(true), errorOf(false)];
-    for (const { reject, mayBeDone } of this.#takeAll()) reject(mayBeDone ? unknown : unbegun);
-    this.#start += this.#failures;
+    for (const { reject, mayBeDone } of this.#takeQueue()) reject(mayBeDone ? unknown : unbegun);
+    this.#order = this.#options.servers.route.from(this.#address);
     this.#failures = 0;
   }
 
@@ -453,7 +497,7 @@ export class Submitter {
     if (entry !== undefined && isLastRefusal(end, entry, delayMs)) {
       this.#reject(stream, message, gaveUp(mayBeDone, reason));
     }
-    this.#reconnect(reason, delayMs);
+    this.#reconnect(stream.connection.address, reason, { movesOn: true, delayMs });
     if (entry !== undefined) entry.mayBeDone = mayBeDone;
   }
 
@@ -476,7 +520,8 @@ export class Submitter {
   }
 
   #failed(address: string, reason: Reason, unprocessed = false): void {
-    this.#reconnect(reason, this.#noteFailure(address, reason), unprocessed);
+    const delayMs = this.#noteFailure(address, reason);
+    this.#reconnect(address, reason, { movesOn: true, delayMs, unprocessed });
     const distrust = this.#options.servers.distrust(this.#failures);
     if (distrust !== null) this.#rejectAll((mayBeDone) => gaveUp(mayBeDone, distrust));
   }
@@ -484,20 +529,24 @@ export class Submitter {
   /** Gives the pause before the next try. */
   #noteFailure(address: string, reason: Reason): number {
     const { servers } = this.#options;
-    this.#failures += 1;
     servers.failed(address, reason.text);
-    return servers.delayMs(this.#failures);
+    return servers.delayMs(this.#failures + 1);
   }
 
-  /** `unprocessed` tells that the server has not begun with any unanswered message. */
-  #reconnect(reason: Reason, delayMs: number, unprocessed = false): void {
+  #reconnect(
+    address: string,
+    reason: Reason,
+    { movesOn = false, delayMs = 0, unprocessed = false },
+  ): void {
     this.#lastReason = this.#options.servers.explained(reason);
-    for (const entry of this.#stream?.unanswered.values() ?? []) {
-      entry.mayBeDone ||= !unprocessed;
-      entry.isSent = false;
+    this.#dropStream(address, unprocessed);
+    if (address !== this.#address) {
+      this.#scheduleFlush();
+      return;
     }
-    this.#queue = this.#takeAll().filter((entry) => !entry.settled);
-    this.#dropStream();
+    if (movesOn) this.#failures += 1;
+    this.#isTurnOver = false;
+    clearTimeout(this.#retryTimer ?? undefined);
     this.#connecting = !this.#closed;
     if (this.#closed) return;
     this.#retryTimer = setTimeout(() => {
@@ -514,9 +563,12 @@ export class Submitter {
       this.#checkTimer = null;
       return;
     }
-    const stream = this.#stream;
-    const [oldest] = stream?.unanswered.values() ?? [];
-    if (stream === null || oldest === undefined) return;
+    for (const stream of this.#streams.values()) this.#checkStream(stream, nowMs);
+  }
+
+  #checkStream(stream: Stream, nowMs: number): void {
+    const [oldest] = stream.unanswered.values();
+    if (oldest === undefined) return;
     // A map that has grown old in V8 keeps its former members alive until the next full collection.
     if (stream.unanswered.size <= RENEWED_SIZE_MAX) stream.unanswered = new Map(stream.unanswered);
     // If later messages are answered, another server may reach what this one does not. A busy
@@ -531,15 +583,17 @@ export class Submitter {
   }
 
   /**
-   * Gives up entries whose time is over. Entries are in the order of their deadlines, but for those
-   * with an earlier one of their own, which a timer ends. Those on the stream keep their place for a
+   * Gives up entries whose time is over. The queue is in the order of deadlines, but for those
+   * with an earlier one of their own, which a timer ends. Those on a stream keep their place for a
    * late answer. The others are never sent, and neither are those that could have no answer in time.
    */
   #expire(nowMs: number): void {
-    for (const entry of this.#stream?.unanswered.values() ?? []) {
-      if (entry.deadlineMs > nowMs) break;
-      if (!entry.settled) entry.reject(gaveUp(true, this.#lastReason));
-      entry.settled = true;
+    for (const { unanswered } of this.#streams.values()) {
+      for (const entry of unanswered.values()) {
+        if (entry.settled || entry.deadlineMs > nowMs) continue;
+        entry.reject(gaveUp(true, this.#lastReason));
+        entry.settled = true;
+      }
     }
     const isSlow = this.#stream?.answered === true;
     const likelyMs = Math.min(this.#window.answerMsLikely, this.#options.retryWindowMs / 2);

@@ -25,6 +25,7 @@ import type { Turns } from './turns.ts';
 
 /** A timer may fire this long before its time. */
 const TIMER_EARLY_MS = 5;
+const BATCHES = /Ledger\/Create(Transfers|Accounts)$/;
 
 export interface UnaryOptions {
   readonly servers: Servers;
@@ -61,7 +62,9 @@ export interface UnaryCall<T> {
 export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promise<T> {
   const { servers, stallTimeoutMs, turns, signal } = options;
   const deadlineMs = performance.now() + options.retryWindowMs;
-  const start = servers.preferred;
+  const { route } = servers;
+  const { preferred } = route;
+  let order: readonly string[] | undefined;
   let mayBeDone = false;
   let lastReason = NO_TURN;
   let isRenewed = false;
@@ -72,7 +75,8 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
       throw abortedBy(signal.reason, call.writes && mayBeDone);
     }
     if (!isTurn) throw gaveUp(call.writes && mayBeDone, lastReason);
-    const address = servers.address(start, failures);
+    order ??= route.from(route.member(BATCHES.test(call.path)) ?? preferred);
+    const address = order[failures % order.length]!;
     const connection = servers.connection(address, failures);
     let end = await opened(connection, deadlineMs, signal);
     const sentMs = performance.now();

@@ -77,14 +77,14 @@ export class EventStream {
   async #run(): Promise<void> {
     const { servers, retryWindowMs } = this.#options;
     const { signal } = this.#ending;
-    let start = servers.preferred;
+    let order = servers.route.from(servers.route.member(false));
     let isRenewed = false;
     let failures = 0;
     /** These are asked before the next of the client's own addresses. */
     let named: readonly string[] = [];
     while (!this.#closed) {
       const isNamed = named.length > 0;
-      const address = named[0] ?? servers.address(start, failures);
+      const address = named[0] ?? order[failures % order.length]!;
       const connection = servers.connection(address, failures);
       const startedMs = performance.now();
       const end =
@@ -103,7 +103,7 @@ export class EventStream {
       if (!isNamed && end.servers === undefined)
         servers.failed(address, `${address}: ${end.details || 'the stream has ended'}`);
       if (wasServed) {
-        if (!isNamed) start = servers.positionOf(address);
+        if (!isNamed) order = servers.route.from(address);
         failures = 0;
       }
       // Servers that name each other must not keep the stream going round without a pause.

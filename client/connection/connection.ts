@@ -3,6 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import type { Rhythm } from '../../proto/flow/rhythm.ts';
 import { ANY_CLUSTER, ClusterHeader, TRACE_HEADER } from '../../proto/trailers.ts';
+import { isTurnedAway } from '../error.ts';
 import { TIMER_MS_MAX } from '../options.ts';
 import type { OwnCluster, Succession } from '../own-cluster.ts';
 import { hostAndPort } from './address.ts';
@@ -23,6 +24,7 @@ import type { ClientToken } from './token.ts';
 const WINDOW_BYTES = 4 << 20;
 /** Every server answers this call at once, even if with an error. */
 const HEALTH_CHECK = '/grpc.health.v1.Health/Check';
+const NOT_SERVING = Buffer.from([0x08, 2]);
 
 export interface ConnectionOptions {
   readonly address: string;
@@ -160,6 +162,35 @@ export class Connection {
     await this.#options.token?.ready();
   }
 
+  /** Rejects unless the server says in time that it is serving, or a proxy refuses the question. */
+  async expectServing(): Promise<void> {
+    await this.open();
+    await new Promise<void>((resolve, reject) => {
+      const fail = (reason: string) => {
+        clearTimeout(timer);
+        call.cancel();
+        reject(new Error(reason));
+      };
+      const call = this.#checkHealth({
+        onMessage: (status) => {
+          if (status.equals(NOT_SERVING)) fail('the server says that it is not serving');
+        },
+        onEnd: (end) => {
+          clearTimeout(timer);
+          if (end.code === GrpcStatus.ok || isTurnedAway(end)) resolve();
+          else fail(end.details);
+        },
+      });
+      call.isWaiting = true;
+      const timer = setTimeout(() => fail('no answer to a health check'), this.#questionMs).unref();
+    });
+  }
+
+  /** A health check may take this long. The pulse finds a silent server sooner. */
+  get #questionMs(): number {
+    return Math.min(2 * this.#options.connectTimeoutMs, TIMER_MS_MAX);
+  }
+
   /** Starts a call. The server is told `timeoutMs`. */
   call(path: string, events: CallEvents, timeoutMs?: number, trace?: string): Call {
     const call = this.#call(path, events, timeoutMs, undefined, trace);
@@ -221,8 +252,11 @@ export class Connection {
   }
 
   /** The answer is a sign of life for the pulse, and its headers may name the cluster. */
-  #checkHealth(onEnd: CallEvents['onEnd'] = () => {}, meant?: string): Call {
-    const call = this.#call(HEALTH_CHECK, { onMessage: () => {}, onEnd }, undefined, meant);
+  #checkHealth(
+    { onMessage = () => {}, onEnd = () => {} }: Partial<CallEvents> = {},
+    meant?: string,
+  ): Call {
+    const call = this.#call(HEALTH_CHECK, { onMessage, onEnd }, undefined, meant);
     call.write(frame(Buffer.alloc(0)));
     call.finish();
     return call;
@@ -230,8 +264,8 @@ export class Connection {
 
   /** A proxy may refuse or hold the question. Requests name their cluster in any case. */
   #askForCluster(open: () => void): void {
-    const { cluster, onForeign, connectTimeoutMs } = this.#options;
-    const call = this.#checkHealth(({ code }) => {
+    const { cluster, onForeign } = this.#options;
+    const onEnd = ({ code }: CallEnd) => {
       clearTimeout(timer);
       const isNameless = code === GrpcStatus.ok && !(ClusterHeader.cluster in call.headers);
       const refusal = isNameless ? cluster.refusalOfNameless : null;
@@ -240,15 +274,13 @@ export class Connection {
         onForeign(refusal);
         this.destroy(refusal);
       } else if (this.#lostReason === null) open();
-    }, ANY_CLUSTER);
+    };
+    const call = this.#checkHealth({ onEnd }, ANY_CLUSTER);
     call.isWaiting = true;
-    const timer = setTimeout(
-      () => {
-        call.cancel();
-        open();
-      },
-      Math.min(2 * connectTimeoutMs, TIMER_MS_MAX),
-    ).unref();
+    const timer = setTimeout(() => {
+      call.cancel();
+      open();
+    }, this.#questionMs).unref();
   }
 
   /** `callback` is called when the server is about to end. Calls under way may finish. */
