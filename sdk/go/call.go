@@ -29,12 +29,13 @@ type call struct {
 // run gives nil once a try has succeeded, and otherwise the last failure.
 func (s *servers) run(ctx context.Context, c call) *failure {
 	last := unsent(ErrUnavailable, "no server has answered in time")
-	count, at := len(s.options.Addresses), s.first()
+	order := s.route.order(batches.MatchString(c.method))
+	count, at := len(order), 0
 	var failures, strangers, tokenRefusals int
 	// A server has named these, which are asked before the next of the client's own.
 	var named []string
 	for ctx.Err() == nil {
-		address := s.options.Addresses[at%count]
+		address := order[at%count]
 		if len(named) > 0 {
 			address = named[0]
 		}
@@ -64,6 +65,9 @@ func (s *servers) run(ctx context.Context, c call) *failure {
 			named = named[1:]
 		} else {
 			named = f.servers()
+		}
+		if !f.isFinal() && f.servers() == nil {
+			s.route.rest(address)
 		}
 		var pause time.Duration
 		if len(named) == 0 {
@@ -105,7 +109,7 @@ func (s *servers) try(ctx context.Context, c call, address string, round int) *f
 		}
 		err := c.receive(stream)
 		if err == nil {
-			s.answered(address)
+			s.route.answered(address)
 		}
 		return err
 	})

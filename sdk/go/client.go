@@ -25,7 +25,8 @@ const (
 )
 
 var (
-	reads = regexp.MustCompile(`/(Get|List|Lookup|Preview|Query|Read|Resolve|WhoAmI)`)
+	reads   = regexp.MustCompile(`/(Get|List|Lookup|Preview|Query|Read|Resolve|WhoAmI)`)
+	batches = regexp.MustCompile(`Ledger/(Create|Submit)(Transfers|Accounts)$`)
 	// A second one of these would start another epoch, or make other keys.
 	once = regexp.MustCompile(`Audit/(Seal|RotateKeys)$`)
 )
@@ -49,6 +50,7 @@ func New(options Options) (*Client, error) {
 		return nil, err
 	}
 	s := &servers{options: options, clusterID: options.ClusterID, turns: make(chan struct{}, callsMax)}
+	s.route = newRoute(options.Groups, s.isServing)
 	s.newest, s.all = map[string]*connection{}, map[*connection]bool{}
 	c := &Client{servers: s, batcher: &batcher{servers: s}}
 	s.life, c.close = context.WithCancelCause(context.Background())

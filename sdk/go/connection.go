@@ -17,9 +17,13 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-const answerBytesMax = 16 << 20
+const (
+	answerBytesMax = 16 << 20
+	notServing     = 2
+)
 
 // connection is a channel to one server, which lives until its first failure. It carries requests only
 // once the server has answered a probe, so a request that is given up before that was certainly not sent.
@@ -42,6 +46,8 @@ type connection struct {
 	users     atomic.Int64
 	messages  atomic.Int64
 	isRetired atomic.Bool
+	// health is the status in the last answer to a probe.
+	health atomic.Int32
 }
 
 func (c *connection) run(greetingTime time.Duration) {
@@ -53,7 +59,7 @@ func (c *connection) run(greetingTime time.Duration) {
 	if c.refusal != nil {
 		c.refusal.nothingDone = true
 		c.isRetired.Store(true)
-		c.servers.failed(c.address)
+		c.servers.route.lost(c.address)
 	}
 	close(c.greeted)
 	beat := time.NewTicker(c.silence / 5)
@@ -76,7 +82,7 @@ func (c *connection) run(greetingTime time.Duration) {
 		// A server that is stopping refuses the probe at once, and still answers its calls.
 		asked := time.Now()
 		if c.probe(c.silence) != nil && time.Since(asked) >= c.silence*9/10 && c.messages.Load() == heard {
-			c.servers.failed(c.address)
+			c.servers.route.lost(c.address)
 			c.close(fmt.Errorf("silent for %s", c.silence))
 		}
 	}
@@ -111,7 +117,12 @@ func (c *connection) probe(timeout time.Duration) *failure {
 	ctx, cancel := context.WithTimeout(c.life, timeout)
 	defer cancel()
 	return c.send(ctx, "/grpc.health.v1.Health/Check", &emptypb.Empty{}, func(stream grpc.ClientStream) error {
-		return stream.RecvMsg(&emptypb.Empty{})
+		answer := &wrapperspb.Int32Value{}
+		err := stream.RecvMsg(answer)
+		if err == nil {
+			c.health.Store(answer.Value)
+		}
+		return err
 	})
 }
 

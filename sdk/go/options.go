@@ -13,10 +13,13 @@ import (
 	"time"
 )
 
-// Options has the settings of a [Client]. Only Addresses is needed.
+// Options has the settings of a [Client]. Only Addresses or Groups is needed.
 type Options struct {
 	// Addresses has the servers as host:port, the nearest first.
 	Addresses []string
+	// Groups replaces Addresses where servers are equally near, the nearest group first. Its healthy
+	// members take batches in turn, and the client goes farther only while all of them fail.
+	Groups [][]string
 	// ClusterID makes servers of other clusters refuse the client. The default is the cluster that answers first.
 	ClusterID string
 	// Timeout ends the retries of a call whose context has no deadline. The default is 60 s.
@@ -76,15 +79,22 @@ func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 
 func (o Options) checked() (Options, error) {
 	isBad := func(address string) bool { return !isAddress(address) }
+	isBadGroup := func(group []string) bool { return len(group) == 0 || slices.ContainsFunc(group, isBad) }
 	switch {
-	case len(o.Addresses) == 0 || slices.ContainsFunc(o.Addresses, isBad):
+	case len(o.Groups) > 0 && len(o.Addresses) > 0:
+		return o, invalid("give Addresses or Groups, but not both")
+	case slices.ContainsFunc(o.Groups, isBadGroup):
+		return o, invalid("Groups: %q, each must be at least one host:port", o.Groups)
+	case len(o.Groups) == 0 && isBadGroup(o.Addresses):
 		return o, invalid("Addresses: %q, must be at least one host:port", o.Addresses)
 	case !clusterForm.MatchString(o.ClusterID):
 		return o, invalid("ClusterID: %q, must be 32 hex digits in lower case", o.ClusterID)
 	case o.Token != nil && o.TLS == nil:
 		return o, invalid("Token: needs TLS, because anybody could read it otherwise")
 	}
-	o.Addresses = slices.Clone(o.Addresses)
+	if len(o.Groups) == 0 {
+		o.Groups = slices.Collect(slices.Chunk(o.Addresses, 1))
+	}
 	o.Timeout = cmp.Or(o.Timeout, time.Minute)
 	o.SilenceTimeout = cmp.Or(o.SilenceTimeout, time.Second)
 	o.MaxPending = cmp.Or(o.MaxPending, 65_536)

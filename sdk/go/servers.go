@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"strconv"
 	"sync"
 
@@ -14,14 +13,13 @@ import (
 // servers has a client's connections, and what it knows of its cluster.
 type servers struct {
 	options Options
+	route   *route
 	// life ends when the client is closed.
 	life context.Context
 	// turns has an element for each call under way.
 	turns chan struct{}
 
 	mutex sync.Mutex
-	// Calls begin with the address at this index.
-	preferred int
 	// Every call names this cluster. It is empty until a server has told.
 	clusterID string
 	newest    map[string]*connection
@@ -69,26 +67,15 @@ func (s *servers) forget(c *connection) bool {
 	return c.users.Load() == 0
 }
 
-func (s *servers) first() int {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	return s.preferred
-}
-
-func (s *servers) answered(address string) {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	if index := slices.Index(s.options.Addresses, address); index >= 0 {
-		s.preferred = index
+// isServing tells whether a server says so in time, or a proxy refuses the question.
+func (s *servers) isServing(address string) bool {
+	c := s.use(address, 0)
+	defer c.users.Add(-1)
+	if <-c.greeted; c.refusal != nil {
+		return false
 	}
-}
-
-func (s *servers) failed(address string) {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	if s.options.Addresses[s.preferred] == address {
-		s.preferred = (s.preferred + 1) % len(s.options.Addresses)
-	}
+	f := c.probe(c.silence)
+	return (f == nil || f.isFinal()) && c.health.Load() != notServing
 }
 
 func (s *servers) cluster() string {

@@ -4,7 +4,7 @@ import asyncio
 import copy
 import os
 import threading
-from collections.abc import AsyncGenerator, Awaitable, Generator, Iterable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Generator, Iterable
 from contextvars import ContextVar
 from typing import Self, TypeVar, Unpack
 
@@ -15,6 +15,7 @@ from .errors import invalid
 from .loop_thread import thread_of
 from .options import Options, with_defaults
 from .records import Account, Booking, Result, Transfer
+from .route import Addresses
 from .v1 import ledger_pb2 as pb
 
 _T = TypeVar("_T")
@@ -27,7 +28,7 @@ class Client:
     All threads of a process should share one, so that their transfers are combined.
     """
 
-    def __init__(self, addresses: Sequence[str], **options: Unpack[Options]) -> None:
+    def __init__(self, addresses: Addresses, **options: Unpack[Options]) -> None:
         options = with_defaults(options)
         self._traceparent, on_promotion = options["traceparent"], options["on_promotion"]
         options["traceparent"] = _TRACE.get

@@ -9,6 +9,8 @@ from .connection import Headers, Servers, TryFailedError
 from .errors import CLOSED, Failure
 from .options import is_address
 
+_BATCHES = ("Ledger/SubmitTransfers", "Ledger/CreateTransfers", "Ledger/CreateAccounts")
+
 
 class Call:
     """Tries a request at one server after the other. Subclasses say what differs."""
@@ -48,16 +50,17 @@ class Call:
     async def answers(self) -> AsyncGenerator[bytes, None]:
         """Yields the answers of all tries, until the call is complete or has failed."""
         servers, strangers = self._servers, 0
-        at, count = servers.preferred, len(servers.addresses)
+        order = servers.route.order(self.method.endswith(_BATCHES))
+        at, count = 0, len(order)
         # A server has named these, which are asked before the next of the client's own.
         named: list[str] = []
         while not servers.closed.is_set():
-            address = named[0] if named else servers.addresses[at % count]
+            address = named[0] if named else order[at % count]
             failure = Failure.unanswered("the call has ended without all answers")
             try:
                 async with aclosing(self._try(address, self._failures // count)) as messages:
                     async for message in messages:
-                        servers.answered(address)
+                        servers.route.answered(address)
                         yield message
             except TryFailedError as error:
                 failure = error.failure
@@ -76,6 +79,8 @@ class Call:
                 if self._token_refusals == 1:
                     continue
                 is_final = self._token_refusals > count
+            if not failure.is_final and "evenkeel-servers" not in failure.trailers:
+                servers.route.rest(address)
             others = failure.trailers.get("evenkeel-servers", "").split(",")
             named = named[1:] if named else list(filter(is_address, others))[:8]
             pause_s = 0.0

@@ -4,7 +4,7 @@ import asyncio
 import copy
 import re
 import time
-from collections.abc import AsyncGenerator, Iterable, Iterator, Sequence
+from collections.abc import AsyncGenerator, Iterable, Iterator
 from contextlib import aclosing, contextmanager
 from typing import Any, Self, TypeVar, Unpack
 
@@ -17,6 +17,7 @@ from .errors import CLOSED, NO_TURN, Failure, NothingDoneError, invalid
 from .numbers import to_bytes
 from .options import Options, positive, with_defaults
 from .records import Account, Balances, Booking, Result, Transfer
+from .route import Addresses
 from .v1 import ledger_pb2 as pb
 
 Response = TypeVar("Response", bound=Message)
@@ -38,8 +39,12 @@ class AsyncClient:
     whose task is cancelled may be booked.
     """
 
-    def __init__(self, addresses: Sequence[str], **options: Unpack[Options]) -> None:
-        """Takes the servers as host:port, the nearest first. It connects with the first call."""
+    def __init__(self, addresses: Addresses, **options: Unpack[Options]) -> None:
+        """Takes the servers as host:port, the nearest first. It connects with the first call.
+
+        An element may be a list of equally near servers. Its healthy members take batches in turn,
+        and the client goes farther only while all of them fail.
+        """
         self._options = with_defaults(options)
         self._timeout_s = self._options["timeout"]
         self._servers = Servers(addresses, self._options)
@@ -141,7 +146,8 @@ class AsyncClient:
         connections = list(self._servers.connections)
         for connection in connections:
             connection.close(CLOSED.text)
-        await asyncio.gather(*(one.life for one in connections), return_exceptions=True)
+        lives = [one.life for one in connections]
+        await asyncio.gather(*lives, *self._servers.route.probes, return_exceptions=True)
 
     async def __aenter__(self) -> Self:
         return self

@@ -8,8 +8,9 @@ from dataclasses import replace
 
 import grpc
 
-from .errors import EvenkeelError, Failure, invalid
-from .options import Options, Promotion, is_address
+from .errors import EvenkeelError, Failure
+from .options import Options, Promotion
+from .route import Addresses, Route
 
 Headers = Sequence[tuple[str, str]]
 
@@ -18,6 +19,7 @@ STALL_S = 15
 
 # A connection takes 1,024 calls, and must have room for batches, watches and the probe.
 _CALLS_MAX = 512
+_NOT_SERVING = b"\x08\x02"
 _CHANNEL_OPTIONS: Sequence[tuple[str, int | str]] = [
     ("grpc.enable_retries", 0),
     ("grpc.max_receive_message_length", 16 << 20),
@@ -32,14 +34,10 @@ class TryFailedError(Exception):
 
 
 class Servers:
-    def __init__(self, addresses: Sequence[str], options: Options) -> None:
-        if not addresses or not all(map(is_address, addresses)):
-            raise invalid(f"addresses: {addresses!r}, must be a list of at least one host:port")
-        self.addresses = list(addresses)
+    def __init__(self, addresses: Addresses, options: Options) -> None:
+        self.route = Route(addresses, self._is_serving)
         self.options = options
         self.credentials = options["tls"].credentials() if options["tls"] else None
-        # Calls begin with the address at this index.
-        self.preferred = 0
         # Every call names this cluster. It is None until a server has told.
         self.cluster_id = options["cluster_id"] or None
         self.connections: set[Connection] = set()
@@ -56,13 +54,8 @@ class Servers:
             self.connections.add(known)
         return known
 
-    def answered(self, address: str) -> None:
-        if address in self.addresses:
-            self.preferred = self.addresses.index(address)
-
-    def failed(self, address: str) -> None:
-        if self.addresses[self.preferred] == address:
-            self.preferred = (self.preferred + 1) % len(self.addresses)
+    async def _is_serving(self, address: str) -> bool:
+        return not self.closed.is_set() and await self.connection(address, 0).is_serving()
 
     def learn(self, sent: str, headers: Mapping[str, str], teller: "Connection") -> None:
         """Takes the headers of an answer to a call that has named the cluster `sent`."""
@@ -97,6 +90,7 @@ class Connection:
         self._channel: grpc.aio.Channel | None = None
         self._authorization: Headers = ()
         self._messages = 0
+        self._health = b""
         self._is_retired = False
         self._closed_because: str | None = None
         self.life = asyncio.create_task(self._live(greeting_s))
@@ -107,6 +101,16 @@ class Connection:
         if self._channel is not None and self.greeted.is_set() and not self._is_retired:
             self._is_retired = self._channel.get_state() != grpc.ChannelConnectivity.READY
         return not self._is_retired
+
+    async def is_serving(self) -> bool:
+        """Tells whether the server says so in time, or a proxy refuses the question."""
+        self.users += 1
+        try:
+            await self.greeted.wait()
+            failure = self.refusal or await self._probe(self._silence_s)
+        finally:
+            self.users -= 1
+        return (failure is None or failure.is_final) and self._health != _NOT_SERVING
 
     def close(self, reason: str) -> None:
         if self._closed_because is None:
@@ -158,7 +162,7 @@ class Connection:
         try:
             failure = await self._open() or await self._probe(greeting_s)
             if failure is not None and not failure.is_final:
-                self._servers.failed(self.address)
+                self._servers.route.lost(self.address)
                 self.refusal = replace(failure, nothing_done=True)
                 return
             self.greeted.set()
@@ -191,8 +195,8 @@ class Connection:
 
     async def _probe(self, timeout_s: float) -> Failure | None:
         try:
-            async for _ in self.send("/grpc.health.v1.Health/Check", b"", (), timeout_s):
-                pass
+            async for health in self.send("/grpc.health.v1.Health/Check", b"", (), timeout_s):
+                self._health = health
         except TryFailedError as error:
             return error.failure
         return None
@@ -208,7 +212,7 @@ class Connection:
             # A server that is stopping refuses the probe at once, and still answers its calls.
             is_late = time.monotonic() - asked >= 0.9 * self._silence_s
             if failure is not None and is_late and self._messages == heard:
-                self._servers.failed(self.address)
+                self._servers.route.lost(self.address)
                 self._end(f"silent for {self._silence_s} s")
                 return
 

@@ -7,11 +7,15 @@ import io.grpc.MethodDescriptor;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.regex.Pattern;
 
 /** Tries a request at one server after the other, until one answers or the call is stopped. */
 abstract class Call<Q, R> {
   /** A server ends a request of the service Ledger after 10 s by itself. */
   static final long STALL_MS = 15_000;
+
+  private static final Pattern BATCHES =
+      Pattern.compile("Ledger/(Create|Submit)(Transfers|Accounts)$");
 
   final Servers servers;
 
@@ -23,6 +27,8 @@ abstract class Call<Q, R> {
   private final MethodDescriptor<Q, R> method;
   private boolean wasUnanswered;
   private boolean isStopped;
+  private List<String> order;
+  private String address;
   private int first;
   private int failures;
   private int strangers;
@@ -84,7 +90,7 @@ abstract class Call<Q, R> {
   }
 
   final void start() {
-    first = servers.preferred;
+    order = servers.route.order(BATCHES.matcher(method.getFullMethodName()).find());
     lastFailure = Failure.unsent(Code.UNAVAILABLE, "no server has answered in time");
     connect();
   }
@@ -100,20 +106,19 @@ abstract class Call<Q, R> {
   }
 
   private void connect() {
-    List<String> own = servers.options.addresses;
-    String address = named.isEmpty() ? own.get((first + failures) % own.size()) : named.get(0);
-    Connection connection = servers.connection(address, failures / own.size());
+    address = named.isEmpty() ? order.get((first + failures) % order.size()) : named.get(0);
+    Connection connection = servers.connection(address, failures / order.size());
     connection.greeted.thenAccept(
         failure -> {
           if (failure != null) {
             ended(failure);
           } else if (!isStopped) {
-            send(connection, address);
+            send(connection);
           }
         });
   }
 
-  private void send(Connection connection, String address) {
+  private void send(Connection connection) {
     Metadata headers = new Metadata();
     Q request = request(headers);
     current =
@@ -124,7 +129,7 @@ abstract class Call<Q, R> {
             timeoutMs(),
             message -> {
               if (!isStopped) {
-                servers.answered(address);
+                servers.route.answered(address);
                 onMessage(message);
               }
             },
@@ -136,7 +141,7 @@ abstract class Call<Q, R> {
     if (isStopped || failure == null) {
       return;
     }
-    int count = servers.options.addresses.size();
+    int count = order.size();
     current = null;
     tried();
     wasUnanswered |= mayHaveBooked(failure);
@@ -147,6 +152,9 @@ abstract class Call<Q, R> {
     if (renews && ++tokenRefusals == 1) {
       connect();
       return;
+    }
+    if (!failure.isFinal() && failure.servers().isEmpty()) {
+      servers.route.rest(address);
     }
     named = named.isEmpty() ? failure.servers() : named.subList(1, named.size());
     failures += named.isEmpty() ? 1 : 0;

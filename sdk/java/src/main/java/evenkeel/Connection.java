@@ -1,6 +1,6 @@
 package evenkeel;
 
-import com.google.protobuf.Empty;
+import com.google.protobuf.Int32Value;
 import evenkeel.EvenkeelException.Code;
 import io.grpc.CallOptions;
 import io.grpc.ChannelCredentials;
@@ -16,7 +16,6 @@ import io.grpc.protobuf.ProtoUtils;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
@@ -25,17 +24,20 @@ import java.util.function.Consumer;
  * gRPC's keepalive needs 10 s to notice a frozen server, so the probe is repeated while calls wait.
  */
 final class Connection {
-  private static final MethodDescriptor.Marshaller<Empty> EMPTY =
-      ProtoUtils.marshaller(Empty.getDefaultInstance());
-  private static final MethodDescriptor<Empty, Empty> PROBE =
-      MethodDescriptor.newBuilder(EMPTY, EMPTY)
+  /** A health check's answer has this form on the wire, and so has its empty request. */
+  private static final MethodDescriptor.Marshaller<Int32Value> HEALTH =
+      ProtoUtils.marshaller(Int32Value.getDefaultInstance());
+
+  private static final MethodDescriptor<Int32Value, Int32Value> PROBE =
+      MethodDescriptor.newBuilder(HEALTH, HEALTH)
           .setType(MethodDescriptor.MethodType.UNARY)
           .setFullMethodName("grpc.health.v1.Health/Check")
           .build();
+  private static final int NOT_SERVING = 2;
   private static final int ANSWER_BYTES_MAX = 16 << 20;
 
   /** A JVM's first connection loads gRPC's classes, which must not pass for a silent server. */
-  private static final AtomicBoolean IS_COLD = new AtomicBoolean(true);
+  private static volatile boolean isCold = true;
 
   /** This completes on the loop: with null once the server has answered, or with why it has not. */
   final CompletableFuture<Failure> greeted = new CompletableFuture<>();
@@ -50,6 +52,7 @@ final class Connection {
   private String closedBecause;
   private boolean isRetired;
   private boolean isProbing;
+  private int health;
   private int calls;
   private long heardMs;
   private Future<?> beat;
@@ -58,7 +61,7 @@ final class Connection {
     this.servers = servers;
     this.address = address;
     silenceMs = servers.options.silenceTimeout.toMillis();
-    greetingMs = silenceMs << Math.min(IS_COLD.getAndSet(false) ? 2 : round, 4);
+    greetingMs = silenceMs << Math.min(isCold ? 2 : round, 4);
     preparing = servers.after(Call.STALL_MS, () -> close("no credentials in time"));
     // The token's source may block, and so does reading the certificates.
     Thread opener = new Thread(this::prepare, "evenkeel-connect");
@@ -95,11 +98,12 @@ final class Connection {
     probe(
         greetingMs,
         failure -> {
+          isCold = false;
           if (failure == null || failure.isFinal()) {
             greeted.complete(null);
             return;
           }
-          servers.failed(address);
+          servers.route.lost(address);
           isRetired = true;
           greeted.complete(new Failure(failure.code(), failure.text(), true, failure.trailers()));
         });
@@ -111,6 +115,20 @@ final class Connection {
       retire();
     }
     return !isRetired;
+  }
+
+  /** Tells whether the server says so in time, or a proxy refuses the question. */
+  CompletableFuture<Boolean> isServing() {
+    CompletableFuture<Failure> probed = new CompletableFuture<>();
+    greeted.thenAccept(
+        refusal -> {
+          if (refusal == null) {
+            expectLife(probed::complete);
+          } else {
+            probed.complete(refusal);
+          }
+        });
+    return probed.thenApply(end -> (end == null || end.isFinal()) && health != NOT_SERVING);
   }
 
   /** Sends one request. {@code onEnd} gets null if the call has ended well. 0 is no timeout. */
@@ -185,24 +203,30 @@ final class Connection {
           isProbing = false;
           onEnd.accept(failure);
         };
-    send(PROBE, Empty.getDefaultInstance(), new Metadata(), timeoutMs, any -> {}, ended).request(1);
+    Consumer<Int32Value> told = status -> health = status.getValue();
+    send(PROBE, Int32Value.getDefaultInstance(), new Metadata(), timeoutMs, told, ended).request(1);
   }
 
   private void beat() {
     beat = calls == 0 ? null : servers.after(silenceMs / 5, this::beat);
-    long askedMs = Servers.nowMs();
-    if (calls == 0 || isProbing || askedMs - heardMs < silenceMs / 5) {
-      return;
+    if (calls > 0 && !isProbing && Servers.nowMs() - heardMs >= silenceMs / 5) {
+      expectLife(any -> {});
     }
+  }
+
+  /** Probes the server, and closes the connection if that stays silent. */
+  private void expectLife(Consumer<Failure> onEnd) {
+    long askedMs = Servers.nowMs();
     probe(
         silenceMs,
         failure -> {
           // A server that is stopping refuses the probe at once, and still answers its calls.
           boolean isLate = Servers.nowMs() - askedMs >= silenceMs * 9 / 10;
           if (failure != null && isLate && heardMs < askedMs && closedBecause == null) {
-            servers.failed(address);
+            servers.route.lost(address);
             close("silent for " + silenceMs + " ms");
           }
+          onEnd.accept(failure);
         });
   }
 

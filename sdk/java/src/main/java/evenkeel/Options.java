@@ -13,13 +13,14 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** The settings of a {@link Client}. They must not be changed once it is made. */
 public final class Options {
   /** The cluster has a successor. Send again what was answered from {@code resendFrom} on. */
   public record Promotion(String clusterId, String formerClusterId, long resendFrom) {}
 
-  final List<String> addresses;
+  final List<List<String>> groups;
   String clusterId;
   Duration timeout = Duration.ofSeconds(60);
   Duration silenceTimeout = Duration.ofSeconds(1);
@@ -37,10 +38,23 @@ public final class Options {
 
   /** Takes the servers as host:port, the nearest first. */
   public Options(List<String> addresses) {
-    this.addresses = addresses.stream().map(String::strip).toList();
-    if (addresses.isEmpty() || !this.addresses.stream().allMatch(Options::isAddress)) {
-      throw invalid("addresses: " + addresses + ", must be at least one host:port");
+    this(addresses.stream().map(List::of));
+  }
+
+  private Options(Stream<List<String>> given) {
+    groups = given.map(group -> group.stream().map(String::strip).toList()).toList();
+    boolean isEmpty = groups.isEmpty() || groups.contains(List.of());
+    if (isEmpty || !groups.stream().flatMap(List::stream).allMatch(Options::isAddress)) {
+      throw invalid("addresses: " + groups + ", each list must have at least one host:port");
     }
+  }
+
+  /**
+   * Takes groups of equally near servers, the nearest first. Its healthy members take batches in
+   * turn, and the client goes farther only while all of them fail.
+   */
+  public static Options ofGroups(List<List<String>> groups) {
+    return new Options(groups.stream());
   }
 
   /** Servers of other clusters refuse the client. The default is the cluster that answers first. */

@@ -29,9 +29,7 @@ final class Servers {
   final Options options;
   final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, Servers::daemon);
   final Set<Connection> connections = new HashSet<>();
-
-  /** Calls begin with the address at this index. */
-  int preferred;
+  final Route route;
 
   /** Every call names this cluster. It is null until a server has told. */
   String clusterId;
@@ -45,9 +43,10 @@ final class Servers {
   Servers(Options options) {
     this.options = options;
     clusterId = options.clusterId;
+    route = new Route(options.groups, address -> connection(address, 0).isServing());
     try {
       credentials = options.credentials();
-      Connection.open(options.addresses.get(0), credentials, options).shutdownNow();
+      Connection.open(options.groups.get(0).get(0), credentials, options).shutdownNow();
     } catch (IOException | RuntimeException error) {
       throw NothingDoneException.invalid("tls: " + error);
     }
@@ -102,17 +101,6 @@ final class Servers {
       System.getLogger("evenkeel").log(System.Logger.Level.WARNING, "tls: " + error);
     }
     return credentials;
-  }
-
-  void answered(String address) {
-    int index = options.addresses.indexOf(address);
-    preferred = index < 0 ? preferred : index;
-  }
-
-  void failed(String address) {
-    if (options.addresses.get(preferred).equals(address)) {
-      preferred = (preferred + 1) % options.addresses.size();
-    }
   }
 
   /** Takes the headers of an answer to a call that has named the cluster {@code sent}. */
