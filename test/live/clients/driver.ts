@@ -38,6 +38,7 @@ export async function buildDrivers(): Promise<Programs> {
 }
 
 export interface DriverOptions {
+  /** The members of a group are joined by `+`. */
   readonly addresses: readonly string[];
   readonly [name: string]: unknown;
 }

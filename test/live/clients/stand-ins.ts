@@ -6,14 +6,22 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { frame } from '../../../client/connection/frames.ts';
 import type { Defer } from '../support/defer.ts';
 
 /** Passes connections on to a server, but once `losesAnswers` is set only their requests. */
 export async function linkTo(defer: Defer, address: string) {
-  const link = { address: '', losesAnswers: false };
+  const requests: Buffer[][] = [];
+  const hasCarried = (id: bigint) =>
+    requests.some((chunks) =>
+      Buffer.concat(chunks).includes(id.toString(16).padStart(32, '0'), 0, 'hex'),
+    );
+  const link = { address: '', losesAnswers: false, hasCarried };
   const listener = createServer((near) => {
     const far = createConnection(Number(address.split(':')[1]), '127.0.0.1');
-    near.pipe(far);
+    const chunks: Buffer[] = [];
+    requests.push(chunks);
+    near.on('data', (bytes: Buffer) => chunks.push(bytes)).pipe(far);
     far.on('data', (bytes) => link.losesAnswers || near.write(bytes));
     near.on('error', () => {}).on('close', () => far.destroy());
     far.on('error', () => {}).on('close', () => near.destroy());
@@ -40,4 +48,26 @@ export async function scriptedServer(defer: Defer) {
   defer(() => void listener.close());
   await once(listener.listen(0, '127.0.0.1'), 'listening');
   return { address: `127.0.0.1:${(listener.address() as AddressInfo).port}`, endings, used };
+}
+
+/** Tells health checks that it is not serving. It counts other calls, and ends them so or never. */
+export async function unreadyServer(defer: Defer, ending?: OutgoingHttpHeaders) {
+  const server = { address: '', calls: 0 };
+  const type = { 'content-type': 'application/grpc' };
+  const listener = createHttp2Server().on('stream', (stream: ServerHttp2Stream, headers) => {
+    stream.on('error', () => {}).resume();
+    if (stream.closed) return;
+    if (headers[':path']!.includes('.Health/')) {
+      stream.respond(type, { waitForTrailers: true });
+      stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 }));
+      stream.end(frame(Buffer.from([0x08, 2])));
+      return;
+    }
+    server.calls += 1;
+    if (ending !== undefined) stream.respond({ ...type, ...ending }, { endStream: true });
+  });
+  defer(() => void listener.close());
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  server.address = `127.0.0.1:${(listener.address() as AddressInfo).port}`;
+  return server;
 }

@@ -23,7 +23,7 @@ import { Command, run } from '../support/command.ts';
 import { type Defer, forFile, tempFolder } from '../support/defer.ts';
 import { expectAllOk, idIn } from '../support/placed-accounts.ts';
 import { freePortRange } from '../support/ports.ts';
-import { Installation, lackOfRelease, PREVIOUS_RELEASE } from '../support/releases.ts';
+import { CHECKOUT, Installation, lackOfRelease, PREVIOUS_RELEASE } from '../support/releases.ts';
 import {
   buildDrivers,
   CLIENTS,
@@ -34,7 +34,7 @@ import {
   type Programs,
 } from './driver.ts';
 import { blocksOf, INSTALL_MS, projectOf, sh } from './projects.ts';
-import { linkTo, scriptedServer } from './stand-ins.ts';
+import { linkTo, scriptedServer, unreadyServer } from './stand-ins.ts';
 
 const WAIT_MS = 90_000;
 const CALLERS = 20;
@@ -185,6 +185,101 @@ for (const [title, victim, signal] of [
     });
     return underLoad(users, () => cluster.kill(victim, signal, { hold: true }));
   });
+
+scene('a frozen leader in a group fails no call', UNHARMED, async (defer) => {
+  const { cluster, judge, addresses } = await start(defer);
+  defer(() => void cluster.kill(1, 'SIGKILL', { hold: true }));
+  const users = await usersOf(defer, judge, { addresses: [addresses.join('+')] });
+  return underLoad(users, () => cluster.kill(1, 'SIGSTOP', { hold: true }));
+});
+
+scene(
+  'a group takes batches in turn, without its silent or unready members, and is left only as a whole',
+  {
+    healthy: 'aabbcc',
+    oneSilent: { used: 'bbbccc', isHeldUpAgain: false, hasGoneFar: false },
+    recovered: 'aabbcc',
+    isUnreadyAskedAgain: false,
+    allSilent: 'xxxxxx',
+    returned: 'aabbcc',
+    lostOrTwice: 0,
+  },
+  async (defer) => {
+    const { judge, addresses } = await start(defer, { zones: 1 });
+    const play = async (name: ClientName) => {
+      const links = await times(4, () => linkTo(defer, addresses[0]!));
+      const [near, unready] = [links.slice(0, 3), await unreadyServer(defer, LOST)];
+      const group = [...near, unready].map(({ address }) => address).join('+');
+      const [user] = await usersOf(defer, judge, { addresses: [group, links[3]!.address] }, [name]);
+      const payments: { through: string; ms: number }[] = [];
+      /** Pays until six payments in a row take these links, and gives those of the last six. */
+      const settle = async (wanted: string, leastMs = 0) => {
+        const startMs = performance.now();
+        for (;;) {
+          const [own, sentMs] = [id(), performance.now()];
+          await user!.pay({ id: own });
+          const through = links.map((link, i) => (link.hasCarried(own) ? 'abcx'[i] : '')).join('');
+          payments.push({ through, ms: performance.now() - sentMs });
+          const used = payments
+            .slice(-6)
+            .map((one) => one.through)
+            .sort()
+            .join('');
+          if (sentMs - startMs >= (used === wanted ? leastMs : WAIT_MS / 2)) return used;
+          await sleep(PAUSE_MS);
+        }
+      };
+      const healthy = await settle('aabbcc');
+      const [paidBefore, askedBefore] = [payments.length, unready.calls];
+      near[0]!.losesAnswers = true;
+      const used = await settle('bbbccc', 12_000);
+      const meanwhile = payments.slice(paidBefore);
+      // One payment finds the silence, and a busy machine may hold up another.
+      const isHeldUpAgain = meanwhile.filter(({ ms }) => ms >= 1_000).length > 2;
+      const hasGoneFar = meanwhile.some(({ through }) => through.includes('x'));
+      near[0]!.losesAnswers = false;
+      const recovered = await settle('aabbcc');
+      const isUnreadyAskedAgain = unready.calls > askedBefore;
+      for (const link of near) link.losesAnswers = true;
+      const allSilent = await settle('xxxxxx');
+      for (const link of near) link.losesAnswers = false;
+      const returned = await settle('aabbcc');
+      const lostOrTwice = (await user!.debits()) - payments.length;
+      const oneSilent = { used, isHeldUpAgain, hasGoneFar };
+      const seen = { healthy, oneSilent, recovered, isUnreadyAskedAgain, allSilent, returned };
+      return [user!, { ...seen, lostOrTwice }] as const;
+    };
+    return Promise.all(CLIENTS.map(play));
+  },
+);
+
+describe.skipIf(LACK !== null)(
+  `without a cluster${LACK ? ` (${LACK})` : ''}`,
+  { timeout: 2 * WAIT_MS },
+  () => {
+    const driverOf = (name: ClientName, address: string) =>
+      new Driver(onTestFinished, programs.get(name)!, { addresses: [address] });
+
+    test.each(CLIENTS.slice(0, 4))('%s refuses a port above 65535 at once', async (name) => {
+      expect(await driverOf(name, '127.0.0.1:65535').ask('ping')).toBe('');
+      for (const address of ['127.0.0.1:65536', '127.0.0.1:65535+127.0.0.1:65536'])
+        expect(await driverOf(name, address).ask('ping')).toMatch(/^ended: .*65536.*host:port/s);
+    });
+
+    test('closing the client for Java sends no call that was still queued', async () => {
+      const server = await unreadyServer(onTestFinished);
+      const driver = driverOf('Java', server.address);
+      const answers = times(600, () => driver.ask('account', id()));
+      await until('all turns to be taken', WAIT_MS, () => server.calls >= 512);
+      await driver.ask('close');
+      expect(tally(await answers)).toEqual({ 'error outcome_unknown': 512, 'error closed': 88 });
+    });
+
+    test('the client for Go passes its own tests', async () => {
+      expect(await sh(join(CHECKOUT, 'sdk/go'), 'go test .')).toMatch(/^ok/);
+    });
+  },
+);
 
 scene(
   'a rolling upgrade fails no call',

@@ -27,7 +27,7 @@ def say(*words):
 
 files = [given.get(name) for name in ("ca", "cert", "key", "name")]
 client = (ek.Client if is_blocking else ek.AsyncClient)(
-    given["addresses"].split(","),
+    [one.split("+") if "+" in one else one for one in given["addresses"].split(",")],
     cluster_id=given.get("cluster"),
     timeout=int(given.get("timeoutMs", 60_000)) / 1_000,
     max_pending=int(given.get("maxPending", 65_536)),

@@ -8,7 +8,9 @@ import { ClientError, EvenkeelClient, id, TransferFlag } from '../../../../clien
 const given = Object.fromEntries(process.argv.slice(2).map((one) => one.split('=')));
 const trace = new AsyncLocalStorage<string>();
 const client = new EvenkeelClient({
-  addresses: given.addresses.split(','),
+  addresses: given.addresses
+    .split(',')
+    .map((one: string) => (one.includes('+') ? one.split('+') : one)),
   clusterId: given.cluster,
   retryWindowMs: Number(given.timeoutMs ?? 60_000),
   tls: given.ca && {

@@ -165,6 +165,12 @@ func main() {
 		},
 		OnPromotion: func(p evenkeel.Promotion) { fmt.Println(0, p.ClusterID, p.FormerClusterID, p.ResendFrom) },
 	}
+	if strings.Contains(given["addresses"], "+") {
+		for _, group := range options.Addresses {
+			options.Groups = append(options.Groups, strings.Split(group, "+"))
+		}
+		options.Addresses = nil
+	}
 	if given["ca"] != "" {
 		options.TLS = must(evenkeel.LoadTLS(given["ca"], given["cert"], given["key"]))
 		options.TLS.ServerName = given["name"]

@@ -148,7 +148,9 @@ public class Driver {
     Map<String, String> given = new HashMap<>();
     for (String flag : flags) given.put(flag.split("=")[0], flag.split("=")[1]);
     pauseNs = 1_000_000 * Long.parseLong(given.getOrDefault("pauseMs", "0"));
-    Options options = new Options(List.of(given.get("addresses").split(",")))
+    List<String> addresses = List.of(given.get("addresses").split(","));
+    List<List<String>> groups = addresses.stream().map(one -> List.of(one.split("\\+"))).toList();
+    Options options = (given.get("addresses").contains("+") ? Options.ofGroups(groups) : new Options(addresses))
         .timeout(Duration.ofMillis(Long.parseLong(given.getOrDefault("timeoutMs", "60000"))))
         .maxPending(Integer.parseInt(given.getOrDefault("maxPending", "65536")))
         .serverName(given.get("name"))
