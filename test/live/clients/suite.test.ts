@@ -188,7 +188,7 @@ for (const [title, victim, signal] of [
 
 scene('a frozen leader in a group fails no call', UNHARMED, async (defer) => {
   const { cluster, judge, addresses } = await start(defer);
-  defer(() => void cluster.kill(1, 'SIGKILL', { hold: true }));
+  defer(() => cluster.kill(1, 'SIGKILL', { hold: true }));
   const users = await usersOf(defer, judge, { addresses: [addresses.join('+')] });
   return underLoad(users, () => cluster.kill(1, 'SIGSTOP', { hold: true }));
 });
