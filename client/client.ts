@@ -171,7 +171,7 @@ export class EvenkeelClient {
   #unitSlots: readonly UnitSlots[] | null = null;
 
   /** Throws `invalid_argument` for an address or an option that is not valid. */
-  constructor(options: ClientOptions) {
+  constructor(options: ClientOptions<string | readonly string[]>) {
     const checked = checkedOptions(options);
     this.#servers = new Servers(checked);
     const relay = (options as { [RELAY]?: Relay })[RELAY];

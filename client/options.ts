@@ -2,7 +2,7 @@ import { hostAndPort } from './connection/address.ts';
 import { ClientError } from './error.ts';
 import type { ClientEvent } from './events.ts';
 
-export interface ClientOptions {
+export interface ClientOptions<Address = string> {
   /**
    * The servers as host:port, nearest first. Any server accepts any request, and the client fails
    * over to the next when one is down.
@@ -10,7 +10,7 @@ export interface ClientOptions {
    * An element may be a group of equally near servers, as in `[[a, b, c], far]`. Its healthy members
    * take batches in turn, and the client goes farther only while all of them fail.
    */
-  readonly addresses: readonly (string | readonly string[])[];
+  readonly addresses: readonly Address[];
   /**
    * The id of the cluster, in 32 hex digits. Servers of any other cluster refuse this client, unless
    * theirs has succeeded that one by a promotion. @default the cluster that answers first
@@ -133,14 +133,16 @@ export type CheckedOptions = Pick<ClientOptions, 'tls' | 'token' | 'clusterId' |
   readonly [Name in Exclude<
     keyof ClientOptions,
     'tls' | 'token' | 'clusterId' | 'traceparent'
-  >]-?: NonNullable<ClientOptions[Name]>;
+  >]-?: NonNullable<GroupedOptions[Name]>;
 };
+
+type GroupedOptions = ClientOptions<string | readonly string[]>;
 
 /**
  * Adds the defaults. Throws `invalid_argument` for options that would fail only later, when nobody
  * looks.
  */
-export function checkedOptions(options: ClientOptions): CheckedOptions {
+export function checkedOptions(options: GroupedOptions): CheckedOptions {
   const checked: CheckedOptions = {
     addresses: checkedAddresses(options?.addresses),
     retryWindowMs: inRange('retryWindowMs', options.retryWindowMs ?? 60_000, 0, Infinity),
@@ -209,7 +211,7 @@ export function checkedObject<Value extends object>(name: string, value: Value):
   throw new ClientError('invalid_argument', `${name}: ${String(value)}, must be an object`);
 }
 
-function checkedAddresses(addresses: unknown): ClientOptions['addresses'] {
+function checkedAddresses(addresses: unknown): GroupedOptions['addresses'] {
   if (!Array.isArray(addresses)) {
     throw new ClientError('invalid_argument', 'addresses: must be a list of host:port');
   }
