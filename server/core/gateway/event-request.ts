@@ -148,8 +148,9 @@ export class EventRequest implements RequestHandle {
     this.#allowance = Math.max(0, this.#allowance - size);
     const span = this.#endOf(this.#open[size - 1]!) - this.#open[0]!;
     const isOrdered = size > 1 && this.#context.units().length > 1;
+    const isFresh = this.#proposed === 0 && span === this.#count && !this.#hasChains;
     const order = isOrdered
-      ? new RequestOrder(this.#context, this.#kind, this.#records, this.#open[0]!, span)
+      ? new RequestOrder(this.#context, this.#kind, this.#records, this.#open[0]!, span, isFresh)
       : null;
     this.#attempts.beginRound(order);
     const groups = new Map<number, Group>();

@@ -1,7 +1,9 @@
-import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
+import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { resolves } from '../../../ledger/leg.ts';
 
 const W = TransferWord;
+/** With any of these flags a transfer may make later ones wait. */
+const SPECIAL = ~(((TransferFlag.pending | TransferFlag.noted) << 16) | 0xffff);
 /** A transfer has three ids. With this many counters about one in ten is wrongly marked. */
 const COUNTERS_PER_TRANSFER = 64;
 /** A counter has two bits, which say that it was hit once, and more than once. */
@@ -43,10 +45,51 @@ export function markRelated(
   return marked;
 }
 
+/**
+ * Takes back the marks of accounts on which their own unit keeps the order, and returns the number of
+ * transfers that stay marked. Among ordinary transfers on their first try, those are all accounts but
+ * the ones that a crossing credits, or that a transfer names which may wait for its id.
+ */
+export function unmarkLocal(
+  records: Uint32Array,
+  marks: Int32Array,
+  unitOf: (words: Uint32Array, at: number) => number,
+  ints: (count: number) => Int32Array,
+): number {
+  const shift = Math.clz32(marks.length * COUNTERS_PER_TRANSFER - 1);
+  const counters = ints((1 << (32 - shift)) / COUNTERS_PER_WORD);
+  for (let i = 0, at = 0; i < marks.length; i += 1, at += RECORD_WORDS) {
+    if (marks[i] === 0) continue;
+    const isOrdinary =
+      ((records[at + W.codeAndFlags]! & SPECIAL) | records[at + W.amount + 3]!) === 0;
+    if (!isOrdinary) return marks.length;
+    const debit = at + W.debitAccountId;
+    const credit = at + W.creditAccountId;
+    const mayWait = (marks[i]! & Shared.id) !== 0;
+    if (mayWait) hit(counters, hash(records, debit) >>> shift);
+    if (mayWait || unitOf(records, debit) !== unitOf(records, credit))
+      hit(counters, hash(records, credit) >>> shift);
+  }
+  let marked = 0;
+  for (let i = 0, at = 0; i < marks.length; i += 1, at += RECORD_WORDS) {
+    if (marks[i] === 0) continue;
+    marks[i]! &=
+      Shared.id |
+      (once(counters, hash(records, at + W.debitAccountId) >>> shift) * Shared.debit) |
+      (once(counters, hash(records, at + W.creditAccountId) >>> shift) * Shared.credit);
+    marked += Math.min(1, marks[i]!);
+  }
+  return marked;
+}
+
 function hit(counters: Int32Array, counter: number): void {
   const word = counters[counter >>> 4]!;
-  const once = 1 << ((counter & 15) * 2);
-  counters[counter >>> 4] = word | once | ((word & once) << 1);
+  const bit = 1 << ((counter & 15) * 2);
+  counters[counter >>> 4] = word | bit | ((word & bit) << 1);
+}
+
+function once(counters: Int32Array, counter: number): number {
+  return (counters[counter >>> 4]! >>> ((counter & 15) * 2)) & 1;
 }
 
 function twice(counters: Int32Array, counter: number): number {
