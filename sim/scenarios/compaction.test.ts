@@ -37,9 +37,11 @@ function firstKept(...states: Given[]): number {
   const options = {
     unit: 1,
     books,
-    keepBytes: ENTRY_BYTES,
-    purgeKeepBytes: 0,
-    neededBytesMax: (states[0]!.neededEntries ?? 4) * ENTRY_BYTES,
+    sizes: () => ({
+      keepBytes: ENTRY_BYTES,
+      purgeKeepBytes: 0,
+      neededBytesMax: (states[0]!.neededEntries ?? 4) * ENTRY_BYTES,
+    }),
     pinnedAt: () => given.pinned ?? null,
   };
   const fatal = (error: Error) => {

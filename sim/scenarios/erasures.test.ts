@@ -76,7 +76,7 @@ class Host {
     const group = { raft: { role: 'leader', status }, membershipAt: () => votersOnly([1, 2, 3]) };
     const fatal = (error: Error) => run.errors.push(error);
     const sizes = { keepBytes: 1 << 20, purgeKeepBytes: 1 << 20, neededBytesMax: 1 << 20 };
-    const options = { unit: 1, books, fatal, pinnedAt: () => state.pinned, ...sizes };
+    const options = { unit: 1, books, fatal, pinnedAt: () => state.pinned, sizes: () => sizes };
     this.#compaction = new Compaction(options, log, group as unknown as Group);
     const compactThrough = (index: number) => this.#compaction.dropThrough(index);
     const unit = { unit: 1, books, hasUnfoldedErasure: false, compactThrough };

@@ -1,20 +1,25 @@
 import type { Books } from '../books/books.ts';
-import {
-  COMPACT_MS,
-  LOG_KEEP_TIMES_MAX,
-  LOG_NEEDED_BYTES_MIN,
-  LOG_PURGE_KEEP_BYTES,
-} from '../limits.ts';
+import { COMPACT_MS } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { Group } from './group.ts';
+
+export interface KeptSizes {
+  /** The log keeps this much of the unit's entries for peers that come back. */
+  readonly keepBytes: number;
+  /**
+   * The unit's log may grow to this size while a peer in touch, or a copy of the books, needs its
+   * entries.
+   */
+  readonly neededBytesMax: number;
+  /** It keeps at most this much while the log is purged, which rewrites all that is kept. */
+  readonly purgeKeepBytes: number;
+}
 
 export interface CompactionOptions {
   readonly unit: number;
   readonly books: Books;
-  /** The log keeps this much of the entries of all units, for peers that come back. */
-  readonly keepBytes: number;
-  /** Gives this unit's part of a size that is for all units. */
-  shareOf(bytes: number): number;
+  /** The unit's share of the log may change. */
+  readonly sizes: () => KeptSizes;
   /** A copy of the books needs the entries after this index; null if none is being made. */
   pinnedAt(): number | null;
   fatal(error: Error): void;
@@ -70,13 +75,11 @@ export class Compaction {
 
   /** This reads the sizes of all entries, so it waits until the log has grown by a sixteenth. */
   #measure(): void {
-    const { unit } = this.#options;
+    const { unit, sizes } = this.#options;
     const stored = this.#log.unit(unit);
     const last = stored.lastIndex();
     if ((last - this.#beyond.last) * 16 < last - stored.firstIndex()) return;
-    const keepBytes = this.#options.shareOf(this.#options.keepBytes);
-    // The log may grow to this size while a peer in touch, or a copy of the books, needs its entries.
-    const neededBytesMax = Math.max(keepBytes * LOG_KEEP_TIMES_MAX, LOG_NEEDED_BYTES_MIN);
+    const { keepBytes, neededBytesMax } = sizes();
     const kept = stored.firstIndexWithin(keepBytes) - 1;
     const isLonger = kept >= stored.firstIndex();
     const neededAtMost = isLonger ? stored.firstIndexWithin(neededBytesMax) - 1 : kept;
@@ -100,12 +103,10 @@ export class Compaction {
 
   /** The last index that may be dropped. */
   #wanted(durableIndex: number): number {
-    const { unit } = this.#options;
+    const { unit, sizes } = this.#options;
     const stored = this.#log.unit(unit);
     const { neededAtMost } = this.#beyond;
-    const purged = this.#log.isPurging
-      ? stored.firstIndexWithin(this.#options.shareOf(LOG_PURGE_KEEP_BYTES)) - 1
-      : 0;
+    const purged = this.#log.isPurging ? stored.firstIndexWithin(sizes().purgeKeepBytes) - 1 : 0;
     const kept = Math.max(this.#beyond.kept, this.#through, purged);
     if (kept < stored.firstIndex()) return kept;
     const needed = Math.min(this.#matchedByAll(), this.#options.pinnedAt() ?? kept);

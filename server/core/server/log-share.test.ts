@@ -3,7 +3,9 @@ import { logShareOf } from './log-share.ts';
 
 function shares(spareUnits: number, accounts: readonly number[]): number[] {
   const replicas = accounts.map((accountCount, i) => ({ unit: i + 1, machine: { accountCount } }));
-  return replicas.map(({ unit }) => logShareOf(1_001, unit, { units: 4, spareUnits }, replicas));
+  return replicas.map(
+    ({ unit }) => logShareOf(1_001, unit, { units: 4, spareUnits }, replicas).keepBytes,
+  );
 }
 
 it('keeps most of the log for the units in use, and no more than the limit for all', () => {
