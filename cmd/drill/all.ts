@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { boundsFor } from '../../sim/drills/drill.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
+import { hasOlderRelease } from '../../sim/plan/plan.ts';
 import type { PlanResult, PlanTask } from '../../tools/swarm/plan-child.ts';
 import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
@@ -33,7 +34,13 @@ async function all(flags: Flags, signal: AbortSignal): Promise<void> {
       survive: drill.survives ?? 'zone',
       weights: drill.weights,
     };
-    const plan = planOf(drill, { ...flags, ...own, ...cities });
+    // The older release has no spare units, and only a small cluster with some can grow by one.
+    const older = hasOlderRelease({ faults: drill.faults(drill.durationMs) }) && {
+      spareUnits: '0',
+    };
+    const { topology, units, spareUnits } = drill;
+    const growing = spareUnits && { topology, units: `${units}`, spareUnits: `${spareUnits}` };
+    const plan = planOf(drill, { ...flags, ...own, ...cities, ...older, ...growing });
     return { plan, bounds: boundsFor(drill, plan.durationMs) };
   });
   let done = 0;

@@ -31,6 +31,7 @@ function items(): object[] {
     topology: drill.topology,
     weights: drill.weights,
     units: drill.units,
+    spare_units: drill.spareUnits,
     duration_ms: drill.durationMs,
     rate: drill.load.perSecond,
     cores: drill.cores,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { zoneLoss } from '../../sim/drills/zone-loss.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { drillOf, planOf } from './plan-flags.ts';
+import { commandOf, drillOf, planOf } from './plan-flags.ts';
 
 describe('the plan of a drill', () => {
   it('is what its file says', () => {
@@ -45,4 +45,13 @@ describe('the plan of a drill', () => {
     expect(() => drillOf('zoneloss')).toThrow(MisuseError);
     expect(drillOf('zone-loss')).toBe(zoneLoss);
   });
+});
+
+it('aims a drill at the zone that leads the one busy unit, and names spare units in its command', () => {
+  const plan = planOf(drillOf('hot-account'), { seed: '1', spareUnits: '2' });
+  expect(plan.faults).toMatchObject([{ what: { at: { zone: 'hz2' } } }]);
+  expect(commandOf(plan)).toContain('--units 3 --spare-units 2 ');
+  expect(() => planOf(drillOf('rolling-upgrade'), { seed: '1', spareUnits: '2' })).toThrow(
+    'older release',
+  );
 });

@@ -1,10 +1,13 @@
 import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
+import { preferredLeader, type UnitCounts, zoneOfServer } from '../../server/core/topology.ts';
 import type { Drill } from '../../sim/drills/drill.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlan } from '../../sim/plan/parse.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
+import { foundingOf } from '../../sim/world/topologies.ts';
+import { impliedUnits, parseUnits, unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration, parseWhole } from '../../tools/terminal/parse.ts';
 
@@ -14,6 +17,7 @@ export interface PlanFlags {
   readonly rate?: string;
   readonly duration?: string;
   readonly units?: string;
+  readonly spareUnits?: string;
   readonly topology?: string;
   readonly weights?: string;
   readonly survive?: string;
@@ -25,6 +29,7 @@ export function addPlanFlags(command: Command): Command {
     .option('--rate <n>', 'requests a second, over all zones')
     .option('--duration <time>', 'length of the load, such as 60s, 5m or 24h')
     .option('--units <n>', 'number of units (shards)')
+    .option('--spare-units <n>', "how many of the units are spare, as for 'init'")
     .option('--topology <servers>', 'servers in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1')
     .option('--weights <shares>', 'leader weights of hz1, hz2 and sh1: 1:1:0 or 1:1:1')
     .option('--survive <what>', 'the loss that each commit survives: zone or city');
@@ -41,18 +46,17 @@ export function drillOf(name: string): Drill {
 export function planOf(drill: Drill, flags: PlanFlags): Plan {
   const durationMs =
     flags.duration === undefined ? drill.durationMs : parseDuration('--duration', flags.duration);
-  const units =
-    flags.units === undefined ? drill.units : parseWhole('--units', flags.units, 256, 1);
+  const counts = unitsOf(drill, flags);
   const { load } = drill;
   const survives = flags.survive ?? drill.survives ?? 'zone';
   if (survives !== 'zone' && survives !== 'city')
     throw new MisuseError(`--survive takes zone or city, got '${survives}'`);
-  return checked({
+  const plan = checked({
     drill: drill.name,
     seed: parseWhole('--seed', flags.seed, 0xffff_ffff),
     topology: flags.topology ?? drill.topology,
     weights: flags.weights ?? drill.weights,
-    units,
+    ...counts,
     durationMs,
     ...(survives === 'city' && { survives }),
     ...(drill.arbiter && { arbiter: true }),
@@ -62,19 +66,31 @@ export function planOf(drill: Drill, flags: PlanFlags): Plan {
       perSecond:
         flags.rate === undefined ? load.perSecond : parseWhole('--rate', flags.rate, 1_000_000, 1),
       // With a single unit no transfer can cross to another one.
-      crossings: units === 1 ? 0 : load.crossings,
+      crossings: counts.units === 1 ? 0 : load.crossings,
     },
     faults: drill.faults(durationMs),
+  });
+  if (plan.units - (plan.spareUnits ?? 0) > 1) return plan;
+  const places = { ...foundingOf(plan.topology, plan.weights), units: plan.units };
+  const leading = zoneOfServer(places, preferredLeader(places, 1))!;
+  return checked({ ...plan, faults: drill.faults(durationMs, leading.name) });
+}
+
+/** Either flag replaces both numbers of the drill. */
+function unitsOf(drill: Drill, { units, spareUnits }: PlanFlags): UnitCounts {
+  return parseUnits({
+    units: units ?? impliedUnits(spareUnits) ?? `${drill.units}`,
+    spareUnits: spareUnits ?? (units === undefined ? drill.spareUnits?.toString() : undefined),
   });
 }
 
 /** Gives the command that runs a drill's plan again. */
 export function commandOf(plan: Plan, command: 'run' | 'live' = 'run'): string {
-  const { drill, seed, load, durationMs, units, topology, weights, survives } = plan;
+  const { drill, seed, load, durationMs, topology, weights, survives } = plan;
   const usual = DRILLS.find(({ name }) => name === drill)?.survives;
   return [
     `${COMMAND} drill ${command} ${drill} --seed ${seed} --rate ${load.perSecond}`,
-    `--duration ${durationMs}ms --units ${units} --topology ${topology} --weights ${weights}`,
+    `--duration ${durationMs}ms ${unitFlagsText(plan)} --topology ${topology} --weights ${weights}`,
     ...(survives === usual ? [] : [`--survive ${survives ?? 'zone'}`]),
   ].join(' ');
 }

@@ -40,6 +40,7 @@ export function withEngine<T>(
   const cluster: WithClusterOptions = {
     ...options,
     units: setup.units,
+    spareUnits: setup.spareUnits ?? 0,
     zones: 3,
     serversPerZone: ZONES.map(({ name }) => servers.filter(({ zone }) => zone === name).length),
     leaderWeights: WEIGHTS[setup.weights],

@@ -38,7 +38,7 @@ const WARM_UP_SECONDS = 10;
 const WARM_UP_ACCOUNTS = 64;
 const WARM_UP_IN_FLIGHT = 32;
 
-export interface LoadSetup extends Pick<Plan, 'seed' | 'units'> {
+export interface LoadSetup extends Pick<Plan, 'seed' | 'units' | 'spareUnits'> {
   readonly load: Pick<LoadPlan, 'accounts' | 'contended' | 'patienceMs'>;
 }
 
@@ -79,11 +79,11 @@ export class LiveLoad {
 
   constructor(
     cluster: LocalCluster,
-    { load, seed, units }: LoadSetup,
+    { load, seed, units, spareUnits }: LoadSetup,
     patient: EvenkeelClient,
     nowMs: () => number,
   ) {
-    this.accounts = new Accounts(load.accounts, units, load.contended);
+    this.accounts = new Accounts(load.accounts, units, load.contended, spareUnits);
     this.wire = new Wire(this.requests, this.accounts, 0, seed);
     this.#random = new Random(seed, 'clients');
     this.#cluster = cluster;
@@ -286,7 +286,7 @@ export class LiveLoad {
       const found = await client.lookupTransfers(idsIn(this.wire.ids(requests.of[row]!)), options);
       return { transfers: found.map(seenTransfer) };
     }
-    const ids = requests.accountsRead(row).map((account) => BigInt(account + 1));
+    const ids = requests.accountsRead(row).map((account) => BigInt(this.accounts.idOf(account)));
     if (requests.kind[row] === RequestKind.look) {
       const found = await client.lookupAccounts(ids, options);
       return { accounts: found.map((account) => seenAccount(account, null)) };

@@ -25,10 +25,14 @@ export function askEveryServer(
       const where = `unit ${unit} through server ${host.id}`;
       open.set(where, `no answer within ${ANSWER_US_MAX / 1e6} s`);
       host.serve((gateway) =>
-        gateway.lookupAccounts(Uint32Array.of(account + 1, 0, 0, 0), 1, (error, words) => {
-          if (error === null && words.length > 0) open.delete(where);
-          else open.set(where, error?.message ?? 'its account is not found');
-        }),
+        gateway.lookupAccounts(
+          Uint32Array.of(accounts.idOf(account), 0, 0, 0),
+          1,
+          (error, words) => {
+            if (error === null && words.length > 0) open.delete(where);
+            else open.set(where, error?.message ?? 'its account is not found');
+          },
+        ),
       );
     }
   }

@@ -19,7 +19,10 @@ type Times = ReadonlyMap<string, string>;
  * All accounts of a chain must be there, in every unit if they are spread, or none. If a client was
  * told that they are, all must be, and it must know when the first was created.
  */
-export function wrongNewAccounts({ world, load: { requests } }: CheckedBooks): string[] {
+export function wrongNewAccounts({
+  world,
+  load: { requests, accounts: known },
+}: CheckedBooks): string[] {
   const asked = askedFor(requests);
   if (asked.size === 0) return [];
   const images = unitNumbers(world).map((unit) => copiesOf(world, unit)[0]!.unit.books.load());
@@ -28,7 +31,7 @@ export function wrongNewAccounts({ world, load: { requests } }: CheckedBooks): s
   const ownerOf = (id: Uint32Array) => units[owners[slotOf(id, 0)]! - 1]!;
   const wrong: string[] = [];
   for (const [of, { told, isLeft }] of asked) {
-    const there = newAccountsOf(requests, of)
+    const there = newAccountsOf(requests, known, of)
       .filter(({ isTaken }) => !isTaken)
       .flatMap(({ id, isSpread }) =>
         (isSpread ? units : [ownerOf(id)]).map((times) => times.has(id.join())),
@@ -38,7 +41,7 @@ export function wrongNewAccounts({ world, load: { requests } }: CheckedBooks): s
     else if (told.length > 0 && there.includes(false)) wrong.push(`${text}; all were acknowledged`);
     else if (!isLeft && new Set(there).size > 1) wrong.push(text);
     for (const row of told) {
-      const first = newAccountRecords(requests, row).subarray(0, 4);
+      const first = newAccountRecords(requests, known, row).subarray(0, 4);
       const time = `${requests.timestampLo[row]} ${requests.timestampHi[row]}`;
       const stands = ownerOf(first).get(first.join());
       if (stands !== time)

@@ -17,9 +17,9 @@ export const bitRot: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
-    between(durationMs, 1 / 3, 1 / 3, { kind: 'bit rot', at: { zone: 'hz1' }, places: 8 }),
-    between(durationMs, 1 / 3, 1 / 2, { kind: 'crash', at: { zone: 'hz1' } }),
+  faults: (durationMs, zone = 'hz1') => [
+    between(durationMs, 1 / 3, 1 / 3, { kind: 'bit rot', at: { zone }, places: 8 }),
+    between(durationMs, 1 / 3, 1 / 2, { kind: 'crash', at: { zone } }),
   ],
   bounds: {
     availability: AVAILABILITY,

@@ -12,8 +12,8 @@ export const dayOnTwoZones: Drill = {
   units: 4,
   durationMs: DAY_MS,
   load: { ...USUAL_LOAD, perSecond: 20, shape: 'bank day' },
-  faults: (durationMs) =>
-    loseZone('hz1', Math.round(durationMs * 0.01), Math.round(durationMs * 0.98)),
+  faults: (durationMs, zone = 'hz1') =>
+    loseZone(zone, Math.round(durationMs * 0.01), Math.round(durationMs * 0.98)),
   bounds: { answeredWithin2s: ANSWERED_WITHIN_2S, failBackMs: 4 * FAIL_BACK_MS },
   notLive: 'it takes 24 hours',
 };

@@ -20,8 +20,8 @@ export const doubleFault: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
-    ...loseZone('hz1', Math.round(durationMs / 4), Math.round(durationMs / 2)),
+  faults: (durationMs, zone = 'hz1') => [
+    ...loseZone(zone, Math.round(durationMs / 4), Math.round(durationMs / 2)),
     between(durationMs, 1 / 3, 2 / 3, { kind: 'delay', ms: 30, jitterMs: 20, ...CITIES }),
   ],
   bounds: {

@@ -12,12 +12,16 @@ export interface Drill {
   readonly survives?: 'city';
   readonly arbiter?: true;
   readonly units: number;
+  readonly spareUnits?: number;
   readonly durationMs: number;
   /** Servers share so many cores, as in a plan. */
   readonly cores?: number;
   readonly load: LoadPlan;
-  /** The run may last longer or shorter than the drill itself. */
-  faults(durationMs: number): readonly TimedFault[];
+  /**
+   * The run may last longer or shorter than the drill itself. Where one unit has nearly all the load,
+   * `zone` leads it, and a drill that is about no certain zone aims there.
+   */
+  faults(durationMs: number, zone?: string): readonly TimedFault[];
   /** Bounds are set before the run. */
   readonly bounds: Bounds;
   /** The text says why real processes can't have this drill. Null means that they can. */

@@ -16,10 +16,10 @@ export const flap: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => {
+  faults: (durationMs, zone = 'hz1') => {
     const flaps = Math.floor(durationMs / 3 / EVERY_MS);
     return Array.from({ length: flaps }, (_, i) =>
-      isolate('hz1', Math.round(durationMs / 3) + i * EVERY_MS, CUT_MS),
+      isolate(zone, Math.round(durationMs / 3) + i * EVERY_MS, CUT_MS),
     ).flat();
   },
   // Half of the units are cut for 0.2 of each second of a third of the run, and begin anew each

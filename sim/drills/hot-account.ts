@@ -17,8 +17,8 @@ export const hotAccount: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: { ...USUAL_LOAD, popularity: 'one hot' },
-  faults: (durationMs) => [
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: { zone: 'hz1' } }),
+  faults: (durationMs, zone = 'hz1') => [
+    between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: { zone } }),
   ],
   bounds: {
     availability: AVAILABILITY,

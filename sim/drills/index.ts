@@ -12,6 +12,7 @@ import { failedSync } from './failed-sync.ts';
 import { flap } from './flap.ts';
 import { fullDisk } from './full-disk.ts';
 import { gatewayLoss } from './gateway-loss.ts';
+import { grow } from './grow.ts';
 import { hotAccount } from './hot-account.ts';
 import { leaderPause, startInSilence } from './leader-pause.ts';
 import { moveEveryUnit, moveUnit } from './move-every-unit.ts';
@@ -62,6 +63,7 @@ export const DRILLS: readonly Drill[] = [
   citySilent,
   moveUnit,
   moveEveryUnit,
+  grow,
   hotAccount,
   contention,
   overload,

@@ -4,6 +4,7 @@ import {
   AVAILABILITY,
   between,
   MINUTE_MS,
+  otherZones,
   USUAL_LOAD,
   ZONE_SILENT_MS,
 } from './parts.ts';
@@ -11,18 +12,18 @@ import {
 export const oneWayCut: Drill = {
   name: 'one-way-cut',
   hypothesis:
-    'When hz1 can send to the other zones but receives nothing from them, it steps down by itself, and they take over.',
+    'When a leading zone can send to the other zones but receives nothing from them, it steps down by itself, and they take over.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) =>
-    ['hz2', 'sh1'].map((zone) =>
+  faults: (durationMs, zone = 'hz1') =>
+    otherZones(zone).map((other) =>
       between(durationMs, 1 / 3, 2 / 3, {
         kind: 'cut',
-        from: { zone },
-        to: { zone: 'hz1' },
+        from: { zone: other },
+        to: { zone },
         oneWay: true,
       }),
     ),

@@ -33,7 +33,7 @@ export const ANSWERED_WITHIN_2S = 0.999;
  */
 export const FAIL_BACK_MS = 15_000;
 
-const ZONES = ['hz1', 'hz2', 'sh1'];
+export const ZONES = ['hz1', 'hz2', 'sh1'];
 /** Lines go just before the power, so that nobody is told that a process has ended. */
 export const DARK_MS = 1;
 
@@ -47,10 +47,14 @@ export function loseZone(zone: string, atMs: number, forMs: number | null): Time
 
 /** The zone's lines to all others are cut both ways, and its servers go on. */
 export function isolate(zone: string, atMs: number, forMs: number | null): TimedFault[] {
-  return ZONES.filter((other) => other !== zone).map((other) => {
+  return otherZones(zone).map((other) => {
     const what: Fault = { kind: 'cut', from: { zone }, to: { zone: other } };
     return { atMs, forMs, what };
   });
+}
+
+export function otherZones(zone: string): string[] {
+  return ZONES.filter((other) => other !== zone);
 }
 
 /** The fault begins and ends at shares of the run. */

@@ -233,7 +233,9 @@ export class Calls {
           }),
         );
       };
-    const accountIds = requests.accountsRead(row).map((one) => Uint32Array.of(one + 1, 0, 0, 0));
+    const accountIds = requests
+      .accountsRead(row)
+      .map((one) => Uint32Array.of(wire.accounts.idOf(one), 0, 0, 0));
     const isConsistent = requests.isConsistent(row);
     switch (requests.kind[row]) {
       case RequestKind.look: {
@@ -294,7 +296,7 @@ export class Calls {
         );
       }
       case RequestKind.accounts: {
-        const records = newAccountRecords(requests, row);
+        const records = newAccountRecords(requests, wire.accounts, row);
         return gateway.createAccounts(records, requests.amount[row]!, done);
       }
       default:

@@ -75,7 +75,8 @@ interface Client {
  */
 export function startLoad(world: World, plan: Plan): RunningLoad {
   const { scheduler } = world;
-  const accounts = new Accounts(plan.load.accounts, world.topology.units, plan.load.contended);
+  const { units, spareUnits } = world.topology;
+  const accounts = new Accounts(plan.load.accounts, units, plan.load.contended, spareUnits);
   const opening = new Opening(world, accounts, (plan.load.imports ?? 0) > 0);
   const isReady = () => opening.isDone && areAllLed(world);
   scheduler.run(scheduler.nowUs + READY_MS_MAX * MS_US, isReady);

@@ -73,6 +73,8 @@ export class Mix {
   readonly #readBacks: NewRequest[] = [];
   /** All requests that fall due before this time are of the past. */
   readonly #nowFromMs: number;
+  readonly #spareFromMs: number;
+  #doSpareUnitsRest = false;
 
   constructor(
     { load: plan, seed, durationMs }: Pick<Plan, 'load' | 'seed' | 'durationMs'>,
@@ -81,17 +83,24 @@ export class Mix {
   ) {
     this.#plan = plan;
     this.#nowFromMs = (plan.imports ?? 0) * durationMs;
+    this.#spareFromMs = (plan.spareRests ?? 0) * durationMs;
     this.#accounts = accounts;
     this.#requests = requests;
     this.#random = new Random(seed, 'requests');
     const { chains, wideChains = 0 } = plan;
     this.#pendings = new Pendings(requests, this.#random, chains > 0 && wideChains > 0);
     const random = new Random(seed, 'popularity');
-    this.#drawDebit = popularity(plan.popularity, accounts.count, random);
+    const draw = popularity(plan.popularity, accounts.count, random);
+    this.#drawDebit = () => this.#inUse(draw());
+  }
+
+  #inUse(account: number): number {
+    return this.#doSpareUnitsRest ? this.#accounts.unchosen(account) : account;
   }
 
   /** A request may depend on `dueMs`, the time at which it falls due. */
   next(dueMs: number): NewRequest {
+    this.#doSpareUnitsRest = dueMs < this.#spareFromMs;
     const request = this.#draw(dueMs);
     const { idClashes = 0 } = this.#plan;
     if (idClashes === 0 || !this.#random.chance(idClashes)) return request;
@@ -197,8 +206,8 @@ export class Mix {
     const others = notOfUnit[unit]!;
     const isAlone = ofUnit[unit]!.length < 2;
     const crosses = others.length > 0 && (isAlone || this.#random.chance(this.#plan.crossings));
-    const credit = crosses ? this.#random.pick(others) : this.#neighbour(debit);
-    return { debit, credit };
+    const other = crosses ? this.#stranger(debit) : debit;
+    return { debit, credit: other === debit ? this.#neighbour(debit) : other };
   }
 
   /** A unit's only account is its own neighbour. */
@@ -305,10 +314,10 @@ export class Mix {
     return wideChains > 0 && this.#random.chance(wideChains);
   }
 
-  /** Where there is one unit only, the account itself comes back. */
+  /** Where only one unit is in use, the account itself may come back. */
   #stranger(account: number): number {
     const others = this.#accounts.notOfUnit[this.#accounts.unitOf[account]!]!;
-    return others.length === 0 ? account : this.#random.pick(others);
+    return others.length === 0 ? account : this.#inUse(this.#random.pick(others));
   }
 
   /** The accounts are for somebody whose clients are near the drawn one. */

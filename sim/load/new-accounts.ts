@@ -1,5 +1,5 @@
 import { AccountFlag, AccountWord, RECORD_WORDS } from '../../ledger/layout.ts';
-import { CODE, LEDGER } from './accounts.ts';
+import { type Accounts, CODE, LEDGER } from './accounts.ts';
 import { NONE, type Requests } from './requests.ts';
 
 /** A chain has so many new accounts at the most. */
@@ -33,17 +33,22 @@ export interface NewAccount {
 
 /**
  * New accounts follow from the row that first asks for them. Each is of a party of its own, and so
- * of anyone's unit.
+ * of anyone's unit. A customer of a spare unit opens every other one there.
  */
-export function newAccountsOf({ amount }: Requests, of: number): NewAccount[] {
+export function newAccountsOf(
+  { amount, debit }: Requests,
+  known: Accounts,
+  of: number,
+): NewAccount[] {
   const count = amount[of]!;
   return Array.from({ length: count }, (_, i) => {
     const isTaken = mustFail(of) && i === count - 1;
     const isSpread = of % SPREAD_EVERY === 0 && i === 0;
     const party = isSpread ? [0xffff_fffe, 0xffff_ffff] : [of * NEW_ACCOUNTS_MAX + i + 1, 0];
-    const id = isTaken ? [1, 0, 0, 0] : [of + 1, 0, ...party];
+    const id = Uint32Array.from(isTaken ? [1, 0, 0, 0] : [of + 1, 0, ...party]);
+    if (!isTaken && !isSpread && i % 2 === 0) known.chooseBeside(debit[of]!, id);
     const flags = isSpread ? AccountFlag.spread : FLAGS[(of + i) % FLAGS.length]!;
-    return { id: Uint32Array.from(id), flags, isSpread, isTaken };
+    return { id, flags, isSpread, isTaken };
   });
 }
 
@@ -68,9 +73,9 @@ export function isOneByOne(requests: Requests, row: number): boolean {
   return of !== origin && origin % 2 === 0 && !mustFail(of);
 }
 
-export function newAccountRecords(requests: Requests, row: number): Uint32Array {
+export function newAccountRecords(requests: Requests, known: Accounts, row: number): Uint32Array {
   const of = firstAskedBy(requests, row);
-  const accounts = newAccountsOf(requests, of);
+  const accounts = newAccountsOf(requests, known, of);
   if (of !== requests.origin(row)) accounts.reverse();
   const isLinked = !isOneByOne(requests, row);
   const records = new Uint32Array(accounts.length * RECORD_WORDS);

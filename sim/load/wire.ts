@@ -29,7 +29,7 @@ const FLAGS: Readonly<Record<number, number>> = {
  */
 export class Wire {
   readonly #requests: Requests;
-  readonly #accounts: Accounts;
+  readonly accounts: Accounts;
   readonly #startMs: number;
   readonly #seed: number;
   readonly #hasTimeless: boolean;
@@ -47,7 +47,7 @@ export class Wire {
   ) {
     this.#hasTimeless = hasTimeless;
     this.#requests = requests;
-    this.#accounts = accounts;
+    this.accounts = accounts;
     this.#startMs = Math.floor(startMs);
     this.#seed = seed;
   }
@@ -115,8 +115,8 @@ export class Wire {
     const { amount, ends } = event;
     this.putId(row, words, at + TransferWord.id, member);
     if (event.isUnnamed !== true) {
-      this.#accounts.putId(event.debit, words, at + TransferWord.debitAccountId);
-      this.#accounts.putId(event.credit, words, at + TransferWord.creditAccountId);
+      this.accounts.putId(event.debit, words, at + TransferWord.debitAccountId);
+      this.accounts.putId(event.credit, words, at + TransferWord.creditAccountId);
     }
     if (amount === ALL)
       words.fill(0xffff_ffff, at + TransferWord.amount, at + TransferWord.pendingId);
@@ -150,8 +150,8 @@ export class Wire {
     const origin = requests.origin(row);
     const kind = requests.kind[origin]!;
     this.putId(origin, words, at + TransferWord.id, member);
-    this.#accounts.putId(this.debitOf(origin, member), words, at + TransferWord.debitAccountId);
-    this.#accounts.putId(this.creditOf(origin, member), words, at + TransferWord.creditAccountId);
+    this.accounts.putId(this.debitOf(origin, member), words, at + TransferWord.debitAccountId);
+    this.accounts.putId(this.creditOf(origin, member), words, at + TransferWord.creditAccountId);
     const isPayment = member === this.paymentOf(origin);
     words[at + TransferWord.amount] = isPayment ? requests.amount[origin]! : 1;
     const postsOwn = this.postsOwn(origin, member);
@@ -163,7 +163,7 @@ export class Wire {
     const isLinked = member < requests.transfers[origin]! - 1;
     const own = isPayment ? (FLAGS[kind] ?? 0) : postsOwn ? TransferFlag.postPendingTransfer : 0;
     const isPast = origin < requests.firstOfNow;
-    if (isPast) putPast(this.#accounts.count + origin, words, at + TransferWord.timestamp);
+    if (isPast) putPast(this.accounts.count + origin, words, at + TransferWord.timestamp);
     const flags = own | (isLinked ? TransferFlag.linked : 0) | (isPast ? TransferFlag.imported : 0);
     words[at + TransferWord.codeAndFlags] = (flags << 16) | CODE;
   }
@@ -202,7 +202,7 @@ export class Wire {
     const [debit, credit] = [this.#requests.debit[row]!, this.#requests.credit[row]!];
     if (member === this.paymentOf(row) || this.postsOwn(row, member)) return credit;
     const payer = this.debitOf(row, member);
-    const { ofUnit, unitOf, units } = this.#accounts;
+    const { ofUnit, unitOf, units } = this.accounts;
     const isWide = unitOf[debit] !== unitOf[credit];
     const [first, second] = ofUnit[isWide ? 1 + (unitOf[credit]! % units) : unitOf[debit]!]!;
     return (first === payer ? second : first) ?? (payer === debit ? credit : debit);

@@ -4,7 +4,7 @@ import { DEPOSED_MS, drawPromotion, drawRuleChanges, drawSplits } from './draw-c
 import { drawFaults } from './draw-faults.ts';
 import { drawOrders } from './draw-orders.ts';
 import { isOrder } from './faults.ts';
-import type { LoadPlan, Plan, TimedFault } from './plan.ts';
+import { hasOlderRelease, type LoadPlan, type Plan, type TimedFault } from './plan.ts';
 import { DAMAGE, unsurvivable } from './survivable.ts';
 
 /** Servers of this drill get small limits, so that rare paths are walked. */
@@ -27,6 +27,7 @@ const NOTES_SHARE = 0.5;
 /** This share of plans with faults and a steady load has horizons. */
 const HORIZONS_SHARE = 0.4;
 const CORRUPTION_SHARE = 0.3;
+const SPARE_SHARE = 0.25;
 /** A surge is short, for each request is work for the checks too. */
 const SURGE_PER_SECOND = 15_000;
 const SURGE_MS = 700;
@@ -36,7 +37,7 @@ const SURGE_MS = 700;
  * a fault of ours. The plan is a function of the seed alone.
  */
 export function drawPlan(seed: number): Plan {
-  return withCorruption(withHorizons(withNotes(drawAnyPlan(seed)), HORIZONS_SHARE));
+  return withCorruption(withHorizons(withNotes(withSpareUnits(drawAnyPlan(seed))), HORIZONS_SHARE));
 }
 
 function drawAnyPlan(seed: number): Plan {
@@ -56,11 +57,13 @@ function drawAnyPlan(seed: number): Plan {
 
 /** The swarm has these modes of small runs, so that there can be thousands of them. */
 export const SMALL_PLANS = {
-  contended: (seed: number) => withNotes(drawContendedPlan(seed)),
-  promotions: (seed: number) => withNotes(drawPromotionPlan(seed)),
-  splits: (seed: number) => withCorruption(withNotes(drawSplitPlan(seed))),
-  horizons: (seed: number) => withCorruption(withHorizons(withNotes(drawAgingPlan(seed)), 1)),
-  disks: (seed: number) => withHorizons(withNotes(drawDiskPlan(seed)), HORIZONS_SHARE),
+  contended: (seed: number) => withNotes(withSpareUnits(drawContendedPlan(seed))),
+  promotions: (seed: number) => withNotes(withSpareUnits(drawPromotionPlan(seed))),
+  splits: (seed: number) => withCorruption(withNotes(withSpareUnits(drawSplitPlan(seed)))),
+  horizons: (seed: number) =>
+    withCorruption(withHorizons(withNotes(withSpareUnits(drawAgingPlan(seed))), 1)),
+  disks: (seed: number) =>
+    withHorizons(withNotes(withSpareUnits(drawDiskPlan(seed))), HORIZONS_SHARE),
 } as const;
 export type SmallPlans = keyof typeof SMALL_PLANS;
 
@@ -76,6 +79,19 @@ function withNotes(plan: Plan): Plan {
 
 export function withoutNotes(plan: Plan): Plan {
   return { ...plan, load: { ...plan.load, notes: 0, erasures: 0, blocks: 0 } };
+}
+
+/** So are spare units. In half of the usual loads they get their first transfer late. */
+function withSpareUnits(plan: Plan): Plan {
+  const random = new Random(plan.seed, 'spare units');
+  if (plan.units === 1 || hasOlderRelease(plan) || !random.chance(SPARE_SHARE)) return plan;
+  const spareUnits = random.pick([plan.units - 1, 1 + random.below(plan.units - 1)]);
+  if (plan.load.contended === true || random.chance(0.5)) return { ...plan, spareUnits };
+  return { ...plan, spareUnits, load: { ...plan.load, spareRests: random.pick([0.5, 0.9]) } };
+}
+
+export function withoutSpareUnits({ spareUnits: _, ...plan }: Plan): Plan {
+  return plan;
 }
 
 /** So is corruption of the books. */

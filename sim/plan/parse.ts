@@ -4,7 +4,7 @@ import { parseJson } from '../../server/core/json-text.ts';
 import { FIVE_ROOMS, isSpread, TOPOLOGIES, ZONES, zonesOf } from '../world/topologies.ts';
 import { PlanError } from './error.ts';
 import { COPIES, FAULT, FAULT_KINDS, isOrder, needsArbiter, SHARE } from './faults.ts';
-import type { LoadPlan, Plan, TimedFault } from './plan.ts';
+import { hasOlderRelease, type LoadPlan, type Plan, type TimedFault } from './plan.ts';
 import { directionProblem, orderProblem, targetProblem, zoneProblem } from './targets.ts';
 
 /** The registry has the same limit. */
@@ -29,6 +29,7 @@ const NOT_CONTENDED = [
   'spread',
   'readBacks',
   'imports',
+  'spareRests',
 ] as const;
 
 const loadPlan = z.strictObject({
@@ -54,6 +55,7 @@ const loadPlan = z.strictObject({
   readBacks: SHARE.optional(),
   batchMs: z.int().min(1).max(1_000).optional(),
   imports: SHARE.optional(),
+  spareRests: SHARE.optional(),
   notes: SHARE.optional(),
   erasures: SHARE.optional(),
   blocks: SHARE.optional(),
@@ -80,6 +82,7 @@ const plan = z.strictObject({
   survives: z.literal('city').optional(),
   arbiter: z.literal(true).optional(),
   units: z.int().min(1).max(UNITS_MAX),
+  spareUnits: z.int().min(1).optional(),
   durationMs: z.number().min(1).max(DURATION_MS_MAX),
   cores: z.number().min(CORES_MIN).max(CORES_MAX).optional(),
   load: loadPlan,
@@ -131,6 +134,10 @@ export function planProblems(checked: Plan): string[] {
     problems.push(
       `load: twoPhase, chains, reads, special and newAccounts are ${shares} together, more than all`,
     );
+  if ((checked.spareUnits ?? 0) >= checked.units)
+    problems.push('spareUnits: it must be below "units", which counts them too');
+  if (checked.spareUnits !== undefined && hasOlderRelease(checked))
+    problems.push('spareUnits: the older release of an upgrade or a downgrade has none');
   if (checked.copies !== undefined && !isSpread(checked.topology))
     problems.push(`copies: in ${checked.topology} all units are on all servers`);
   if (checked.arbiter && checked.survives === undefined)

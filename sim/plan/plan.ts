@@ -21,6 +21,8 @@ export interface Plan {
   readonly arbiter?: true;
   /** There are 1 to 256 units. */
   readonly units: number;
+  /** So many of them are spare. The load chooses ids for them (load/accounts.ts). */
+  readonly spareUnits?: number;
   readonly durationMs: number;
   /**
    * All servers share one machine with so many cores, or such a part of one, and its disk. Without
@@ -34,6 +36,11 @@ export interface Plan {
 /** True if the plan has a promotion or an arbiter. */
 export function isAboutCities({ arbiter, faults }: Pick<Plan, 'arbiter' | 'faults'>): boolean {
   return arbiter === true || faults.some(({ what }) => what.kind === 'promote');
+}
+
+/** True if some server runs the older release for a time. */
+export function hasOlderRelease({ faults }: Pick<Plan, 'faults'>): boolean {
+  return faults.some(({ what }) => what.kind === 'upgrade' || what.kind === 'downgrade');
 }
 
 export interface LoadPlan {
@@ -86,6 +93,8 @@ export interface LoadPlan {
   readonly batchMs?: number;
   /** Transfers of the past are brought in during this share of the run, before all others. */
   readonly imports?: number;
+  /** The accounts that were chosen for spare units rest during this share of the run. */
+  readonly spareRests?: number;
   /** This share of transfers has a note, and some requests read notes (load/compliance.ts). */
   readonly notes?: number;
   /** With `notes`, these shares of requests erase notes, and set or lift a block. */

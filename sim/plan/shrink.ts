@@ -52,12 +52,19 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
   (plan) => (plan.durationMs > 500 ? lasting(plan, Math.ceil(plan.durationMs / 2)) : null),
   (plan) => (plan.durationMs > 500 ? lasting(plan, Math.ceil(plan.durationMs * 0.8)) : null),
   ({ copies, ...plan }) => (copies === undefined ? null : plan),
+  ({ spareUnits, ...plan }) => (spareUnits === undefined ? null : plan),
   ({ arbiter, ...plan }) => (arbiter === undefined ? null : plan),
   ({ survives, ...plan }) => (survives === undefined ? null : plan),
   (plan) => (plan.topology === '1-1-1' ? null : { ...plan, topology: '1-1-1' }),
   (plan) => (plan.weights === '1:1:0' ? null : { ...plan, weights: '1:1:0' }),
-  (plan) => (plan.units > 2 ? { ...plan, units: Math.ceil(plan.units / 2) } : null),
-  (plan) => (plan.units === 2 ? { ...withLoad(plan, { crossings: 0 }), units: 1 } : null),
+  (plan) =>
+    plan.spareUnits && plan.spareUnits > 1
+      ? { ...plan, units: plan.units - 1, spareUnits: plan.spareUnits - 1 }
+      : null,
+  (plan) =>
+    plan.units > 2 && !plan.spareUnits ? { ...plan, units: Math.ceil(plan.units / 2) } : null,
+  (plan) =>
+    plan.units === 2 && !plan.spareUnits ? { ...withLoad(plan, { crossings: 0 }), units: 1 } : null,
   ({ cores, ...plan }) => (cores === undefined ? null : plan),
   ({ load: { surge, ...load }, ...plan }) => (surge === undefined ? null : { ...plan, load }),
   ({ load: { batchMs, ...load }, ...plan }) => (batchMs === undefined ? null : { ...plan, load }),
@@ -73,6 +80,7 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
       'newAccounts',
       'unnamed',
       'earlyEnds',
+      'spareRests',
       'idClashes',
       'balances',
       'spread',

@@ -13,6 +13,7 @@ import {
   Watch,
 } from '../check/index.ts';
 import { loseIdleLeader } from '../check/settle.ts';
+import { spareCheckers } from '../check/spare-units.ts';
 import { endedOverUnits } from '../load/ended-over-units.ts';
 import { type RunningLoad, startLoad } from '../load/load.ts';
 import { TrialBalances } from '../load/trial-balances.ts';
@@ -110,6 +111,7 @@ class Run {
     const world: World = new World({
       seed: plan.seed,
       units: plan.units,
+      spareUnits: plan.spareUnits,
       ...foundingOf(plan.topology, plan.weights, plan.copies),
       ...ledgersOf(plan),
       server: serverSettings(plan),
@@ -193,7 +195,11 @@ class Run {
 
   *check(): Generator<RunProgress, void> {
     const run = this.#checked;
-    for (const checker of [...CHECKERS, ...(this.#cities?.checkers ?? [])]) {
+    for (const checker of [
+      ...CHECKERS,
+      ...spareCheckers(this.#plan),
+      ...(this.#cities?.checkers ?? []),
+    ]) {
       if (checker.appliesTo?.(run) === false) continue;
       yield this.progress('checking');
       const { findings, made, acknowledged } = withoutEntropy(() => checker.check(run));

@@ -32,6 +32,7 @@ export interface WorldOptions {
   readonly later?: readonly ServerPlace[];
   /** The cluster is founded with these zones, and not with hz1, hz2 and sh1. */
   readonly zones?: readonly Zone[];
+  readonly spareUnits?: number | undefined;
   /** With fewer copies than servers the units are spread. Without this they are on all servers. */
   readonly copies?: number;
   /** The cluster is founded with these ledgers besides EUR. */
@@ -154,6 +155,7 @@ export class World {
       servers: options.servers ?? TOPOLOGIES['1-1-1'],
       ledgers: [{ ledger: 978, currency: 'EUR', scale: 2 }, ...(options.moreLedgers ?? [])],
       units: options.units,
+      ...(options.spareUnits !== undefined && { spareUnits: options.spareUnits }),
       ...(options.copies !== undefined && { copies: options.copies }),
     };
     this.#links = options.links ?? [];

@@ -580,5 +580,31 @@ export const TEST_BUGS = allOf<TestBug>({
       test: 'keeps the money that it was found to have from an overdrawing debit',
     },
   ],
+  'spare units': [
+    {
+      name: 'gateway-with-even-map',
+      fault: 'Gateways look for accounts as if no unit were spare.',
+      in: 'RegistryState.apply',
+      find: 'entry.topology.spareUnits',
+      replace: '0',
+      test: 'a spare unit that has rested through a horizon, a repair and a promotion takes load',
+    },
+    {
+      name: 'successor-without-spare-units',
+      fault: 'A promotion forgets the spare units.',
+      in: 'successorTopology',
+      find: 'topology.spareUnits !== undefined',
+      replace: 'false',
+      test: 'a spare unit that has rested through a horizon, a repair and a promotion takes load',
+    },
+    {
+      name: 'founders-differ-in-spare-units',
+      fault: 'A server does not compare its spare units with the registry.',
+      in: 'checkConfigured',
+      find: 'spare !== toldSpare',
+      replace: 'false',
+      test: 'a founder with other spare units than the rest ends',
+    },
+  ],
   'the loss of a city': CITY_TEST_BUGS,
 });

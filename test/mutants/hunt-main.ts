@@ -6,6 +6,7 @@ import {
   type SmallPlans,
   withoutHorizons,
   withoutNotes,
+  withoutSpareUnits,
 } from '../../sim/plan/draw.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
@@ -40,7 +41,7 @@ function hunt({ seed, calm, plans, notes }: HuntRun): Caught | null {
   const drawn = plans === null ? drawPlan(seed) : SMALL_PLANS[plans](seed);
   if (notes && drawn.load.notes === undefined) return null;
   const noted = notes ? drawn : withoutNotes(drawn);
-  const plan = plans === 'horizons' ? noted : withoutHorizons(noted);
+  const plan = withoutSpareUnits(plans === 'horizons' ? noted : withoutHorizons(noted));
   const archives = plan.faults.filter(({ what }) => what.kind === 'archive');
   const [first] = findingsOf(calm ? { ...plan, faults: archives } : plan);
   if (first === undefined) return null;

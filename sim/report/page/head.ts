@@ -66,7 +66,7 @@ function facts({ record }: Report): string {
       `<span data-field="topology">${plan.topology}</span> over ${escaped(zones.join(', '))}`,
     ],
     ['leader weights', plan.weights],
-    ['units', `${plan.units}`],
+    ['units', `${plan.units}${plan.spareUnits ? `, ${plan.spareUnits} of them spare` : ''}`],
     ['seed', `<span data-field="seed">${plan.seed}</span>`],
     ['load', `${timeText(loadEndedMs)}, then settled by ${timeText(endedMs)}`, 'wide'],
     ['offered', `${rate}; ${count(load.accounts)} accounts, ${load.popularity}`, 'wide'],

@@ -1,0 +1,55 @@
+import { placementOf, slotOwners } from '../../server/core/topology.ts';
+import type { Plan } from '../plan/plan.ts';
+import { TOPOLOGIES } from '../world/topologies.ts';
+import { type Checker, resultOf } from './checker.ts';
+
+/** Gives the checks that a plan with spare units gets besides the usual ones. */
+export function spareCheckers(plan: Plan): Checker[] {
+  if (plan.spareUnits === undefined) return [];
+  const grows = plan.drill === 'grow' && plan.units - plan.spareUnits === 1;
+  return [sameSlots(plan), ...(grows ? [grown(plan)] : [])];
+}
+
+/** Restarts, repairs and a promotion leave the map as it was. answers.ts asks the gateways. */
+function sameSlots({ units, spareUnits }: Plan): Checker {
+  const founded = slotOwners(units, spareUnits).join();
+  return {
+    name: 'slots as founded',
+    check({ world }) {
+      const maps = world.members.flatMap(({ id, server }) =>
+        server === null
+          ? []
+          : [
+              { where: `the registry of server ${id}`, slots: server.registry.slotOwners },
+              ...server.units.map(({ unit, books }) => ({
+                where: `unit ${unit} of server ${id}`,
+                slots: books.load().slots,
+              })),
+            ],
+      );
+      const others = maps.filter(({ slots }) => slots?.join() !== founded);
+      return resultOf(
+        this.name,
+        maps.length,
+        others.map(({ where }) => `${where} has another map`),
+      );
+    },
+  };
+}
+
+/** No new server has ever had unit 1, and unit 2 shares none of its servers. */
+function grown({ topology }: Plan): Checker {
+  return {
+    name: 'grown by a spare unit',
+    check({ world }) {
+      const joined = world.members.filter(({ id }) => id > TOPOLOGIES[topology].length);
+      const wrong = joined
+        .filter((host) => host.books.has(1) || host.readLog().unit(1).copy === 'deleted')
+        .map(({ id }) => `unit 1 was copied to server ${id}`);
+      const [first, second] = [1, 2].map((unit) => placementOf(world.topology, unit)?.servers);
+      if (!first || !second || second.some((id) => first.includes(id)))
+        wrong.push('units 1 and 2 share a server');
+      return resultOf(this.name, joined.length, wrong);
+    },
+  };
+}

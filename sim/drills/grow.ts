@@ -1,0 +1,28 @@
+import type { Drill } from './drill.ts';
+import { ANSWERED_WITHIN_2S, between, loseZone, MINUTE_MS, USUAL_LOAD, ZONES } from './parts.ts';
+
+export const grow: Drill = {
+  name: 'grow',
+  hypothesis:
+    'A server joins in each zone, and a spare unit moves to them and gets new customers, while the zone that leads unit 1 falls silent; no request fails, and no replica of unit 1 is copied.',
+  topology: '1-1-1',
+  weights: '1:1:0',
+  units: 4,
+  spareUnits: 3,
+  durationMs: MINUTE_MS,
+  load: { ...USUAL_LOAD, perSecond: 3_000, newAccounts: 0.01, spareRests: 0.55 },
+  faults: (durationMs, leading = 'hz2') => {
+    const moves = between(durationMs, 0.5, 1, { kind: 'balance' });
+    const lostMs = Math.round(durationMs / 6);
+    return [
+      // Units that are not placed yet would be copied to every new server.
+      between(durationMs, 0, 0.1, { kind: 'balance' }),
+      ...ZONES.map((zone) => between(durationMs, 0.1, 0.5, { kind: 'add server', zone })),
+      moves,
+      // The zone goes while the first copy is on its way.
+      ...loseZone(leading, moves.atMs + Math.min(200, lostMs), lostMs),
+    ];
+  },
+  bounds: { answeredWithin2s: ANSWERED_WITHIN_2S, failed: 0 },
+  notLive: 'a live drill adds no servers',
+};
