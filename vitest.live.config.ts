@@ -12,7 +12,7 @@ const SUITES = {
   operations:
     '{catch-up,certificates,founders,machines,members,moving-over,older-log,releases,repairs,rooms,runbook,skipped-release,unit-commands,upgrade}',
   cities: '{arbiter*,city-*,promote*,salvage,superseded,way-back}',
-  years: '{archive*,backup,bases,growth,*keepers}',
+  years: '{archive*,backup,bases,growth,*keepers,spare-units}',
   witness: 'witness',
   feeds: 'feed-*',
   browser: '{console*,drill-report}',

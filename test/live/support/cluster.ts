@@ -18,6 +18,7 @@ export async function startCluster(
     Pick<
       LocalClusterOptions,
       | 'units'
+      | 'spareUnits'
       | 'zones'
       | 'command'
       | 'serversPerZone'

@@ -1,0 +1,195 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { accountId, type EvenkeelClient, id, partyFor } from '../../client/index.ts';
+import { ZONES } from '../../live/cluster/cluster-plan.ts';
+import { planJoiners } from '../../live/cluster/joiner-plan.ts';
+import { until } from '../../live/until.ts';
+import { configFileOf, writeConfig } from '../../tools/local/cluster-folder.ts';
+import { connect, startCluster } from './support/cluster.ts';
+import { Command, run } from './support/command.ts';
+import { tempFolder } from './support/defer.ts';
+import { lackOfRelease, RELEASE_0_4, unpackRelease } from './support/releases.ts';
+
+const WAIT_MS = 90_000;
+const BUDGET_MS = 400_000;
+const CALLERS = 4;
+const PAUSE_MS = 40;
+const KIND = { ledger: 978, code: 1 };
+const SPARE = { units: 3, spareUnits: 2 };
+
+/** A change is refused until the one before it is complete, or while a busy server counts as silent. */
+async function evenkeel(...args: string[]): Promise<string> {
+  for (const endMs = performance.now() + WAIT_MS; ; ) {
+    const { code, stdout, stderr } = await run(onTestFinished, args);
+    if (code === 0) return stdout;
+    if (!/under_way|server_silent/.test(stderr) || performance.now() > endMs)
+      throw new Error(stderr + stdout);
+  }
+}
+
+/** Customers pay each other, and keep count of what they must have. */
+class Customers {
+  readonly balances = new Map<bigint, bigint>();
+  readonly failures: unknown[] = [];
+  booked = 0;
+  readonly #client: EvenkeelClient;
+  #sent = 0;
+
+  constructor(client: EvenkeelClient) {
+    this.#client = client;
+  }
+
+  async open(party: bigint): Promise<bigint> {
+    const account = accountId(party);
+    expect(await this.#client.createAccounts([{ id: account, ...KIND }])).toMatchObject([
+      { ok: true },
+    ]);
+    this.balances.set(account, 0n);
+    return account;
+  }
+
+  async payUntil(signal: AbortSignal): Promise<void> {
+    for (; !signal.aborted; await sleep(PAUSE_MS))
+      await this.pay().catch((error: unknown) => this.failures.push(error));
+  }
+
+  async pay(): Promise<void> {
+    const { balances } = this;
+    this.#sent += 1;
+    const [from, to] = [0, 1].map(
+      (i) => [...balances.keys()][(this.#sent + i) % balances.size],
+    ) as [bigint, bigint];
+    const amount = BigInt(this.#sent);
+    const transfer = { id: id(), debitAccountId: from, creditAccountId: to, amount, ...KIND };
+    expect(await this.#client.transfer(transfer)).toMatchObject({ ok: true });
+    balances.set(from, balances.get(from)! - amount).set(to, balances.get(to)! + amount);
+    this.booked += 1;
+  }
+
+  async expectBalancesAt(client: EvenkeelClient): Promise<void> {
+    const accounts = await client.lookupAccounts([...this.balances.keys()]);
+    expect(new Map(accounts.map((one) => [one.id, one.creditsPosted - one.debitsPosted]))).toEqual(
+      this.balances,
+    );
+  }
+}
+
+test(
+  'a cluster grows by a spare unit under load, and no request fails',
+  async () => {
+    const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished), {}, SPARE);
+    const servers = `--servers=${cluster.addresses.join()}`;
+    const client = connect(onTestFinished, cluster.addresses);
+    const customers = new Customers(client);
+    for (const party of [1n, 2n, 3n, 4n]) await customers.open(party);
+    const ending = new AbortController();
+    onTestFinished(() => ending.abort());
+    const load = Array.from({ length: CALLERS }, () => customers.payUntil(ending.signal));
+
+    await evenkeel('unit', 'balance', '--apply', servers);
+    const joiners = await cluster.startJoiners(ZONES);
+    for (const { member } of joiners) {
+      const { zone, address, peerAddress, certName } = member;
+      const flags = `--zone ${zone} --address ${address} --peer-address ${peerAddress} --cert-name ${certName}`;
+      await evenkeel('member', 'add', `${member.id}`, ...flags.split(' '), servers);
+    }
+    const beforeMove = customers.booked;
+    await evenkeel('unit', 'balance', '--apply', servers);
+    expect(customers.booked).toBeGreaterThan(beforeMove);
+    const { units } = await client.topology();
+    const lists = units.map(({ placement }) => placement!.servers.toSorted((a, b) => a - b).join());
+    expect(lists).toEqual(['1,2,3', '4,5,6', '1,2,3']);
+
+    expect(await evenkeel('unit', 'party', '2', '5', servers)).toBe(`${partyFor(units, 2, 5n)}\n`);
+    for (const number of [5n, 6n, 7n]) await customers.open(partyFor(units, 2, number));
+    const goal = customers.booked + 200;
+    await until('payments of the new customers', WAIT_MS, () => customers.booked >= goal);
+    ending.abort();
+    await Promise.all(load);
+    expect(customers.failures).toEqual([]);
+    for (const { address, folder } of joiners) {
+      await customers.expectBalancesAt(connect(onTestFinished, [address]));
+      const books = readdirSync(join(folder, 'data/books')).filter((name) =>
+        name.endsWith('.sqlite'),
+      );
+      expect(books).toEqual(['unit-2.sqlite']);
+    }
+  },
+  BUDGET_MS,
+);
+
+test(
+  'exports, doctor and a restore know the spare units',
+  async () => {
+    const root = tempFolder(onTestFinished);
+    const [data, backup, restored] = [
+      join(root, 'data'),
+      join(root, 'backup'),
+      join(root, 'restored'),
+    ];
+    const cluster = await startCluster(onTestFinished, data, {}, { ...SPARE, zones: 1 });
+    const servers = `--servers=${cluster.addresses.join()}`;
+    const client = connect(onTestFinished, cluster.addresses);
+    const customers = new Customers(client);
+    await customers.open(1n);
+    // Even units would have this account in unit 3.
+    const account = await customers.open(await client.partyIn(2));
+    await customers.pay();
+    const prove = async (name: string, source: string) => {
+      await evenkeel('audit', 'prove', 'balance', `${account}`, join(root, name), source);
+      await evenkeel('audit', 'verify', join(root, name), '--policy', join(data, 'policy.txt'));
+    };
+    await prove('running', servers);
+    await evenkeel('backup', backup, servers);
+    const doctor = ['doctor', '--config', configFileOf(cluster.server(1).folder)];
+    const told = async (count: string) => {
+      const { stdout, stderr } = await run(onTestFinished, doctor, { EVENKEEL_SPARE_UNITS: count });
+      return stdout + stderr;
+    };
+    expect(await told('2')).not.toContain('spare units');
+    expect(await told('1')).toContain('has 2 spare units, and this configuration 1');
+    expect(await told('3')).toContain('spareUnits: 3 must be below units (3)');
+    await cluster.stop();
+    await prove('stopped', `--data=${data}`);
+
+    expect(await evenkeel('restore', backup, '--into', restored)).toContain(
+      '--units 3 --spare-units 2',
+    );
+    const up = ['up', '--data', restored, '--port', '0', '--json'];
+    expect((await run(onTestFinished, [...up, '--units', '3'])).stderr).toContain(
+      'made with 2 spare units',
+    );
+    const running = new Command(onTestFinished, [...up, '--spare-units', '2']);
+    await until('the restored cluster', WAIT_MS, () => running.stdout.endsWith('\n'));
+    const successor = connect(onTestFinished, [JSON.parse(running.stdout).servers[0].address]);
+    await customers.expectBalancesAt(successor);
+    const later = new Customers(successor);
+    for (const unit of [1, 3]) await later.open(await successor.partyIn(unit));
+    await later.pay();
+  },
+  BUDGET_MS,
+);
+
+test('a server of 0.4.0 that joins a cluster with spare units ends', async ({ skip }) => {
+  const lack = lackOfRelease(RELEASE_0_4);
+  if (lack !== null) skip(lack);
+  const root = tempFolder(onTestFinished);
+  const cluster = await startCluster(
+    onTestFinished,
+    join(root, 'data'),
+    {},
+    { ...SPARE, zones: 1 },
+  );
+  const [plan] = await planJoiners(cluster.server(1).plan, [ZONES[0]!]);
+  // It would refuse a setting that it does not know.
+  const { spareUnits: _, ...config } = plan!.config;
+  writeConfig(plan!.folder, config);
+  const program = unpackRelease(RELEASE_0_4, join(root, 'older'));
+  const args = ['server', '--config', configFileOf(plan!.folder)];
+  const older = new Command(onTestFinished, args, {}, undefined, program);
+  await connect(onTestFinished, cluster.addresses).addServer(config.servers.at(-1)!);
+  expect((await older.ended).code).not.toBe(0);
+  expect(older.stdout + older.stderr).toMatch(/registry_entry_unknown/);
+});
