@@ -210,3 +210,21 @@ it('gives all servers the names of --host, also one that joins, and none the nam
   for (const host of ['server-2', 'ledger.example:7401', '*.example'])
     await expect(init('two', `--server a=10.0.0.1 --host ${host}`)).rejects.toThrow(/--host takes/);
 });
+
+it.each([
+  ['--spare-units 7', 8, 7],
+  ['--spare-units 2 --units 4', 4, 2],
+  ['--spare-units 0', 4, undefined],
+])('gives the units of %s to founders and to servers that join', async (flags, ...counts) => {
+  await init('one', `--server a=10.0.0.1 ${flags}`);
+  await init('one', '--join a=10.0.0.2');
+  for (const { units, spareUnits } of [config('one/a-1'), config('one/a-2')])
+    expect([units, spareUnits]).toEqual(counts);
+});
+
+it.each(['4 --units 4', '256', 'some'])('refuses --spare-units %s', async (flags) => {
+  await expect(init('one', `--server a=[::1] --spare-units ${flags}`)).rejects.toThrow(
+    '--spare-units',
+  );
+  expect(readdirSync(root)).toEqual([]);
+});

@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { SLOT_COUNT } from '../../ledger/layout.ts';
-import { isRemote, preferredLeader, slotOwners, type Topology } from './topology.ts';
+import {
+  isRemote,
+  preferredLeader,
+  slotOwners,
+  spareUnitsAmong,
+  type Topology,
+} from './topology.ts';
 
 const topology: Topology = {
   zones: [
@@ -50,3 +56,17 @@ describe('topology', () => {
     expect([1, 2, 3].map((server) => isRemote(even, server))).toEqual([false, false, false]);
   });
 });
+
+it.each([2, 3, 4, 17, 256])(
+  'gives each spare one of %i units a slot, and the others even shares',
+  (units) => {
+    for (let spare = 0; spare < units; spare += 1) {
+      const counts = new Array<number>(units).fill(0);
+      for (const owner of slotOwners(units, spare)) counts[owner - 1]! += 1;
+      const even = counts.slice(0, units - spare);
+      expect(counts.slice(even.length)).toEqual(new Array(spare).fill(1));
+      expect(Math.max(...even) - Math.min(...even)).toBeLessThanOrEqual(1);
+      expect(spareUnitsAmong(counts)).toBe(spare);
+    }
+  },
+);

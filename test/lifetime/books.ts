@@ -6,7 +6,7 @@ import { formatDay } from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
 import { filesWith } from '../live/support/erased.ts';
 import { wakeOn } from './clock.ts';
-import { type Acknowledged, LEDGER, PAYERS } from './customers.ts';
+import { type Acknowledged, LEDGER } from './customers.ts';
 import type { Life } from './life.ts';
 import { STORE } from './office.ts';
 import { BUCKET } from './servers.ts';
@@ -37,7 +37,7 @@ export async function closeDays(life: Life): Promise<string> {
 /** Blocks a customer, or lifts the block that stands. */
 export async function block(life: Life): Promise<string> {
   const { office, customers, model, random, blocks } = life;
-  const party = blocks.size > 1 ? random.pick([...blocks.keys()]) : random.pick(PAYERS);
+  const party = blocks.size > 1 ? random.pick([...blocks.keys()]) : random.pick(customers.payers);
   const [standing, account] = [blocks.get(party), customers.accounts.get(party)!];
   if (standing !== undefined) {
     await office.type(`block lift ${standing.id} --id ${id()}`, { as: 'ann' });

@@ -29,8 +29,6 @@ import type { Office } from './office.ts';
 
 export const LEDGER = 7_001;
 export const [CREDIT, SAVINGS] = [1, 2];
-/** Only these are ever blocked. The others take instalment loans, which must be collected in full. */
-export const PAYERS = [1n, 2n, 3n, 4n, 5n, 6n];
 const BORROWERS = [7n, 8n, 9n, 10n];
 const WEALTH = 10_000_000_00n;
 const PAYMENT = 100;
@@ -64,6 +62,8 @@ export interface Acknowledged extends Order {
 export class Customers {
   readonly acknowledged: Acknowledged[] = [];
   readonly accounts = new Map<bigint, bigint>();
+  /** Only these are ever blocked. The others take instalment loans, which must be collected in full. */
+  readonly payers = [1n, 2n, 3n, 4n, 5n, 6n];
   /** These customers have a block, or may have one at this moment. */
   readonly blocked = new Set<bigint>();
   /** While days are open that have ended, nothing is booked that bears interest. */
@@ -98,16 +98,30 @@ export class Customers {
     });
   }
 
-  /** Each customer gets a credit line, with it a current account, and money. */
   async open(): Promise<void> {
-    for (const party of [...PAYERS, ...BORROWERS]) {
-      const line = { party, product: CREDIT, margin: 0, dueDate: Number(party), limit: WEALTH };
+    for (const party of [...this.payers, ...BORROWERS]) await this.#open(party);
+  }
+
+  /** Opens one more payer. No order may be under way. */
+  async welcome(party: bigint): Promise<void> {
+    await this.#open(party);
+    this.payers.push(party);
+  }
+
+  /** Each customer gets a credit line, with it a current account, and money. */
+  async #open(party: bigint): Promise<void> {
+    const dueDate = 1 + (this.accounts.size % 28);
+    const line = { party, product: CREDIT, margin: 0, dueDate, limit: WEALTH };
+    const send = async () => {
       const { loan } = await openLoan(this.institution, line);
       this.accounts.set(party, loan.account('current'));
-      this.#model.lines.push({ party, principal: 0n, interest: 0n });
-      const salary = this.#transfer(this.institution.own('cash'), loan.account('current'), WEALTH);
-      await this.#place(this.#plain('a salary', salary, () => this.#model.payIn(party, WEALTH)));
-    }
+      return 'created';
+    };
+    const status = await this.#untilAnswered({ what: 'a credit line', send });
+    if (status !== 'created') throw new Error(`customer ${party} was refused with ${status}`);
+    this.#model.lines.push({ party, principal: 0n, interest: 0n });
+    const salary = this.#transfer(this.institution.own('cash'), this.accounts.get(party)!, WEALTH);
+    await this.#place(this.#plain('a salary', salary, () => this.#model.payIn(party, WEALTH)));
   }
 
   start(onFailure: (error: unknown) => void): void {
@@ -262,7 +276,7 @@ export class Customers {
   }
 
   #save(): Order {
-    const [party, { id, amount }] = [this.#random.pick(PAYERS), this.#roundOrder()];
+    const [party, { id, amount }] = [this.#random.pick(this.payers), this.#roundOrder()];
     const known = this.#model.savings.find((one) => one.party === party);
     if (known === undefined) {
       const send = () => openDeposit(this.institution, { party, number: 1, product: SAVINGS });
@@ -285,8 +299,8 @@ export class Customers {
   }
 
   #payment(): { from: bigint; to: bigint; transfer: NewTransfer } {
-    const from = this.#random.pick(PAYERS);
-    const to = this.#random.pick([...PAYERS, ...BORROWERS].filter((party) => party !== from));
+    const from = this.#random.pick(this.payers);
+    const to = this.#random.pick([...this.payers, ...BORROWERS].filter((party) => party !== from));
     const amount = BigInt(this.#random.integer(2, 500_00));
     return {
       from,
@@ -297,7 +311,7 @@ export class Customers {
 
   /** Unpaid interest on a credit line is arrears, for which an instalment loan would be refused. */
   #payersLine(): Debt {
-    return this.#random.pick(this.#model.lines.filter(({ party }) => PAYERS.includes(party)));
+    return this.#random.pick(this.#model.lines.filter(({ party }) => this.payers.includes(party)));
   }
 
   #roundOrder(): { id: bigint; amount: bigint } {

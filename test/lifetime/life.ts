@@ -4,6 +4,8 @@ import type { Customers } from './customers.ts';
 import type { Model } from './model.ts';
 import type { Office } from './office.ts';
 
+export const UNITS = 4;
+
 /** A seed draws these at the start. */
 export interface Setting {
   /** A restore puts rights in force. */
@@ -12,6 +14,8 @@ export interface Setting {
   readonly hasBucket: boolean;
   readonly isEncrypted: boolean;
   readonly hasArbiter: boolean;
+  /** So many of the units are spare. The previous release has none, so such a life begins on this one. */
+  readonly spareUnits: number;
 }
 
 /** The steps and the checks share this. */

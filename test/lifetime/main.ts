@@ -7,6 +7,7 @@ import { inspect, parseArgs } from 'node:util';
 import { parseDay } from '../../bank/index.ts';
 import { Random } from '../../tools/migrate/generate/random.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
+import { EVENKEEL } from '../live/support/command.ts';
 import { PREVIOUS_RELEASE, unpackRelease } from '../live/support/releases.ts';
 import { startS3 } from '../live/support/s3.ts';
 import { checkAll } from './checks.ts';
@@ -14,7 +15,7 @@ import { wakeOn } from './clock.ts';
 import { Customers } from './customers.ts';
 import { drawFault, strike } from './faults.ts';
 import { isolate } from './isolate.ts';
-import type { Life, Setting } from './life.ts';
+import { type Life, type Setting, UNITS } from './life.ts';
 import { Model } from './model.ts';
 import { Office } from './office.ts';
 import { BUCKET, found, isUpgraded } from './servers.ts';
@@ -23,15 +24,18 @@ import { drawStep, type Step, stepNamed } from './steps.ts';
 interface Options {
   readonly seed: number;
   readonly days: number;
+  /** Without this the seed draws them. */
+  readonly spareUnits: number | undefined;
   /** The steps to take, where the seed is not to draw them. */
   readonly given: readonly Step[] | undefined;
   /** The life's folder, once this program runs in isolation. */
   readonly within: string | undefined;
 }
 
-const USAGE = "usage: npm run lifetime -- [--seed 1] [--days 730] [--steps 'upgrade,close days']";
+const USAGE =
+  "usage: npm run lifetime -- [--seed 1] [--days 730] [--spare-units 3] [--steps 'upgrade,close days']";
 
-const { seed, days, given, within } = readOptions();
+const { seed, days, spareUnits, given, within } = readOptions();
 if (within === undefined) isolate();
 else await live(within).then(() => process.exit(0), fail);
 
@@ -41,13 +45,16 @@ function readOptions(): Options {
       options: {
         seed: { type: 'string', default: '1' },
         days: { type: 'string', default: '730' },
+        'spare-units': { type: 'string' },
         steps: { type: 'string' },
         within: { type: 'string' },
       },
     });
+    const spare = values['spare-units'];
     return {
       seed: parseWhole('--seed', values.seed, 2 ** 32 - 1),
       days: parseWhole('--days', values.days, 36_500),
+      spareUnits: spare === undefined ? undefined : parseWhole('--spare-units', spare, UNITS - 1),
       given: values.steps?.split(',').map((name) => stepNamed(name.trim())),
       within: values.within,
     };
@@ -65,6 +72,8 @@ async function live(root: string): Promise<void> {
     hasBucket: random.chance(0.4),
     isEncrypted: random.chance(0.4),
     hasArbiter: random.chance(0.3),
+    // A source of their own leaves the rest of the life the same, whether they are given or drawn.
+    spareUnits: spareUnits ?? new Random(seed + 2).pick([0, 0, 0, 0, 0, 2, 3, 3]),
   };
   console.log(`seed ${seed}: ${JSON.stringify(setting)}`);
   const life = await begin(root, setting, random);
@@ -102,7 +111,9 @@ async function begin(root: string, setting: Setting, random: Random): Promise<Li
     Object.assign(process.env, await startS3(() => {}, BUCKET));
   const firstDay = parseDay('day', '2031-01-01') + random.integer(0, 365);
   await wakeOn(firstDay);
-  const office = new Office(root, unpackRelease(PREVIOUS_RELEASE, join(root, 'previous')));
+  const program =
+    setting.spareUnits > 0 ? EVENKEEL : unpackRelease(PREVIOUS_RELEASE, join(root, 'previous'));
+  const office = new Office(root, program);
   const model = new Model(firstDay);
   const life: Life = {
     ...{ setting, random, office, model, firstDay, onFailure: fail },

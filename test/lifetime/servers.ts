@@ -12,11 +12,13 @@ import {
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDay } from '../../bank/index.ts';
+import { partyFor } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
+import { unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { EVENKEEL } from '../live/support/command.ts';
 import { today } from './clock.ts';
 import { CREDIT, LEDGER, SAVINGS } from './customers.ts';
-import type { Life } from './life.ts';
+import { type Life, UNITS } from './life.ts';
 import { Machine } from './machine.ts';
 import { type Name, ROLES } from './office.ts';
 
@@ -33,13 +35,15 @@ const REREAD_MS = 6_000;
 export async function found(life: Life): Promise<void> {
   const { office, setting, customers } = life;
   office.machines = ZONES.slice(0, setting.servers).map((zone) => buy(life, zone));
-  await office.once(`init ${office.folder} ${layoutOf(life)}`);
+  const units = unitFlagsText({ units: UNITS, spareUnits: setting.spareUnits });
+  await office.once(`init ${office.folder} ${layoutOf(life)} ${units}`);
   await startAll(life);
   if (setting.rights !== 'off') await grantRoles(life);
   if (setting.servers > 3) await office.type('unit balance --apply', { as: 'ann' });
   await setArbiter(life);
   if (setting.rights === 'four eyes') await office.type('access enable --four-eyes', { as: 'ann' });
   await openBank(life);
+  if (isUpgraded(life)) await reserveLedger(life);
   await customers.connect();
   await customers.open();
 }
@@ -186,7 +190,20 @@ export async function installJoiner(life: Life, zone: string): Promise<string[]>
   return commands.map((line) => line.replace(/^evenkeel |'/g, ''));
 }
 
-export async function moveUnit(life: Life): Promise<string> {
+/** A replica of a spare unit moves, and a new customer comes to that unit. */
+export async function grow(life: Life): Promise<string> {
+  const { random, customers, setting } = life;
+  const unit = UNITS - random.integer(0, Math.max(0, setting.spareUnits - 1));
+  const moved = await moveUnit(life, unit);
+  const { units } = await customers.client.topology();
+  const party = partyFor(units, unit, BigInt(customers.accounts.size + 1));
+  await customers.finish();
+  await customers.welcome(party);
+  customers.start(life.onFailure);
+  return `${moved}, for customer ${party}`;
+}
+
+export async function moveUnit(life: Life, chosen?: number): Promise<string> {
   const { office, random, customers } = life;
   const neighbours = () => office.machines.filter(({ options }) => options.zone === 'hz1');
   if (neighbours().length < 2) {
@@ -198,7 +215,7 @@ export async function moveUnit(life: Life): Promise<string> {
   const ids = neighbours().map(({ serverId }) => serverId);
   const serversOf = async (unit: number) =>
     (await customers.client.topology()).units[unit - 1]!.placement!.servers;
-  const unit = random.integer(1, 4);
+  const unit = chosen ?? random.integer(1, UNITS);
   const servers = await serversOf(unit);
   const [from, to] = servers.includes(ids[0]!) ? ids : ids.toReversed();
   const before = async () => (await serversOf(unit)).includes(to!);

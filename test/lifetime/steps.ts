@@ -12,6 +12,7 @@ import {
 import { loseCity, restore } from './disasters.ts';
 import type { Life } from './life.ts';
 import {
+  grow,
   isUpgraded,
   moveUnit,
   renewCertificates,
@@ -49,6 +50,7 @@ function losing(name: string, salvages: boolean): Step {
 }
 
 const DAMAGING = rare('damage a disk', damageDisk, 25);
+const GROWING = rare('grow', grow, 15);
 
 const STEPS: readonly Step[] = [
   { name: 'upgrade', take: upgrade, seconds: 6, weight: (life) => (isUpgraded(life) ? 0 : 14) },
@@ -68,6 +70,7 @@ const STEPS: readonly Step[] = [
   rare('replace a disk', replaceDisk, 10),
   { ...DAMAGING, weight: (life, taken) => (isUpgraded(life) ? DAMAGING.weight(life, taken) : 0) },
   rare('move a unit', moveUnit, 15),
+  { ...GROWING, weight: (life, taken) => life.setting.spareUnits * GROWING.weight(life, taken) },
   rare('rotate audit keys', rotateAuditKeys, 3),
   losing('lose a city', false),
   losing('lose a city and salvage', true),

@@ -193,3 +193,14 @@ describe("the registry's layout", () => {
     expect(isDue({ ...TOPOLOGY, servers: servers.slice(1), copies: 3 }, added)).toBe(false);
   });
 });
+
+it('stores a first entry under another kind only if it has spare units', () => {
+  const stored = (spareUnits: number) =>
+    encodeRegistryEntry({ entry: 'topologyWithRights', topology: { ...TOPOLOGY, spareUnits } });
+  const textOf = (spareUnits: number) => new TextDecoder().decode(stored(spareUnits));
+  expect(textOf(0)).toBe(JSON.stringify({ entry: 'topologyWithRights', topology: TOPOLOGY }));
+  expect(JSON.parse(textOf(3)).entry).toBe('withSpareUnits');
+  const state = new RegistryState();
+  state.apply(decodeRegistryEntry(stored(3)), 1);
+  expect([state.access.isInForce, ...state.slotOwners!.slice(-4)]).toEqual([true, 1, 2, 3, 4]);
+});
