@@ -157,6 +157,9 @@ test(
     expect(await evenkeel('restore', backup, '--into', restored)).toContain(
       '--units 3 --spare-units 2',
     );
+    const { epoch } = JSON.parse(await evenkeel('backup', backup, '--base', '--json'));
+    const fromBase = ['--from', `${epoch}`, '--into', join(root, 'from-base')];
+    expect(await evenkeel('restore', backup, ...fromBase)).toContain('--units 3 --spare-units 2');
     const up = ['up', '--data', restored, '--port', '0', '--json'];
     expect((await run(onTestFinished, [...up, '--units', '3'])).stderr).toContain(
       'made with 2 spare units',
