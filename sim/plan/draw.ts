@@ -90,8 +90,9 @@ function withSpareUnits(plan: Plan): Plan {
   return { ...plan, spareUnits, load: { ...plan.load, spareRests: random.pick([0.5, 0.9]) } };
 }
 
-export function withoutSpareUnits({ spareUnits: _, ...plan }: Plan): Plan {
-  return plan;
+export function withoutSpareUnits(plan: Plan): Plan {
+  const { spareUnits: _, ...even } = plan;
+  return even;
 }
 
 /** So is corruption of the books. */
