@@ -25,7 +25,7 @@ async function serve(books?: FakeBooks): Promise<FakeServer> {
   return server;
 }
 
-function connect(addresses: ClientOptions['addresses'], options: Partial<ClientOptions> = {}) {
+function connect(addresses: readonly (string | string[])[], options: Partial<ClientOptions> = {}) {
   const client = new EvenkeelClient({ addresses, ...options });
   onTestFinished(() => client.close());
   return client;

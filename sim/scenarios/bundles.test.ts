@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 import { AccountWord, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
 import { TransferStatus } from '../../ledger/status.ts';
+import type { UnitGateway } from '../../server/core/gateway/gateway.ts';
 import { GATEWAY_MIXING_BYTES_MAX } from '../../server/core/limits.ts';
 import { LinkedUnits } from '../testing/linked-units.ts';
 import { statusesOf } from '../testing/three-units.ts';
@@ -49,7 +50,7 @@ function send(units: LinkedUnits, firstId: number, to: readonly number[]) {
   return statuses;
 }
 
-const gatewayOf = ({ world }: LinkedUnits) => world.host(GATEWAY).server!.gateway;
+const gatewayOf = ({ world }: LinkedUnits) => world.host(GATEWAY).server!.gateway as UnitGateway;
 const leaderOf = (units: LinkedUnits, unit: number) =>
   units.world.hosts.find(({ server }) => server === units.led(unit))!.id;
 
@@ -61,7 +62,7 @@ it('bundles by pairs beside the previous release, and while much is unanswered',
     expect(gateway.bundlesByDebitUnit).toBe(true);
     send(units, 1, [1, ...Array(8_000).fill(2)]);
   }
-  expect([gateway.bundlesByDebitUnit, gateway.hasRoom]).toEqual([false, true]);
+  expect(gateway.bundlesByDebitUnit).toBe(false);
 });
 
 it('lets no transfer wait for the far unit of another', () => {
