@@ -99,3 +99,15 @@ it('waits with further calls while answers are late, and closes without them', a
   expect(ends.every(({ status: how }) => how === 'rejected')).toBe(true);
   expect(server.received).toBeLessThan(200);
 });
+
+it('leaves a busy member of a group its turns', async () => {
+  const members = [(await connect({})).server, (await connect({})).server];
+  const client = new EvenkeelClient({ addresses: [members.map(({ address }) => address)] });
+  onTestFinished(() => client.close());
+  const pay = () => client.createTransfers([transfer(1n)]);
+  while (members.some(({ received }) => received === 0)) await pay();
+  members[0]!.received = 0;
+  refuse(members[0]!, 1);
+  for (let i = 0; i < 4; i += 1) await pay();
+  expect(members[0]!.received).toBe(2);
+});

@@ -100,11 +100,11 @@ export class Servers {
     this.#hasAnswer = true;
   }
 
-  /** Call this when a server has given no answer, whatever the reason. */
-  failed(address: string, reason: string): void {
+  /** Call this when a server has given no answer, whatever the reason. A busy one keeps its turns. */
+  failed(address: string, reason: string, isBusy = false): void {
     if (!this.#failing.has(address)) tell(this.#onEvent, { kind: 'failed', address, reason });
     this.#failing.set(address, reason);
-    this.route.rest(address);
+    if (!isBusy) this.route.rest(address);
   }
 
   async #probe(address: string): Promise<boolean> {

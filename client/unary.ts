@@ -113,7 +113,7 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
     const isCutShort = performance.now() >= deadlineMs - TIMER_EARLY_MS;
     if (!(call.writes && mayBeDone && isCutShort)) lastReason = reason;
     mayBeDone ||= !isUnbegun(end);
-    if (!signal.aborted) servers.failed(address, reason.text);
+    if (!signal.aborted) servers.failed(address, reason.text, reason.nothingDone === 'overloaded');
     const distrust = servers.distrust(failures + 1);
     if (distrust !== null) throw gaveUp(call.writes && mayBeDone, distrust);
     const delayMs = servers.delayMs(failures + 1, end.retryAfterMs);

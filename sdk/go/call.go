@@ -66,7 +66,7 @@ func (s *servers) run(ctx context.Context, c call) *failure {
 		} else {
 			named = f.servers()
 		}
-		if !f.isFinal() && f.servers() == nil {
+		if !f.isFinal() && f.code != ErrOverloaded && f.servers() == nil {
 			s.route.rest(address)
 		}
 		var pause time.Duration

@@ -79,7 +79,8 @@ class Call:
                 if self._token_refusals == 1:
                     continue
                 is_final = self._token_refusals > count
-            if not failure.is_final and "evenkeel-servers" not in failure.trailers:
+            is_well = failure.code == "overloaded" or "evenkeel-servers" in failure.trailers
+            if not failure.is_final and not is_well:
                 servers.route.rest(address)
             others = failure.trailers.get("evenkeel-servers", "").split(",")
             named = named[1:] if named else list(filter(is_address, others))[:8]

@@ -153,7 +153,7 @@ abstract class Call<Q, R> {
       connect();
       return;
     }
-    if (!failure.isFinal() && failure.servers().isEmpty()) {
+    if (!failure.isFinal() && failure.code() != Code.OVERLOADED && failure.servers().isEmpty()) {
       servers.route.rest(address);
     }
     named = named.isEmpty() ? failure.servers() : named.subList(1, named.size());
