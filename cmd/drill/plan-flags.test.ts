@@ -55,3 +55,7 @@ it('aims a drill at the zone that leads the one busy unit, and names spare units
     'older release',
   );
 });
+
+it('refuses to grow a cluster that has no spare unit', () => {
+  expect(() => planOf(drillOf('grow'), { seed: '1', units: '4' })).toThrow('needs one busy unit');
+});

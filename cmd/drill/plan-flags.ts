@@ -6,7 +6,7 @@ import { DRILLS } from '../../sim/drills/index.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlan } from '../../sim/plan/parse.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
-import { foundingOf } from '../../sim/world/topologies.ts';
+import { foundingOf, isSpread } from '../../sim/world/topologies.ts';
 import { impliedUnits, parseUnits, unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration, parseWhole } from '../../tools/terminal/parse.ts';
@@ -70,9 +70,18 @@ export function planOf(drill: Drill, flags: PlanFlags): Plan {
     },
     faults: drill.faults(durationMs),
   });
-  if (plan.units - (plan.spareUnits ?? 0) > 1) return plan;
+  const evenUnits = plan.units - (plan.spareUnits ?? 0);
+  if (drill.spareUnits !== undefined && (evenUnits > 1 || plan.units === 1)) {
+    throw new MisuseError(
+      `${drill.name} needs one busy unit and spare ones: give --spare-units without --units`,
+    );
+  }
+  if (evenUnits > 1) return plan;
   const places = { ...foundingOf(plan.topology, plan.weights), units: plan.units };
-  const leading = zoneOfServer(places, preferredLeader(places, 1))!;
+  // Where units are placed at the founding, the first zone gets the first one.
+  const leading = isSpread(plan.topology)
+    ? places.zones[0]!
+    : zoneOfServer(places, preferredLeader(places, 1))!;
   return checked({ ...plan, faults: drill.faults(durationMs, leading.name) });
 }
 

@@ -8,7 +8,7 @@ import {
   USUAL_LOAD,
 } from './parts.ts';
 
-const CORRUPTION = { kind: 'corrupt books', at: { zone: 'hz1' }, pages: 40 } as const;
+const CORRUPTION = { kind: 'corrupt books', pages: 40 } as const;
 
 export const badDisk: Drill = {
   name: 'bad-disk',
@@ -19,11 +19,11 @@ export const badDisk: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
-    between(durationMs, 1 / 5, 1 / 5, CORRUPTION),
+  faults: (durationMs, zone = 'hz1') => [
+    between(durationMs, 1 / 5, 1 / 5, { ...CORRUPTION, at: { zone } }),
     // The second time, it is a start that meets the damage.
-    between(durationMs, 3 / 5, 2 / 3, { kind: 'crash', at: { zone: 'hz1' } }),
-    between(durationMs, 3 / 5, 3 / 5, CORRUPTION),
+    between(durationMs, 3 / 5, 2 / 3, { kind: 'crash', at: { zone } }),
+    between(durationMs, 3 / 5, 3 / 5, { ...CORRUPTION, at: { zone } }),
   ],
   bounds: {
     availability: AVAILABILITY,

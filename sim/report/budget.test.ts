@@ -66,3 +66,9 @@ describe('the class of an event', () => {
     expect(classOf([{ kind: 'drain', zone: 'hz1' }])).toBe(CLASSES.planned);
   });
 });
+
+it('lets no idle spare unit make an outage look smaller', () => {
+  const record = failover();
+  const withSpare = { ...record, plan: { ...record.plan, units: 4, spareUnits: 2 } };
+  expect(budget(withSpare).downMs).toBe(budget(record).downMs);
+});

@@ -1,6 +1,6 @@
 import type { RunRecord } from '../run/record.ts';
 import { incidentsOf } from './incidents.ts';
-import type { Metrics, Seen } from './metrics.ts';
+import type { Seen } from './metrics.ts';
 import { classOf, type FaultClass } from './rates.ts';
 import { sumWindows, WINDOW_MS } from './windows.ts';
 
@@ -41,13 +41,13 @@ export const TARGETS = [0.9999, 0.99999] as const;
 const YEAR_MS = 365.25 * 24 * 3_600_000;
 
 /**
- * A failed pair is 100 ms of one unit, so 1/units of 100 ms of the bank. What fails from the
+ * A failed pair is 100 ms of one unit, so its share of 100 ms of the bank. What fails from the
  * beginning of an incident up to the next one's is put down to it.
  */
-export function budgetOf({ record, pairs }: Seen, metrics: Metrics): Budget {
+export function budgetOf({ record, pairs }: Seen): Budget {
   const { plan, loadEndedMs } = record;
   const downOf = (failed: number) => (failed * WINDOW_MS) / plan.units;
-  const downMs = downOf(metrics.pairs.failed);
+  const downMs = downOf(sumWindows(pairs.weighted, 0, Number.POSITIVE_INFINITY));
   const targets = TARGETS.map((target) => {
     const [allowedMs, yearAllowedMs] = [loadEndedMs, YEAR_MS].map((ms) => allowed(target, ms)) as [
       number,
@@ -62,7 +62,7 @@ export function budgetOf({ record, pairs }: Seen, metrics: Metrics): Budget {
     };
   });
   const down = downByClass(record, (fromMs, toMs) =>
-    downOf(sumWindows(pairs.failed, fromMs, toMs)),
+    downOf(sumWindows(pairs.weighted, fromMs, toMs)),
   );
   const year = [...down].map(([of, { events, downMs: ofClass }]) =>
     yearCost(of.name, of.rate, events, ofClass / events, of.perYear),

@@ -77,7 +77,7 @@ export function lookAt(record: RunRecord): Seen {
       : byUnit;
   return {
     record,
-    pairs: pairsOf(requests, byUnit, record.loadEndedMs),
+    pairs: pairsOf(requests, byUnit, record.loadEndedMs, !plan.spareUnits),
     outages: outagesOf(record, watched, incidentsOf(record)),
   };
 }

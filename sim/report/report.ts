@@ -33,7 +33,7 @@ export function reportOf(record: RunRecord, judged: Judged): Report {
     record,
     metrics,
     marks,
-    budget: budgetOf(seen, metrics),
+    budget: budgetOf(seen),
     checks,
     verdict: checks.every(({ pass }) => pass) ? 'pass' : 'fail',
   };

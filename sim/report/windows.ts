@@ -8,6 +8,8 @@ export const WINDOW_MS = 100;
 export interface Pairs {
   readonly counted: Uint16Array;
   readonly failed: Uint16Array;
+  /** The failed ones by weight: an average unit has 1, and uneven units weigh by their requests. */
+  readonly weighted: Float64Array;
 }
 
 /**
@@ -20,10 +22,13 @@ export function pairsOf(
   log: RequestLog,
   byUnit: readonly Uint32Array[],
   loadEndedMs: number,
+  areEven: boolean,
 ): Pairs {
   const windows = Math.ceil(loadEndedMs / WINDOW_MS);
   const counted = new Uint16Array(windows);
   const failed = new Uint16Array(windows);
+  const weighted = new Float64Array(windows);
+  const rowsEach = byUnit.reduce((sum, rows) => sum + rows.length, 0) / byUnit.length;
   const asked = new Uint8Array(windows);
   const answered = new Uint8Array(windows);
   // Requests that wait too long begin and cease to wait in these windows.
@@ -49,10 +54,12 @@ export function pairsOf(
       waiting += late[window]!;
       if (waiting === 0 && asked[window] === 0 && answered[window] === 0) continue;
       counted[window]! += 1;
-      if (waiting > 0 && answered[window] === 0) failed[window]! += 1;
+      if (waiting === 0 || answered[window] === 1) continue;
+      failed[window]! += 1;
+      weighted[window]! += areEven ? 1 : rows.length / rowsEach;
     }
   }
-  return { counted, failed };
+  return { counted, failed, weighted };
 }
 
 /** A request waits until its success, or until its client gave up. */
@@ -63,7 +70,7 @@ function waitsUntil(log: RequestLog, row: number, served: number): number {
 }
 
 /** The windows begin in [fromMs, toMs). */
-export function sumWindows(of: Uint16Array, fromMs: number, toMs: number): number {
+export function sumWindows(of: ArrayLike<number>, fromMs: number, toMs: number): number {
   const from = Math.max(0, Math.floor(fromMs / WINDOW_MS));
   const to = Math.min(of.length, Math.floor(toMs / WINDOW_MS));
   let sum = 0;
