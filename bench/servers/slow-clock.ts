@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { isMainThread } from 'node:worker_threads';
 
 /** This variable names the file through which a bench tells its servers of a change. */
-export const CLOCK_FILE = 'EVENKEEL_BENCH_CLOCK';
+export const CLOCK_FILE = 'BENCH_CLOCK_FILE';
 /** All processes change speed at one moment, which lies this far ahead, so that their clocks agree. */
 const NOTICE_MS = 500;
 const TIMER_MS_MAX = 2 ** 31 - 1;
