@@ -52,3 +52,5 @@ export const NOTE_TABLES = `
 
 /** SQL counts bytes from 1. */
 export const CONTENT_BYTE = NoteWord.content * WORD_BYTES + 1;
+/** The row timestamp and the CRC-32 follow the notes of a block. */
+export const TRAILER_WORDS = 3;

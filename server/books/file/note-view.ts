@@ -1,7 +1,6 @@
 import { WORD_BYTES } from '../../../ledger/layout.ts';
 import { NoteForm, NoteWord } from '../../../ledger/note.ts';
-import { TRAILER_WORDS } from '../notes/block.ts';
-import { CONTENT_BYTE } from './note-tables.ts';
+import { CONTENT_BYTE, TRAILER_WORDS } from './note-tables.ts';
 import { bigEndianHex, integer } from './views.ts';
 import { ONCE, WITH_BYTES } from './whole-rows.ts';
 

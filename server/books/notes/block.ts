@@ -21,9 +21,8 @@ import {
 import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { u64At } from '../../core/words.ts';
+import { TRAILER_WORDS } from '../file/note-tables.ts';
 
-/** The row timestamp and the CRC-32 follow the notes. */
-export const TRAILER_WORDS = 3;
 const LENGTH_SHIFT = 16;
 
 /**

@@ -5,7 +5,8 @@ import { concat, u64At } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/damage.ts';
 import type { Range } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { NoteBlock, storedWords, TRAILER_WORDS, valueWords, windowOf } from './block.ts';
+import { TRAILER_WORDS } from '../file/note-tables.ts';
+import { NoteBlock, storedWords, valueWords, windowOf } from './block.ts';
 
 /** One statement reads at most this many blocks, which take up to a page each. */
 const BLOCKS_AT_ONCE = 256;

@@ -7,7 +7,8 @@ import { safeIntegerAt } from '../../core/words.ts';
 import { prepared } from '../file/checksums/prepared.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { PAGE_BYTES } from '../file/connection.ts';
-import { NoteBlock, shareWindow, storedWords, TRAILER_WORDS } from './block.ts';
+import { TRAILER_WORDS } from '../file/note-tables.ts';
+import { NoteBlock, shareWindow, storedWords } from './block.ts';
 import { addPart, partOf, removeEntries } from './references.ts';
 import { lastSequence, NoteFinder } from './rows.ts';
 
