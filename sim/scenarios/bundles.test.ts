@@ -99,12 +99,12 @@ it('sends a new leader only the transfers that have no answer', () => {
   const statuses = send(units, 100, [...Array(500).fill(2), 3]);
   units.until(() => statuses[0] === created);
   const { world } = units;
-  const { send: pass } = world.network;
+  const pass = world.network.send.bind(world.network);
   let largest = 0;
   world.network.send = (from, to, lane, frame) => {
     for (const one of frame)
       if (one.type === 'request') largest = Math.max(largest, one.body.byteLength);
-    pass.call(world.network, from, to, lane, frame);
+    pass(from, to, lane, frame);
   };
   const leader = leaderOf(units, 1);
   world.kill(leader);

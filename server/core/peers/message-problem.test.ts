@@ -71,7 +71,7 @@ describe('a message of a peer', () => {
       }),
     ],
     ['a reply to more requests than there can be', reply(1, 2 ** 40)],
-    ['a reply of an outcome that there is not', reply(5)],
+    ['a reply of an outcome that there is not', reply(6)],
   ])('is refused for %s', (_, message) => {
     expect(messageProblem(message)).not.toBe(null);
   });
