@@ -3,10 +3,12 @@ import { ok } from 'node:assert/strict';
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { EVENKEEL } from '../live/support/command.ts';
 import { backUp, keysOf, placeOf } from './books.ts';
 import { savePolicy } from './checks.ts';
 import type { Acknowledged } from './customers.ts';
 import type { Life } from './life.ts';
+import type { Machine } from './machine.ts';
 import { STORE } from './office.ts';
 import {
   ADDING,
@@ -60,12 +62,7 @@ export async function loseCity(life: Life, salvages: boolean): Promise<string> {
   const lost = await lostAmong(life, customers.acknowledged.slice(first));
   ok(isLossless || !setting.hasArbiter || wasAlone, 'the report admits loss under an arbiter');
   assertNamed(lost, isLossless ? Infinity : Number(BigInt(resendFrom) / 1_000_000n));
-  if (salvages)
-    await salvage(
-      life,
-      `${near.map(({ data }) => data).join(' ')} --report ${former}/report.json`,
-      lost,
-    );
+  if (salvages) await salvage(life, near, `${former}/report.json`, lost);
   else await customers.resend(customers.acknowledged.slice(first));
   await customers.finish();
   // These keep the texts of notes, whatever is erased.
@@ -103,17 +100,24 @@ function assertNamed(lost: readonly Acknowledged[], fromMs: number): void {
     );
 }
 
-async function salvage({ office }: Life, disks: string, lost: Acknowledged[]): Promise<void> {
-  const lines = (await office.type(`salvage ${disks} --jsonl`, { as: 'rescue' }))
-    .trim()
-    .split('\n');
+async function salvage(
+  { office }: Life,
+  machines: readonly Machine[],
+  report: string,
+  lost: Acknowledged[],
+): Promise<void> {
+  const disks = `${machines.map(({ data }) => data).join(' ')} --report ${report}`;
+  // Only the newer release reads the disk of a server that was upgraded.
+  const isNewer = machines.some(({ options }) => options.program === EVENKEEL);
+  const typed = { as: 'rescue', program: isNewer ? EVENKEEL : office.program } as const;
+  const lines = (await office.type(`salvage ${disks} --jsonl`, typed)).trim().split('\n');
   const missing = lines.map((line) => JSON.parse(line)).filter(({ state }) => state === 'missing');
   for (const { id, what } of lost)
     ok(
       missing.some((line) => BigInt(line.id) === id),
       `${what} is lost, and salvage does not name it`,
     );
-  await office.type(`salvage ${disks} --book`, { as: 'rescue' });
+  await office.type(`salvage ${disks} --book`, typed);
 }
 
 export async function restore(life: Life): Promise<string> {

@@ -24,6 +24,8 @@ export interface Typed {
   /** Without a name the command gets no connection. */
   readonly as?: Name;
   readonly on?: Machine;
+  /** Another release than the office's own runs the command. */
+  readonly program?: readonly string[];
   /** Runs before each try, and gives true if an earlier one has done all. */
   readonly before?: () => unknown;
   /** This refusal is an answer too. */
@@ -132,13 +134,17 @@ export class Office {
     );
   }
 
-  async #run(line: string, { as, on, onProgress }: Typed, isKillable: boolean): Promise<Ended> {
+  async #run(
+    line: string,
+    { as, on, program = this.program, onProgress }: Typed,
+    isKillable: boolean,
+  ): Promise<Ended> {
     const tls = as && this.tlsOf(as);
     const connection = tls
       ? `--servers ${this.addresses.join()} --tls-ca ${tls.caFile} --tls-cert ${tls.certFile} --tls-key ${tls.keyFile}`
       : '';
     const words = `${line} ${connection}`.trim().split(/ +/);
-    const [file, ...args] = [...(on?.command() ?? this.program), ...words];
+    const [file, ...args] = [...(on?.command() ?? program), ...words];
     const env = { ...process.env, TMPDIR: this.path(STORE) };
     const child = spawn(file!, args, { cwd: this.root, env, timeout: COMMAND_MS_MAX });
     if (isKillable) this.#running = child;
