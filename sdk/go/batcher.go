@@ -52,6 +52,8 @@ type entry struct {
 	done      chan struct{}
 	result    *pb.CreateTransferResult
 	err       error
+	// woken counts the callers of one answer who have yet to take their results.
+	woken *sync.WaitGroup
 }
 
 type batch struct {
@@ -67,6 +69,11 @@ type batch struct {
 func (b *batcher) transfer(ctx context.Context, message *pb.Transfer, trace string) (*pb.CreateTransferResult, error) {
 	e := &entry{transfer: message, trace: trace, bytes: proto.Size(message) + transferBytes}
 	e.done = make(chan struct{})
+	defer func() {
+		if e.woken != nil {
+			e.woken.Done()
+		}
+	}()
 	b.mutex.Lock()
 	b.queue = append(b.queue, e)
 	b.flush()
@@ -222,15 +229,31 @@ func (b *batcher) receive(one *batch, stream grpc.ClientStream) error {
 	if len(numbers) == 0 {
 		numbers = []uint32{answer.Message}
 	}
+	var woken sync.WaitGroup
+	if err := b.deliver(one, numbers, answer.Results, &woken); err != nil {
+		return err
+	}
+	// The callers run first, so that their next transfers share a batch.
+	woken.Wait()
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	b.makeRoom(one)
+	return nil
+}
+
+func (b *batcher) deliver(one *batch, numbers []uint32, results []*pb.CreateTransferResult, woken *sync.WaitGroup) error {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
 	for i, number := range numbers {
-		if int(number) >= len(one.entries) || i >= len(answer.Results) {
+		if int(number) >= len(one.entries) || i >= len(results) {
 			return errors.New("an answer matches no transfer")
 		}
-		one.entries[number].finish(answer.Results[i], nil)
+		if e := one.entries[number]; !e.isDone {
+			woken.Add(1)
+			e.woken = woken
+			e.finish(results[i], nil)
+		}
 	}
-	b.makeRoom(one)
 	return nil
 }
 

@@ -138,7 +138,12 @@ final class Batcher {
         unanswered -= waiter.isDone ? 0 : 1;
         waiter.complete(answer.getResults(i));
       }
-      makeRoom();
+      if (places == 1) {
+        makeRoom();
+      } else {
+        // The callers get their results first, so that their next transfers share a batch.
+        servers.runForUser(() -> servers.loop.execute(this::makeRoom));
+      }
     }
 
     @Override
