@@ -1,10 +1,13 @@
+import { mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import type { Topology } from '../../client/index.ts';
+import type { EvenkeelClient, Topology } from '../../client/index.ts';
 import { areLevel, Views } from '../../live/checks/views.ts';
 import { loneClientsOf } from '../../live/cluster/clients.ts';
+import { ZONES } from '../../live/cluster/cluster-plan.ts';
+import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { MAIN } from '../../package/files.ts';
 import { copiesOf, isSettled, unitPlaces } from '../../tools/cluster/unit-places.ts';
@@ -18,17 +21,31 @@ export interface ClusterShape {
   readonly units: number;
   /** They are divided among three zones. */
   readonly servers: number;
+}
+
+export interface Trial {
+  /** This share of transfers crosses units. Null stands for random pairs. */
+  readonly crossings: number | null;
   /** One server holds every unit. With three servers all do. */
   readonly hasFullReplica: boolean;
 }
+
+interface Running extends ClusterShape {
+  readonly cluster: LocalCluster;
+  readonly clients: readonly EvenkeelClient[];
+  readonly views: Views;
+  readonly pids: readonly number[];
+}
+
+type Options = Omit<OnClusterOptions, 'units' | 'command'>;
 
 /** The most CPU time that any server's thread of each kind takes for a transfer of the cluster. */
 export type Busiest = Pick<ThreadUsage, 'logicUs' | 'booksUs' | 'auditUs'>;
 
 const ACCOUNTS = 100_000;
 /** These three are for each server, so that all are equally warm and equally busy. */
-const WARM_UP_TRANSFERS = 20 * BATCH_MAX;
-const TRANSFERS = 10 * BATCH_MAX;
+const WARM_UP_TRANSFERS = 18 * BATCH_MAX;
+const TRANSFERS = 6 * BATCH_MAX;
 const IN_FLIGHT = 2;
 /** A saturated server and its clients would keep about so many cores busy. */
 const CORES_PER_SERVER = 4;
@@ -43,62 +60,111 @@ const CONSENSUS = {
 };
 const PATIENT = { silenceTimeoutMs: 120_000, stallTimeoutMs: 120_000, retryWindowMs: 300_000 };
 
-/** Starts a cluster, and measures batches with each share of crossings. Null stands for random pairs. */
+/**
+ * Gives the times of each trial in each cluster. The clusters are loaded together, because the speed
+ * of a machine drifts by more than their differences.
+ */
 export function measureBusiest(
-  options: Omit<OnClusterOptions, 'units' | 'command'>,
-  { units, servers, hasFullReplica }: ClusterShape,
-  shares: readonly (number | null)[],
-): Promise<Busiest[]> {
+  options: Options,
+  shapes: readonly ClusterShape[],
+  trials: readonly Trial[],
+): Promise<Busiest[][]> {
   process.env[CLOCK_FILE] = join(options.dataDir, 'clock');
+  return onClusters(options, shapes, async (all) => {
+    options.progress('warming up');
+    await loadTogether(all, null, WARM_UP_TRANSFERS);
+    const times: Busiest[][] = [];
+    for (const { crossings, hasFullReplica } of trials) {
+      options.progress(`load ${times.length + 1} of ${trials.length}`);
+      for (const running of all) await placeUnits(running, hasFullReplica);
+      times.push(await loadTogether(all, crossings, TRANSFERS));
+    }
+    return times;
+  });
+}
+
+function onClusters<T>(
+  options: Options,
+  [shape, ...others]: readonly ClusterShape[],
+  work: (all: readonly Running[]) => Promise<T>,
+): Promise<T> {
+  if (shape === undefined) return work([]);
+  const { units, servers } = shape;
+  const dataDir = join(options.dataDir, `${servers}-${units}`);
+  mkdirSync(dataDir);
   const clock = import.meta.resolve('./slow-clock.ts');
   const command = [process.execPath, '--import', clock, fileURLToPath(MAIN), 'server'];
   const overrides = { consensus: CONSENSUS, links: [], audit: NO_TIMED_SEALS };
   const serversPerZone = Array<number>(3).fill(servers / 3);
   const more = { zones: 3, serversPerZone, overrides, metrics: true } as const;
-  return onCluster({ ...options, units, command }, more, async (cluster) => {
+  return onCluster({ ...options, dataDir, units, command }, more, async (cluster) => {
     // Each client listens for the end of the cluster.
     cluster.setMaxListeners(0);
     const clients = loneClientsOf(cluster, PATIENT);
-    const views = new Views(cluster, PATIENT);
-    const waitFor = (what: string, isSo: (all: Topology[]) => boolean): Promise<number> =>
-      until(what, 5 * SETTLE_MS_MAX, async () => {
-        await sleep(LOOK_MS);
-        return isSo(await views.look());
-      });
-    await whenAllowed(() => clients[0]!.balanceUnits({ apply: true }));
-    if (!hasFullReplica) {
-      await whenAllowed(() => clients[0]!.setKeepers([]));
-      await whenAllowed(() => clients[0]!.balanceUnits({ apply: true }));
-    }
-    await waitFor('the units to reach their servers', areHome);
-    await openLoad(clients, { accounts: ACCOUNTS });
-
     const pids = cluster.servers.map(({ pid }) => pid!);
-    const usage = (): ThreadUsage[] => pids.map((pid) => threadUsageOf([pid]));
-    const run = async (crossings: number | null, transfers: number): Promise<Busiest> => {
-      options.progress(`booking ${transfers} transfers`);
-      const load = await knownLoad(clients, { accounts: ACCOUNTS, crossings });
-      await slowClocks(pids, Math.ceil((servers * CORES_PER_SERVER) / availableParallelism()));
-      const before = usage();
-      await loadCount(load, transfers, IN_FLIGHT * servers);
+    const running = { ...shape, cluster, clients, pids, views: new Views(cluster, PATIENT) };
+    await whenAllowed(() => clients[0]!.balanceUnits({ apply: true }));
+    await placeUnits(running, false);
+    await openLoad(clients, { accounts: ACCOUNTS });
+    return onClusters(options, others, (rest) => work([running, ...rest]));
+  });
+}
+
+async function placeUnits(
+  { cluster, clients, views, servers }: Running,
+  hasFullReplica: boolean,
+): Promise<void> {
+  if (servers > 3) {
+    const far = cluster.servers.find(({ plan }) => plan.zone === ZONES[2]!.name)!.plan.id;
+    await whenAllowed(() => clients[0]!.setKeepers(hasFullReplica ? [far] : []));
+    await whenAllowed(() => clients[0]!.balanceUnits({ apply: true }));
+  }
+  await waitFor(views, 'the units to reach their servers', areHome);
+}
+
+async function loadTogether(
+  all: readonly Running[],
+  share: number | null,
+  transfersEach: number,
+): Promise<Busiest[]> {
+  const usageOf = ({ pids }: Running): ThreadUsage[] => pids.map((pid) => threadUsageOf([pid]));
+  const pids = all.flatMap((running) => running.pids);
+  await slowClocks(pids, Math.ceil((pids.length * CORES_PER_SERVER) / availableParallelism()));
+  const runs = await Promise.all(
+    all.map(async (running) => {
+      const { clients, servers, units } = running;
+      const load = await knownLoad(clients, {
+        accounts: ACCOUNTS,
+        crossings: units > 1 ? share : null,
+      });
+      const before = usageOf(running);
+      await loadCount(load, transfersEach * servers, IN_FLIGHT * servers);
       // From here on the logic threads only keep time, while books and audit logs still catch up.
-      const loaded = usage();
-      await slowClocks(pids, 1);
-      await waitFor('the books', areLevel);
-      await settle(cluster, views);
-      const settled = usage();
-      const most = (after: ThreadUsage[], thread: keyof Busiest): number =>
-        Math.max(...after.map((one, i) => one[thread] - before[i]![thread])) / transfers;
-      return {
-        logicUs: most(loaded, 'logicUs'),
-        booksUs: most(settled, 'booksUs'),
-        auditUs: most(settled, 'auditUs'),
-      };
-    };
-    await run(null, WARM_UP_TRANSFERS * servers);
-    const all: Busiest[] = [];
-    for (const share of shares) all.push(await run(share, TRANSFERS * servers));
-    return all;
+      return { running, before, loaded: usageOf(running) };
+    }),
+  );
+  await slowClocks(pids, 1);
+  const times: Busiest[] = [];
+  for (const { running, before, loaded } of runs) {
+    await waitFor(running.views, 'the books', areLevel);
+    await settle(running.cluster, running.views);
+    const settled = usageOf(running);
+    const most = (after: ThreadUsage[], thread: keyof Busiest): number =>
+      Math.max(...after.map((one, i) => one[thread] - before[i]![thread])) /
+      (transfersEach * running.servers);
+    times.push({
+      logicUs: most(loaded, 'logicUs'),
+      booksUs: most(settled, 'booksUs'),
+      auditUs: most(settled, 'auditUs'),
+    });
+  }
+  return times;
+}
+
+function waitFor(views: Views, what: string, isSo: (all: Topology[]) => boolean): Promise<number> {
+  return until(what, 5 * SETTLE_MS_MAX, async () => {
+    await sleep(LOOK_MS);
+    return isSo(await views.look());
   });
 }
 

@@ -8,60 +8,61 @@ import { type Curve, growthChart } from './growth-chart.ts';
 // the rate where each server has a machine of its own:
 //   node bench/servers/measure-servers.ts [CHART.svg]
 
-const UNITS = 18;
-const SERVERS = [3, 6, 9];
+const ONE_UNIT = { units: 1, servers: 3 };
+const THREE = { units: 18, servers: 3 };
 const LOADS = [
-  { name: 'random pairs', crossings: null, colour: '#2f6fb3' },
   { name: '10 % crossings', crossings: 0.1, colour: '#c8682a' },
+  { name: 'random pairs', crossings: null, colour: '#2f6fb3' },
 ];
+const TRIALS = [false, true].flatMap((hasFullReplica) =>
+  LOADS.map((load) => ({ ...load, hasFullReplica })),
+);
 
 console.log('| Servers | Units | Full replica | Load | Logic, µs | Books, µs | Audit, µs |');
-const [oneUnitUs] = await measure(
-  { units: 1, servers: 3, hasFullReplica: true },
-  LOADS.slice(0, 1),
-);
-const three = await measure({ units: UNITS, servers: 3, hasFullReplica: true });
-const level = SERVERS.map((servers) => ({ servers, bound: 1 }));
+// Twelve servers run at a time, and take about 11 GiB of memory.
+const withNine = await measure([{ ...THREE, servers: 9 }]);
+const withSix = await measure([{ ...THREE, servers: 6 }, ONE_UNIT]);
+const pointsOf = (bounds: number[]): Curve['points'] =>
+  bounds.map((bound, i) => ({ servers: 3 * (i + 1), bound }));
 const curves: Curve[] = [
-  { name: 'one unit on three servers', colour: '#777', isDashed: false, points: level },
+  {
+    name: 'one unit on three servers',
+    colour: '#777',
+    isDashed: false,
+    points: pointsOf([1, 1, 1]),
+  },
 ];
-for (const hasFullReplica of [false, true]) {
-  const times = [three];
-  for (const servers of SERVERS.slice(1))
-    times.push(await measure({ units: UNITS, servers, hasFullReplica }));
-  for (const [load, { name, colour }] of LOADS.entries()) {
-    const points = SERVERS.map((servers, i) => ({ servers, bound: oneUnitUs! / times[i]![load]! }));
-    curves.push({
-      name: hasFullReplica ? `${name}, full replica` : name,
-      colour,
-      isDashed: hasFullReplica,
-      points,
-    });
-  }
-}
-for (const { name, points } of curves.slice(1)) {
-  const bounds = points.map(({ bound }) => bound.toFixed(2)).join(', ');
-  const gain = (points.at(-1)!.bound / points[0]!.bound).toFixed(2);
+for (const [trial, { name: load, colour, hasFullReplica }] of TRIALS.entries()) {
+  const name = hasFullReplica ? `${load}, full replica` : load;
+  // A full replica makes no difference on three servers, so both trials of a load measure the same.
+  const same = withSix.filter((_, other) => TRIALS[other]!.name === load);
+  const oneUnit = same.reduce((sum, gains) => sum + gains[1]!, 0) / same.length;
+  const gains = [1, withSix[trial]![0]!, withNine[trial]![0]!];
+  const bounds = gains.map((gain) => gain / oneUnit);
+  curves.push({ name, colour, isDashed: hasFullReplica, points: pointsOf(bounds) });
+  const shown = bounds.map((bound) => bound.toFixed(2)).join(', ');
   console.log(
-    `${name}: ${bounds} times one unit; nine servers carry ${gain} times as much as three`,
+    `${name}: ${shown} times one unit; nine servers carry ${gains[2]!.toFixed(2)} times as much as three`,
   );
 }
 if (process.argv[2] !== undefined) writeFileSync(process.argv[2], `${growthChart(curves)}\n`);
 
-/** Prints a row for each load, and gives the time of the busiest thread in it. */
-async function measure(shape: ClusterShape, loads = LOADS): Promise<number[]> {
-  const { servers, units, hasFullReplica } = shape;
+/** Runs these clusters beside THREE, and gives for each trial how many times as much they carry. */
+async function measure(others: readonly ClusterShape[]): Promise<number[][]> {
+  const shapes = [THREE, ...others];
   const dataDir = mkdtempSync(join(tmpdir(), 'evenkeel-measure-'));
-  const progress = (text: string): void => console.error(`${servers} servers: ${text}`);
-  const options = { dataDir, progress, signal: new AbortController().signal };
-  const shares = loads.map(({ crossings }) => crossings);
-  const all = await measureBusiest(options, shape, shares).finally(() =>
+  const options = { dataDir, progress: console.error, signal: new AbortController().signal };
+  const all = await measureBusiest(options, shapes, TRIALS).finally(() =>
     rmSync(dataDir, { recursive: true }),
   );
-  return all.map(({ logicUs, booksUs, auditUs }, i) => {
-    const times = [logicUs, booksUs, auditUs];
-    const cells = [servers, units, hasFullReplica ? 'yes' : 'no', loads[i]!.name];
-    console.log(`| ${[...cells, ...times.map((us) => us.toFixed(2))].join(' | ')} |`);
-    return Math.max(...times);
+  return TRIALS.map(({ name, hasFullReplica }, trial) => {
+    const [threeUs, ...othersUs] = shapes.map(({ servers, units }, shape) => {
+      const { logicUs, booksUs, auditUs } = all[trial]![shape]!;
+      const times = [logicUs, booksUs, auditUs];
+      const cells = [servers, units, hasFullReplica ? 'yes' : 'no', name];
+      console.log(`| ${[...cells, ...times.map((us) => us.toFixed(2))].join(' | ')} |`);
+      return Math.max(...times);
+    });
+    return othersUs.map((us) => threeUs! / us);
   });
 }
