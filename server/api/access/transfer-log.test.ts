@@ -1,17 +1,24 @@
 import { expect, it } from 'vitest';
 import { BorrowerCode, borrowerAccountId, TransferCode } from '../../../bank/basics/chart.ts';
 import { u128Words } from '../../../ledger/books/settle-cut.ts';
-import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
+import { RECORD_WORDS, RESULT_WORDS, ResultWord, TransferWord } from '../../../ledger/layout.ts';
+import { TransferStatus } from '../../../ledger/status.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { GatewayDone } from '../../core/gateway/api.ts';
 import type { Caller } from './caller.ts';
 import { withDecisionsLogged } from './transfer-log.ts';
 
-it('books nothing and writes no outcome for a caller without room in the log', async () => {
+function writeOff() {
   const records = new Uint32Array(RECORD_WORDS);
   for (const word of [TransferWord.debitAccountId, TransferWord.creditAccountId])
     records.set(u128Words(borrowerAccountId(7_001, 7n, BorrowerCode.undrawn)), word);
   records[TransferWord.codeAndFlags] = TransferCode.writeOff;
+  return records;
+}
+
+it('books nothing and writes no outcome for a caller without room in the log', async () => {
+  const records = writeOff();
   const asked: string[] = [];
   const writeLine = async (_: string, outcome: string) => {
     asked.push(outcome);
@@ -25,3 +32,33 @@ it('books nothing and writes no outcome for a caller without room in the log', a
   expect(error).toMatchObject({ code: 'access_log_failed' });
   expect(asked).toEqual(['begun']);
 });
+
+it.each(['cancelled', 'unavailable'] as const)(
+  'logs the results that a bundle had before it was %s',
+  async (ending) => {
+    const outcomes: string[] = [];
+    const writeLine = async (_: string, outcome: string) => void outcomes.push(outcome);
+    const caller = { lastRights: ALL_RIGHTS, writeLine } as unknown as Caller;
+    const records = Uint32Array.of(...writeOff(), ...writeOff());
+    const results = new Uint32Array(2 * RESULT_WORDS);
+    const begun = Promise.withResolvers<GatewayDone>();
+    const create = (finish: GatewayDone) => {
+      begun.resolve(finish);
+      return { cancel() {} };
+    };
+    const handle = withDecisionsLogged(
+      caller,
+      records,
+      2,
+      () => {},
+      create,
+      () => results,
+    );
+    const finish = await begun.promise;
+    results[RESULT_WORDS + ResultWord.status] = TransferStatus.created;
+    if (ending === 'cancelled') handle.cancel();
+    else finish(new EvenkeelError(ending, 'no leader'), new Uint32Array(0));
+    await new Promise(setImmediate);
+    expect(outcomes).toEqual(['begun', 'begun', ending, 'created']);
+  },
+);

@@ -13,15 +13,9 @@ import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket, Asker } from '../../core/gateway/admission.ts';
-import type {
-  BundleProgress,
-  GatewayDone,
-  LedgerGateway,
-  RequestHandle,
-} from '../../core/gateway/api.ts';
+import type { BundleProgress, GatewayDone, LedgerGateway } from '../../core/gateway/api.ts';
 import {
   type BundlePart,
-  hasResult,
   isAboutOne,
   pickResults,
   routeOf,
@@ -47,6 +41,17 @@ import {
 } from './limits.ts';
 import { toCallStatus, withTrailer } from './status.ts';
 import { readInput, type StreamInput } from './stream-input.ts';
+import {
+  closeSome,
+  isOpen,
+  isShared,
+  isUnbegun,
+  isUnbooked,
+  isUnderWay,
+  type Pending,
+  type Request,
+  shrinkToOpen,
+} from './submit-pending.ts';
 import { type Report, toReportedStatus } from './unary.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
@@ -56,52 +61,6 @@ const NO_WORDS = new Uint32Array(0);
 const RENEW_EVERY = 16;
 const TAKES_BUNDLES = new Metadata();
 TAKES_BUNDLES.set(BUNDLES_HEADER, BUNDLES_WITH_NOTES);
-
-/** A message was read at this time. Its transfers have these traces, from the number `first` on. */
-interface Arrival {
-  readonly ms: number;
-  readonly first: number;
-  readonly traceparents: readonly string[];
-}
-
-/**
- * What gets one answer: a message, which has one number however many transfers it has, or a part of
- * a client's bundle.
- */
-interface Pending extends BundlePart {
-  /** These three shrink when some transfers of a part end before the rest. `records` keeps all. */
-  count: number;
-  numbers: readonly number[];
-  bytes: number;
-  readonly arrival: Arrival;
-  /** It has taken this many bytes on the wire. */
-  readonly cost: number;
-  readonly balances: boolean;
-  readonly anyOrder: boolean;
-  request: Request | null;
-  /**
-   * A shared request has left it without a result. It may have reached the books, so it is sent again
-   * through this gateway, whatever has become of the caller's rights.
-   */
-  begunBy: LedgerGateway | null;
-  response: Buffer | null;
-  error: unknown;
-}
-
-/** One request to the gateway. If it has several members, each is a message of one transfer. */
-interface Request {
-  members: Pending[];
-  readonly cost: number;
-  /** It has begun with these numbers. Those at the indexes in `open` have not ended. */
-  numbers: readonly number[];
-  open: readonly number[];
-  /** The results so far of a shared request. */
-  results: Uint32Array;
-  place: AdmissionTicket | null;
-  /** This is set while the request is under way. */
-  handle: RequestHandle | null;
-  begunMs: number | null;
-}
 
 export interface SubmitDeps {
   readonly lookups: Lookups;
@@ -436,10 +395,7 @@ export class SubmitStream {
   #takeOut(request: Request, events: readonly number[], words: Uint32Array): Pending[] {
     const { members, numbers } = request;
     const stride = words.length / numbers.length;
-    const [finished, unfinished]: [number[], number[]] = [[], []];
-    for (const i of events)
-      (stride > 0 && hasResult(words, numbers.length, i) ? finished : unfinished).push(i);
-    request.open = without(request.open, events);
+    const { finished, unfinished } = closeSome(request, events, words);
     if (members.length === 1) return this.#split(request, finished, unfinished, words);
     for (const i of finished)
       this.#settle(members[i]!, null, words.subarray(i * stride, (i + 1) * stride));
@@ -465,11 +421,7 @@ export class SubmitStream {
       const own = { records, count: some.length, numbers: some.map((i) => numbers[i]!) };
       return this.#add(own, part, Math.ceil((cost * some.length) / numbers.length));
     };
-    const bytesLeft = Math.floor((part.records.byteLength * open.length) / numbers.length);
-    this.#recordBytes -= part.bytes - bytesLeft;
-    part.bytes = bytesLeft;
-    part.count = open.length;
-    part.numbers = open.map((i) => numbers[i]!);
+    this.#recordBytes -= shrinkToOpen(part, request);
     if (open.length === 0) this.#waiting.delete(part);
     if (finished.length > 0) {
       const piece = pieceOf(finished, null);
@@ -629,40 +581,4 @@ export class SubmitStream {
       this.#input.resume();
     }
   };
-}
-
-/** True if the request holds transfers that have nothing to do with each other. */
-function isShared({ numbers }: Request): boolean {
-  return numbers.length > 1;
-}
-
-/** Both lists ascend, and the first holds all of the second. */
-function without(all: readonly number[], some: readonly number[]): number[] {
-  const rest: number[] = [];
-  for (let i = 0; i < all.length; i += 1) if (all[i] !== some[i - rest.length]) rest.push(all[i]!);
-  return rest;
-}
-
-function isOpen({ response, error }: Pending): boolean {
-  return response === null && error === null;
-}
-
-function isUnderWay({ request, begunBy, response, error }: Pending): boolean {
-  const hasBegun = begunBy !== null || (request !== null && request.handle !== null);
-  return hasBegun && response === null && error === null;
-}
-
-/** True if the message has not reached the books. */
-function isUnbegun(pending: Pending): boolean {
-  const { response, error, begunBy } = pending;
-  if (begunBy !== null) return false;
-  return isRefusal(error) || (response === null && error === null && !isUnderWay(pending));
-}
-
-/** True also for a message that the gateway has refused for its content. */
-function isUnbooked(pending: Pending): boolean {
-  const { error, begunBy } = pending;
-  return (
-    isUnbegun(pending) || (begunBy === null && error instanceof EvenkeelError && isAboutOne(error))
-  );
 }
