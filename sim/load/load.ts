@@ -1,5 +1,6 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { Rhythm } from '../../proto/flow/rhythm.ts';
+import { slotOwners } from '../../server/core/topology.ts';
 import { isAboutCities, type Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import { cityOf as cityOfZone, ZONES } from '../world/topologies.ts';
@@ -154,6 +155,7 @@ class Load implements RunningLoad {
         retryWindowMs: load.patienceMs ?? RETRY_WINDOW_MS,
         balances: load.balances ?? 0,
         batchMs: load.batchMs ?? 1,
+        bundleSlots: load.bundles === true ? slotOwners(plan.units, plan.spareUnits) : null,
         addresses,
         reached: (server) => {
           if (server === this.#successor?.server) this.#turn(client);

@@ -5,6 +5,7 @@ import { Pace } from '../../proto/flow/pace.ts';
 import type { Rhythm } from '../../proto/flow/rhythm.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
+import { hasResult, isAboutOne, routeOf } from '../../server/core/gateway/bundle.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { Random } from '../world/random.ts';
 import type { World } from '../world/world.ts';
@@ -46,6 +47,8 @@ export interface ClientOptions {
    * soon as it is due.
    */
   readonly batchMs: number;
+  /** If that request is a bundle, the server splits it by this map of slots. */
+  readonly bundleSlots: Uint16Array | null;
   /** The nearest server comes first. After a promotion the successor replaces all others here. */
   readonly addresses: readonly ServerId[];
   /** The client has found a process at this address. */
@@ -268,23 +271,49 @@ export class Stream {
   }
 
   #submit(gateway: Gateway, connection: Connection, batch: readonly Sent[]): void {
-    const { balances, batchMs, random, notes } = this.#options;
-    for (const request of batchMs > 1 ? this.#byPast(batch) : batch.map((sent) => [sent])) {
-      const wantsBalances = balances > 0 && random.chance(balances);
-      const records = notes.request(request.map(({ row }) => row));
-      const count = request.length;
-      request[0]!.handle = gateway.createTransfers(
-        records,
-        count,
-        wantsBalances,
-        (error, words) => {
-          const stride = words.length / count;
-          request.forEach((sent, i) => {
-            this.#answered(connection, sent, error, words.subarray(i * stride, (i + 1) * stride));
-          });
-        },
-      );
+    const { balances, batchMs, bundleSlots, random, wire } = this.#options;
+    const wantsBalances = (): boolean => balances > 0 && random.chance(balances);
+    if (bundleSlots === null) {
+      for (const request of batchMs > 1 ? this.#byPast(batch) : batch.map((sent) => [sent]))
+        this.#request(gateway, connection, request, wantsBalances());
+      return;
     }
+    const hasBalances = wantsBalances();
+    const byPairs = hasBalances || gateway.bundlesByDebitUnit !== true;
+    const route = ({ row }: Sent): number =>
+      routeOf(wire.records(row), 0, bundleSlots, byPairs) ?? -1 - row;
+    for (const part of Map.groupBy(batch, route).values())
+      this.#request(gateway, connection, part, hasBalances);
+  }
+
+  /** What a bundle leaves without a result goes again alone, as in server/api/services/submit.ts. */
+  #request(gateway: Gateway, connection: Connection, all: Sent[], balances: boolean): void {
+    const count = all.length;
+    const isBundle = this.#options.bundleSlots !== null && count > 1;
+    const open = new Set(all.keys());
+    const end = (
+      some: readonly number[],
+      error: EvenkeelError | null,
+      words: Uint32Array,
+    ): void => {
+      const stride = words.length / count;
+      for (const i of some) {
+        if (!open.delete(i)) throw new Error('a transfer of a bundle has ended twice');
+        const isLeft =
+          isBundle && (error === null ? !hasResult(words, count, i) : isAboutOne(error));
+        if (isLeft) this.#hand(connection, [all[i]!]);
+        else
+          this.#answered(connection, all[i]!, error, words.subarray(i * stride, (i + 1) * stride));
+      }
+    };
+    const handle = gateway.createTransfers(
+      this.#options.notes.request(all.map(({ row }) => row)),
+      count,
+      balances,
+      (error, words) => end([...open], error, words),
+      isBundle ? (some, words) => end(some, null, words) : undefined,
+    );
+    for (const sent of isBundle ? all : all.slice(0, 1)) sent.handle = handle;
   }
 
   /** Imports come in requests of their own, for the ledger refuses them beside other transfers. */

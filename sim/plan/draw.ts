@@ -360,5 +360,6 @@ function drawMore(random: Random): Partial<LoadPlan> {
     readBacks: random.chance(0.5) ? 0.3 : 0,
     imports: random.chance(0.2) ? 0.4 : 0,
     ...(batchMs !== null && { batchMs }),
+    ...(batchMs === null && random.chance(0.25) && { batchMs: 100, bundles: true }),
   };
 }

@@ -54,6 +54,7 @@ const loadPlan = z.strictObject({
   nobodys: SHARE.optional(),
   readBacks: SHARE.optional(),
   batchMs: z.int().min(1).max(1_000).optional(),
+  bundles: z.boolean().optional(),
   imports: SHARE.optional(),
   spareRests: SHARE.optional(),
   notes: SHARE.optional(),

@@ -91,6 +91,8 @@ export interface LoadPlan {
    * goes alone, at once.
    */
   readonly batchMs?: number;
+  /** Such a request is a bundle, whose transfers are booked and answered apart. */
+  readonly bundles?: boolean;
   /** Transfers of the past are brought in during this share of the run, before all others. */
   readonly imports?: number;
   /** The accounts that were chosen for spare units rest during this share of the run. */

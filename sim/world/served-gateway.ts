@@ -1,6 +1,7 @@
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { AdmissionTicket } from '../../server/core/gateway/admission.ts';
 import type {
+  BundleProgress,
   CrossingsQuery,
   Done,
   ErasureDone,
@@ -65,6 +66,10 @@ export class ServedGateway implements Gateway {
     return this.#gateway.hasRoom;
   }
 
+  get bundlesByDebitUnit(): boolean {
+    return this.#gateway.bundlesByDebitUnit === true;
+  }
+
   onRoom(callback: () => void): void {
     this.#gateway.onRoom(callback);
   }
@@ -84,9 +89,12 @@ export class ServedGateway implements Gateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
+    bundle?: BundleProgress,
   ): RequestHandle {
+    const progress: BundleProgress | undefined =
+      bundle && ((ended, results) => this.#options.leave(() => bundle(ended, results)));
     return this.#write(records, count, done, (finish) =>
-      this.#gateway.createTransfers(records, count, balances, finish),
+      this.#gateway.createTransfers(records, count, balances, finish, progress),
     );
   }
 
@@ -215,6 +223,7 @@ export class ServedGateway implements Gateway {
     else reader.come(read);
     return {
       cancel: () => {
+        if (cancelled) return;
         cancelled = true;
         handle?.cancel();
         place?.leave(false);
