@@ -51,6 +51,11 @@ function writeBody(plain: Uint32Array, starts: number[], masks: Int32Array, pack
   let from = ENTRY_HEADER_WORDS;
   let to = BODY_AT;
   for (let i = 0; i < starts.length; i += 1) {
+    if (starts[i]! - from > RECORD_WORDS) {
+      packed.set(plain.subarray(from, starts[i]), to);
+      to += starts[i]! - from;
+      from = starts[i]!;
+    }
     while (from < starts[i]!) packed[to++] = plain[from++]!;
     packed[to++] = masks[i]!;
     for (let mask = masks[i]!; mask !== 0; mask &= mask - 1) {
@@ -92,14 +97,17 @@ function unpackBody(packed: Uint32Array, plain: Uint32Array): void {
     for (let i = 0, start = to + first; i < count; i += 1, start += stride) {
       while (to < start) plain[to++] = packed[from++]!;
       if (before < 0) copyRecord(NO_RECORD, 0, plain, start);
-      else copyRecord(plain, before, plain, start);
+      else plain.copyWithin(start, before, before + RECORD_WORDS);
       for (let mask = packed[from++]! | 0; mask !== 0; mask &= mask - 1) {
         plain[start + lowestBit(mask)] = packed[from++]!;
       }
       before = start;
       to += RECORD_WORDS;
     }
-    while (to < end) plain[to++] = packed[from++]!;
+    // Notes and the items of a Complete are not packed.
+    if (to < end) plain.set(packed.subarray(from, from + end - to), to);
+    from += end - to;
+    to = end;
   }
   if (from !== packed.length) misfit();
 }
