@@ -12,6 +12,7 @@
 import type { Database } from 'better-sqlite3';
 import { WORD_BYTES } from '../../../ledger/layout.ts';
 import { NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
+import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { concat } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/damage.ts';
@@ -41,26 +42,44 @@ export function partOf(sequence: number): number {
 export function computePart(database: Database, number: number): Part {
   const first = number * PART_SEQUENCES;
   const notes = readNotes(database, first - 1, first + PLACE_BITS, PART_SEQUENCES);
-  const entries = new Uint32Array(PART_SEQUENCES);
-  let count = 0;
-  let [earliest, latest] = [0, 0];
-  for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
-    entries[count++] = entryOf(notes, at);
-    if (isEarlier(notes, at, earliest)) earliest = at;
-    if (isEarlier(notes, latest, at)) latest = at;
+  const builder = new PartBuilder();
+  for (let at = 0; at < notes.length; at = noteEnd(notes, at)) builder.add(notes, at);
+  return builder.finish();
+}
+
+/** Takes all notes of a part in order, and gives its index. */
+export class PartBuilder {
+  /** The last note has this sequence. */
+  sequence = 0;
+  readonly #entries = new Uint32Array(PART_SEQUENCES);
+  #count = 0;
+  readonly #earliest = Uint32Array.of(0xffff_ffff, 0xffff_ffff);
+  readonly #latest = new Uint32Array(2);
+
+  add(notes: Uint32Array, at: number): void {
+    this.sequence = sequenceOfNote(notes, at);
+    this.#entries[this.#count++] = entryOf(notes, at);
+    const time = at + NoteWord.timestamp;
+    if (isEarlier(notes, time, this.#earliest, 0)) copyWords(notes, time, this.#earliest, 0, 2);
+    if (isEarlier(this.#latest, 0, notes, time)) copyWords(notes, time, this.#latest, 0, 2);
   }
-  const timeOf = (at: number) =>
-    u64Of(notes[at + NoteWord.timestamp]!, notes[at + NoteWord.timestamp + 1]!);
-  return {
-    firstTimestamp: timeOf(earliest),
-    lastTimestamp: timeOf(latest),
-    entries: entries.subarray(0, count).sort(),
-  };
+
+  finish(): Part {
+    return {
+      firstTimestamp: u64Of(this.#earliest[0]!, this.#earliest[1]!),
+      lastTimestamp: u64Of(this.#latest[0]!, this.#latest[1]!),
+      entries: this.#entries.subarray(0, this.#count).sort(),
+    };
+  }
 }
 
 /** Appends the index of a part that gets no more notes. */
-export function addPart(database: Database, number: number): void {
-  const { firstTimestamp, lastTimestamp, entries } = computePart(database, number);
+export function addPart(
+  database: Database,
+  number: number,
+  part: Part = computePart(database, number),
+): void {
+  const { firstTimestamp, lastTimestamp, entries } = part;
   tableOf(database, 'note_part').insert(number, firstTimestamp, lastTimestamp, fencesOf(entries));
   putPieces(database, number, entries);
 }
@@ -146,8 +165,7 @@ function hashOf(reference: Uint8Array): number {
   return (crc32OfBytes(reference) & ~PLACE_BITS) >>> 0;
 }
 
-function isEarlier(notes: Uint32Array, a: number, b: number): boolean {
-  const { timestamp } = NoteWord;
-  const high = notes[a + timestamp + 1]! - notes[b + timestamp + 1]!;
-  return high < 0 || (high === 0 && notes[a + timestamp]! < notes[b + timestamp]!);
+function isEarlier(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
+  const high = a[aAt + 1]! - b[bAt + 1]!;
+  return high < 0 || (high === 0 && a[aAt]! < b[bAt]!);
 }

@@ -9,7 +9,7 @@ import { tableOf } from '../file/checksums/tables.ts';
 import { PAGE_BYTES } from '../file/connection.ts';
 import { TRAILER_WORDS } from '../file/note-tables.ts';
 import { NoteBlock, shareWindow, storedWords } from './block.ts';
-import { addPart, partOf, removeEntries } from './references.ts';
+import { addPart, type Part, PartBuilder, partOf, removeEntries } from './references.ts';
 import { lastSequence, NoteFinder } from './rows.ts';
 
 const INSERT = 'INSERT OR FAIL INTO note_row VALUES (?, ?, ?)';
@@ -30,6 +30,8 @@ export class NoteWriter {
    * wastes space, until a block begins a page where the guess expects it to.
    */
   #freeWords = 0;
+  /** The index of the newest part so far. Without it that part is read back when it is complete. */
+  #newest: PartBuilder | null = null;
 
   constructor(database: Database) {
     this.#database = database;
@@ -49,11 +51,17 @@ export class NoteWriter {
       (notes[at + NoteWord.form] === NoteForm.erasure ? erasures : added).push(at);
     }
     let last = lastSequence(database);
-    const complete: number[] = [];
+    // A transaction was rolled back.
+    if (this.#newest?.sequence !== last) this.#newest = null;
+    const complete = new Map<number, Part | undefined>();
     for (const at of added) {
       const sequence = sequenceOfNote(notes, at);
       if (sequence <= last) throw new Error(`the note of event ${sequence} comes twice or late`);
-      if (last > 0 && partOf(sequence) > partOf(last)) complete.push(partOf(last));
+      if (last > 0 && partOf(sequence) > partOf(last)) {
+        complete.set(partOf(last), this.#newest?.finish());
+        this.#newest = new PartBuilder();
+      }
+      this.#newest?.add(notes, at);
       last = sequence;
     }
     for (let from = 0; from < added.length; ) {
@@ -62,10 +70,16 @@ export class NoteWriter {
       insertBlock(database, block, block.encode());
       from += block.places.length;
     }
-    for (const part of complete) addPart(database, part);
+    for (const [number, part] of complete) addPart(database, number, part);
     for (const [part, sequences] of Map.groupBy(this.#erase(notes, erasures), partOf)) {
       if (part < partOf(last)) removeEntries(database, part, sequences);
+      else this.#newest = null;
     }
+  }
+
+  /** Call this before notes are deleted. */
+  forgetIndex(): void {
+    this.#newest = null;
   }
 
   /** Makes a block of as many notes as may share one, from `places[from]` on. */

@@ -51,3 +51,16 @@ test('a content must fit its hash, and may be missing only after an erasure', ()
   );
   expect(differenceIn(booksWith([head, erasureOf(head)]).file)).toBe(null);
 });
+
+test('an index that is built over several commits is that of the stored notes', () => {
+  const books = new MadeBooks(0);
+  const length = PART_SEQUENCES / 2;
+  for (let round = 0; round < 7; round += 1) {
+    const ids = Array.from({ length }, (_, i) => round * length + i);
+    const notes = ids.map((id) => madeNote(id, BigInt(id ^ 0x70), `R${id}`));
+    // The third part is still open when one of its notes is erased.
+    if (round === 4) notes.push(erasureOf(notes[9]!));
+    books.writer.commit(books.maker.next({ notes }));
+  }
+  books.expectSound();
+});

@@ -121,6 +121,7 @@ export class BooksWriter {
       this.#pruning = { file, steps: pruneSteps(database, file, base, this.#sizes) };
     }
     const { steps } = this.#pruning;
+    this.#notes.forgetIndex();
     const isDone = this.#transaction(() => steps.next().done === true);
     if (isDone) this.#endPruning();
     return isDone;
