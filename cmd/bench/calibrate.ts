@@ -11,7 +11,7 @@ import { preset } from './preset.ts';
 export const calibration = preset({
   name: 'calibrate',
   flags: {
-    seconds: whole('--seconds', 'how long each of the 12 loads lasts', 5, [1, 600]),
+    seconds: whole('--seconds', 'how long each of the 16 loads lasts', 5, [1, 600]),
     data: FOLDER.data,
     out: flag(
       '--out <file>',
