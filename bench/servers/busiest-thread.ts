@@ -76,7 +76,11 @@ export function measureBusiest(
     const times: Busiest[][] = [];
     for (const { crossings, hasFullReplica } of trials) {
       options.progress(`load ${times.length + 1} of ${trials.length}`);
-      for (const running of all) await placeUnits(running, hasFullReplica);
+      if (hasFullReplica !== (trials[times.length - 1]?.hasFullReplica ?? false)) {
+        for (const running of all) await placeUnits(running, hasFullReplica);
+        // New replicas still build their audit logs, which must not be charged to the next load.
+        await loadTogether(all, crossings, IN_FLIGHT * BATCH_MAX);
+      }
       times.push(await loadTogether(all, crossings, TRANSFERS));
     }
     return times;
