@@ -301,6 +301,7 @@ export class Stream {
         if (!open.delete(i)) throw new Error('a transfer of a bundle has ended twice');
         const isLeft =
           isBundle && (error === null ? !hasResult(words, count, i) : isAboutOne(error));
+        if (isLeft && error === null) this.#mayBeDone.add(all[i]!.row);
         if (isLeft) this.#hand(connection, [all[i]!]);
         else
           this.#answered(connection, all[i]!, error, words.subarray(i * stride, (i + 1) * stride));

@@ -90,6 +90,11 @@ function withSpareUnits(plan: Plan): Plan {
   return { ...plan, spareUnits, load: { ...plan.load, spareRests: random.pick([0.5, 0.9]) } };
 }
 
+export function withoutBundles(plan: Plan): Plan {
+  const { bundles, batchMs: _, ...load } = plan.load;
+  return bundles === true ? { ...plan, load } : plan;
+}
+
 export function withoutSpareUnits(plan: Plan): Plan {
   const { spareUnits: _, ...even } = plan;
   return even;

@@ -67,6 +67,7 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
     plan.units === 2 && !plan.spareUnits ? { ...withLoad(plan, { crossings: 0 }), units: 1 } : null,
   ({ cores, ...plan }) => (cores === undefined ? null : plan),
   ({ load: { surge, ...load }, ...plan }) => (surge === undefined ? null : { ...plan, load }),
+  ({ load: { bundles, ...load }, ...plan }) => (bundles === undefined ? null : { ...plan, load }),
   ({ load: { batchMs, ...load }, ...plan }) => (batchMs === undefined ? null : { ...plan, load }),
   (plan) => (plan.load.shape === 'steady' ? null : withLoad(plan, { shape: 'steady' })),
   (plan) => (plan.load.popularity === 'uniform' ? null : withLoad(plan, { popularity: 'uniform' })),

@@ -4,6 +4,7 @@ import {
   drawPlan,
   SMALL_PLANS,
   type SmallPlans,
+  withoutBundles,
   withoutHorizons,
   withoutNotes,
   withoutSpareUnits,
@@ -38,7 +39,7 @@ for (const run of runs) {
 
 /** Returns what the run's first check saw, or null. */
 function hunt({ seed, calm, plans, notes }: HuntRun): Caught | null {
-  const drawn = plans === null ? drawPlan(seed) : SMALL_PLANS[plans](seed);
+  const drawn = plans === null ? withoutBundles(drawPlan(seed)) : SMALL_PLANS[plans](seed);
   if (notes && drawn.load.notes === undefined) return null;
   const noted = notes ? drawn : withoutNotes(drawn);
   const plan = withoutSpareUnits(plans === 'horizons' ? noted : withoutHorizons(noted));
