@@ -31,6 +31,9 @@ final class Batcher {
    */
   private static final int LARGE = 16;
 
+  /** A busy executor holds the next batch up for this long at most. */
+  private static final long HANDING_OUT_MS_MAX = 2;
+
   /** Beyond this many, as while a unit is down, the rest of the oldest goes with the next. */
   private static final int OPEN_MAX = 256;
 
@@ -143,6 +146,7 @@ final class Batcher {
       } else {
         // The callers get their results first, so that their next transfers share a batch.
         servers.runForUser(() -> servers.loop.execute(this::makeRoom));
+        servers.after(HANDING_OUT_MS_MAX, this::makeRoom);
       }
     }
 
