@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { EvenkeelClient, Topology } from '../../client/index.ts';
 import { areLevel, Views } from '../../live/checks/views.ts';
-import { loneClientsOf } from '../../live/cluster/clients.ts';
+import { connect, loneClientsOf } from '../../live/cluster/clients.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
@@ -28,6 +28,8 @@ export interface Trial {
   readonly crossings: number | null;
   /** One server holds every unit. With three servers all do. */
   readonly hasFullReplica: boolean;
+  /** Each zone of the first city has one client, with its servers in this form. Else each server has. */
+  readonly addresses?: 'list' | 'group';
 }
 
 interface Running extends ClusterShape {
@@ -74,14 +76,15 @@ export function measureBusiest(
     options.progress('warming up');
     await loadTogether(all, null, WARM_UP_TRANSFERS);
     const times: Busiest[][] = [];
-    for (const { crossings, hasFullReplica } of trials) {
+    for (const { crossings, hasFullReplica, addresses } of trials) {
       options.progress(`load ${times.length + 1} of ${trials.length}`);
       if (hasFullReplica !== (trials[times.length - 1]?.hasFullReplica ?? false)) {
         for (const running of all) await placeUnits(running, hasFullReplica);
         // New replicas still build their audit logs, which must not be charged to the next load.
         await loadTogether(all, crossings, IN_FLIGHT * BATCH_MAX);
       }
-      times.push(await loadTogether(all, crossings, TRANSFERS));
+      const callers = addresses ? all.map((one) => withZoneClients(one, addresses)) : all;
+      times.push(await loadTogether(callers, crossings, TRANSFERS));
     }
     return times;
   });
@@ -112,6 +115,15 @@ function onClusters<T>(
     await openLoad(clients, { accounts: ACCOUNTS });
     return onClusters(options, others, (rest) => work([running, ...rest]));
   });
+}
+
+function withZoneClients(running: Running, form: Trial['addresses']): Running {
+  const { cluster } = running;
+  const lists = ZONES.slice(0, 2).map(({ name }) => {
+    const own = cluster.servers.filter(({ plan }) => plan.zone === name).map((one) => one.address);
+    return form === 'group' ? [own] : own;
+  });
+  return { ...running, clients: connect(cluster, lists, PATIENT) };
 }
 
 async function placeUnits(

@@ -1,4 +1,5 @@
 import { type ClientEvent, type ClientOptions, EvenkeelClient } from '../../client/index.ts';
+import type { GroupedOptions } from '../../client/options.ts';
 import type { LocalCluster } from './local-cluster.ts';
 
 type Settings = Omit<ClientOptions, 'addresses'>;
@@ -31,9 +32,10 @@ export function loneClientsOf(cluster: LocalCluster, settings: Settings = {}): E
   return connect(cluster, lists, settings);
 }
 
-function connect(
+/** Connects a client to each list of addresses. The clients close when the cluster stops. */
+export function connect(
   cluster: LocalCluster,
-  lists: readonly (readonly string[])[],
+  lists: readonly GroupedOptions['addresses'][],
   settings: Settings,
 ): EvenkeelClient[] {
   const clients = lists.map((addresses) => new EvenkeelClient({ ...settings, addresses }));
