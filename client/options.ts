@@ -136,7 +136,7 @@ export type CheckedOptions = Pick<ClientOptions, 'tls' | 'token' | 'clusterId' |
   >]-?: NonNullable<GroupedOptions[Name]>;
 };
 
-type GroupedOptions = ClientOptions<string | readonly string[]>;
+export type GroupedOptions = ClientOptions<string | readonly string[]>;
 
 /**
  * Adds the defaults. Throws `invalid_argument` for options that would fail only later, when nobody
