@@ -306,6 +306,23 @@ export interface Topology {
   readonly timeMs?: number;
   /** This is a server for tests, whose clock may jump forward at any moment. */
   readonly movableClock?: boolean;
+  /** The answering server's settings in `consensus`. Absent from releases up to 0.4.0. */
+  readonly timing?:
+    | {
+        readonly tickMs: number;
+        readonly heartbeatMs: number;
+        readonly voteRefusalMs: number;
+        readonly stallMs: number;
+        readonly shrinkAfterMs: number;
+        /** The ends of `candidacyCityMs` and `candidacyRemoteMs`. */
+        readonly cityMinMs: number;
+        readonly cityMaxMs: number;
+        readonly remoteMinMs: number;
+        readonly remoteMaxMs: number;
+        /** The last round trip of a heartbeat to each peer that took at most 200 ms. */
+        readonly roundTrips: readonly { readonly serverId: number; readonly ms: number }[];
+      }
+    | undefined;
   /** The answering server's audit logs that are lagging or have failed. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
   /** The horizon, and this server's progress. Absent from older releases. */

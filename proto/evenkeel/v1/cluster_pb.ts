@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/cluster.proto.
  */
 export const file_evenkeel_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSJiCg5BcmNoaXZlUmVxdWVzdBIPCgdob3Jpem9uGAEgASgJEhUKDWlnbm9yZWRfZmVlZHMYAiADKAkSDwoHZHJ5X3J1bhgDIAEoCBIXCg9pZ25vcmVkX2xlZGdlcnMYBCADKA0iEQoPQXJjaGl2ZVJlc3BvbnNlIjsKEVJlcG9ydEZlZWRSZXF1ZXN0EgwKBG5hbWUYASABKAkSGAoQYmVmb3JlX3RpbWVzdGFtcBgCIAEoBiIUChJSZXBvcnRGZWVkUmVzcG9uc2UiFAoSR2V0VG9wb2xvZ3lSZXF1ZXN0IpoIChNHZXRUb3BvbG9neVJlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSGAoQcHJvdG9jb2xfdmVyc2lvbhgCIAEoDRIRCglzZXJ2ZXJfaWQYAyABKA0SDAoEem9uZRgEIAEoCRIgCgV6b25lcxgFIAMoCzIRLmV2ZW5rZWVsLnYxLlpvbmUSJAoHc2VydmVycxgGIAMoCzITLmV2ZW5rZWVsLnYxLlNlcnZlchIoCgdsZWRnZXJzGAcgAygLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbxIgCgV1bml0cxgIIAMoCzIRLmV2ZW5rZWVsLnYxLlVuaXQSIQoZcmVnaXN0cnlfbGVhZGVyX3NlcnZlcl9pZBgJIAEoDRIPCgdhaWxtZW50GAogASgJEhYKDmNsb2NrX2Vycm9yX21zGAsgASgSEi8KDXJlZnVzZWRfcGVlcnMYDCADKAsyGC5ldmVua2VlbC52MS5SZWZ1c2VkUGVlchIpCgpyZWNvdmVyaWVzGA0gAygLMhUuZXZlbmtlZWwudjEuUmVjb3ZlcnkSFAoMcnVsZV92ZXJzaW9uGA4gASgNEjEKDmF1ZGl0X3Ryb3VibGVzGA8gAygLMhkuZXZlbmtlZWwudjEuQXVkaXRUcm91YmxlEiUKB3Byb2dyYW0YECABKAsyFC5ldmVua2VlbC52MS5Qcm9ncmFtEh0KA3RscxgRIAEoCzIQLmV2ZW5rZWVsLnYxLlRscxIpCgZhY2Nlc3MYEiABKAsyGS5ldmVua2VlbC52MS5BY2Nlc3NTdGF0dXMSJwoIc3Vydml2ZXMYEyABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxIOCgZjb3BpZXMYFCABKA0SDwoHa2VlcGVycxgVIAMoDRISCgpyb29tX2J5dGVzGBYgASgEEisKB2FyYml0ZXIYGyABKAsyGi5ldmVua2VlbC52MS5BcmJpdGVyU3RhdHVzEiEKBXVzYWdlGBcgASgLMhIuZXZlbmtlZWwudjEuVXNhZ2USKQoHY29uc29sZRgYIAEoCzIYLmV2ZW5rZWVsLnYxLkNvbnNvbGVJbmZvEiMKBnJvc3RlchgZIAEoCzITLmV2ZW5rZWVsLnYxLlJvc3RlchIpCglwcm9tb3Rpb24YGiABKAsyFi5ldmVua2VlbC52MS5Qcm9tb3Rpb24SJwoIZm9yZWNhc3QYKCABKAsyFS5ldmVua2VlbC52MS5Gb3JlY2FzdBIrCgdhcmNoaXZlGCkgASgLMhouZXZlbmtlZWwudjEuQXJjaGl2ZVN0YXR1cxIXCg9jbHVzdGVyX3ZlcnNpb24YKiABKA0SDwoHdGltZV9tcxgrIAEoBBIVCg1tb3ZhYmxlX2Nsb2NrGCwgASgIIrYBCg1BcmNoaXZlU3RhdHVzEhQKDG1pbmltdW1fZGF5cxgBIAEoARINCgVlcG9jaBgCIAEoDRIPCgd0aW1lX21zGAMgASgEEhgKEGFkb3B0ZWRfdW5pdF9pZHMYBCADKA0SGQoRZGVsZXRpbmdfdW5pdF9pZHMYBSADKA0SEAoIcHJvYmxlbXMYBiADKAkSEQoJYmFzZV9oYXNoGAcgASgJEhUKDWhhc19hdWRpdF9sb2cYCCABKAgijAIKCEZvcmVjYXN0EhMKC21lYXN1cmVkX21zGAEgASgBEhEKCWRpc2tfZGF5cxgCIAEoARIXCg9kaXNrX3Jvb21fYnl0ZXMYAyABKAESGgoSZGlza19ieXRlc19wZXJfZGF5GAQgASgBEhMKC21lbW9yeV9kYXlzGAUgASgBEhQKDG1lbW9yeV9ieXRlcxgGIAEoARIQCghhY2NvdW50cxgHIAEoARIUCgxhY2NvdW50c19tYXgYCCABKAESFQoNcmVwbGljYV9ieXRlcxgJIAEoARIXCg9yZXBsaWNhX3NlY29uZHMYCiABKAESIAoYaXNfcmVwbGljYV9yYXRlX21lYXN1cmVkGAsgASgIInAKCVByb21vdGlvbhIWCg5mYXJfc2VydmVyX2lkcxgBIAMoDRINCgVzdGF0ZRgCIAEoCRIPCgdsb3NzX21zGAMgASgSEisKB2Zvcm1lcnMYBCADKAsyGi5ldmVua2VlbC52MS5Gb3JtZXJDbHVzdGVyImMKDUZvcm1lckNsdXN0ZXISEgoKY2x1c3Rlcl9pZBgBIAEoCRITCgtyZXNlbmRfZnJvbRgCIAEoCRITCgtpc19sb3NzbGVzcxgDIAEoCBIUCgxrZXB0X3Rocm91Z2gYBCADKAkiOAoGUm9zdGVyEhIKCmNlcnRfbmFtZXMYASADKAkSGgoScmVtb3ZlZF9zZXJ2ZXJfaWRzGAIgAygNIh4KC0NvbnNvbGVJbmZvEg8KB2FkZHJlc3MYASABKAkiXAoFVXNhZ2USDgoGY3B1X3VzGAEgASgEEg0KBWNvcmVzGAIgASgNEhIKCmRpc2tfYnl0ZXMYAyABKAQSDAoEcm93cxgEIAEoBBISCgprZXB0X2J5dGVzGAUgASgEIkkKCVBsYWNlbWVudBIPCgdzZXJ2ZXJzGAEgAygNEg0KBXpvbmVzGAIgAygJEg4KBmJlZm9yZRgDIAMoDRIMCgRnb2FsGAQgAygNIkMKDkFkZFpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkSDAoEY2l0eRgCIAEoCRIVCg1sZWFkZXJfd2VpZ2h0GAMgASgNIhEKD0FkZFpvbmVSZXNwb25zZSJoCg5TZXRab25lUmVxdWVzdBIMCgR6b25lGAEgASgJEg4KBGNpdHkYAiABKAlIABIXCg1sZWFkZXJfd2VpZ2h0GAMgASgNSAFCCgoIbmV3X2NpdHlCEwoRbmV3X2xlYWRlcl93ZWlnaHQiEQoPU2V0Wm9uZVJlc3BvbnNlIiEKEVJlbW92ZVpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiFAoSUmVtb3ZlWm9uZVJlc3BvbnNlIlAKD01vdmVVbml0UmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEhYKDmZyb21fc2VydmVyX2lkGAIgASgNEhQKDHRvX3NlcnZlcl9pZBgDIAEoDSI5ChBNb3ZlVW5pdFJlc3BvbnNlEiUKBHBsYW4YASABKAsyFy5ldmVua2VlbC52MS5MYXlvdXRQbGFuIjIKEFBsYWNlVW5pdFJlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRINCgV6b25lcxgCIAMoCSI6ChFQbGFjZVVuaXRSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiI0ChNCYWxhbmNlVW5pdHNSZXF1ZXN0Eg0KBWFwcGx5GAEgASgIEg4KBmNvcGllcxgCIAEoDSI9ChRCYWxhbmNlVW5pdHNSZXNwb25zZRIlCgRwbGFuGAEgASgLMhcuZXZlbmtlZWwudjEuTGF5b3V0UGxhbiI1ChFTZXRLZWVwZXJzUmVxdWVzdBISCgpzZXJ2ZXJfaWRzGAEgAygNEgwKBG5vbmUYAiABKAgiFAoSU2V0S2VlcGVyc1Jlc3BvbnNlIkoKDlN1cnZpdmVSZXF1ZXN0EicKCHN1cnZpdmVzGAEgASgOMhUuZXZlbmtlZWwudjEuU3Vydml2ZXMSDwoHYXJiaXRlchgCIAEoCSIRCg9TdXJ2aXZlUmVzcG9uc2UiNgoSUmVsYXlFdmVudHNSZXF1ZXN0Eg8KB3JlcXVlc3QYASABKAwSDwoHbGVkZ2VycxgCIAMoDSInChNSZWxheUV2ZW50c1Jlc3BvbnNlEhAKCHJlc3BvbnNlGAEgASgMIjQKE1Byb2JlQXJiaXRlclJlcXVlc3QSCwoDdXJsGAEgASgJEhAKCHByb2JlX2lkGAIgASgJIjUKFFByb2JlQXJiaXRlclJlc3BvbnNlEgwKBHdpbnMYASADKA0SDwoHcHJvYmxlbRgCIAEoCSKYAQoNQXJiaXRlclN0YXR1cxILCgN1cmwYASABKAkSDAoEY2l0eRgCIAEoCRITCgtpc19jaGFuZ2luZxgDIAEoCBINCgVzdGF0ZRgEIAEoCRIOCgZyZWNvcmQYBSABKA0SFQoNZmFyX3NlcnZlcl9pZBgGIAEoDRIPCgdwcm9ibGVtGAcgASgJEhAKCGFsb25lX21zGAggASgEIkMKCkxheW91dFBsYW4SJAoFbW92ZXMYASADKAsyFS5ldmVua2VlbC52MS5Vbml0TW92ZRIPCgdrZWVwZXJzGAIgAygNIksKCFVuaXRNb3ZlEg8KB3VuaXRfaWQYASABKA0SFwoPZnJvbV9zZXJ2ZXJfaWRzGAIgAygNEhUKDXRvX3NlcnZlcl9pZHMYAyADKA0iTwoMQWNjZXNzU3RhdHVzEhAKCGluX2ZvcmNlGAEgASgIEhAKCHRyb3VibGVzGAIgAygJEhsKE3VucHJvdGVjdGVkX2xlZGdlcnMYAyADKA0igwEKA1RscxIRCglwbGFpbnRleHQYASABKAkSFQoNc2VyaWFsX251bWJlchgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDEhUKDWZpbGVzX3Byb2JsZW0YBCABKAkSJAoFY2hhaW4YBSADKAsyFS5ldmVua2VlbC52MS5WYWxpZGl0eSItCghWYWxpZGl0eRIPCgdmcm9tX21zGAEgASgBEhAKCHVudGlsX21zGAIgASgBIhoKB1Byb2dyYW0SDwoHdmVyc2lvbhgBIAEoCSI/CgxBdWRpdFRyb3VibGUSCwoDbG9nGAEgASgNEhMKC3Vuc2lnbmVkX21zGAIgASgEEg0KBWVycm9yGAMgASgJIjAKC1JlZnVzZWRQZWVyEhEKCXNlcnZlcl9pZBgBIAEoDRIOCgZyZWFzb24YAiABKAkicQoIUmVjb3ZlcnkSDwoHdW5pdF9pZBgBIAEoDRISCgpsYXN0X2luZGV4GAIgASgEEhIKCmhlbGRfaW5kZXgYAyABKAQSEgoKZ29hbF9pbmRleBgEIAEoBBIYChBsZWFkZXJfc2VydmVyX2lkGAUgASgNIkoKBFpvbmUSDAoEbmFtZRgBIAEoCRIVCg1sZWFkZXJfd2VpZ2h0GAIgASgNEg8KB2RyYWluZWQYAyABKAgSDAoEY2l0eRgEIAEoCSJJCgZTZXJ2ZXISCgoCaWQYASABKA0SDAoEem9uZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSJpCgpMZWRnZXJJbmZvEg4KBm51bWJlchgBIAEoDRIQCghjdXJyZW5jeRgCIAEoCRINCgVzY2FsZRgDIAEoDRIVCg1jdXJyZW5jeV9jb2RlGAQgASgJEhMKC2lzX3Jlc2VydmVkGAUgASgIIl0KE0NyZWF0ZUxlZGdlclJlcXVlc3QSDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNEhUKDWN1cnJlbmN5X2NvZGUYBCABKAkiUAoUQ3JlYXRlTGVkZ2VyUmVzcG9uc2USJwoGbGVkZ2VyGAEgASgLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbxIPCgdleGlzdGVkGAIgASgIIhQKEkxpc3RMZWRnZXJzUmVxdWVzdCI/ChNMaXN0TGVkZ2Vyc1Jlc3BvbnNlEigKB2xlZGdlcnMYASADKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvIkoKEEFkZFNlcnZlclJlcXVlc3QSIwoGc2VydmVyGAEgASgLMhMuZXZlbmtlZWwudjEuU2VydmVyEhEKCWNlcnRfbmFtZRgCIAEoCSITChFBZGRTZXJ2ZXJSZXNwb25zZSI/ChRSZW1vdmVTZXJ2ZXJzUmVxdWVzdBISCgpzZXJ2ZXJfaWRzGAEgAygNEhMKC2FjY2VwdF9yaXNrGAIgASgIIhcKFVJlbW92ZVNlcnZlcnNSZXNwb25zZSIgChBEcmFpblpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiEwoRRHJhaW5ab25lUmVzcG9uc2UiIgoSUmVzdG9yZVpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkiFQoTUmVzdG9yZVpvbmVSZXNwb25zZSJOChhMaXN0T3BlbkNyb3NzaW5nc1JlcXVlc3QSDwoHdW5pdF9pZBgBIAEoDRISCgptaW5fYWdlX21zGAIgASgNEg0KBWxpbWl0GAMgASgNIlcKGUxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USLAoJY3Jvc3NpbmdzGAEgAygLMhkuZXZlbmtlZWwudjEuT3BlbkNyb3NzaW5nEgwKBG1vcmUYAiABKAgi4wEKDE9wZW5Dcm9zc2luZxIKCgJpZBgBIAEoDBIYChBkZWJpdF9hY2NvdW50X2lkGAIgASgMEhkKEWNyZWRpdF9hY2NvdW50X2lkGAMgASgMEg4KBmFtb3VudBgEIAEoDBIOCgZsZWRnZXIYBSABKA0SFAoMaG9tZV91bml0X2lkGAYgASgNEhMKC2Zhcl91bml0X2lkGAcgASgNEicKBHN0ZXAYCCABKA4yGS5ldmVua2VlbC52MS5Dcm9zc2luZ1N0ZXASDgoGYWdlX25zGAkgASgGEg4KBmhpZGRlbhgKIAEoCCJaChZHZXRUcmlhbEJhbGFuY2VSZXF1ZXN0Eg0KBWVwb2NoGAEgASgNEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAwSDgoGbGVkZ2VyGAQgASgNIqEBChdHZXRUcmlhbEJhbGFuY2VSZXNwb25zZRINCgVlcG9jaBgBIAEoDRIrCgdsZWRnZXJzGAIgAygLMhouZXZlbmtlZWwudjEuTGVkZ2VyQmFsYW5jZRINCgV3cm9uZxgDIAMoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YBCABKAwSIgoEY3V0cxgFIAMoCzIULmV2ZW5rZWVsLnYxLlVuaXRDdXQiKgoHVW5pdEN1dBIMCgR1bml0GAEgASgNEhEKCXRpbWVzdGFtcBgCIAEoBiKdAQoNTGVkZ2VyQmFsYW5jZRIOCgZsZWRnZXIYASABKA0SJwoFY29kZXMYAiADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZRIoCgVwYWlycxgDIAMoCzIZLmV2ZW5rZWVsLnYxLkNsZWFyaW5nUGFpchIpCgdzZXR0bGVkGAQgAygLMhguZXZlbmtlZWwudjEuQ29kZUJhbGFuY2UijQEKC0NvZGVCYWxhbmNlEgwKBGNvZGUYASABKA0SEAoIYWNjb3VudHMYAiABKAQSFgoOZGViaXRzX3BlbmRpbmcYAyABKAwSFQoNZGViaXRzX3Bvc3RlZBgEIAEoDBIXCg9jcmVkaXRzX3BlbmRpbmcYBSABKAwSFgoOY3JlZGl0c19wb3N0ZWQYBiABKAwiqQEKDENsZWFyaW5nUGFpchIUCgxmcm9tX3VuaXRfaWQYASABKA0SEgoKdG9fdW5pdF9pZBgCIAEoDRIRCgljcm9zc2luZ3MYAyABKAQSFAoMc2VudF9wZW5kaW5nGAQgASgMEhMKC3NlbnRfcG9zdGVkGAUgASgMEhgKEHJlY2VpdmVkX3BlbmRpbmcYBiABKAwSFwoPcmVjZWl2ZWRfcG9zdGVkGAcgASgMIr4FCgRVbml0EgoKAmlkGAEgASgNEhIKCnNsb3RfY291bnQYAiABKA0SJQoFc2xvdHMYAyADKAsyFi5ldmVua2VlbC52MS5TbG90UmFuZ2USGAoQbGVhZGVyX3NlcnZlcl9pZBgEIAEoDRIMCgR0ZXJtGAUgASgEEhQKDGNvbW1pdF9pbmRleBgGIAEoBBIVCg1hcHBsaWVkX2luZGV4GAcgASgEEhMKC2Jvb2tzX2luZGV4GAggASgEEhIKCmxhc3RfaW5kZXgYCSABKAQSGAoQZXhlY3V0aW9uX2RpZ2VzdBgKIAEoCRIfCgRyb2xlGAsgASgOMhEuZXZlbmtlZWwudjEuUm9sZRIOCgZ2b3RlcnMYDCADKA0SEAoIbGVhcm5lcnMYDSADKA0SFAoMcnVsZV92ZXJzaW9uGA4gASgNEhUKDWRpZmZlcnNfaW5kZXgYDyABKAQSFQoNdHJhbnNmZXJzX2xlZBgQIAEoBBIbChN1bmFuc3dlcmVkX3JlcXVlc3RzGBEgASgNEhYKDm9wZW5fY3Jvc3NpbmdzGBIgASgEEh4KFm9sZGVzdF9jcm9zc2luZ19hZ2VfbXMYEyABKAQSEgoKc3RhbmRzdGlsbBgUIAEoCRIVCg10aW1lX2FoZWFkX21zGBUgASgEEhAKCHN0YW5kYnlzGBYgAygNEikKCXBsYWNlbWVudBgXIAEoCzIWLmV2ZW5rZWVsLnYxLlBsYWNlbWVudBInCghzdXJ2aXZlcxgYIAEoDjIVLmV2ZW5rZWVsLnYxLlN1cnZpdmVzEhMKC2Jvb2tzX2J5dGVzGBkgASgEEhAKCGhhc19jb3B5GBogASgIEhIKCmNvcnJ1cHRpb24YGyABKAkSLwoIc25hcHNob3QYHCABKAsyHS5ldmVua2VlbC52MS5TbmFwc2hvdFByb2dyZXNzIloKEFNuYXBzaG90UHJvZ3Jlc3MSFgoOZnJvbV9zZXJ2ZXJfaWQYASABKA0SGAoQYnl0ZXNfcGVyX3NlY29uZBgCIAEoBBIUCgxzZWNvbmRzX2xlZnQYAyABKAQiKAoJU2xvdFJhbmdlEg0KBWZpcnN0GAEgASgNEgwKBGxhc3QYAiABKA0qSgoIU3Vydml2ZXMSGAoUU1VSVklWRVNfVU5TUEVDSUZJRUQQABIRCg1TVVJWSVZFU19aT05FEAESEQoNU1VSVklWRVNfQ0lUWRACKmQKDENyb3NzaW5nU3RlcBIdChlDUk9TU0lOR19TVEVQX1VOU1BFQ0lGSUVEEAASGgoWQ1JPU1NJTkdfU1RFUF9SRVNFUlZFRBABEhkKFUNST1NTSU5HX1NURVBfREVDSURFRBACKnUKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEg0KCVJPTEVfTk9ORRABEhEKDVJPTEVfRk9MTE9XRVIQAhISCg5ST0xFX0NBTkRJREFURRADEg8KC1JPTEVfTEVBREVSEAQSEAoMUk9MRV9MRUFSTkVSEAUynA0KB0NsdXN0ZXISUAoLR2V0VG9wb2xvZ3kSHy5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlcXVlc3QaIC5ldmVua2VlbC52MS5HZXRUb3BvbG9neVJlc3BvbnNlElMKDENyZWF0ZUxlZGdlchIgLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlcXVlc3QaIS5ldmVua2VlbC52MS5DcmVhdGVMZWRnZXJSZXNwb25zZRJQCgtMaXN0TGVkZ2VycxIfLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVxdWVzdBogLmV2ZW5rZWVsLnYxLkxpc3RMZWRnZXJzUmVzcG9uc2USSgoJQWRkU2VydmVyEh0uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVxdWVzdBoeLmV2ZW5rZWVsLnYxLkFkZFNlcnZlclJlc3BvbnNlElYKDVJlbW92ZVNlcnZlcnMSIS5ldmVua2VlbC52MS5SZW1vdmVTZXJ2ZXJzUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJKCglEcmFpblpvbmUSHS5ldmVua2VlbC52MS5EcmFpblpvbmVSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuRHJhaW5ab25lUmVzcG9uc2USUAoLUmVzdG9yZVpvbmUSHy5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlcXVlc3QaIC5ldmVua2VlbC52MS5SZXN0b3JlWm9uZVJlc3BvbnNlEkQKB0FkZFpvbmUSGy5ldmVua2VlbC52MS5BZGRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXNwb25zZRJECgdTZXRab25lEhsuZXZlbmtlZWwudjEuU2V0Wm9uZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TZXRab25lUmVzcG9uc2USTQoKUmVtb3ZlWm9uZRIeLmV2ZW5rZWVsLnYxLlJlbW92ZVpvbmVSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlc3BvbnNlEkcKCE1vdmVVbml0EhwuZXZlbmtlZWwudjEuTW92ZVVuaXRSZXF1ZXN0Gh0uZXZlbmtlZWwudjEuTW92ZVVuaXRSZXNwb25zZRJKCglQbGFjZVVuaXQSHS5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuUGxhY2VVbml0UmVzcG9uc2USUwoMQmFsYW5jZVVuaXRzEiAuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkJhbGFuY2VVbml0c1Jlc3BvbnNlEk0KClNldEtlZXBlcnMSHi5ldmVua2VlbC52MS5TZXRLZWVwZXJzUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXNwb25zZRJECgdTdXJ2aXZlEhsuZXZlbmtlZWwudjEuU3Vydml2ZVJlcXVlc3QaHC5ldmVua2VlbC52MS5TdXJ2aXZlUmVzcG9uc2USUwoMUHJvYmVBcmJpdGVyEiAuZXZlbmtlZWwudjEuUHJvYmVBcmJpdGVyUmVxdWVzdBohLmV2ZW5rZWVsLnYxLlByb2JlQXJiaXRlclJlc3BvbnNlElAKC1JlbGF5RXZlbnRzEh8uZXZlbmtlZWwudjEuUmVsYXlFdmVudHNSZXF1ZXN0GiAuZXZlbmtlZWwudjEuUmVsYXlFdmVudHNSZXNwb25zZRJiChFMaXN0T3BlbkNyb3NzaW5ncxIlLmV2ZW5rZWVsLnYxLkxpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBomLmV2ZW5rZWVsLnYxLkxpc3RPcGVuQ3Jvc3NpbmdzUmVzcG9uc2USXAoPR2V0VHJpYWxCYWxhbmNlEiMuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVxdWVzdBokLmV2ZW5rZWVsLnYxLkdldFRyaWFsQmFsYW5jZVJlc3BvbnNlEkQKB0FyY2hpdmUSGy5ldmVua2VlbC52MS5BcmNoaXZlUmVxdWVzdBocLmV2ZW5rZWVsLnYxLkFyY2hpdmVSZXNwb25zZRJNCgpSZXBvcnRGZWVkEh4uZXZlbmtlZWwudjEuUmVwb3J0RmVlZFJlcXVlc3QaHy5ldmVua2VlbC52MS5SZXBvcnRGZWVkUmVzcG9uc2VCNQoLZXZlbmtlZWwudjFCDENsdXN0ZXJQcm90b1ABWhZldmVua2VlbC92MTtldmVua2VlbHYxYgZwcm90bzM");
+  fileDesc("ChlldmVua2VlbC92MS9jbHVzdGVyLnByb3RvEgtldmVua2VlbC52MSJiCg5BcmNoaXZlUmVxdWVzdBIPCgdob3Jpem9uGAEgASgJEhUKDWlnbm9yZWRfZmVlZHMYAiADKAkSDwoHZHJ5X3J1bhgDIAEoCBIXCg9pZ25vcmVkX2xlZGdlcnMYBCADKA0iEQoPQXJjaGl2ZVJlc3BvbnNlIjsKEVJlcG9ydEZlZWRSZXF1ZXN0EgwKBG5hbWUYASABKAkSGAoQYmVmb3JlX3RpbWVzdGFtcBgCIAEoBiIUChJSZXBvcnRGZWVkUmVzcG9uc2UiFAoSR2V0VG9wb2xvZ3lSZXF1ZXN0Ir8IChNHZXRUb3BvbG9neVJlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSGAoQcHJvdG9jb2xfdmVyc2lvbhgCIAEoDRIRCglzZXJ2ZXJfaWQYAyABKA0SDAoEem9uZRgEIAEoCRIgCgV6b25lcxgFIAMoCzIRLmV2ZW5rZWVsLnYxLlpvbmUSJAoHc2VydmVycxgGIAMoCzITLmV2ZW5rZWVsLnYxLlNlcnZlchIoCgdsZWRnZXJzGAcgAygLMhcuZXZlbmtlZWwudjEuTGVkZ2VySW5mbxIgCgV1bml0cxgIIAMoCzIRLmV2ZW5rZWVsLnYxLlVuaXQSIQoZcmVnaXN0cnlfbGVhZGVyX3NlcnZlcl9pZBgJIAEoDRIPCgdhaWxtZW50GAogASgJEhYKDmNsb2NrX2Vycm9yX21zGAsgASgSEi8KDXJlZnVzZWRfcGVlcnMYDCADKAsyGC5ldmVua2VlbC52MS5SZWZ1c2VkUGVlchIpCgpyZWNvdmVyaWVzGA0gAygLMhUuZXZlbmtlZWwudjEuUmVjb3ZlcnkSFAoMcnVsZV92ZXJzaW9uGA4gASgNEjEKDmF1ZGl0X3Ryb3VibGVzGA8gAygLMhkuZXZlbmtlZWwudjEuQXVkaXRUcm91YmxlEiUKB3Byb2dyYW0YECABKAsyFC5ldmVua2VlbC52MS5Qcm9ncmFtEh0KA3RscxgRIAEoCzIQLmV2ZW5rZWVsLnYxLlRscxIpCgZhY2Nlc3MYEiABKAsyGS5ldmVua2VlbC52MS5BY2Nlc3NTdGF0dXMSJwoIc3Vydml2ZXMYEyABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxIOCgZjb3BpZXMYFCABKA0SDwoHa2VlcGVycxgVIAMoDRISCgpyb29tX2J5dGVzGBYgASgEEisKB2FyYml0ZXIYGyABKAsyGi5ldmVua2VlbC52MS5BcmJpdGVyU3RhdHVzEiEKBXVzYWdlGBcgASgLMhIuZXZlbmtlZWwudjEuVXNhZ2USKQoHY29uc29sZRgYIAEoCzIYLmV2ZW5rZWVsLnYxLkNvbnNvbGVJbmZvEiMKBnJvc3RlchgZIAEoCzITLmV2ZW5rZWVsLnYxLlJvc3RlchIpCglwcm9tb3Rpb24YGiABKAsyFi5ldmVua2VlbC52MS5Qcm9tb3Rpb24SJwoIZm9yZWNhc3QYKCABKAsyFS5ldmVua2VlbC52MS5Gb3JlY2FzdBIrCgdhcmNoaXZlGCkgASgLMhouZXZlbmtlZWwudjEuQXJjaGl2ZVN0YXR1cxIXCg9jbHVzdGVyX3ZlcnNpb24YKiABKA0SDwoHdGltZV9tcxgrIAEoBBIVCg1tb3ZhYmxlX2Nsb2NrGCwgASgIEiMKBnRpbWluZxgyIAEoCzITLmV2ZW5rZWVsLnYxLlRpbWluZyL4AQoGVGltaW5nEg8KB3RpY2tfbXMYASABKA0SFAoMaGVhcnRiZWF0X21zGAIgASgNEhcKD3ZvdGVfcmVmdXNhbF9tcxgDIAEoDRIQCghzdGFsbF9tcxgEIAEoDRIXCg9zaHJpbmtfYWZ0ZXJfbXMYBSABKA0SEwoLY2l0eV9taW5fbXMYBiABKA0SEwoLY2l0eV9tYXhfbXMYByABKA0SFQoNcmVtb3RlX21pbl9tcxgIIAEoDRIVCg1yZW1vdGVfbWF4X21zGAkgASgNEisKC3JvdW5kX3RyaXBzGAogAygLMhYuZXZlbmtlZWwudjEuUm91bmRUcmlwIioKCVJvdW5kVHJpcBIRCglzZXJ2ZXJfaWQYASABKA0SCgoCbXMYAiABKAEitgEKDUFyY2hpdmVTdGF0dXMSFAoMbWluaW11bV9kYXlzGAEgASgBEg0KBWVwb2NoGAIgASgNEg8KB3RpbWVfbXMYAyABKAQSGAoQYWRvcHRlZF91bml0X2lkcxgEIAMoDRIZChFkZWxldGluZ191bml0X2lkcxgFIAMoDRIQCghwcm9ibGVtcxgGIAMoCRIRCgliYXNlX2hhc2gYByABKAkSFQoNaGFzX2F1ZGl0X2xvZxgIIAEoCCKMAgoIRm9yZWNhc3QSEwoLbWVhc3VyZWRfbXMYASABKAESEQoJZGlza19kYXlzGAIgASgBEhcKD2Rpc2tfcm9vbV9ieXRlcxgDIAEoARIaChJkaXNrX2J5dGVzX3Blcl9kYXkYBCABKAESEwoLbWVtb3J5X2RheXMYBSABKAESFAoMbWVtb3J5X2J5dGVzGAYgASgBEhAKCGFjY291bnRzGAcgASgBEhQKDGFjY291bnRzX21heBgIIAEoARIVCg1yZXBsaWNhX2J5dGVzGAkgASgBEhcKD3JlcGxpY2Ffc2Vjb25kcxgKIAEoARIgChhpc19yZXBsaWNhX3JhdGVfbWVhc3VyZWQYCyABKAgicAoJUHJvbW90aW9uEhYKDmZhcl9zZXJ2ZXJfaWRzGAEgAygNEg0KBXN0YXRlGAIgASgJEg8KB2xvc3NfbXMYAyABKBISKwoHZm9ybWVycxgEIAMoCzIaLmV2ZW5rZWVsLnYxLkZvcm1lckNsdXN0ZXIiYwoNRm9ybWVyQ2x1c3RlchISCgpjbHVzdGVyX2lkGAEgASgJEhMKC3Jlc2VuZF9mcm9tGAIgASgJEhMKC2lzX2xvc3NsZXNzGAMgASgIEhQKDGtlcHRfdGhyb3VnaBgEIAMoCSI4CgZSb3N0ZXISEgoKY2VydF9uYW1lcxgBIAMoCRIaChJyZW1vdmVkX3NlcnZlcl9pZHMYAiADKA0iHgoLQ29uc29sZUluZm8SDwoHYWRkcmVzcxgBIAEoCSJcCgVVc2FnZRIOCgZjcHVfdXMYASABKAQSDQoFY29yZXMYAiABKA0SEgoKZGlza19ieXRlcxgDIAEoBBIMCgRyb3dzGAQgASgEEhIKCmtlcHRfYnl0ZXMYBSABKAQiSQoJUGxhY2VtZW50Eg8KB3NlcnZlcnMYASADKA0SDQoFem9uZXMYAiADKAkSDgoGYmVmb3JlGAMgAygNEgwKBGdvYWwYBCADKA0iQwoOQWRkWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCRIMCgRjaXR5GAIgASgJEhUKDWxlYWRlcl93ZWlnaHQYAyABKA0iEQoPQWRkWm9uZVJlc3BvbnNlImgKDlNldFpvbmVSZXF1ZXN0EgwKBHpvbmUYASABKAkSDgoEY2l0eRgCIAEoCUgAEhcKDWxlYWRlcl93ZWlnaHQYAyABKA1IAUIKCghuZXdfY2l0eUITChFuZXdfbGVhZGVyX3dlaWdodCIRCg9TZXRab25lUmVzcG9uc2UiIQoRUmVtb3ZlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIUChJSZW1vdmVab25lUmVzcG9uc2UiUAoPTW92ZVVuaXRSZXF1ZXN0Eg8KB3VuaXRfaWQYASABKA0SFgoOZnJvbV9zZXJ2ZXJfaWQYAiABKA0SFAoMdG9fc2VydmVyX2lkGAMgASgNIjkKEE1vdmVVbml0UmVzcG9uc2USJQoEcGxhbhgBIAEoCzIXLmV2ZW5rZWVsLnYxLkxheW91dFBsYW4iMgoQUGxhY2VVbml0UmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEg0KBXpvbmVzGAIgAygJIjoKEVBsYWNlVW5pdFJlc3BvbnNlEiUKBHBsYW4YASABKAsyFy5ldmVua2VlbC52MS5MYXlvdXRQbGFuIjQKE0JhbGFuY2VVbml0c1JlcXVlc3QSDQoFYXBwbHkYASABKAgSDgoGY29waWVzGAIgASgNIj0KFEJhbGFuY2VVbml0c1Jlc3BvbnNlEiUKBHBsYW4YASABKAsyFy5ldmVua2VlbC52MS5MYXlvdXRQbGFuIjUKEVNldEtlZXBlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0SDAoEbm9uZRgCIAEoCCIUChJTZXRLZWVwZXJzUmVzcG9uc2UiSgoOU3Vydml2ZVJlcXVlc3QSJwoIc3Vydml2ZXMYASABKA4yFS5ldmVua2VlbC52MS5TdXJ2aXZlcxIPCgdhcmJpdGVyGAIgASgJIhEKD1N1cnZpdmVSZXNwb25zZSI2ChJSZWxheUV2ZW50c1JlcXVlc3QSDwoHcmVxdWVzdBgBIAEoDBIPCgdsZWRnZXJzGAIgAygNIicKE1JlbGF5RXZlbnRzUmVzcG9uc2USEAoIcmVzcG9uc2UYASABKAwiNAoTUHJvYmVBcmJpdGVyUmVxdWVzdBILCgN1cmwYASABKAkSEAoIcHJvYmVfaWQYAiABKAkiNQoUUHJvYmVBcmJpdGVyUmVzcG9uc2USDAoEd2lucxgBIAMoDRIPCgdwcm9ibGVtGAIgASgJIpgBCg1BcmJpdGVyU3RhdHVzEgsKA3VybBgBIAEoCRIMCgRjaXR5GAIgASgJEhMKC2lzX2NoYW5naW5nGAMgASgIEg0KBXN0YXRlGAQgASgJEg4KBnJlY29yZBgFIAEoDRIVCg1mYXJfc2VydmVyX2lkGAYgASgNEg8KB3Byb2JsZW0YByABKAkSEAoIYWxvbmVfbXMYCCABKAQiQwoKTGF5b3V0UGxhbhIkCgVtb3ZlcxgBIAMoCzIVLmV2ZW5rZWVsLnYxLlVuaXRNb3ZlEg8KB2tlZXBlcnMYAiADKA0iSwoIVW5pdE1vdmUSDwoHdW5pdF9pZBgBIAEoDRIXCg9mcm9tX3NlcnZlcl9pZHMYAiADKA0SFQoNdG9fc2VydmVyX2lkcxgDIAMoDSJPCgxBY2Nlc3NTdGF0dXMSEAoIaW5fZm9yY2UYASABKAgSEAoIdHJvdWJsZXMYAiADKAkSGwoTdW5wcm90ZWN0ZWRfbGVkZ2VycxgDIAMoDSKDAQoDVGxzEhEKCXBsYWludGV4dBgBIAEoCRIVCg1zZXJpYWxfbnVtYmVyGAIgASgJEhUKDWV4cGlyZXNfYXRfbXMYAyABKAMSFQoNZmlsZXNfcHJvYmxlbRgEIAEoCRIkCgVjaGFpbhgFIAMoCzIVLmV2ZW5rZWVsLnYxLlZhbGlkaXR5Ii0KCFZhbGlkaXR5Eg8KB2Zyb21fbXMYASABKAESEAoIdW50aWxfbXMYAiABKAEiGgoHUHJvZ3JhbRIPCgd2ZXJzaW9uGAEgASgJIj8KDEF1ZGl0VHJvdWJsZRILCgNsb2cYASABKA0SEwoLdW5zaWduZWRfbXMYAiABKAQSDQoFZXJyb3IYAyABKAkiMAoLUmVmdXNlZFBlZXISEQoJc2VydmVyX2lkGAEgASgNEg4KBnJlYXNvbhgCIAEoCSJxCghSZWNvdmVyeRIPCgd1bml0X2lkGAEgASgNEhIKCmxhc3RfaW5kZXgYAiABKAQSEgoKaGVsZF9pbmRleBgDIAEoBBISCgpnb2FsX2luZGV4GAQgASgEEhgKEGxlYWRlcl9zZXJ2ZXJfaWQYBSABKA0iSgoEWm9uZRIMCgRuYW1lGAEgASgJEhUKDWxlYWRlcl93ZWlnaHQYAiABKA0SDwoHZHJhaW5lZBgDIAEoCBIMCgRjaXR5GAQgASgJIkkKBlNlcnZlchIKCgJpZBgBIAEoDRIMCgR6b25lGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJImkKCkxlZGdlckluZm8SDgoGbnVtYmVyGAEgASgNEhAKCGN1cnJlbmN5GAIgASgJEg0KBXNjYWxlGAMgASgNEhUKDWN1cnJlbmN5X2NvZGUYBCABKAkSEwoLaXNfcmVzZXJ2ZWQYBSABKAgiXQoTQ3JlYXRlTGVkZ2VyUmVxdWVzdBIOCgZudW1iZXIYASABKA0SEAoIY3VycmVuY3kYAiABKAkSDQoFc2NhbGUYAyABKA0SFQoNY3VycmVuY3lfY29kZRgEIAEoCSJQChRDcmVhdGVMZWRnZXJSZXNwb25zZRInCgZsZWRnZXIYASABKAsyFy5ldmVua2VlbC52MS5MZWRnZXJJbmZvEg8KB2V4aXN0ZWQYAiABKAgiFAoSTGlzdExlZGdlcnNSZXF1ZXN0Ij8KE0xpc3RMZWRnZXJzUmVzcG9uc2USKAoHbGVkZ2VycxgBIAMoCzIXLmV2ZW5rZWVsLnYxLkxlZGdlckluZm8iSgoQQWRkU2VydmVyUmVxdWVzdBIjCgZzZXJ2ZXIYASABKAsyEy5ldmVua2VlbC52MS5TZXJ2ZXISEQoJY2VydF9uYW1lGAIgASgJIhMKEUFkZFNlcnZlclJlc3BvbnNlIj8KFFJlbW92ZVNlcnZlcnNSZXF1ZXN0EhIKCnNlcnZlcl9pZHMYASADKA0SEwoLYWNjZXB0X3Jpc2sYAiABKAgiFwoVUmVtb3ZlU2VydmVyc1Jlc3BvbnNlIiAKEERyYWluWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSITChFEcmFpblpvbmVSZXNwb25zZSIiChJSZXN0b3JlWm9uZVJlcXVlc3QSDAoEem9uZRgBIAEoCSIVChNSZXN0b3JlWm9uZVJlc3BvbnNlIk4KGExpc3RPcGVuQ3Jvc3NpbmdzUmVxdWVzdBIPCgd1bml0X2lkGAEgASgNEhIKCm1pbl9hZ2VfbXMYAiABKA0SDQoFbGltaXQYAyABKA0iVwoZTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRIsCgljcm9zc2luZ3MYASADKAsyGS5ldmVua2VlbC52MS5PcGVuQ3Jvc3NpbmcSDAoEbW9yZRgCIAEoCCLjAQoMT3BlbkNyb3NzaW5nEgoKAmlkGAEgASgMEhgKEGRlYml0X2FjY291bnRfaWQYAiABKAwSGQoRY3JlZGl0X2FjY291bnRfaWQYAyABKAwSDgoGYW1vdW50GAQgASgMEg4KBmxlZGdlchgFIAEoDRIUCgxob21lX3VuaXRfaWQYBiABKA0SEwoLZmFyX3VuaXRfaWQYByABKA0SJwoEc3RlcBgIIAEoDjIZLmV2ZW5rZWVsLnYxLkNyb3NzaW5nU3RlcBIOCgZhZ2VfbnMYCSABKAYSDgoGaGlkZGVuGAogASgIIloKFkdldFRyaWFsQmFsYW5jZVJlcXVlc3QSDQoFZXBvY2gYASABKA0SDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoDBIOCgZsZWRnZXIYBCABKA0ioQEKF0dldFRyaWFsQmFsYW5jZVJlc3BvbnNlEg0KBWVwb2NoGAEgASgNEisKB2xlZGdlcnMYAiADKAsyGi5ldmVua2VlbC52MS5MZWRnZXJCYWxhbmNlEg0KBXdyb25nGAMgAygJEhcKD25leHRfcGFnZV90b2tlbhgEIAEoDBIiCgRjdXRzGAUgAygLMhQuZXZlbmtlZWwudjEuVW5pdEN1dCIqCgdVbml0Q3V0EgwKBHVuaXQYASABKA0SEQoJdGltZXN0YW1wGAIgASgGIp0BCg1MZWRnZXJCYWxhbmNlEg4KBmxlZGdlchgBIAEoDRInCgVjb2RlcxgCIAMoCzIYLmV2ZW5rZWVsLnYxLkNvZGVCYWxhbmNlEigKBXBhaXJzGAMgAygLMhkuZXZlbmtlZWwudjEuQ2xlYXJpbmdQYWlyEikKB3NldHRsZWQYBCADKAsyGC5ldmVua2VlbC52MS5Db2RlQmFsYW5jZSKNAQoLQ29kZUJhbGFuY2USDAoEY29kZRgBIAEoDRIQCghhY2NvdW50cxgCIAEoBBIWCg5kZWJpdHNfcGVuZGluZxgDIAEoDBIVCg1kZWJpdHNfcG9zdGVkGAQgASgMEhcKD2NyZWRpdHNfcGVuZGluZxgFIAEoDBIWCg5jcmVkaXRzX3Bvc3RlZBgGIAEoDCKpAQoMQ2xlYXJpbmdQYWlyEhQKDGZyb21fdW5pdF9pZBgBIAEoDRISCgp0b191bml0X2lkGAIgASgNEhEKCWNyb3NzaW5ncxgDIAEoBBIUCgxzZW50X3BlbmRpbmcYBCABKAwSEwoLc2VudF9wb3N0ZWQYBSABKAwSGAoQcmVjZWl2ZWRfcGVuZGluZxgGIAEoDBIXCg9yZWNlaXZlZF9wb3N0ZWQYByABKAwivgUKBFVuaXQSCgoCaWQYASABKA0SEgoKc2xvdF9jb3VudBgCIAEoDRIlCgVzbG90cxgDIAMoCzIWLmV2ZW5rZWVsLnYxLlNsb3RSYW5nZRIYChBsZWFkZXJfc2VydmVyX2lkGAQgASgNEgwKBHRlcm0YBSABKAQSFAoMY29tbWl0X2luZGV4GAYgASgEEhUKDWFwcGxpZWRfaW5kZXgYByABKAQSEwoLYm9va3NfaW5kZXgYCCABKAQSEgoKbGFzdF9pbmRleBgJIAEoBBIYChBleGVjdXRpb25fZGlnZXN0GAogASgJEh8KBHJvbGUYCyABKA4yES5ldmVua2VlbC52MS5Sb2xlEg4KBnZvdGVycxgMIAMoDRIQCghsZWFybmVycxgNIAMoDRIUCgxydWxlX3ZlcnNpb24YDiABKA0SFQoNZGlmZmVyc19pbmRleBgPIAEoBBIVCg10cmFuc2ZlcnNfbGVkGBAgASgEEhsKE3VuYW5zd2VyZWRfcmVxdWVzdHMYESABKA0SFgoOb3Blbl9jcm9zc2luZ3MYEiABKAQSHgoWb2xkZXN0X2Nyb3NzaW5nX2FnZV9tcxgTIAEoBBISCgpzdGFuZHN0aWxsGBQgASgJEhUKDXRpbWVfYWhlYWRfbXMYFSABKAQSEAoIc3RhbmRieXMYFiADKA0SKQoJcGxhY2VtZW50GBcgASgLMhYuZXZlbmtlZWwudjEuUGxhY2VtZW50EicKCHN1cnZpdmVzGBggASgOMhUuZXZlbmtlZWwudjEuU3Vydml2ZXMSEwoLYm9va3NfYnl0ZXMYGSABKAQSEAoIaGFzX2NvcHkYGiABKAgSEgoKY29ycnVwdGlvbhgbIAEoCRIvCghzbmFwc2hvdBgcIAEoCzIdLmV2ZW5rZWVsLnYxLlNuYXBzaG90UHJvZ3Jlc3MiWgoQU25hcHNob3RQcm9ncmVzcxIWCg5mcm9tX3NlcnZlcl9pZBgBIAEoDRIYChBieXRlc19wZXJfc2Vjb25kGAIgASgEEhQKDHNlY29uZHNfbGVmdBgDIAEoBCIoCglTbG90UmFuZ2USDQoFZmlyc3QYASABKA0SDAoEbGFzdBgCIAEoDSpKCghTdXJ2aXZlcxIYChRTVVJWSVZFU19VTlNQRUNJRklFRBAAEhEKDVNVUlZJVkVTX1pPTkUQARIRCg1TVVJWSVZFU19DSVRZEAIqZAoMQ3Jvc3NpbmdTdGVwEh0KGUNST1NTSU5HX1NURVBfVU5TUEVDSUZJRUQQABIaChZDUk9TU0lOR19TVEVQX1JFU0VSVkVEEAESGQoVQ1JPU1NJTkdfU1RFUF9ERUNJREVEEAIqdQoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASDQoJUk9MRV9OT05FEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIQCgxST0xFX0xFQVJORVIQBTKcDQoHQ2x1c3RlchJQCgtHZXRUb3BvbG9neRIfLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVxdWVzdBogLmV2ZW5rZWVsLnYxLkdldFRvcG9sb2d5UmVzcG9uc2USUwoMQ3JlYXRlTGVkZ2VyEiAuZXZlbmtlZWwudjEuQ3JlYXRlTGVkZ2VyUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkNyZWF0ZUxlZGdlclJlc3BvbnNlElAKC0xpc3RMZWRnZXJzEh8uZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXF1ZXN0GiAuZXZlbmtlZWwudjEuTGlzdExlZGdlcnNSZXNwb25zZRJKCglBZGRTZXJ2ZXISHS5ldmVua2VlbC52MS5BZGRTZXJ2ZXJSZXF1ZXN0Gh4uZXZlbmtlZWwudjEuQWRkU2VydmVyUmVzcG9uc2USVgoNUmVtb3ZlU2VydmVycxIhLmV2ZW5rZWVsLnYxLlJlbW92ZVNlcnZlcnNSZXF1ZXN0GiIuZXZlbmtlZWwudjEuUmVtb3ZlU2VydmVyc1Jlc3BvbnNlEkoKCURyYWluWm9uZRIdLmV2ZW5rZWVsLnYxLkRyYWluWm9uZVJlcXVlc3QaHi5ldmVua2VlbC52MS5EcmFpblpvbmVSZXNwb25zZRJQCgtSZXN0b3JlWm9uZRIfLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVxdWVzdBogLmV2ZW5rZWVsLnYxLlJlc3RvcmVab25lUmVzcG9uc2USRAoHQWRkWm9uZRIbLmV2ZW5rZWVsLnYxLkFkZFpvbmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuQWRkWm9uZVJlc3BvbnNlEkQKB1NldFpvbmUSGy5ldmVua2VlbC52MS5TZXRab25lUmVxdWVzdBocLmV2ZW5rZWVsLnYxLlNldFpvbmVSZXNwb25zZRJNCgpSZW1vdmVab25lEh4uZXZlbmtlZWwudjEuUmVtb3ZlWm9uZVJlcXVlc3QaHy5ldmVua2VlbC52MS5SZW1vdmVab25lUmVzcG9uc2USRwoITW92ZVVuaXQSHC5ldmVua2VlbC52MS5Nb3ZlVW5pdFJlcXVlc3QaHS5ldmVua2VlbC52MS5Nb3ZlVW5pdFJlc3BvbnNlEkoKCVBsYWNlVW5pdBIdLmV2ZW5rZWVsLnYxLlBsYWNlVW5pdFJlcXVlc3QaHi5ldmVua2VlbC52MS5QbGFjZVVuaXRSZXNwb25zZRJTCgxCYWxhbmNlVW5pdHMSIC5ldmVua2VlbC52MS5CYWxhbmNlVW5pdHNSZXF1ZXN0GiEuZXZlbmtlZWwudjEuQmFsYW5jZVVuaXRzUmVzcG9uc2USTQoKU2V0S2VlcGVycxIeLmV2ZW5rZWVsLnYxLlNldEtlZXBlcnNSZXF1ZXN0Gh8uZXZlbmtlZWwudjEuU2V0S2VlcGVyc1Jlc3BvbnNlEkQKB1N1cnZpdmUSGy5ldmVua2VlbC52MS5TdXJ2aXZlUmVxdWVzdBocLmV2ZW5rZWVsLnYxLlN1cnZpdmVSZXNwb25zZRJTCgxQcm9iZUFyYml0ZXISIC5ldmVua2VlbC52MS5Qcm9iZUFyYml0ZXJSZXF1ZXN0GiEuZXZlbmtlZWwudjEuUHJvYmVBcmJpdGVyUmVzcG9uc2USUAoLUmVsYXlFdmVudHMSHy5ldmVua2VlbC52MS5SZWxheUV2ZW50c1JlcXVlc3QaIC5ldmVua2VlbC52MS5SZWxheUV2ZW50c1Jlc3BvbnNlEmIKEUxpc3RPcGVuQ3Jvc3NpbmdzEiUuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXF1ZXN0GiYuZXZlbmtlZWwudjEuTGlzdE9wZW5Dcm9zc2luZ3NSZXNwb25zZRJcCg9HZXRUcmlhbEJhbGFuY2USIy5ldmVua2VlbC52MS5HZXRUcmlhbEJhbGFuY2VSZXF1ZXN0GiQuZXZlbmtlZWwudjEuR2V0VHJpYWxCYWxhbmNlUmVzcG9uc2USRAoHQXJjaGl2ZRIbLmV2ZW5rZWVsLnYxLkFyY2hpdmVSZXF1ZXN0GhwuZXZlbmtlZWwudjEuQXJjaGl2ZVJlc3BvbnNlEk0KClJlcG9ydEZlZWQSHi5ldmVua2VlbC52MS5SZXBvcnRGZWVkUmVxdWVzdBofLmV2ZW5rZWVsLnYxLlJlcG9ydEZlZWRSZXNwb25zZUI1CgtldmVua2VlbC52MUIMQ2x1c3RlclByb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
 
 /**
  * @generated from message evenkeel.v1.ArchiveRequest
@@ -338,6 +338,13 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
    * @generated from field: bool movable_clock = 44;
    */
   movableClock: boolean;
+
+  /**
+   * Absent from releases up to 0.4.0.
+   *
+   * @generated from field: evenkeel.v1.Timing timing = 50;
+   */
+  timing?: Timing | undefined;
 };
 
 /**
@@ -346,6 +353,98 @@ export type GetTopologyResponse = Message<"evenkeel.v1.GetTopologyResponse"> & {
  */
 export const GetTopologyResponseSchema: GenMessage<GetTopologyResponse> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_cluster, 5);
+
+/**
+ * The answering server's settings in `consensus`, and how far away its peers are.
+ *
+ * @generated from message evenkeel.v1.Timing
+ */
+export type Timing = Message<"evenkeel.v1.Timing"> & {
+  /**
+   * @generated from field: uint32 tick_ms = 1;
+   */
+  tickMs: number;
+
+  /**
+   * @generated from field: uint32 heartbeat_ms = 2;
+   */
+  heartbeatMs: number;
+
+  /**
+   * @generated from field: uint32 vote_refusal_ms = 3;
+   */
+  voteRefusalMs: number;
+
+  /**
+   * @generated from field: uint32 stall_ms = 4;
+   */
+  stallMs: number;
+
+  /**
+   * @generated from field: uint32 shrink_after_ms = 5;
+   */
+  shrinkAfterMs: number;
+
+  /**
+   * The ends of `candidacyCityMs`.
+   *
+   * @generated from field: uint32 city_min_ms = 6;
+   */
+  cityMinMs: number;
+
+  /**
+   * @generated from field: uint32 city_max_ms = 7;
+   */
+  cityMaxMs: number;
+
+  /**
+   * The ends of `candidacyRemoteMs`.
+   *
+   * @generated from field: uint32 remote_min_ms = 8;
+   */
+  remoteMinMs: number;
+
+  /**
+   * @generated from field: uint32 remote_max_ms = 9;
+   */
+  remoteMaxMs: number;
+
+  /**
+   * @generated from field: repeated evenkeel.v1.RoundTrip round_trips = 10;
+   */
+  roundTrips: RoundTrip[];
+};
+
+/**
+ * Describes the message evenkeel.v1.Timing.
+ * Use `create(TimingSchema)` to create a new message.
+ */
+export const TimingSchema: GenMessage<Timing> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 6);
+
+/**
+ * The last round trip of a heartbeat to a peer that took at most 200 ms.
+ *
+ * @generated from message evenkeel.v1.RoundTrip
+ */
+export type RoundTrip = Message<"evenkeel.v1.RoundTrip"> & {
+  /**
+   * @generated from field: uint32 server_id = 1;
+   */
+  serverId: number;
+
+  /**
+   * @generated from field: double ms = 2;
+   */
+  ms: number;
+};
+
+/**
+ * Describes the message evenkeel.v1.RoundTrip.
+ * Use `create(RoundTripSchema)` to create a new message.
+ */
+export const RoundTripSchema: GenMessage<RoundTrip> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_cluster, 7);
 
 /**
  * The horizon, and how far the answering server has come with it.
@@ -415,7 +514,7 @@ export type ArchiveStatus = Message<"evenkeel.v1.ArchiveStatus"> & {
  * Use `create(ArchiveStatusSchema)` to create a new message.
  */
 export const ArchiveStatusSchema: GenMessage<ArchiveStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 6);
+  messageDesc(file_evenkeel_v1_cluster, 8);
 
 /**
  * An extrapolation from the growth of a server's replicas over the last week, or over the last day if that
@@ -503,7 +602,7 @@ export type Forecast = Message<"evenkeel.v1.Forecast"> & {
  * Use `create(ForecastSchema)` to create a new message.
  */
 export const ForecastSchema: GenMessage<Forecast> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 7);
+  messageDesc(file_evenkeel_v1_cluster, 9);
 
 /**
  * Whether a far server could carry on after the loss of the leading city, and which clusters came before.
@@ -546,7 +645,7 @@ export type Promotion = Message<"evenkeel.v1.Promotion"> & {
  * Use `create(PromotionSchema)` to create a new message.
  */
 export const PromotionSchema: GenMessage<Promotion> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 8);
+  messageDesc(file_evenkeel_v1_cluster, 10);
 
 /**
  * Timestamps are decimal strings here.
@@ -586,7 +685,7 @@ export type FormerCluster = Message<"evenkeel.v1.FormerCluster"> & {
  * Use `create(FormerClusterSchema)` to create a new message.
  */
 export const FormerClusterSchema: GenMessage<FormerCluster> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 9);
+  messageDesc(file_evenkeel_v1_cluster, 11);
 
 /**
  * What a new server must know of the others, besides their addresses.
@@ -614,7 +713,7 @@ export type Roster = Message<"evenkeel.v1.Roster"> & {
  * Use `create(RosterSchema)` to create a new message.
  */
 export const RosterSchema: GenMessage<Roster> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 10);
+  messageDesc(file_evenkeel_v1_cluster, 12);
 
 /**
  * @generated from message evenkeel.v1.ConsoleInfo
@@ -633,7 +732,7 @@ export type ConsoleInfo = Message<"evenkeel.v1.ConsoleInfo"> & {
  * Use `create(ConsoleInfoSchema)` to create a new message.
  */
 export const ConsoleInfoSchema: GenMessage<ConsoleInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 11);
+  messageDesc(file_evenkeel_v1_cluster, 13);
 
 /**
  * @generated from message evenkeel.v1.Usage
@@ -680,7 +779,7 @@ export type Usage = Message<"evenkeel.v1.Usage"> & {
  * Use `create(UsageSchema)` to create a new message.
  */
 export const UsageSchema: GenMessage<Usage> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 12);
+  messageDesc(file_evenkeel_v1_cluster, 14);
 
 /**
  * The servers that hold a unit, in addition to those with a full replica.
@@ -722,7 +821,7 @@ export type Placement = Message<"evenkeel.v1.Placement"> & {
  * Use `create(PlacementSchema)` to create a new message.
  */
 export const PlacementSchema: GenMessage<Placement> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 13);
+  messageDesc(file_evenkeel_v1_cluster, 15);
 
 /**
  * @generated from message evenkeel.v1.AddZoneRequest
@@ -755,7 +854,7 @@ export type AddZoneRequest = Message<"evenkeel.v1.AddZoneRequest"> & {
  * Use `create(AddZoneRequestSchema)` to create a new message.
  */
 export const AddZoneRequestSchema: GenMessage<AddZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 14);
+  messageDesc(file_evenkeel_v1_cluster, 16);
 
 /**
  * @generated from message evenkeel.v1.AddZoneResponse
@@ -768,7 +867,7 @@ export type AddZoneResponse = Message<"evenkeel.v1.AddZoneResponse"> & {
  * Use `create(AddZoneResponseSchema)` to create a new message.
  */
 export const AddZoneResponseSchema: GenMessage<AddZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 15);
+  messageDesc(file_evenkeel_v1_cluster, 17);
 
 /**
  * Fields that are not set stay unchanged.
@@ -809,7 +908,7 @@ export type SetZoneRequest = Message<"evenkeel.v1.SetZoneRequest"> & {
  * Use `create(SetZoneRequestSchema)` to create a new message.
  */
 export const SetZoneRequestSchema: GenMessage<SetZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 16);
+  messageDesc(file_evenkeel_v1_cluster, 18);
 
 /**
  * @generated from message evenkeel.v1.SetZoneResponse
@@ -822,7 +921,7 @@ export type SetZoneResponse = Message<"evenkeel.v1.SetZoneResponse"> & {
  * Use `create(SetZoneResponseSchema)` to create a new message.
  */
 export const SetZoneResponseSchema: GenMessage<SetZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 17);
+  messageDesc(file_evenkeel_v1_cluster, 19);
 
 /**
  * @generated from message evenkeel.v1.RemoveZoneRequest
@@ -839,7 +938,7 @@ export type RemoveZoneRequest = Message<"evenkeel.v1.RemoveZoneRequest"> & {
  * Use `create(RemoveZoneRequestSchema)` to create a new message.
  */
 export const RemoveZoneRequestSchema: GenMessage<RemoveZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 18);
+  messageDesc(file_evenkeel_v1_cluster, 20);
 
 /**
  * @generated from message evenkeel.v1.RemoveZoneResponse
@@ -852,7 +951,7 @@ export type RemoveZoneResponse = Message<"evenkeel.v1.RemoveZoneResponse"> & {
  * Use `create(RemoveZoneResponseSchema)` to create a new message.
  */
 export const RemoveZoneResponseSchema: GenMessage<RemoveZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 19);
+  messageDesc(file_evenkeel_v1_cluster, 21);
 
 /**
  * @generated from message evenkeel.v1.MoveUnitRequest
@@ -879,7 +978,7 @@ export type MoveUnitRequest = Message<"evenkeel.v1.MoveUnitRequest"> & {
  * Use `create(MoveUnitRequestSchema)` to create a new message.
  */
 export const MoveUnitRequestSchema: GenMessage<MoveUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 20);
+  messageDesc(file_evenkeel_v1_cluster, 22);
 
 /**
  * @generated from message evenkeel.v1.MoveUnitResponse
@@ -896,7 +995,7 @@ export type MoveUnitResponse = Message<"evenkeel.v1.MoveUnitResponse"> & {
  * Use `create(MoveUnitResponseSchema)` to create a new message.
  */
 export const MoveUnitResponseSchema: GenMessage<MoveUnitResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 21);
+  messageDesc(file_evenkeel_v1_cluster, 23);
 
 /**
  * @generated from message evenkeel.v1.PlaceUnitRequest
@@ -920,7 +1019,7 @@ export type PlaceUnitRequest = Message<"evenkeel.v1.PlaceUnitRequest"> & {
  * Use `create(PlaceUnitRequestSchema)` to create a new message.
  */
 export const PlaceUnitRequestSchema: GenMessage<PlaceUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 22);
+  messageDesc(file_evenkeel_v1_cluster, 24);
 
 /**
  * @generated from message evenkeel.v1.PlaceUnitResponse
@@ -937,7 +1036,7 @@ export type PlaceUnitResponse = Message<"evenkeel.v1.PlaceUnitResponse"> & {
  * Use `create(PlaceUnitResponseSchema)` to create a new message.
  */
 export const PlaceUnitResponseSchema: GenMessage<PlaceUnitResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 23);
+  messageDesc(file_evenkeel_v1_cluster, 25);
 
 /**
  * @generated from message evenkeel.v1.BalanceUnitsRequest
@@ -963,7 +1062,7 @@ export type BalanceUnitsRequest = Message<"evenkeel.v1.BalanceUnitsRequest"> & {
  * Use `create(BalanceUnitsRequestSchema)` to create a new message.
  */
 export const BalanceUnitsRequestSchema: GenMessage<BalanceUnitsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 24);
+  messageDesc(file_evenkeel_v1_cluster, 26);
 
 /**
  * @generated from message evenkeel.v1.BalanceUnitsResponse
@@ -980,7 +1079,7 @@ export type BalanceUnitsResponse = Message<"evenkeel.v1.BalanceUnitsResponse"> &
  * Use `create(BalanceUnitsResponseSchema)` to create a new message.
  */
 export const BalanceUnitsResponseSchema: GenMessage<BalanceUnitsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 25);
+  messageDesc(file_evenkeel_v1_cluster, 27);
 
 /**
  * @generated from message evenkeel.v1.SetKeepersRequest
@@ -1006,7 +1105,7 @@ export type SetKeepersRequest = Message<"evenkeel.v1.SetKeepersRequest"> & {
  * Use `create(SetKeepersRequestSchema)` to create a new message.
  */
 export const SetKeepersRequestSchema: GenMessage<SetKeepersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 26);
+  messageDesc(file_evenkeel_v1_cluster, 28);
 
 /**
  * @generated from message evenkeel.v1.SetKeepersResponse
@@ -1019,7 +1118,7 @@ export type SetKeepersResponse = Message<"evenkeel.v1.SetKeepersResponse"> & {
  * Use `create(SetKeepersResponseSchema)` to create a new message.
  */
 export const SetKeepersResponseSchema: GenMessage<SetKeepersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 27);
+  messageDesc(file_evenkeel_v1_cluster, 29);
 
 /**
  * @generated from message evenkeel.v1.SurviveRequest
@@ -1044,7 +1143,7 @@ export type SurviveRequest = Message<"evenkeel.v1.SurviveRequest"> & {
  * Use `create(SurviveRequestSchema)` to create a new message.
  */
 export const SurviveRequestSchema: GenMessage<SurviveRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 28);
+  messageDesc(file_evenkeel_v1_cluster, 30);
 
 /**
  * @generated from message evenkeel.v1.SurviveResponse
@@ -1057,7 +1156,7 @@ export type SurviveResponse = Message<"evenkeel.v1.SurviveResponse"> & {
  * Use `create(SurviveResponseSchema)` to create a new message.
  */
 export const SurviveResponseSchema: GenMessage<SurviveResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 29);
+  messageDesc(file_evenkeel_v1_cluster, 31);
 
 /**
  * @generated from message evenkeel.v1.RelayEventsRequest
@@ -1083,7 +1182,7 @@ export type RelayEventsRequest = Message<"evenkeel.v1.RelayEventsRequest"> & {
  * Use `create(RelayEventsRequestSchema)` to create a new message.
  */
 export const RelayEventsRequestSchema: GenMessage<RelayEventsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 30);
+  messageDesc(file_evenkeel_v1_cluster, 32);
 
 /**
  * @generated from message evenkeel.v1.RelayEventsResponse
@@ -1102,7 +1201,7 @@ export type RelayEventsResponse = Message<"evenkeel.v1.RelayEventsResponse"> & {
  * Use `create(RelayEventsResponseSchema)` to create a new message.
  */
 export const RelayEventsResponseSchema: GenMessage<RelayEventsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 31);
+  messageDesc(file_evenkeel_v1_cluster, 33);
 
 /**
  * @generated from message evenkeel.v1.ProbeArbiterRequest
@@ -1126,7 +1225,7 @@ export type ProbeArbiterRequest = Message<"evenkeel.v1.ProbeArbiterRequest"> & {
  * Use `create(ProbeArbiterRequestSchema)` to create a new message.
  */
 export const ProbeArbiterRequestSchema: GenMessage<ProbeArbiterRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 32);
+  messageDesc(file_evenkeel_v1_cluster, 34);
 
 /**
  * @generated from message evenkeel.v1.ProbeArbiterResponse
@@ -1152,7 +1251,7 @@ export type ProbeArbiterResponse = Message<"evenkeel.v1.ProbeArbiterResponse"> &
  * Use `create(ProbeArbiterResponseSchema)` to create a new message.
  */
 export const ProbeArbiterResponseSchema: GenMessage<ProbeArbiterResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 33);
+  messageDesc(file_evenkeel_v1_cluster, 35);
 
 /**
  * The arbiter, and what the answering server has last read from it.
@@ -1218,7 +1317,7 @@ export type ArbiterStatus = Message<"evenkeel.v1.ArbiterStatus"> & {
  * Use `create(ArbiterStatusSchema)` to create a new message.
  */
 export const ArbiterStatusSchema: GenMessage<ArbiterStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 34);
+  messageDesc(file_evenkeel_v1_cluster, 36);
 
 /**
  * @generated from message evenkeel.v1.LayoutPlan
@@ -1242,7 +1341,7 @@ export type LayoutPlan = Message<"evenkeel.v1.LayoutPlan"> & {
  * Use `create(LayoutPlanSchema)` to create a new message.
  */
 export const LayoutPlanSchema: GenMessage<LayoutPlan> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 35);
+  messageDesc(file_evenkeel_v1_cluster, 37);
 
 /**
  * @generated from message evenkeel.v1.UnitMove
@@ -1271,7 +1370,7 @@ export type UnitMove = Message<"evenkeel.v1.UnitMove"> & {
  * Use `create(UnitMoveSchema)` to create a new message.
  */
 export const UnitMoveSchema: GenMessage<UnitMove> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 36);
+  messageDesc(file_evenkeel_v1_cluster, 38);
 
 /**
  * @generated from message evenkeel.v1.AccessStatus
@@ -1305,7 +1404,7 @@ export type AccessStatus = Message<"evenkeel.v1.AccessStatus"> & {
  * Use `create(AccessStatusSchema)` to create a new message.
  */
 export const AccessStatusSchema: GenMessage<AccessStatus> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 37);
+  messageDesc(file_evenkeel_v1_cluster, 39);
 
 /**
  * @generated from message evenkeel.v1.Tls
@@ -1352,7 +1451,7 @@ export type Tls = Message<"evenkeel.v1.Tls"> & {
  * Use `create(TlsSchema)` to create a new message.
  */
 export const TlsSchema: GenMessage<Tls> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 38);
+  messageDesc(file_evenkeel_v1_cluster, 40);
 
 /**
  * A certificate is valid between these times, in milliseconds since 1970.
@@ -1376,7 +1475,7 @@ export type Validity = Message<"evenkeel.v1.Validity"> & {
  * Use `create(ValiditySchema)` to create a new message.
  */
 export const ValiditySchema: GenMessage<Validity> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 39);
+  messageDesc(file_evenkeel_v1_cluster, 41);
 
 /**
  * @generated from message evenkeel.v1.Program
@@ -1395,7 +1494,7 @@ export type Program = Message<"evenkeel.v1.Program"> & {
  * Use `create(ProgramSchema)` to create a new message.
  */
 export const ProgramSchema: GenMessage<Program> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 40);
+  messageDesc(file_evenkeel_v1_cluster, 42);
 
 /**
  * @generated from message evenkeel.v1.AuditTrouble
@@ -1428,7 +1527,7 @@ export type AuditTrouble = Message<"evenkeel.v1.AuditTrouble"> & {
  * Use `create(AuditTroubleSchema)` to create a new message.
  */
 export const AuditTroubleSchema: GenMessage<AuditTrouble> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 41);
+  messageDesc(file_evenkeel_v1_cluster, 43);
 
 /**
  * @generated from message evenkeel.v1.RefusedPeer
@@ -1452,7 +1551,7 @@ export type RefusedPeer = Message<"evenkeel.v1.RefusedPeer"> & {
  * Use `create(RefusedPeerSchema)` to create a new message.
  */
 export const RefusedPeerSchema: GenMessage<RefusedPeer> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 42);
+  messageDesc(file_evenkeel_v1_cluster, 44);
 
 /**
  * A replica with a corrupt log. It fetches the lost entries from its leader and recovers by itself.
@@ -1500,7 +1599,7 @@ export type Recovery = Message<"evenkeel.v1.Recovery"> & {
  * Use `create(RecoverySchema)` to create a new message.
  */
 export const RecoverySchema: GenMessage<Recovery> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 43);
+  messageDesc(file_evenkeel_v1_cluster, 45);
 
 /**
  * A group of servers that may fail together, usually one data centre.
@@ -1541,7 +1640,7 @@ export type Zone = Message<"evenkeel.v1.Zone"> & {
  * Use `create(ZoneSchema)` to create a new message.
  */
 export const ZoneSchema: GenMessage<Zone> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 44);
+  messageDesc(file_evenkeel_v1_cluster, 46);
 
 /**
  * @generated from message evenkeel.v1.Server
@@ -1577,7 +1676,7 @@ export type Server = Message<"evenkeel.v1.Server"> & {
  * Use `create(ServerSchema)` to create a new message.
  */
 export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 45);
+  messageDesc(file_evenkeel_v1_cluster, 47);
 
 /**
  * A ledger holds one currency, or another countable quantity such as points or pledged goods.
@@ -1626,7 +1725,7 @@ export type LedgerInfo = Message<"evenkeel.v1.LedgerInfo"> & {
  * Use `create(LedgerInfoSchema)` to create a new message.
  */
 export const LedgerInfoSchema: GenMessage<LedgerInfo> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 46);
+  messageDesc(file_evenkeel_v1_cluster, 48);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerRequest
@@ -1669,7 +1768,7 @@ export type CreateLedgerRequest = Message<"evenkeel.v1.CreateLedgerRequest"> & {
  * Use `create(CreateLedgerRequestSchema)` to create a new message.
  */
 export const CreateLedgerRequestSchema: GenMessage<CreateLedgerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 47);
+  messageDesc(file_evenkeel_v1_cluster, 49);
 
 /**
  * @generated from message evenkeel.v1.CreateLedgerResponse
@@ -1693,7 +1792,7 @@ export type CreateLedgerResponse = Message<"evenkeel.v1.CreateLedgerResponse"> &
  * Use `create(CreateLedgerResponseSchema)` to create a new message.
  */
 export const CreateLedgerResponseSchema: GenMessage<CreateLedgerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 48);
+  messageDesc(file_evenkeel_v1_cluster, 50);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersRequest
@@ -1706,7 +1805,7 @@ export type ListLedgersRequest = Message<"evenkeel.v1.ListLedgersRequest"> & {
  * Use `create(ListLedgersRequestSchema)` to create a new message.
  */
 export const ListLedgersRequestSchema: GenMessage<ListLedgersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 49);
+  messageDesc(file_evenkeel_v1_cluster, 51);
 
 /**
  * @generated from message evenkeel.v1.ListLedgersResponse
@@ -1723,7 +1822,7 @@ export type ListLedgersResponse = Message<"evenkeel.v1.ListLedgersResponse"> & {
  * Use `create(ListLedgersResponseSchema)` to create a new message.
  */
 export const ListLedgersResponseSchema: GenMessage<ListLedgersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 50);
+  messageDesc(file_evenkeel_v1_cluster, 52);
 
 /**
  * @generated from message evenkeel.v1.AddServerRequest
@@ -1749,7 +1848,7 @@ export type AddServerRequest = Message<"evenkeel.v1.AddServerRequest"> & {
  * Use `create(AddServerRequestSchema)` to create a new message.
  */
 export const AddServerRequestSchema: GenMessage<AddServerRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 51);
+  messageDesc(file_evenkeel_v1_cluster, 53);
 
 /**
  * @generated from message evenkeel.v1.AddServerResponse
@@ -1762,7 +1861,7 @@ export type AddServerResponse = Message<"evenkeel.v1.AddServerResponse"> & {
  * Use `create(AddServerResponseSchema)` to create a new message.
  */
 export const AddServerResponseSchema: GenMessage<AddServerResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 52);
+  messageDesc(file_evenkeel_v1_cluster, 54);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersRequest
@@ -1788,7 +1887,7 @@ export type RemoveServersRequest = Message<"evenkeel.v1.RemoveServersRequest"> &
  * Use `create(RemoveServersRequestSchema)` to create a new message.
  */
 export const RemoveServersRequestSchema: GenMessage<RemoveServersRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 53);
+  messageDesc(file_evenkeel_v1_cluster, 55);
 
 /**
  * @generated from message evenkeel.v1.RemoveServersResponse
@@ -1801,7 +1900,7 @@ export type RemoveServersResponse = Message<"evenkeel.v1.RemoveServersResponse">
  * Use `create(RemoveServersResponseSchema)` to create a new message.
  */
 export const RemoveServersResponseSchema: GenMessage<RemoveServersResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 54);
+  messageDesc(file_evenkeel_v1_cluster, 56);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneRequest
@@ -1818,7 +1917,7 @@ export type DrainZoneRequest = Message<"evenkeel.v1.DrainZoneRequest"> & {
  * Use `create(DrainZoneRequestSchema)` to create a new message.
  */
 export const DrainZoneRequestSchema: GenMessage<DrainZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 55);
+  messageDesc(file_evenkeel_v1_cluster, 57);
 
 /**
  * @generated from message evenkeel.v1.DrainZoneResponse
@@ -1831,7 +1930,7 @@ export type DrainZoneResponse = Message<"evenkeel.v1.DrainZoneResponse"> & {
  * Use `create(DrainZoneResponseSchema)` to create a new message.
  */
 export const DrainZoneResponseSchema: GenMessage<DrainZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 56);
+  messageDesc(file_evenkeel_v1_cluster, 58);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneRequest
@@ -1848,7 +1947,7 @@ export type RestoreZoneRequest = Message<"evenkeel.v1.RestoreZoneRequest"> & {
  * Use `create(RestoreZoneRequestSchema)` to create a new message.
  */
 export const RestoreZoneRequestSchema: GenMessage<RestoreZoneRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 57);
+  messageDesc(file_evenkeel_v1_cluster, 59);
 
 /**
  * @generated from message evenkeel.v1.RestoreZoneResponse
@@ -1861,7 +1960,7 @@ export type RestoreZoneResponse = Message<"evenkeel.v1.RestoreZoneResponse"> & {
  * Use `create(RestoreZoneResponseSchema)` to create a new message.
  */
 export const RestoreZoneResponseSchema: GenMessage<RestoreZoneResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 58);
+  messageDesc(file_evenkeel_v1_cluster, 60);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsRequest
@@ -1895,7 +1994,7 @@ export type ListOpenCrossingsRequest = Message<"evenkeel.v1.ListOpenCrossingsReq
  * Use `create(ListOpenCrossingsRequestSchema)` to create a new message.
  */
 export const ListOpenCrossingsRequestSchema: GenMessage<ListOpenCrossingsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 59);
+  messageDesc(file_evenkeel_v1_cluster, 61);
 
 /**
  * @generated from message evenkeel.v1.ListOpenCrossingsResponse
@@ -1919,7 +2018,7 @@ export type ListOpenCrossingsResponse = Message<"evenkeel.v1.ListOpenCrossingsRe
  * Use `create(ListOpenCrossingsResponseSchema)` to create a new message.
  */
 export const ListOpenCrossingsResponseSchema: GenMessage<ListOpenCrossingsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 60);
+  messageDesc(file_evenkeel_v1_cluster, 62);
 
 /**
  * A transfer between units that is not complete. Ids and the amount are encoded as in Transfer.
@@ -1991,7 +2090,7 @@ export type OpenCrossing = Message<"evenkeel.v1.OpenCrossing"> & {
  * Use `create(OpenCrossingSchema)` to create a new message.
  */
 export const OpenCrossingSchema: GenMessage<OpenCrossing> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 61);
+  messageDesc(file_evenkeel_v1_cluster, 63);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceRequest
@@ -2031,7 +2130,7 @@ export type GetTrialBalanceRequest = Message<"evenkeel.v1.GetTrialBalanceRequest
  * Use `create(GetTrialBalanceRequestSchema)` to create a new message.
  */
 export const GetTrialBalanceRequestSchema: GenMessage<GetTrialBalanceRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 62);
+  messageDesc(file_evenkeel_v1_cluster, 64);
 
 /**
  * @generated from message evenkeel.v1.GetTrialBalanceResponse
@@ -2075,7 +2174,7 @@ export type GetTrialBalanceResponse = Message<"evenkeel.v1.GetTrialBalanceRespon
  * Use `create(GetTrialBalanceResponseSchema)` to create a new message.
  */
 export const GetTrialBalanceResponseSchema: GenMessage<GetTrialBalanceResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 63);
+  messageDesc(file_evenkeel_v1_cluster, 65);
 
 /**
  * @generated from message evenkeel.v1.UnitCut
@@ -2099,7 +2198,7 @@ export type UnitCut = Message<"evenkeel.v1.UnitCut"> & {
  * Use `create(UnitCutSchema)` to create a new message.
  */
 export const UnitCutSchema: GenMessage<UnitCut> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 64);
+  messageDesc(file_evenkeel_v1_cluster, 66);
 
 /**
  * Debits equal credits over all of `codes`, and over all of `settled`, posted and pending alike.
@@ -2138,7 +2237,7 @@ export type LedgerBalance = Message<"evenkeel.v1.LedgerBalance"> & {
  * Use `create(LedgerBalanceSchema)` to create a new message.
  */
 export const LedgerBalanceSchema: GenMessage<LedgerBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 65);
+  messageDesc(file_evenkeel_v1_cluster, 67);
 
 /**
  * The sums of a ledger's accounts with one code. They are encoded like amounts, but may be longer than 16
@@ -2187,7 +2286,7 @@ export type CodeBalance = Message<"evenkeel.v1.CodeBalance"> & {
  * Use `create(CodeBalanceSchema)` to create a new message.
  */
 export const CodeBalanceSchema: GenMessage<CodeBalance> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 66);
+  messageDesc(file_evenkeel_v1_cluster, 68);
 
 /**
  * The money moved from debit accounts in one unit to credit accounts in another. Sent and received differ by
@@ -2239,7 +2338,7 @@ export type ClearingPair = Message<"evenkeel.v1.ClearingPair"> & {
  * Use `create(ClearingPairSchema)` to create a new message.
  */
 export const ClearingPairSchema: GenMessage<ClearingPair> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 67);
+  messageDesc(file_evenkeel_v1_cluster, 69);
 
 /**
  * A shard of the books, and the answering server's replica of it, if it has one. Replicas that show the same
@@ -2449,7 +2548,7 @@ export type Unit = Message<"evenkeel.v1.Unit"> & {
  * Use `create(UnitSchema)` to create a new message.
  */
 export const UnitSchema: GenMessage<Unit> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 68);
+  messageDesc(file_evenkeel_v1_cluster, 70);
 
 /**
  * @generated from message evenkeel.v1.SnapshotProgress
@@ -2482,7 +2581,7 @@ export type SnapshotProgress = Message<"evenkeel.v1.SnapshotProgress"> & {
  * Use `create(SnapshotProgressSchema)` to create a new message.
  */
 export const SnapshotProgressSchema: GenMessage<SnapshotProgress> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 69);
+  messageDesc(file_evenkeel_v1_cluster, 71);
 
 /**
  * Both ends are included.
@@ -2506,7 +2605,7 @@ export type SlotRange = Message<"evenkeel.v1.SlotRange"> & {
  * Use `create(SlotRangeSchema)` to create a new message.
  */
 export const SlotRangeSchema: GenMessage<SlotRange> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_cluster, 70);
+  messageDesc(file_evenkeel_v1_cluster, 72);
 
 /**
  * The failure that a committed write survives.

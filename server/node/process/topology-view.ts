@@ -47,7 +47,8 @@ export function topologyView(
 ): GetTopologyResponse {
   const topology = core.registry.topology;
   const servers = serversOf(config, topology);
-  const { ailment, clockErrorMs } = core.health;
+  const { ailment, clockErrorMs, peers } = core.health;
+  const { candidacyCityMs: city, candidacyRemoteMs: remote, ...timeouts } = config.consensus;
   const { slotOwners } = core.registry;
   const arbiter = arbiterStatusOf(core, arbiterProblem);
   const unanswered = core.unansweredByUnit();
@@ -97,6 +98,16 @@ export function topologyView(
     clockErrorMs: BigInt(Math.round(clockErrorMs)),
     timeMs: clusterTimeMs(core, config.units, clockErrorMs),
     movableClock: config.movableClock === true,
+    timing: {
+      ...timeouts,
+      cityMinMs: city.min,
+      cityMaxMs: city.max,
+      remoteMinMs: remote.min,
+      remoteMaxMs: remote.max,
+      roundTrips: peers.flatMap(({ server, rttMs }) =>
+        rttMs === null ? [] : [{ serverId: server, ms: rttMs }],
+      ),
+    },
     // Another server may have the address of a removed one by now.
     refusedPeers: refusedPeers.filter(({ serverId }) => servers.some(({ id }) => id === serverId)),
     recoveries: core.recovering.map(recoveryView),
