@@ -129,6 +129,6 @@ function serversText(servers: Findings['formerServers']): string {
   return `${servers.length === 1 ? 'Server' : 'Servers'} ${names}`;
 }
 
-function shellWord(text: string): string {
+export function shellWord(text: string): string {
   return /^[\w./@+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -10,6 +10,7 @@ const VERDICTS: Readonly<Record<string, Colour>> = {
   PASS: 'green',
   VERIFIED: 'green',
   'SELF-CONSISTENT': 'yellow',
+  SAFE: 'yellow',
   WARN: 'yellow',
   FAIL: 'red',
   FAILED: 'red',

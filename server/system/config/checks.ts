@@ -134,7 +134,7 @@ function repeated(list: string, field: string, values: readonly (string | number
   return [...new Set(twice)].map((value) => `${list}: ${field} ${value} is there twice`);
 }
 
-function timeProblems(times: ConfigFields['consensus']): string[] {
+export function timeProblems(times: ConfigFields['consensus']): string[] {
   const problems: string[] = [];
   const {
     tickMs,
