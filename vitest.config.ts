@@ -38,7 +38,7 @@ const SLOW = [
   // Whole simulated clusters.
   'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',
   'sim/world/served-gateway.test.ts',
-  'cmd/drill/report.test.ts',
+  'cmd/drill/{report,own-cluster}.test.ts',
   'test/envelopes.test.ts',
   // Very many cases.
   'consensus/quorum-exhaustive.test.ts',

@@ -1,69 +1,102 @@
 import type { Command } from 'commander';
-import { boundsFor } from '../../sim/drills/drill.ts';
-import { DRILLS } from '../../sim/drills/index.ts';
-import { hasOlderRelease } from '../../sim/plan/plan.ts';
-import type { PlanResult, PlanTask } from '../../tools/swarm/plan-child.ts';
+import type { Drill } from '../../sim/drills/drill.ts';
+import { DRILLS, drillsWith } from '../../sim/drills/index.ts';
+import { rolesOf } from '../../sim/drills/roles.ts';
+import { zoneLoss } from '../../sim/drills/zone-loss.ts';
+import { hasOlderRelease, type Plan } from '../../sim/plan/plan.ts';
+import { FIVE_ROOMS } from '../../sim/world/topologies.ts';
+import type { PlanResult } from '../../tools/swarm/plan-child.ts';
 import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { withProgress } from '../../tools/terminal/progress.ts';
-import { addPlanFlags, commandOf, type PlanFlags, planOf } from './plan-flags.ts';
+import { type OwnCluster, ownClusterOf } from './own-cluster.ts';
+import { addPlanFlags, commandOf, type PlanFlags, planOf, UnfitError } from './plan-flags.ts';
 
 interface Flags extends PlanFlags {
   readonly jobs: string;
-  readonly json?: true;
+}
+
+interface Skipped {
+  readonly drill: string;
+  readonly why: string;
 }
 
 export function register(drill: Command): void {
-  const command = drill
-    .command('all')
-    .option('--jobs <n>', 'processes at a time', '2')
-    .option('--json', 'print one line of JSON');
+  const command = drill.command('all').option('--jobs <n>', 'processes at a time', '2');
   addPlanFlags(command).action((flags: Flags) => interruptible((signal) => all(flags, signal)));
 }
 
 async function all(flags: Flags, signal: AbortSignal): Promise<void> {
   const jobs = parseWhole('--jobs', flags.jobs, 64, 1);
-  const tasks: PlanTask[] = DRILLS.map((drill) => {
-    // A few contended accounts take far fewer requests than the rates that suit the other drills.
-    const own = drill.load.contended && { rate: String(drill.load.perSecond) };
-    // A drill of two cities says nothing under another commit rule, or without a far city.
-    const cities = drill.bounds.banks && {
-      survive: drill.survives ?? 'zone',
-      weights: drill.weights,
-    };
-    // The older release has no spare units, and only a small cluster with some can grow by one.
-    const older = hasOlderRelease({ faults: drill.faults(drill.durationMs) }) && {
-      spareUnits: '0',
-    };
-    const { topology, units, spareUnits } = drill;
-    const growing = spareUnits && { topology, units: `${units}`, spareUnits: `${spareUnits}` };
-    const plan = planOf(drill, { ...flags, ...own, ...cities, ...older, ...growing });
-    return { plan, bounds: boundsFor(drill, plan.durationMs) };
-  });
+  const own = await ownClusterOf(flags);
+  const { plans, skipped } =
+    own === null
+      ? { plans: DRILLS.map((drill) => usualPlan(drill, flags)), skipped: [] }
+      : plansFor(own, flags);
+  for (const { drill, why } of skipped) console.error(`SKIP ${drill}: ${why}`);
   let done = 0;
   const failed: { drill: string; check: string }[] = [];
   await withProgress((progress) => {
-    progress.step(`${tasks.length} drills`);
+    progress.step(`${plans.length} drills`);
     const take = (result: PlanResult) => {
       done += 1;
       const [first] = result.failed;
       if (first !== undefined) failed.push({ drill: result.plan.drill, check: first.check });
-      for (const line of linesOf(result)) progress.note(colouredVerdicts(line, process.stderr));
-      progress.update(`${done} of ${tasks.length} drills, ${failed.length} failed`);
+      for (const line of linesOf(result, flags))
+        progress.note(colouredVerdicts(line, process.stderr));
+      progress.update(`${done} of ${plans.length} drills, ${failed.length} failed`);
     };
-    return runPlans(tasks, jobs, take, signal);
+    return runPlans(plans, jobs, take, signal);
   });
   const ok = failed.length === 0;
-  if (flags.json) console.log(JSON.stringify({ drills: done, failed, ok }));
-  else console.log(`${done - failed.length} drills passed, ${failed.length} failed`);
+  const rest = skipped.length === 0 ? '' : `, ${skipped.length} do not apply`;
+  if (flags.json) console.log(JSON.stringify({ drills: done, failed, skipped, ok }));
+  else console.log(`${done - failed.length} drills passed, ${failed.length} failed${rest}`);
   if (!ok) process.exitCode = EXIT_FAILED;
 }
 
-function linesOf({ plan, failed }: PlanResult): string[] {
+/** A few contended accounts take far fewer requests than the rates that suit the other drills. */
+function rateOf({ load }: Drill): PlanFlags {
+  return load.contended ? { rate: String(load.perSecond) } : {};
+}
+
+function usualPlan(drill: Drill, flags: PlanFlags): Plan {
+  // A drill of two cities says nothing under another commit rule, or without a far city.
+  const cities = drill.bounds.banks && {
+    survive: drill.survives ?? 'zone',
+    weights: drill.weights,
+  };
+  // The older release has no spare units, and only a small cluster with some can grow by one.
+  const older = hasOlderRelease(planOf(drill, {})) && { spareUnits: '0' };
+  const { topology, units, spareUnits } = drill;
+  const growing = spareUnits && { topology, units: `${units}`, spareUnits: `${spareUnits}` };
+  return planOf(drill, { ...flags, ...rateOf(drill), ...cities, ...older, ...growing });
+}
+
+export function plansFor(own: OwnCluster, flags: PlanFlags): { plans: Plan[]; skipped: Skipped[] } {
+  const { zones, cities, leading } = rolesOf(planOf(zoneLoss, flags, own));
+  const plans: Plan[] = [];
+  const skipped: Skipped[] = [];
+  for (const drill of drillsWith(zones.filter((zone) => zone !== leading))) {
+    try {
+      // Nobody expects it of two cities. Whoever runs such a drill by name sees it fail.
+      if (drill.topology === FIVE_ROOMS && cities.length === 2)
+        throw new UnfitError(drill.name, 'with two cities the loss of one takes a promotion');
+      plans.push(planOf(drill, { ...flags, ...rateOf(drill) }, own));
+    } catch (error) {
+      if (!(error instanceof UnfitError)) throw error;
+      skipped.push({ drill: drill.name, why: error.why });
+    }
+  }
+  return { plans, skipped };
+}
+
+function linesOf({ plan, failed, advice }: PlanResult, flags: Flags): string[] {
   if (failed.length === 0) return [`PASS ${plan.drill}`];
   const checks = failed.map(({ check, text }) => `  ${check}: ${text}`);
-  return [`FAIL ${plan.drill}`, ...checks, `  again: ${commandOf(plan)}`];
+  if (advice) checks.push(`  What to change: ${advice}`);
+  return [`FAIL ${plan.drill}`, ...checks, `  again: ${commandOf(plan, flags)}`];
 }

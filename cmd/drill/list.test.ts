@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { boundsText } from '../../sim/report/bounds-text.ts';
+import { USUAL_ROLES } from '../../sim/testing/plan.ts';
+import { planOf } from './plan-flags.ts';
 
 describe('the drills', () => {
   it('have names of their own that a shell takes as they are', () => {
@@ -11,7 +13,7 @@ describe('the drills', () => {
 
   it.each(DRILLS)('$name keeps its faults within its time, whatever that is', (drill) => {
     for (const durationMs of [drill.durationMs, 10_000, 20_011]) {
-      const faults = drill.faults(durationMs);
+      const faults = drill.faults(durationMs, USUAL_ROLES);
       // In these drills the lack of cores is the fault.
       expect(faults.length > 0 || drill.cores !== undefined).toBe(true);
       for (const { atMs, forMs } of faults) {
@@ -22,7 +24,11 @@ describe('the drills', () => {
     }
   });
 
-  it.each(DRILLS)('$name demands something that can be refuted', ({ bounds, hypothesis }) => {
+  it.each(DRILLS)('$name demands something that can be refuted', (drill) => {
+    const { bounds = {}, hypothesis } = planOf(drill, {});
+    expect(bounds).toEqual(
+      drill.zone === 'sh1' ? { ...drill.bounds, rtoMs: undefined } : drill.bounds,
+    );
     expect(hypothesis).toMatch(/\.$/);
     expect(boundsText(bounds).length).toBeGreaterThan(1);
   });

@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
+import { claimOf } from '../../sim/drills/drill.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { boundsText } from '../../sim/report/bounds-text.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { asList, type ListFlags } from '../options/list.ts';
+import { planOf } from './plan-flags.ts';
 
 export function register(drill: Command): void {
   asList(drill.command('list'))
@@ -13,19 +15,29 @@ export function register(drill: Command): void {
     });
 }
 
+/** Gives each drill as it is on its usual topology. */
+function described() {
+  return DRILLS.map((drill) => {
+    const plan = planOf(drill, {});
+    return { ...drill, ...claimOf(drill, plan), faults: plan.faults };
+  });
+}
+
 function asText(): string {
-  return DRILLS.map(({ name, hypothesis, bounds, notLive }) =>
-    [
-      `${name}${notLive === null ? '' : ' (simulated only)'}`,
-      `    ${hypothesis}`,
-      `    holds if ${boundsText(bounds).join('; ')}`,
-      notLive === null ? '    runs live too' : `    not live: ${notLive}`,
-    ].join('\n'),
-  ).join('\n');
+  return described()
+    .map(({ name, hypothesis, bounds, notLive }) =>
+      [
+        `${name}${notLive === null ? '' : ' (simulated only)'}`,
+        `    ${hypothesis}`,
+        `    holds if ${boundsText(bounds).join('; ')}`,
+        notLive === null ? '    runs live too' : `    not live: ${notLive}`,
+      ].join('\n'),
+    )
+    .join('\n');
 }
 
 function items(): object[] {
-  return DRILLS.map((drill) => ({
+  return described().map((drill) => ({
     drill: drill.name,
     hypothesis: drill.hypothesis,
     topology: drill.topology,
@@ -36,7 +48,7 @@ function items(): object[] {
     rate: drill.load.perSecond,
     cores: drill.cores,
     surge: drill.load.surge,
-    faults: drill.faults(drill.durationMs),
+    faults: drill.faults,
     bounds: drill.bounds,
     live: drill.notLive === null,
     not_live: drill.notLive,

@@ -3,11 +3,14 @@ import { withDataFolder } from '../../live/cluster/data-folder.ts';
 import { notLive } from '../../live/drill/possible.ts';
 import { runLive } from '../../live/drill/run.ts';
 import { arbiterProblem } from '../../server/core/placement/request.ts';
-import { boundsFor } from '../../sim/drills/drill.ts';
+import type { Plan } from '../../sim/plan/plan.ts';
+import { judgedBy } from '../../sim/report/report.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
+import { ownClusterOf } from './own-cluster.ts';
 import { addPlanFlags, commandOf, drillOf, type PlanFlags, planOf } from './plan-flags.ts';
+import { isPlanFile, planOfFile } from './plan-source.ts';
 import { addOutputFlags, type OutputFlags, tell } from './run.ts';
 
 interface Flags extends PlanFlags, OutputFlags {
@@ -23,7 +26,7 @@ const RATE_MAX = 1_000;
 
 export function register(drill: Command): void {
   const command = drill
-    .command('live <name>')
+    .command('live <name-or-file>')
     .option('--keep <dir>', "keep the servers' data and logs in this folder")
     .option('--arbiter <url>', 'the bucket for a drill with an arbiter, as s3://BUCKET/PREFIX');
   addOutputFlags(addPlanFlags(command)).action((name: string, flags: Flags) =>
@@ -32,11 +35,9 @@ export function register(drill: Command): void {
 }
 
 async function run(name: string, flags: Flags, signal: AbortSignal): Promise<void> {
-  const drill = drillOf(name);
-  if (drill.notLive !== null)
-    throw new MisuseError(`${name} can't be run on real processes: ${drill.notLive}`);
-  const rate = flags.rate ?? String(Math.min(RATE_MAX, drill.load.perSecond));
-  const plan = planOf(drill, { ...flags, rate });
+  const [plan, again] = isPlanFile(name)
+    ? planOfFile(name, flags, 'live')
+    : await planOfDrill(name, flags);
   const problems = notLive(plan);
   if (problems.length > 0)
     throw new MisuseError(`${name} can't be run on real processes: ${problems.join('; ')}`);
@@ -48,14 +49,20 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
   const problem = arbiter === undefined ? null : arbiterProblem(arbiter);
   if (problem !== null) throw new MisuseError(`--${problem}`);
 
-  const judged = {
-    hypothesis: drill.hypothesis,
-    bounds: boundsFor(drill, plan.durationMs),
-    again: commandOf(plan, 'live') + (arbiter === undefined ? '' : ` --arbiter ${arbiter}`),
-  };
+  const judged = judgedBy(plan, arbiter === undefined ? again : `${again} --arbiter ${arbiter}`);
   await withDataFolder(flags.keep, 'drill', (dataDir) =>
     tell(judged, flags, (progress) =>
       runLive(plan, { dataDir, command: SERVER_COMMAND, progress, signal, arbiter }),
     ),
   );
+}
+
+async function planOfDrill(name: string, flags: Flags): Promise<[Plan, string]> {
+  const own = await ownClusterOf(flags);
+  const drill = drillOf(name, own);
+  if (drill.notLive !== null)
+    throw new MisuseError(`${name} can't be run on real processes: ${drill.notLive}`);
+  const rate = flags.rate ?? String(Math.min(RATE_MAX, drill.load.perSecond));
+  const plan = planOf(drill, { ...flags, rate }, own);
+  return [plan, commandOf(plan, flags, 'live')];
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { zoneLoss } from '../../sim/drills/zone-loss.ts';
+import { USUAL_ROLES } from '../../sim/testing/plan.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { commandOf, drillOf, planOf } from './plan-flags.ts';
 
@@ -8,7 +9,7 @@ describe('the plan of a drill', () => {
     const plan = planOf(zoneLoss, { seed: '1' });
     expect(plan).toMatchObject({ drill: 'zone-loss', seed: 1, durationMs: 60_000, units: 4 });
     expect(plan.load).toEqual(zoneLoss.load);
-    expect(plan.faults).toEqual(zoneLoss.faults(60_000));
+    expect(plan.faults).toEqual(zoneLoss.faults(60_000, USUAL_ROLES));
   });
 
   it('takes what the flags say, and its faults move with the duration', () => {

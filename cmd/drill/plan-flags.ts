@@ -1,19 +1,24 @@
 import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
-import { preferredLeader, type UnitCounts, zoneOfServer } from '../../server/core/topology.ts';
+import type { UnitCounts } from '../../server/core/topology.ts';
 import type { Drill } from '../../sim/drills/drill.ts';
-import { DRILLS } from '../../sim/drills/index.ts';
+import { claimOf } from '../../sim/drills/drill.ts';
+import { DRILLS, drillsWith } from '../../sim/drills/index.ts';
+import { rolesOf } from '../../sim/drills/roles.ts';
+import { ruleProblem } from '../../sim/plan/cluster.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlan } from '../../sim/plan/parse.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
-import { foundingOf, isSpread } from '../../sim/world/topologies.ts';
+import { ZONES } from '../../sim/world/topologies.ts';
 import { impliedUnits, parseUnits, unitFlagsText } from '../../tools/init/unit-flags.ts';
+import { shellWord } from '../../tools/promote/text.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration, parseWhole } from '../../tools/terminal/parse.ts';
+import { addClusterFlags, type ClusterFlags, type OwnCluster } from './own-cluster.ts';
 
 /** Flags can change these parts of a drill. */
-export interface PlanFlags {
-  readonly seed: string;
+export interface PlanFlags extends ClusterFlags {
+  readonly seed?: string;
   readonly rate?: string;
   readonly duration?: string;
   readonly units?: string;
@@ -23,9 +28,12 @@ export interface PlanFlags {
   readonly survive?: string;
 }
 
+const CREDENTIALS = ['tlsCa', 'tlsCert', 'tlsKey', 'tlsServerName', 'tokenFile'] as const;
+export const CLUSTER_FLAGS = ['config', 'running', 'servers', 'roundTrip', ...CREDENTIALS] as const;
+
 export function addPlanFlags(command: Command): Command {
-  return command
-    .option('--seed <n>', 'seed for all random choices', '1')
+  command
+    .option('--seed <n>', 'seed for all random choices (default: 1)')
     .option('--rate <n>', 'requests a second, over all zones')
     .option('--duration <time>', 'length of the load, such as 60s, 5m or 24h')
     .option('--units <n>', 'number of units (shards)')
@@ -33,75 +41,127 @@ export function addPlanFlags(command: Command): Command {
     .option('--topology <servers>', 'servers in each zone: 1-1-1, 2-2-1, 3-3-3 or 1-1-1-1-1')
     .option('--weights <shares>', 'leader weights of hz1, hz2 and sh1: 1:1:0 or 1:1:1')
     .option('--survive <what>', 'the loss that each commit survives: zone or city');
+  return addClusterFlags(command);
 }
 
-export function drillOf(name: string): Drill {
-  const drill = DRILLS.find((candidate) => candidate.name === name);
+/** The drill would show nothing about this cluster. */
+export class UnfitError extends MisuseError {
+  readonly why: string;
+
+  constructor(drill: string, why: string) {
+    super(`${drill} does not apply to this cluster: ${why}`);
+    this.why = why;
+  }
+}
+
+export function drillOf(name: string, own: OwnCluster | null = null): Drill {
+  const drills = drillsWith((own?.topology.zones ?? ZONES).map((zone) => zone.name));
+  const drill = drills.find((candidate) => candidate.name === name);
   if (drill !== undefined) return drill;
-  const known = DRILLS.map((candidate) => candidate.name).join(', ');
+  const known = drills.map((candidate) => candidate.name).join(', ');
   throw new MisuseError(`there is no drill '${name}'; there are ${known}`);
 }
 
-/** Gives the drill's plan with the changes that the flags make. */
-export function planOf(drill: Drill, flags: PlanFlags): Plan {
+/** Gives the drill's plan with the changes that the flags make. Throws `UnfitError`. */
+export function planOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null = null): Plan {
   const durationMs =
     flags.duration === undefined ? drill.durationMs : parseDuration('--duration', flags.duration);
-  const counts = unitsOf(drill, flags);
-  const { load } = drill;
-  const survives = flags.survive ?? drill.survives ?? 'zone';
-  if (survives !== 'zone' && survives !== 'city')
-    throw new MisuseError(`--survive takes zone or city, got '${survives}'`);
-  const plan = checked({
+  const { arbiter, ...stage } = stageOf(drill, flags, own);
+  // With a single unit no transfer can cross to another one.
+  const load = { ...drill.load, ...(stage.units === 1 && { crossings: 0 }) };
+  const cores = drill.cores !== undefined && { cores: drill.cores };
+  const calm = checked({
     drill: drill.name,
-    seed: parseWhole('--seed', flags.seed, 0xffff_ffff),
-    topology: flags.topology ?? drill.topology,
-    weights: flags.weights ?? drill.weights,
-    ...counts,
+    seed: 1,
+    ...stage,
     durationMs,
-    ...(survives === 'city' && { survives }),
-    ...(drill.arbiter && { arbiter: true }),
-    ...(drill.cores !== undefined && { cores: drill.cores }),
-    load: {
-      ...load,
-      perSecond:
-        flags.rate === undefined ? load.perSecond : parseWhole('--rate', flags.rate, 1_000_000, 1),
-      // With a single unit no transfer can cross to another one.
-      crossings: counts.units === 1 ? 0 : load.crossings,
-    },
-    faults: drill.faults(durationMs),
+    ...cores,
+    load,
+    faults: [],
   });
-  const evenUnits = plan.units - (plan.spareUnits ?? 0);
-  if (drill.spareUnits !== undefined && (evenUnits > 1 || plan.units === 1)) {
+  // A configuration does not tell whether there is an arbiter, so the drills about one assume it.
+  const isAssumed = drill.arbiter && flags.config !== undefined;
+  const plan: Plan = {
+    ...withSeedAndRate(calm, flags),
+    ...((own === null ? drill.arbiter : arbiter) && { arbiter: true }),
+    ...(isAssumed && { survives: 'city', arbiter: true }),
+  };
+  const roles = rolesOf(plan);
+  if (own !== null) {
+    const lack = drill.arbiter && !plan.arbiter ? 'it has no arbiter' : null;
+    const why = drill.unfit?.(roles) ?? lack ?? ruleProblem(plan);
+    if (why !== null) throw new UnfitError(drill.name, why);
+  } else if (drill.spareUnits !== undefined && plan.units - 1 !== plan.spareUnits) {
     throw new MisuseError(
       `${drill.name} needs one busy unit and spare ones: give --spare-units without --units`,
     );
   }
-  if (evenUnits > 1) return plan;
-  const places = { ...foundingOf(plan.topology, plan.weights), units: plan.units };
-  // Where units are placed at the founding, the first zone gets the first one.
-  const leading = isSpread(plan.topology)
-    ? places.zones[0]!
-    : zoneOfServer(places, preferredLeader(places, 1))!;
-  return checked({ ...plan, faults: drill.faults(durationMs, leading.name) });
+  return checked({ ...plan, ...claimOf(drill, plan), faults: drill.faults(durationMs, roles) });
 }
 
-/** Either flag replaces both numbers of the drill. */
-function unitsOf(drill: Drill, { units, spareUnits }: PlanFlags): UnitCounts {
+export function withSeedAndRate(plan: Plan, { seed, rate }: PlanFlags): Plan {
+  const perSecond =
+    rate === undefined ? plan.load.perSecond : parseWhole('--rate', rate, 1_000_000, 1);
+  return {
+    ...plan,
+    seed: seed === undefined ? plan.seed : parseWhole('--seed', seed, 0xffff_ffff),
+    load: { ...plan.load, perSecond },
+  };
+}
+
+/** The names of a topology and of weights are not checked yet. */
+function stageOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null) {
+  const survives = flags.survive ?? (own ?? drill).survives ?? 'zone';
+  if (survives !== 'zone' && survives !== 'city')
+    throw new MisuseError(`--survive takes zone or city, got '${survives}'`);
+  if (own !== null && (flags.topology ?? flags.weights) !== undefined)
+    throw new MisuseError('your cluster has its own zones: leave out --topology and --weights');
+  const { topology = drill.topology, weights = drill.weights } = flags;
+  return {
+    ...(own === null ? { topology, weights } : { topology: own.topology, copies: own.copies }),
+    ...unitsOf(own ?? drill, flags),
+    ...(survives === 'city' && { survives, arbiter: own?.arbiter }),
+  };
+}
+
+/** Either flag replaces both numbers. */
+function unitsOf(usual: UnitCounts, { units, spareUnits }: PlanFlags): UnitCounts {
   return parseUnits({
-    units: units ?? impliedUnits(spareUnits) ?? `${drill.units}`,
-    spareUnits: spareUnits ?? (units === undefined ? drill.spareUnits?.toString() : undefined),
+    units: units ?? impliedUnits(spareUnits) ?? `${usual.units}`,
+    spareUnits: spareUnits ?? (units === undefined ? usual.spareUnits?.toString() : undefined),
   });
 }
 
 /** Gives the command that runs a drill's plan again. */
-export function commandOf(plan: Plan, command: 'run' | 'live' = 'run'): string {
+export function commandOf(
+  plan: Plan,
+  flags: PlanFlags = {},
+  command: 'run' | 'live' = 'run',
+): string {
   const { drill, seed, load, durationMs, topology, weights, survives } = plan;
   const usual = DRILLS.find(({ name }) => name === drill)?.survives;
+  const cluster =
+    typeof topology === 'string'
+      ? [
+          `--topology ${topology} --weights ${weights}`,
+          ...(survives === usual ? [] : [`--survive ${survives ?? 'zone'}`]),
+        ]
+      : flagTexts(flags, [...CLUSTER_FLAGS, 'survive']);
   return [
     `${COMMAND} drill ${command} ${drill} --seed ${seed} --rate ${load.perSecond}`,
-    `--duration ${durationMs}ms ${unitFlagsText(plan)} --topology ${topology} --weights ${weights}`,
-    ...(survives === usual ? [] : [`--survive ${survives ?? 'zone'}`]),
+    `--duration ${durationMs}ms ${unitFlagsText(plan)}`,
+    ...cluster,
   ].join(' ');
+}
+
+/** Writes those of these flags that were given as a shell takes them. */
+export function flagTexts(flags: PlanFlags, names: readonly (keyof PlanFlags)[]): string[] {
+  return names.flatMap((name) => {
+    const flag = `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+    return [flags[name] ?? []]
+      .flat()
+      .map((one) => (one === true ? flag : `${flag} ${shellWord(one)}`));
+  });
 }
 
 function checked(plan: unknown): Plan {

@@ -1,11 +1,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import { serverCrash } from '../../sim/drills/server-crash.ts';
+import { judgedBy } from '../../sim/report/report.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { planOf } from './plan-flags.ts';
-import { judgedBy, planFrom } from './plan-source.ts';
+import { planFrom } from './plan-source.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-plans-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -21,18 +22,16 @@ const PLAN = planOf(serverCrash, { seed: '3' });
 describe('where a plan comes from', () => {
   it('is a file that holds it', () => {
     expect(planFrom(fileOf(PLAN))).toEqual(PLAN);
-    expect(judgedBy(PLAN, 'again').bounds).toBe(serverCrash.bounds);
+    expect(judgedBy(PLAN, 'again').bounds).toEqual(serverCrash.bounds);
   });
 
-  it('may have a name of its own, and is said to have no bounds then', () => {
-    const told = vi.spyOn(console, 'error').mockReturnValue();
-    expect(planFrom(fileOf({ ...PLAN, drill: 'our-own' })).drill).toBe('our-own');
-    expect(told).toHaveBeenCalledWith(expect.stringContaining('only the safety checks apply'));
-    told.mockClear();
-    planFrom(fileOf(PLAN));
-    planFrom(fileOf(planFrom('12')));
-    expect(told).not.toHaveBeenCalled();
-    told.mockRestore();
+  it('has its own bounds, or those of the drill whose name it bears, or none', () => {
+    const { hypothesis, bounds, ...bare } = PLAN;
+    const boundsOf = (plan: unknown) => planFrom(fileOf(plan)).bounds;
+    expect(boundsOf({ ...PLAN, bounds: { rtoMs: 7 } })).toEqual({ rtoMs: 7 });
+    expect(boundsOf(bare)).toEqual(bounds);
+    expect(boundsOf({ ...bare, drill: 'our-own' })).toBeUndefined();
+    expect(boundsOf({ ...bare, hypothesis })).toBeUndefined();
   });
 
   it('is a seed that draws it: the same plan each time, only the safety checks apply', () => {
@@ -58,7 +57,7 @@ describe('where a plan comes from', () => {
     ],
     [
       "a drill's name in another form",
-      { ...PLAN, drill: 'Server_Crash' },
+      { ...PLAN, drill: 'Server_Crash', hypothesis: undefined, bounds: undefined },
       /there is no 'Server_Crash'; write 'server-crash'/,
     ],
     ['no JSON', '{', /it is not JSON/],

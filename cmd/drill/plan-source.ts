@@ -1,12 +1,17 @@
+import { COMMAND } from '../../package/command.ts';
+import { timeProblems } from '../../server/system/config/checks.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
+import { claimOf } from '../../sim/drills/drill.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
-import { drawPlan, SWARM } from '../../sim/plan/draw.ts';
+import { clusterOf } from '../../sim/plan/cluster.ts';
+import { drawPlan } from '../../sim/plan/draw.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlanText } from '../../sim/plan/parse.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
-import type { Judged } from '../../sim/report/report.ts';
+import { shellWord } from '../../tools/promote/text.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
+import { CLUSTER_FLAGS, flagTexts, type PlanFlags, withSeedAndRate } from './plan-flags.ts';
 
 const SEED_MAX = 0xffff_ffff;
 
@@ -25,33 +30,40 @@ export function planFrom(source: string): Plan {
   }
   try {
     const plan = parsePlanText(text);
-    checkDrill(plan.drill);
-    return plan;
+    const { consensus } = clusterOf(plan);
+    const problems = consensus === undefined ? [] : timeProblems(consensus);
+    if (problems.length > 0) throw new PlanError(problems.map((problem) => `topology.${problem}`));
+    return withClaim(plan);
   } catch (error) {
     if (!(error instanceof PlanError)) throw error;
     throw new MisuseError(`${source}: ${error.message}`, { cause: error });
   }
 }
 
-/**
- * A plan that was meant to be a drill's must never pass without that drill's bounds, so a mistyped
- * name is refused. Any other name is allowed, with a warning.
- */
-function checkDrill(name: string): void {
-  if (name === SWARM || DRILLS.some((drill) => drill.name === name)) return;
-  const letters = (text: string) => text.toLowerCase().replace(/[^a-z0-9]/g, '');
-  const meant = DRILLS.find((drill) => letters(drill.name) === letters(name));
-  if (meant !== undefined)
-    throw new PlanError([`drill: there is no '${name}'; write '${meant.name}'`]);
-  console.error(`no drill has the name '${name}': only the safety checks apply to this plan`);
+/** No drill has a dot or a slash in its name. */
+export function isPlanFile(name: string): boolean {
+  return /[./]/.test(name);
 }
 
-/** The plan of a drill must keep the drill's bounds. Any other plan must only keep safety. */
-export function judgedBy(plan: Plan, again: string): Judged {
-  const drill = DRILLS.find(({ name }) => name === plan.drill);
-  return {
-    hypothesis: drill?.hypothesis ?? 'Whatever fails, nothing that was promised is broken.',
-    bounds: drill?.bounds ?? {},
-    again,
-  };
+/** Gives the plan of a file for `drill run` or `drill live`, and the command that repeats it. */
+export function planOfFile(file: string, flags: PlanFlags, command: string): [Plan, string] {
+  const fixed = ['duration', 'units', 'spareUnits', 'topology', 'weights', 'survive'] as const;
+  const [refused] = flagTexts(flags, [...fixed, ...CLUSTER_FLAGS]);
+  if (refused !== undefined)
+    throw new MisuseError(`${refused} does not change a plan: edit ${file} instead`);
+  const words = [COMMAND, 'drill', command, shellWord(file), ...flagTexts(flags, ['seed', 'rate'])];
+  return [withSeedAndRate(planFrom(file), flags), words.join(' ')];
+}
+
+/**
+ * A plan with a drill's name, and no hypothesis or bounds of its own, has those of the drill. It must
+ * never pass without them, so a mistyped name is refused.
+ */
+function withClaim(plan: Plan): Plan {
+  if (plan.hypothesis !== undefined || plan.bounds !== undefined) return plan;
+  const letters = (text: string) => text.toLowerCase().replace(/[^a-z0-9]/g, '');
+  const meant = DRILLS.find(({ name }) => letters(name) === letters(plan.drill));
+  if (meant === undefined) return plan;
+  if (meant.name === plan.drill) return { ...plan, ...claimOf(meant, plan) };
+  throw new PlanError([`drill: there is no '${plan.drill}'; write '${meant.name}'`]);
 }

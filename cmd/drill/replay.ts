@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
+import { judgedBy } from '../../sim/report/report.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
-import { judgedBy, planFrom } from './plan-source.ts';
+import { planFrom } from './plan-source.ts';
 import { addOutputFlags, type OutputFlags, runAndTell } from './run.ts';
 
 export function register(drill: Command): void {
-  const command = drill.command('replay <seed-or-file>');
+  const command = drill.command('replay <seed-or-file>').option('--json', 'print one line of JSON');
   addOutputFlags(command).action((source: string, flags: OutputFlags) =>
     interruptible(async (signal) => {
       const plan = planFrom(source);

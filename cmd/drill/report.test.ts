@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { boundsFor } from '../../sim/drills/drill.ts';
 import { serverCrash } from '../../sim/drills/server-crash.ts';
+import { judgedBy } from '../../sim/report/report.ts';
 import { saveRun } from '../../sim/report/saved.ts';
 import { expectSameFigures } from '../../sim/report/testing/same-figures.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
@@ -39,8 +39,7 @@ describe('drill report', () => {
   it('makes of a drill that was run a page with the figures of its JSON line', () => {
     const whole = planOf(serverCrash, { seed: '3', rate: '200', duration: '2s', units: '2' });
     const plan = { ...whole, load: { ...whole.load, accounts: 200 } };
-    const bounds = boundsFor(serverCrash, plan.durationMs);
-    const record = { hypothesis: serverCrash.hypothesis, bounds, again: 'drill run server-crash' };
+    const record = judgedBy(plan, 'drill run server-crash');
     const file = fileWith('run.json', saveRun(runPlan(plan), record));
     run(file, '--json');
     const json = JSON.parse(lines[0]!);

@@ -1,22 +1,26 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import { boundsFor } from '../../sim/drills/drill.ts';
+import { COMMAND } from '../../package/command.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 import { jsonLine } from '../../sim/report/json.ts';
 import { pageOf } from '../../sim/report/page/page.ts';
-import { type Judged, reportOf } from '../../sim/report/report.ts';
+import { type Judged, judgedBy, reportOf } from '../../sim/report/report.ts';
 import { saveRun } from '../../sim/report/saved.ts';
 import { reportText } from '../../sim/report/terminal.ts';
 import type { RunRecord } from '../../sim/run/record.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
-import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
+import { EXIT_FAILED, MisuseError, misuseOnError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
 import { checkWritable } from './files.ts';
+import { ownClusterOf } from './own-cluster.ts';
 import { addPlanFlags, commandOf, drillOf, type PlanFlags, planOf } from './plan-flags.ts';
+import { isPlanFile, planOfFile } from './plan-source.ts';
 import { rehearse } from './rehearse.ts';
 
-interface Flags extends PlanFlags, OutputFlags {}
+interface Flags extends PlanFlags, OutputFlags {
+  readonly plan?: string;
+}
 
 /** These flags say how the verdict is given. */
 export interface OutputFlags {
@@ -26,7 +30,9 @@ export interface OutputFlags {
 }
 
 export function register(drill: Command): void {
-  const command = drill.command('run <name>');
+  const command = drill
+    .command('run <name-or-file>')
+    .option('--plan <file>', 'write the plan to this new file, to edit it, and run nothing');
   addOutputFlags(addPlanFlags(command)).action((name: string, flags: Flags) =>
     interruptible((signal) => run(name, flags, signal)),
   );
@@ -34,20 +40,31 @@ export function register(drill: Command): void {
 
 export function addOutputFlags(command: Command): Command {
   return command
-    .option('--json', 'print one line of JSON')
     .option('--report <file>', 'write an HTML report with charts')
     .option('--record <file>', "save a record of the run, for 'evenkeel drill report'");
 }
 
 async function run(name: string, flags: Flags, signal: AbortSignal): Promise<void> {
-  const drill = drillOf(name);
-  const plan = planOf(drill, flags);
-  const judged = {
-    hypothesis: drill.hypothesis,
-    bounds: boundsFor(drill, plan.durationMs),
-    again: commandOf(plan),
-  };
-  await runAndTell(plan, judged, flags, signal);
+  const [plan, again] = isPlanFile(name)
+    ? planOfFile(name, flags, 'run')
+    : await planOfDrill(name, flags);
+  const file = flags.plan;
+  if (file === undefined) return runAndTell(plan, judgedBy(plan, again), flags, signal);
+  if ((flags.report ?? flags.record) !== undefined)
+    throw new MisuseError('--plan runs nothing: leave out --report and --record');
+  const next = `${COMMAND} drill replay ${file}`;
+  misuseOnError(`--plan writes a new file, which '${next}' runs`, () =>
+    writeFileSync(file, `${JSON.stringify(plan, null, 2)}\n`, { flag: 'wx' }),
+  );
+  console.log(
+    flags.json ? JSON.stringify({ plan: file, ok: true }) : `wrote ${file}; '${next}' runs it`,
+  );
+}
+
+async function planOfDrill(name: string, flags: Flags): Promise<[Plan, string]> {
+  const own = await ownClusterOf(flags);
+  const plan = planOf(drillOf(name, own), flags, own);
+  return [plan, commandOf(plan, flags)];
 }
 
 /** Runs the plan in the simulator and prints the verdict. */

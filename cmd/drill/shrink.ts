@@ -4,11 +4,11 @@ import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlan } from '../../sim/plan/parse.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 import { shrink } from '../../sim/plan/shrink.ts';
-import { reportOf } from '../../sim/report/report.ts';
+import { judgedBy, reportOf } from '../../sim/report/report.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
-import { judgedBy, planFrom } from './plan-source.ts';
+import { planFrom } from './plan-source.ts';
 import { rehearse } from './rehearse.ts';
 
 interface Flags {

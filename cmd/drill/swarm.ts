@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { COMMAND } from '../../package/command.ts';
 import { drawPlan, SMALL_PLANS, type SmallPlans } from '../../sim/plan/draw.ts';
-import type { PlanResult, PlanTask } from '../../tools/swarm/plan-child.ts';
+import type { Plan } from '../../sim/plan/plan.ts';
+import type { PlanResult } from '../../tools/swarm/plan-child.ts';
 import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { hasFailed, summaryOf, summaryText } from '../../tools/swarm/summary.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
@@ -64,7 +65,7 @@ async function swarm(flags: Flags, signal: AbortSignal): Promise<void> {
       }
       progress.update(`swarm: ${results.length} of ${seeds} seeds, ${failed} failed`);
     };
-    return runPlans(tasksOf(from, seeds, flags), jobs, take, signal);
+    return runPlans(plansOf(from, seeds, flags), jobs, take, signal);
   });
   const summary = summaryOf(results, from, Math.round((performance.now() - startMs) / 1_000));
   // A few plans may have no effect. If most have none, the swarm has shown nothing.
@@ -74,11 +75,11 @@ async function swarm(flags: Flags, signal: AbortSignal): Promise<void> {
   if (!ok) process.exitCode = EXIT_FAILED;
 }
 
-function* tasksOf(from: number, seeds: number, flags: Flags): Generator<PlanTask> {
+function* plansOf(from: number, seeds: number, flags: Flags): Generator<Plan> {
   const mode = (Object.keys(SMALL_PLANS) as SmallPlans[]).find((name) => flags[name]);
   const draw = mode === undefined ? drawPlan : SMALL_PLANS[mode];
   for (let i = 0; i < seeds; i += 1) {
-    yield { plan: draw((from + i) % (SEED_MAX + 1)), bounds: {} };
+    yield draw((from + i) % (SEED_MAX + 1));
   }
 }
 

@@ -4,7 +4,7 @@ import type { HelpText } from './help.ts';
 export const TRIALS: Readonly<Record<string, HelpText>> = {
   drill: [
     'rehearse failures, simulated or on real processes',
-    'A drill injects faults into a cluster under load, and checks its guarantees and recovery times. It starts its own cluster and never touches yours.',
+    'A drill injects faults into a cluster under load, and checks its guarantees and recovery times. It starts its own cluster and never changes yours.',
     'drill list',
     'drill run zone-loss-and-return --report drill.html',
   ],
@@ -15,18 +15,22 @@ export const TRIALS: Readonly<Record<string, HelpText>> = {
   ],
   'drill run': [
     'run one drill in the simulator',
-    'Run one drill in the simulator. The same seed gives the same run. Exits with 0 only if all checks pass.',
+    'Run a drill or a plan file in the simulator, on a built-in topology or on a copy of your cluster. The same seed gives the same run. Exits with 0 only if all checks pass.',
     'drill run zone-loss-and-return --seed 7 --report drill.html',
+    'drill run zone-loss --config config.json --round-trip paris:milan=18ms',
+    'drill run zone-loss --running --plan ours.json',
   ],
   'drill live': [
     'run one drill on real processes',
-    'Run one drill on real server processes on this machine. Unless --rate is given, the load is at most 1000 requests a second. The drills with an arbiter need a bucket, in which they leave a few small objects.',
+    'Run a drill or a plan file on real server processes on this machine. Unless --rate is given, the load of a drill is at most 1000 requests a second. The drills with an arbiter need a bucket, in which they leave a few small objects.',
     'drill live zone-loss-and-return --duration 30s',
+    'drill live ours.json --rate 500',
   ],
   'drill all': [
     'run every drill once',
-    'Run every drill once in the simulator. Exits with 0 only if all checks pass.',
+    'Run every drill once in the simulator. On a copy of your cluster, those that do not apply are skipped with the reason. Exits with 0 only if all checks pass.',
     'drill all --jobs 4',
+    'drill all --config config.json --duration 15s --rate 800',
   ],
   'drill swarm': [
     'search for bugs with random faults',

@@ -9,12 +9,19 @@ export function booksFilesOf({ folder }: { readonly folder: string }, units: num
   return Array.from({ length: units }, (_, i) => booksFile(books, i + 1));
 }
 
+export interface Books extends Pick<LocalCluster, 'servers' | 'units'> {
+  /** Without this every server holds every unit. */
+  readonly holds?: (server: number, unit: number) => boolean;
+}
+
 /**
  * Works every balance, digest and history of a stopped cluster out from the rows of its books, and
  * tells which files say otherwise.
  */
-export function verifyFiles({ servers, units }: Pick<LocalCluster, 'servers' | 'units'>): string[] {
-  const files = servers.flatMap((server) => booksFilesOf(server, units));
+export function verifyFiles({ servers, units, holds }: Books): string[] {
+  const files = servers.flatMap((server) =>
+    booksFilesOf(server, units).filter((_, i) => holds?.(server.id, i + 1) !== false),
+  );
   return files.flatMap((file) => {
     const { difference } = verifyBooks(file, () => {});
     return difference === null ? [] : [`${file}: ${JSON.stringify(difference, bigintText)}`];

@@ -1,6 +1,7 @@
 import { join, resolve } from 'node:path';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { LOG_FORMAT_VERSION } from '../../server/core/log/format.ts';
+import type { Topology } from '../../server/core/topology.ts';
 import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { clusterIdOf, openDataFolder } from '../../server/system/files/data-folder.ts';
@@ -37,6 +38,8 @@ export interface LocalClusterPlanOptions {
   /** So many of the units are spare. @default 0 */
   readonly spareUnits?: number;
   readonly zones: 1 | 3;
+  /** These zones and servers replace the usual ones. */
+  readonly places?: Pick<Topology, 'zones' | 'servers'>;
   /** How many servers each zone has; one unless said otherwise. */
   readonly serversPerZone?: readonly number[];
   /**
@@ -98,26 +101,21 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
   const { units, firstPort, drill = false, tls = true, administrators = [] } = options;
   const root = resolve(options.dataDir);
   const certs = certsFolderOf(root);
-  const zones = ZONES.slice(0, options.zones).map((zone, i) => ({
-    ...zone,
-    leaderWeight: options.leaderWeights?.[i] ?? zone.leaderWeight,
-  }));
-  const zoneOfServers = zones.flatMap(({ name }, i) =>
-    new Array<string>(options.serversPerZone?.[i] ?? 1).fill(name),
-  );
+  const { zones, servers } = options.places ?? usualPlaces(options);
+  const zoneOfServers = servers.map(({ zone }) => zone);
   const cluster = clusterIn(root, options, zoneOfServers);
   // The configuration of a promoted server must not be written anew.
-  for (const [i, zone] of zoneOfServers.entries()) {
-    const folder = serverFolderOf(root, zone, i + 1);
+  for (const { id, zone } of servers) {
+    const folder = serverFolderOf(root, zone, id);
     assertNotPromoted(join(folder, 'data'), cluster.clusterId, configFileOf(folder));
   }
   const ports = await portsFor(zoneOfServers.length, firstPort, drill);
-  const rows = zoneOfServers.map((zone, i) => ({
-    id: i + 1,
+  const rows = servers.map(({ id, zone }, i) => ({
+    id,
     zone,
     address: `127.0.0.1:${ports.client[i]}`,
     peerAddress: `127.0.0.1:${ports.peer[i]}`,
-    ...(tls && { certName: certNameOf(i + 1) }),
+    ...(tls && { certName: certNameOf(id) }),
   }));
   const plans = rows.map(({ id, zone, address }, i): ServerPlan => {
     const folder = serverFolderOf(root, zone, id);
@@ -129,7 +127,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
       clusterId: cluster.clusterId,
       server: id,
       dataDir: join(folder, 'data'),
-      zones,
+      zones: [...zones],
       servers: rows,
       units,
       ...(cluster.spareUnits !== undefined && { spareUnits: cluster.spareUnits }),
@@ -167,6 +165,17 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
   if (tls) await writeCertificates(certs, certNames, [SUPERVISOR, ...administrators]);
   for (const { folder, config } of plans) writeConfig(folder, config);
   return plans;
+}
+
+function usualPlaces(options: LocalClusterPlanOptions): Pick<Topology, 'zones' | 'servers'> {
+  const zones = ZONES.slice(0, options.zones).map((zone, i) => ({
+    ...zone,
+    leaderWeight: options.leaderWeights?.[i] ?? zone.leaderWeight,
+  }));
+  const places = zones.flatMap(({ name }, i) =>
+    new Array<string>(options.serversPerZone?.[i] ?? 1).fill(name),
+  );
+  return { zones, servers: places.map((zone, i) => ({ id: i + 1, zone })) };
 }
 
 /** Gives what a browser opens for the console of a server that has one. */

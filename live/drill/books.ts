@@ -1,25 +1,24 @@
 import { BooksReader } from '../../server/books/read/reader.ts';
 import type { CheckedBooks, CheckResult } from '../../sim/check/index.ts';
-import { booksFilesOf, verifyFiles } from '../checks/books-files.ts';
-import type { LocalCluster } from '../cluster/local-cluster.ts';
+import { unitsUpTo } from '../../sim/plan/cluster.ts';
+import { type Books, booksFilesOf, verifyFiles } from '../checks/books-files.ts';
 
 /** The name of the check that works all books out from their rows. */
 export const VERIFIED = 'books true to their own rows';
-
-type Books = Pick<LocalCluster, 'servers' | 'units'>;
 
 /** Reads the books of every server from their files, as anyone can, for the simulator's checks. */
 export class LiveBooks {
   readonly world: CheckedBooks['world'];
   readonly #readers: readonly BooksReader[];
 
-  constructor({ servers, units }: Books) {
+  constructor({ servers, units, holds }: Books) {
     const readers: BooksReader[] = [];
     this.#readers = readers;
     const hosts = servers.map((server) => ({
       id: server.id,
       server: {
-        units: booksFilesOf(server, units).map((file, i) => {
+        units: booksFilesOf(server, units).flatMap((file, i) => {
+          if (holds?.(server.id, i + 1) === false) return [];
           const reader = new BooksReader(file);
           readers.push(reader);
           const { index, digest, lastTimestamp } = reader.image();
@@ -41,12 +40,11 @@ export class LiveBooks {
 
   /** True if all copies stood at the same entry when they were opened, and still do. */
   get isQuiet(): boolean {
-    const first = this.world.hosts[0]!.server!.units;
-    return this.world.hosts.every(({ server }) =>
-      server!.units.every(
-        ({ machine, books }, i) =>
-          books.index() === machine.index && machine.index === first[i]!.machine.index,
-      ),
+    const all = this.world.hosts.flatMap(({ server }) => server!.units);
+    const indexes = new Map(all.map(({ unit, machine }) => [unit, machine.index]));
+    return all.every(
+      ({ unit, machine, books }) =>
+        books.index() === machine.index && machine.index === indexes.get(unit),
     );
   }
 
@@ -58,5 +56,9 @@ export class LiveBooks {
 /** Works all books of the stopped cluster out from their rows. */
 export function verified(cluster: Books): CheckResult {
   const findings = verifyFiles(cluster).map((text) => ({ check: VERIFIED, text }));
-  return { findings, made: cluster.servers.length * cluster.units };
+  const { servers, units, holds } = cluster;
+  const held = servers.flatMap(({ id }) =>
+    unitsUpTo(units).filter((unit) => holds?.(id, unit) !== false),
+  );
+  return { findings, made: held.length };
 }

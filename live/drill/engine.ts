@@ -1,4 +1,5 @@
 import type { ClientOptions } from '../../client/index.ts';
+import type { Topology } from '../../server/core/topology.ts';
 import type { Finding } from '../../sim/check/checker.ts';
 import {
   type CheckResult,
@@ -7,8 +8,9 @@ import {
   oneLeader,
   Watch,
 } from '../../sim/check/index.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
-import { TOPOLOGIES, WEIGHTS, ZONES } from '../../sim/world/topologies.ts';
+import { farServerOf, rolesOf } from '../../sim/drills/roles.ts';
+import { clusterOf, type Stage } from '../../sim/plan/cluster.ts';
+import { pairsOfZones, roundTripOf } from '../../sim/world/topologies.ts';
 import { Views } from '../checks/views.ts';
 import { clientsOf } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
@@ -23,7 +25,7 @@ import { watchView } from './standing.ts';
 export const NO_SERVER_BREAKS = 'no server breaks';
 
 /** The part of a plan that describes the cluster, the accounts and the clients. */
-export interface Setup extends LoadSetup, Pick<Plan, 'topology' | 'weights'> {
+export interface Setup extends LoadSetup, Stage {
   /** Settings of the clients that ask the servers for their state. */
   readonly viewing?: Omit<ClientOptions, 'addresses'>;
 }
@@ -36,16 +38,18 @@ export function withEngine<T>(
   options: EngineOptions,
   work: (engine: Engine) => Promise<T>,
 ): Promise<T> {
-  const servers = TOPOLOGIES[setup.topology];
+  const { zones, servers, roundTrips, consensus, copies = servers.length } = clusterOf(setup);
+  const links = pairsOfZones(zones).map(([a, b]) => {
+    const { ms, jitterMs = 0 } = roundTripOf(roundTrips, a, b);
+    return { from: a.name, to: b.name, bothWays: true, delayMs: ms / 2, jitterMs };
+  });
   const cluster: WithClusterOptions = {
     ...options,
     units: setup.units,
     spareUnits: setup.spareUnits ?? 0,
     zones: 3,
-    serversPerZone: ZONES.map(({ name }) => servers.filter(({ zone }) => zone === name).length),
-    leaderWeights: WEIGHTS[setup.weights],
-    // The plans are about units in which all servers vote.
-    ...(servers.length >= 5 && { overrides: { copies: 5 } }),
+    places: { zones, servers },
+    overrides: { links, copies: copies === 5 ? 5 : 3, ...(consensus && { consensus }) },
     drill: true,
   };
   return withCluster(cluster, async (created) => {
@@ -61,6 +65,8 @@ export function withEngine<T>(
  */
 export class Engine {
   readonly setup: Setup;
+  /** The units lie so while all is well. */
+  readonly resting: Topology;
   readonly cluster: LocalCluster;
   readonly views: Views;
   readonly load: LiveLoad;
@@ -75,6 +81,8 @@ export class Engine {
   constructor(setup: Setup, cluster: LocalCluster, promoteCommand: readonly string[]) {
     const client = clientsOf(cluster)[0]!;
     const nowMs = () => this.nowMs();
+    const { topology, farCity } = rolesOf(setup);
+    this.resting = topology;
     this.setup = setup;
     this.cluster = cluster;
     this.views = new Views(cluster, setup.viewing, (view, pid) => {
@@ -85,6 +93,7 @@ export class Engine {
     this.operator = new Operator(client);
     this.promotion = new LivePromotion({
       cluster,
+      farServer: farServerOf(topology, farCity)!,
       command: promoteCommand,
       nowMs,
       onPromoted: (promised) => {
@@ -96,6 +105,7 @@ export class Engine {
     });
     this.faults = new LiveFaults({
       promotion: this.promotion,
+      topology,
       cluster,
       views: this.views,
       operator: this.operator,

@@ -1,4 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Topology } from '../../server/core/topology.ts';
+import type { LinkRule } from '../../server/system/net/emulation.ts';
 import type { ActiveFault } from '../../sim/plan/apply/active.ts';
 import type { Fault, Promote } from '../../sim/plan/faults.ts';
 import { isOrder } from '../../sim/plan/faults.ts';
@@ -44,6 +46,7 @@ interface Step {
 
 export interface LiveFaultsOptions {
   readonly cluster: LocalCluster;
+  readonly topology: Topology;
   readonly views: Views;
   readonly operator: Operator;
   readonly promotion: LivePromotion;
@@ -125,7 +128,12 @@ export class LiveFaults {
   /** Gives all servers the links that the active faults make. */
   async setLinks(): Promise<void> {
     const { cluster, promotion } = this.#options;
-    await cluster.addLinks(rulesOf(cluster.servers, this.#active), promotion.successor);
+    await cluster.addLinks(this.#linkRules, promotion.successor);
+  }
+
+  get #linkRules(): LinkRule[] {
+    const { servers } = this.#options.cluster;
+    return rulesOf(servers, servers[0]!.plan.config.links ?? [], this.#active);
   }
 
   /** The faults that have begun so far, in that order. */
@@ -166,7 +174,7 @@ export class LiveFaults {
   }
 
   #begin(what: Fault, countsBefore: readonly LinkCount[]): Begun {
-    const standing = standingOf(this.#options.cluster, this.#options.views);
+    const standing = standingOf(this.#options.topology, this.#options.views);
     const servers = serversAt(what, (target) => serversOf(standing, target));
     const fault: Begun = {
       what,
@@ -241,8 +249,8 @@ export class LiveFaults {
   }
 
   async #derive(): Promise<void> {
-    const { cluster, operator } = this.#options;
-    const text = JSON.stringify(rulesOf(cluster.servers, this.#active));
+    const { operator } = this.#options;
+    const text = JSON.stringify(this.#linkRules);
     if (text !== this.#rules) await this.setLinks();
     this.#rules = text;
     this.#processes.derive(this.#active);

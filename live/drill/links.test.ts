@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { linkOf } from '../../server/system/net/emulation.ts';
+import { cityLinks, linkOf } from '../../server/system/net/emulation.ts';
 import type { ActiveFault } from '../../sim/plan/apply/active.ts';
 import type { Fault } from '../../sim/plan/faults.ts';
-import { TOPOLOGIES } from '../../sim/world/topologies.ts';
+import { TOPOLOGIES, ZONES } from '../../sim/world/topologies.ts';
 import { metBetween, rulesOf } from './links.ts';
 
 const SERVERS = TOPOLOGIES['1-1-1'];
@@ -13,20 +13,22 @@ function at(what: Fault, ...links: [number, number][]): ActiveFault {
 
 function link(active: readonly ActiveFault[], from: number, to: number) {
   const place = (id: number) => SERVERS.find((server) => server.id === id)!;
-  return linkOf(rulesOf(SERVERS, active), place(from), place(to));
+  return linkOf(rulesOf(SERVERS, cityLinks(ZONES), active), place(from), place(to));
 }
 
 const direction = { from: { server: 1 }, to: { server: 3 }, oneWay: true } as const;
 
 describe('links of a live drill', () => {
   it('are as they are where no fault is', () => {
-    expect(rulesOf(SERVERS, [at({ kind: 'crash', at: { server: 1 } })])).toEqual([]);
+    expect(rulesOf(SERVERS, cityLinks(ZONES), [at({ kind: 'crash', at: { server: 1 } })])).toEqual(
+      [],
+    );
   });
 
   it('have delays on top of their own, in the direction of the fault alone', () => {
     const delay = at({ kind: 'delay', ms: 60, jitterMs: 40, ...direction }, [1, 3]);
     expect(link([delay], 1, 3)).toMatchObject({ delayMs: 68, jitterMs: 40, cut: false });
-    expect(rulesOf(SERVERS, [delay])).toHaveLength(1);
+    expect(rulesOf(SERVERS, cityLinks(ZONES), [delay])).toHaveLength(1);
   });
 
   it('take all that is wrong with them together', () => {

@@ -1,29 +1,24 @@
-import {
-  cityLinks,
-  type Link,
-  type LinkRule,
-  linkOf,
-  type Place,
-} from '../../server/system/net/emulation.ts';
+import { type Link, type LinkRule, linkOf, type Place } from '../../server/system/net/emulation.ts';
 import type { ActiveFault } from '../../sim/plan/apply/active.ts';
 import type { Fault } from '../../sim/plan/faults.ts';
-import { ZONES } from '../../sim/world/topologies.ts';
 import type { LinkCount } from '../cluster/local-cluster.ts';
-
-const SOUND = cityLinks(ZONES);
 
 /**
  * Gives the rules over the sound links that all active faults make together, for each direction
  * that any of them meets.
  */
-export function rulesOf(servers: readonly Place[], active: readonly ActiveFault[]): LinkRule[] {
+export function rulesOf(
+  servers: readonly Place[],
+  sound: readonly LinkRule[],
+  active: readonly ActiveFault[],
+): LinkRule[] {
   return servers.flatMap((from) =>
     servers.flatMap((to): LinkRule[] => {
       const here = active.filter(({ links }) =>
         links.some((link) => link.from === from.id && link.to === to.id),
       );
       if (here.length === 0) return [];
-      const link = here.reduce((so, { what }) => withFault(so, what), linkOf(SOUND, from, to));
+      const link = here.reduce((so, { what }) => withFault(so, what), linkOf(sound, from, to));
       return [{ from: from.id, to: to.id, ...link }];
     }),
   );

@@ -21,7 +21,6 @@ import type { Promised } from '../../sim/load/succession.ts';
 import { Wire } from '../../sim/load/wire.ts';
 import type { LoadPlan, Plan } from '../../sim/plan/plan.ts';
 import { Random } from '../../sim/world/random.ts';
-import { ZONES } from '../../sim/world/topologies.ts';
 import type { Told } from '../checks/told.ts';
 import { RestartableClient } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
@@ -336,7 +335,7 @@ export class LiveLoad {
 
 function clientsOf({ servers }: LocalCluster, retryWindowMs: number | undefined): LoadClient[] {
   const settings = retryWindowMs === undefined ? {} : { retryWindowMs };
-  const zones = ZONES.map((zone) => ({ ...zone, leaderWeight: 0 }));
+  const zones = servers[0]!.plan.config.zones!;
   return servers.map(({ id, zone: name }) => {
     const zone = zones.findIndex((candidate) => candidate.name === name);
     const place = servers.filter((server) => server.zone === name).findIndex((s) => s.id === id);

@@ -1,6 +1,7 @@
+import { holdersOf, preferredLeader, type Topology } from '../../server/core/topology.ts';
+import { restingOf, unitsUpTo } from '../../sim/plan/cluster.ts';
 import { type Fault, type FaultKind, isOrder, type Order } from '../../sim/plan/faults.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
-import { isSpread } from '../../sim/world/topologies.ts';
 
 /** A live run takes as long as its plan says, so that an hour must do. */
 const DURATION_MS_MAX = 3_600_000;
@@ -55,9 +56,12 @@ const SIMULATED = ['newAccounts', 'spread', 'readBacks', 'batchMs', 'imports', '
 
 /** Names all that a plan asks for and real processes can't do; nothing of it is ever skipped. */
 export function notLive(plan: Plan): string[] {
-  const { durationMs, cores, load, faults, topology } = plan;
+  const { durationMs, cores, load, faults } = plan;
   const problems: string[] = [];
-  if (isSpread(topology)) problems.push(`the topology ${topology} is simulated only`);
+  if (!isPlacedAsNew(plan))
+    problems.push(
+      "real servers place their units as a new cluster does; write the plan out with 'drill run --plan', and delete its topology.layout",
+    );
   if (durationMs > DURATION_MS_MAX)
     problems.push(`it would take ${Math.round(durationMs / 60_000)} minutes; at most 60`);
   if (load.shape !== 'steady') problems.push(`load of the shape '${load.shape}' is simulated only`);
@@ -72,6 +76,17 @@ export function notLive(plan: Plan): string[] {
     if (why !== null) problems.push(`faults[${i}] (${what.kind}): ${why}`);
   });
   return problems;
+}
+
+function isPlacedAsNew(plan: Plan): boolean {
+  if (typeof plan.topology === 'string') return true;
+  const { layout: _, ...topology } = plan.topology;
+  const [own, fresh] = [restingOf(plan), restingOf({ ...plan, topology })];
+  const place = (of: Topology, unit: number): string =>
+    `${preferredLeader(of, unit)} of ${holdersOf(of, unit)
+      .toSorted((a, b) => a - b)
+      .join()}`;
+  return unitsUpTo(plan.units).every((unit) => place(own, unit) === place(fresh, unit));
 }
 
 function whyNot(what: Fault): string | null {

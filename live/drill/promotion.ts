@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Promised } from '../../sim/load/succession.ts';
 import type { Promote } from '../../sim/plan/faults.ts';
-import { cityOf } from '../../sim/world/topologies.ts';
 import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import type { LocalServer } from '../cluster/local-server.ts';
@@ -27,6 +26,7 @@ type Refusal = string;
 
 export interface LivePromotionOptions {
   readonly cluster: LocalCluster;
+  readonly farServer: number;
   /** This runs `evenkeel promote` once it is given its flags. */
   readonly command: readonly string[];
   readonly nowMs: () => number;
@@ -51,7 +51,7 @@ export class LivePromotion {
   }
 
   get #far(): LocalServer {
-    return this.#options.cluster.servers.find(({ zone }) => cityOf(zone) === 'sh')!;
+    return this.#options.cluster.server(this.#options.farServer);
   }
 
   /** True if the promotion accounts for the end of this server's process. */

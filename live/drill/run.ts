@@ -12,10 +12,11 @@ import {
 import { lossOf } from '../../sim/check/loss.ts';
 import { SteadyArrivals } from '../../sim/load/arrivals.ts';
 import { mixOf } from '../../sim/load/mix.ts';
+import { clusterOf, restingOf } from '../../sim/plan/cluster.ts';
 import { isAboutCities, type Plan } from '../../sim/plan/plan.ts';
 import type { CitiesSeen, RunRecord } from '../../sim/run/record.ts';
 import { Random } from '../../sim/world/random.ts';
-import { TOPOLOGIES } from '../../sim/world/topologies.ts';
+import { unitPlaces } from '../../tools/cluster/unit-places.ts';
 import type { Progress } from '../../tools/terminal/progress.ts';
 import { until } from '../until.ts';
 import { SAME_ANSWER, sameAnswers } from './answers.ts';
@@ -54,7 +55,7 @@ export function runLive(
   plan: Plan,
   { progress, arbiter, ...options }: LiveOptions,
 ): Promise<RunRecord> {
-  progress.step(`${plan.drill}: starting ${TOPOLOGIES[plan.topology].length} servers`);
+  progress.step(`${plan.drill}: starting ${clusterOf(plan).servers.length} servers`);
   const onWait = (text: string) => progress.update(text);
   return withEngine({ ...plan, viewing: IMPATIENT }, { ...options, onWait }, (engine) =>
     new LiveRun(plan, engine, progress).record(arbiter),
@@ -92,14 +93,19 @@ class LiveRun {
     this.#checkSeen();
     const endedMs = this.#engine.nowMs();
     this.#progress.step('stopping, and recomputing the books from their rows');
+    const books = this.#books;
     await this.#engine.cluster.stop();
-    this.#engine.made(VERIFIED, verified(this.#books));
+    this.#engine.made(VERIFIED, verified(books));
     this.#progress.done();
     return this.#recordOf(endedMs, proofs);
   }
 
   get #books(): ConstructorParameters<typeof LiveBooks>[0] {
-    return { servers: this.#engine.members, units: this.#plan.units };
+    const { members, views } = this.#engine;
+    const places = views.all.length === 0 ? [] : unitPlaces(views.all);
+    const holds = (id: number, unit: number): boolean =>
+      members.length === 1 || (places[unit - 1]?.holders.includes(id) ?? true);
+    return { servers: members, units: this.#plan.units, holds };
   }
 
   async #start(arbiter: string | undefined): Promise<void> {
@@ -109,9 +115,10 @@ class LiveRun {
       load: { perSecond },
     } = this.#plan;
     const { load, views } = this.#engine;
+    const { survives, ...founded } = this.#plan;
     views.poll(LOOK_MS);
-    await this.#home();
-    if (this.#plan.survives !== undefined) await this.#surviveCity(arbiter);
+    await this.#home(restingOf(founded));
+    if (survives !== undefined) await this.#surviveCity(arbiter);
     await load.createAccounts();
     this.#progress.step('warming up');
     await load.warmUp(perSecond);
@@ -131,7 +138,7 @@ class LiveRun {
     this.#progress.step('making commits need two cities');
     await operator.client.survive('city', { arbiter });
     const hasRule = (view: Topology) =>
-      view.units.every(({ survives }) => survives === 'city') &&
+      view.units.every(({ hasCopy, survives }) => !hasCopy || survives === 'city') &&
       (arbiter === undefined || view.arbiter?.state === 'both');
     await until('all units to commit in two cities', RULE_MS_MAX, () => {
       this.#healing.signal.throwIfAborted();
@@ -167,9 +174,9 @@ class LiveRun {
   /**
    * Waits for all leaders to be home, however long that takes, for a slow machine is no finding.
    */
-  async #home(): Promise<void> {
+  async #home(resting = this.#engine.resting): Promise<void> {
     for (;;) {
-      const away = unitsAway(this.#plan, this.#engine.views);
+      const away = unitsAway(resting, this.#engine.views);
       if (away.length === 0) return;
       this.#healing.signal.throwIfAborted();
       const led = this.#plan.units - away.length;

@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { preferredLeader } from '../../server/core/topology.ts';
+import { placementOf, preferredLeader, type Topology } from '../../server/core/topology.ts';
 import { type CheckResult, LIVENESS } from '../../sim/check/index.ts';
-import { TOPOLOGIES, WEIGHTS, ZONES } from '../../sim/world/topologies.ts';
+import { unitsUpTo } from '../../sim/plan/cluster.ts';
+import { type UnitPlace, unitPlaces } from '../../tools/cluster/unit-places.ts';
 import { areLevel, type Views } from '../checks/views.ts';
-import type { Engine, Setup } from './engine.ts';
+import type { Engine } from './engine.ts';
 
 const POLL_MS = 50;
 /**
@@ -68,7 +69,7 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
     home: {
       what: 'all leaders home',
       seconds: homeSeconds,
-      done: () => run.promotion.successor !== null || unitsAway(plan, views).length === 0,
+      done: () => run.promotion.successor !== null || unitsAway(run.resting, views).length === 0,
     },
     equal: {
       what: 'all books equal',
@@ -93,13 +94,12 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
   return { findings, made: goals.length };
 }
 
-/** Lists the units that no server leads, or another one than should. */
-export function unitsAway(plan: Setup, views: Views): number[] {
-  const weights = WEIGHTS[plan.weights];
-  const zones = ZONES.map((zone, i) => ({ ...zone, leaderWeight: weights[i]! }));
-  const servers = TOPOLOGIES[plan.topology];
-  const topology = { zones, servers, ledgers: [], units: plan.units };
-  return Array.from({ length: plan.units }, (_, i) => i + 1).filter(
-    (unit) => views.leaderOf(unit) !== preferredLeader(topology, unit),
-  );
+/** Lists the units that are not placed yet, that no server leads, or another one than should. */
+export function unitsAway(resting: Topology, views: Views): number[] {
+  if (views.all.length === 0) return unitsUpTo(resting.units);
+  const isHome = ({ id, isPlaced, isMoving, servers }: UnitPlace): boolean => {
+    if (isMoving || isPlaced !== (placementOf(resting, id) !== undefined)) return false;
+    return views.leaderOf(id) === (isPlaced ? servers[0] : preferredLeader(resting, id));
+  };
+  return unitPlaces(views.all).flatMap((place) => (isHome(place) ? [] : [place.id]));
 }

@@ -1,12 +1,14 @@
 import type { Topology } from '../../client/index.ts';
+import type { Places } from '../../server/core/topology.ts';
 import type { Watch } from '../../sim/check/index.ts';
 import type { Standing } from '../../sim/plan/targets.ts';
 import type { Views } from '../checks/views.ts';
 
 /** Tells who leads what, in the form by which the targets of a plan are found. */
-export function standingOf(cluster: Servers, views: Views): Standing {
+export function standingOf(topology: Places, views: Views): Standing {
   return {
-    hosts: cluster.servers.map(({ id, zone }) => {
+    topology,
+    hosts: topology.servers.map(({ id, zone }) => {
       const view = views.all.find(({ serverId }) => serverId === id);
       if (view === undefined) return { id, zone, server: null };
       const serving = (unit: number) => ({ serving: views.leaderOf(unit) === id });
@@ -15,10 +17,6 @@ export function standingOf(cluster: Servers, views: Views): Standing {
       return { id, zone, server: { registry: { group: { serving: leadsRegistry } }, units } };
     }),
   };
-}
-
-interface Servers {
-  readonly servers: readonly { readonly id: number; readonly zone: string }[];
 }
 
 /** Shows to `watch` what a server says of itself, so that it sees what may never happen. */

@@ -3,7 +3,6 @@ import { type Append, type Entry, EntryKind, type ServerId } from '../../consens
 import type { ArbiterRecord } from '../../server/core/arbiter/records.ts';
 import { CAUGHT_UP_ENTRIES } from '../../server/core/limits.ts';
 import type { Host } from '../world/host.ts';
-import { cityOf } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 import type { Acks } from './acks.ts';
 import { note } from './checker.ts';
@@ -45,13 +44,15 @@ export class Footing {
       (hasLed(id) && durableAtLeader(world.host(id), unit) >= index);
     const holders = world.places.filter(holds);
     const zones = [...new Set(holders.map(({ zone }) => zone))];
-    const isInOneCity = zones.every((zone) => cityOf(zone) === cityOf(zones[0]!));
+    // A cluster of one zone promises no more.
+    const isInOneZone = zones.length < Math.min(2, world.topology.zones.length);
+    const isInOneCity = zones.every((zone) => world.cityOf(zone) === world.cityOf(zones[0]!));
     this.commitsSeen += 1;
     this.#last.set(unit, { index, holds });
     const { newest } = world.bucket;
     if (newest !== null) this.#judgeBoth(world, newest, unit);
     // A waiver commits in one city, and so do the entries before it, once the arbiter allows that.
-    if (zones.length < 2 || (isInOneCity && this.#inTwoCities.has(unit) && newest === null))
+    if (isInOneZone || (isInOneCity && this.#inTwoCities.has(unit) && newest === null))
       note(
         this.wrongCommits,
         `unit ${unit}, entry ${index}: committed in ${zones.join(', ')} alone`,
@@ -97,7 +98,7 @@ export class Footing {
       const coming = isJoint(membership) ? voters.filter((id) => !outgoing.includes(id)) : [];
       for (const id of coming.filter((one) => !isLevel(one)))
         note(this.wrongChanges, `${where}: server ${id} gets a vote before it has caught up`);
-      const cities = new Set(voters.filter(isLevel).map((id) => cityOf(world.host(id).zone)));
+      const cities = new Set(voters.filter(isLevel).map((id) => world.cityOf(world.host(id).zone)));
       const before = groupOf(world.host(from), unit)?.membershipAt(index - 1);
       if (inTwoCities && before !== undefined && !before.inTwoCities && cities.size < 2)
         note(

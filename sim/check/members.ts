@@ -95,7 +95,8 @@ function isStepBack(
 
 function isSettled(world: World, membership: Membership): boolean {
   if (isJoint(membership)) return false;
-  return world.successor !== null || !hasHalfInOneZone(world, membership.voters);
+  const hasOneZone = world.successor !== null || world.topology.zones.length === 1;
+  return hasOneZone || !hasHalfInOneZone(world, membership.voters);
 }
 
 function canDoWithLess(world: World, voters: readonly ServerId[]): boolean {

@@ -1,6 +1,5 @@
 import { preferredLeader } from '../../server/core/topology.ts';
 import type { Host } from '../world/host.ts';
-import { cityOf } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 import type { CheckedRun, Finding } from './checker.ts';
 import { membersAreThere, misplaced } from './members.ts';
@@ -130,7 +129,7 @@ function isSecondCity(world: World, zone: string): boolean {
   return unitNumbers(world).some((unit) => {
     const { voters, inTwoCities } = copiesOf(world, unit)[0]!.unit.group.raft.membership;
     const left = voters.map((id) => world.host(id).zone).filter((other) => other !== zone);
-    return inTwoCities === true && new Set(left.map(cityOf)).size < 2;
+    return inTwoCities === true && new Set(left.map((other) => world.cityOf(other))).size < 2;
   });
 }
 

@@ -1,6 +1,6 @@
 import { placementOf, slotOwners } from '../../server/core/topology.ts';
+import { clusterOf } from '../plan/cluster.ts';
 import type { Plan } from '../plan/plan.ts';
-import { TOPOLOGIES } from '../world/topologies.ts';
 import { type Checker, resultOf } from './checker.ts';
 
 /** Gives the checks that a plan with spare units gets besides the usual ones. */
@@ -38,11 +38,12 @@ function sameSlots({ units, spareUnits }: Plan): Checker {
 }
 
 /** No new server has ever had unit 1, and unit 2 shares none of its servers. */
-function grown({ topology }: Plan): Checker {
+function grown(plan: Plan): Checker {
+  const founders = clusterOf(plan).servers.map(({ id }) => id);
   return {
     name: 'grown by a spare unit',
     check({ world }) {
-      const joined = world.members.filter(({ id }) => id > TOPOLOGIES[topology].length);
+      const joined = world.members.filter(({ id }) => !founders.includes(id));
       const wrong = joined
         .filter((host) => host.books.has(1) || host.readLog().unit(1).copy === 'deleted')
         .map(({ id }) => `unit 1 was copied to server ${id}`);

@@ -1,8 +1,16 @@
 import { type CheckedRun, type Checker, resultOf } from './checker.ts';
 
+type Watched = Pick<CheckedRun, 'watch'> & Partial<Pick<CheckedRun, 'world'>>;
+
+/** A single server sends no messages that could be watched. */
+function hasPeers({ world }: Watched): boolean {
+  return world?.places.length !== 1;
+}
+
 /** At most one server leads a unit in a term. */
-export const oneLeader: Checker<Pick<CheckedRun, 'watch'>> = {
+export const oneLeader: Checker<Watched> = {
   name: 'one leader a term',
+  appliesTo: hasPeers,
   check({ watch }) {
     return resultOf(this.name, watch.leadersSeen, watch.wrongLeaders);
   },
@@ -48,6 +56,7 @@ export const sameLog: Checker = {
  */
 export const keptPromises: Checker = {
   name: 'promises kept',
+  appliesTo: hasPeers,
   check({ watch: { promised } }) {
     return resultOf(this.name, promised.made, promised.wrong);
   },

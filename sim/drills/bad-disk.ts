@@ -7,6 +7,7 @@ import {
   PROCESS_KILLED_MS,
   USUAL_LOAD,
 } from './parts.ts';
+import { needsThreeZones } from './roles.ts';
 
 const CORRUPTION = { kind: 'corrupt books', pages: 40 } as const;
 
@@ -19,12 +20,13 @@ export const badDisk: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs, zone = 'hz1') => [
+  faults: (durationMs, { leading: zone }) => [
     between(durationMs, 1 / 5, 1 / 5, { ...CORRUPTION, at: { zone } }),
     // The second time, it is a start that meets the damage.
     between(durationMs, 3 / 5, 2 / 3, { kind: 'crash', at: { zone } }),
     between(durationMs, 3 / 5, 3 / 5, { ...CORRUPTION, at: { zone } }),
   ],
+  unfit: needsThreeZones,
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: ANSWERED_WITHIN_2S,

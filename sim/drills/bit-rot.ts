@@ -7,6 +7,7 @@ import {
   PROCESS_KILLED_MS,
   USUAL_LOAD,
 } from './parts.ts';
+import { needsThreeZones } from './roles.ts';
 
 export const bitRot: Drill = {
   name: 'bit-rot',
@@ -17,10 +18,11 @@ export const bitRot: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs, zone = 'hz1') => [
+  faults: (durationMs, { leading: zone }) => [
     between(durationMs, 1 / 3, 1 / 3, { kind: 'bit rot', at: { zone }, places: 8 }),
     between(durationMs, 1 / 3, 1 / 2, { kind: 'crash', at: { zone } }),
   ],
+  unfit: needsThreeZones,
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: ANSWERED_WITHIN_2S,

@@ -1,44 +1,36 @@
 import type { TimedFault } from '../plan/plan.ts';
 import { FIVE_ROOMS } from '../world/topologies.ts';
 import type { Drill } from './drill.ts';
-import { DARK_MS, MINUTE_MS, USUAL_LOAD } from './parts.ts';
+import { loseMainCity, MINUTE_MS, USUAL_LOAD } from './parts.ts';
+import { needsTwoCities, type Roles } from './roles.ts';
 
-const FIRST_CITY = { city: 'hz' };
-
-export const cityLoss = drillOf('city-loss', 'its processes die', 500, (atMs) => [crash(atMs)]);
-
-export const citySilent = drillOf('city-silent', 'it falls silent', 2_000, (atMs) => [
-  ...['sh', 'sz'].map(
-    (city): TimedFault => ({
-      atMs,
-      forMs: null,
-      what: { kind: 'cut', from: FIRST_CITY, to: { city } },
-    }),
-  ),
-  crash(atMs + DARK_MS),
+export const cityLoss = drillOf('city-loss', 'its processes die', 500, ({ mainCity }, atMs) => [
+  { atMs, forMs: null, what: { kind: 'crash', at: { city: mainCity } } },
 ]);
 
-function crash(atMs: number): TimedFault {
-  return { atMs, forMs: null, what: { kind: 'crash', at: FIRST_CITY } };
-}
+export const citySilent = drillOf('city-silent', 'it falls silent', 2_000, (roles, atMs) =>
+  loseMainCity(roles, atMs, null),
+);
 
 function drillOf(
   name: string,
   how: string,
   withinMs: number,
-  lose: (atMs: number) => TimedFault[],
+  lose: (roles: Roles, atMs: number) => TimedFault[],
 ): Drill {
   return {
     name,
-    hypothesis: `With five zones in three cities and commits in two of them, the city that leads all units is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
+    hypothesis: ({ mainCity }) =>
+      `The leading city, ${mainCity}, is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
     topology: FIVE_ROOMS,
     weights: '1:1:0',
     survives: 'city',
     units: 4,
     durationMs: MINUTE_MS,
     load: USUAL_LOAD,
-    faults: (durationMs) => lose(Math.round(durationMs / 3)),
+    faults: (durationMs, roles) => lose(roles, Math.round(durationMs / 3)),
+    unfit: needsTwoCities,
     bounds: { rtoMs: withinMs, longestGapMs: withinMs, failed: 0 },
-    notLive: 'five zones are simulated only',
+    notLive: null,
   };
 }

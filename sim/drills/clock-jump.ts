@@ -19,8 +19,8 @@ export const clockJump: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'clock jump', at: { rank: 0 }, ms: JUMP_MS }),
+  faults: (durationMs, { server }) => [
+    between(durationMs, 1 / 3, 2 / 3, { kind: 'clock jump', at: server, ms: JUMP_MS }),
   ],
   bounds: {
     availability: AVAILABILITY,

@@ -27,7 +27,9 @@ export const contention: Drill = {
     batches: 0.15,
     consistent: 0.4,
   },
-  faults: (durationMs) => [between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: { rank: 0 } })],
+  faults: (durationMs, { server }) => [
+    between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: server }),
+  ],
   bounds: { failed: 0 },
   notLive: null,
 };

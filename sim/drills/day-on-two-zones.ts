@@ -6,14 +6,14 @@ const DAY_MS = 24 * 60 * 60 * 1_000;
 export const dayOnTwoZones: Drill = {
   name: 'day-on-two-zones',
   hypothesis:
-    'Two zones carry a whole day of the bank, with its salary peak and end-of-day batch; the third comes back the next morning and catches up.',
+    'Without the zone that leads most, the others carry a whole day of the bank, with its salary peak and end-of-day batch; it comes back the next morning and catches up.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
   durationMs: DAY_MS,
   load: { ...USUAL_LOAD, perSecond: 20, shape: 'bank day' },
-  faults: (durationMs, zone = 'hz1') =>
-    loseZone(zone, Math.round(durationMs * 0.01), Math.round(durationMs * 0.98)),
+  faults: (durationMs, roles) =>
+    loseZone(roles, Math.round(durationMs * 0.01), Math.round(durationMs * 0.98)),
   bounds: { answeredWithin2s: ANSWERED_WITHIN_2S, failBackMs: 4 * FAIL_BACK_MS },
   notLive: 'it takes 24 hours',
 };

@@ -7,23 +7,29 @@ import {
   MINUTE_MS,
   USUAL_LOAD,
   ZONE_SILENT_MS,
+  zoneLines,
 } from './parts.ts';
-
-const CITIES = { from: { city: 'hz' }, to: { city: 'sh' } };
+import { needsThreeZones } from './roles.ts';
 
 export const doubleFault: Drill = {
   name: 'double-fault',
-  hypothesis:
-    'While one zone of the main city is down, so that every commit needs the remote zone, the links to that zone become slow. All units keep serving, with higher latency.',
+  hypothesis: ({ leading, second }) =>
+    `While ${leading} is down, the links between ${second} and the rest become slow. All units keep serving, with higher latency.`,
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs, zone = 'hz1') => [
-    ...loseZone(zone, Math.round(durationMs / 4), Math.round(durationMs / 2)),
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'delay', ms: 30, jitterMs: 20, ...CITIES }),
-  ],
+  faults: (durationMs, roles) => {
+    const zones = roles.zones.filter((zone) => zone !== roles.leading);
+    return [
+      ...loseZone(roles, Math.round(durationMs / 4), Math.round(durationMs / 2)),
+      ...zoneLines({ zones }, roles.second).map((line) =>
+        between(durationMs, 1 / 3, 2 / 3, { kind: 'delay', ms: 30, jitterMs: 20, ...line }),
+      ),
+    ];
+  },
+  unfit: needsThreeZones,
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: ANSWERED_WITHIN_2S,

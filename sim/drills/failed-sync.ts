@@ -5,20 +5,21 @@ import {
   between,
   MINUTE_MS,
   PROCESS_KILLED_MS,
+  recoveryText,
   USUAL_LOAD,
 } from './parts.ts';
 
 export const failedSync: Drill = {
   name: 'failed-sync',
-  hypothesis:
-    'A leader whose disk fails a sync exits at once, without acknowledging anything that depends on that sync; the others take over within 0.3 s.',
+  hypothesis: (_, bounds) =>
+    `A leader whose disk fails a sync exits at once, without acknowledging anything that depends on that sync; the others take over within ${recoveryText(bounds)}.`,
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'failed sync', at: { rank: 0 } }),
+  faults: (durationMs, { server }) => [
+    between(durationMs, 1 / 3, 2 / 3, { kind: 'failed sync', at: server }),
   ],
   bounds: {
     availability: AVAILABILITY,

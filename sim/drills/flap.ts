@@ -1,5 +1,13 @@
 import type { Drill } from './drill.ts';
-import { ANSWERED_WITHIN_2S, isolate, MINUTE_MS, USUAL_LOAD, ZONE_SILENT_MS } from './parts.ts';
+import {
+  ANSWERED_WITHIN_2S,
+  isolate,
+  MINUTE_MS,
+  USUAL_LOAD,
+  ZONE_SILENT_MS,
+  zoneLines,
+} from './parts.ts';
+import { needsThreeZones } from './roles.ts';
 
 const EVERY_MS = 1_000;
 /**
@@ -16,12 +24,13 @@ export const flap: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs, zone = 'hz1') => {
+  faults: (durationMs, roles) => {
     const flaps = Math.floor(durationMs / 3 / EVERY_MS);
     return Array.from({ length: flaps }, (_, i) =>
-      isolate(zone, Math.round(durationMs / 3) + i * EVERY_MS, CUT_MS),
+      isolate(zoneLines(roles, roles.leading), Math.round(durationMs / 3) + i * EVERY_MS, CUT_MS),
     ).flat();
   },
+  unfit: needsThreeZones,
   // Half of the units are cut for 0.2 of each second of a third of the run, and begin anew each
   // time.
   bounds: { availability: 0.9, answeredWithin2s: ANSWERED_WITHIN_2S, longestGapMs: ZONE_SILENT_MS },

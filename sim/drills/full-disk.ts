@@ -17,8 +17,8 @@ export const fullDisk: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'full disk', at: { rank: 0 } }),
+  faults: (durationMs, { server }) => [
+    between(durationMs, 1 / 3, 2 / 3, { kind: 'full disk', at: server }),
   ],
   bounds: {
     availability: AVAILABILITY,

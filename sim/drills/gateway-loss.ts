@@ -10,9 +10,14 @@ export const gatewayLoss: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: { zone: 'sh1' } }),
+  faults: (durationMs, { following, zones }) => [
+    between(durationMs, 1 / 3, 2 / 3, {
+      kind: 'crash',
+      at: { zone: following[0] ?? zones.at(-1)! },
+    }),
   ],
+  unfit: ({ following }) =>
+    following.length > 0 ? null : 'every zone leads a unit; run zone-loss',
   bounds: { availability: AVAILABILITY, answeredWithin2s: ANSWERED_WITHIN_2S, failed: 0 },
   notLive: null,
 };

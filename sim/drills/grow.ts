@@ -1,5 +1,6 @@
 import type { Drill } from './drill.ts';
-import { ANSWERED_WITHIN_2S, between, loseZone, MINUTE_MS, USUAL_LOAD, ZONES } from './parts.ts';
+import { ANSWERED_WITHIN_2S, between, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
+import { needsThreeServers, needsThreeZones } from './roles.ts';
 
 export const grow: Drill = {
   name: 'grow',
@@ -11,17 +12,22 @@ export const grow: Drill = {
   spareUnits: 3,
   durationMs: MINUTE_MS,
   load: { ...USUAL_LOAD, perSecond: 3_000, newAccounts: 0.01, spareRests: 0.55 },
-  faults: (durationMs, leading = 'hz2') => {
+  faults: (durationMs, roles) => {
     const moves = between(durationMs, 0.5, 1, { kind: 'balance' });
     const lostMs = Math.round(durationMs / 6);
     return [
       // Units that are not placed yet would be copied to every new server.
       between(durationMs, 0, 0.1, { kind: 'balance' }),
-      ...ZONES.map((zone) => between(durationMs, 0.1, 0.5, { kind: 'add server', zone })),
+      ...roles.zones.map((zone) => between(durationMs, 0.1, 0.5, { kind: 'add server', zone })),
       moves,
       // The zone goes while the first copy is on its way.
-      ...loseZone(leading, moves.atMs + Math.min(200, lostMs), lostMs),
+      ...loseZone(roles, moves.atMs + Math.min(200, lostMs), lostMs),
     ];
+  },
+  unfit: (roles) => {
+    const { units, spareUnits = 0 } = roles.topology;
+    if (spareUnits === 0 || units - spareUnits > 1) return 'it needs one busy unit and spare ones';
+    return needsThreeZones(roles) ?? needsThreeServers(roles);
   },
   bounds: { answeredWithin2s: ANSWERED_WITHIN_2S, failed: 0 },
   notLive: 'a live drill adds no servers',

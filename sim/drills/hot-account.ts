@@ -17,7 +17,7 @@ export const hotAccount: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: { ...USUAL_LOAD, popularity: 'one hot' },
-  faults: (durationMs, zone = 'hz1') => [
+  faults: (durationMs, { leading: zone }) => [
     between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: { zone } }),
   ],
   bounds: {

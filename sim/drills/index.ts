@@ -32,15 +32,15 @@ import { rollingUpgrade } from './rolling-upgrade.ts';
 import { serverCrash } from './server-crash.ts';
 import { slowDisk } from './slow-disk.ts';
 import { starved } from './starved.ts';
-import { zoneLoss, zoneLossHz2, zoneLossSh1 } from './zone-loss.ts';
+import { zoneLoss, zoneLossOf } from './zone-loss.ts';
 import { zoneLossAndReturn } from './zone-loss-and-return.ts';
 
 /** `drill list` shows drills in this order. */
 export const DRILLS: readonly Drill[] = [
   serverCrash,
   zoneLoss,
-  zoneLossHz2,
-  zoneLossSh1,
+  zoneLossOf('hz2'),
+  zoneLossOf('sh1'),
   zoneLossAndReturn,
   gatewayLoss,
   cityPartition,
@@ -76,3 +76,10 @@ export const DRILLS: readonly Drill[] = [
   arbiterFirstCityLost,
   arbiterCityCutOff,
 ];
+
+/** Gives the drills with the loss of each of these zones, in place of hz2 and sh1. */
+export function drillsWith(zones: readonly string[]): Drill[] {
+  return DRILLS.filter(({ zone }) => zone === undefined).flatMap((drill) =>
+    drill === zoneLoss ? [drill, ...zones.map((zone) => zoneLossOf(zone))] : [drill],
+  );
+}

@@ -1,9 +1,9 @@
-import type { Fault } from '../plan/faults.ts';
 import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   MINUTE_MS,
+  recoveryText,
   USUAL_LOAD,
   ZONE_SILENT_MS,
 } from './parts.ts';
@@ -12,17 +12,21 @@ const PAUSE_MS = 5_000;
 
 export const leaderPause = drillOf(
   'leader-pause',
-  'A leader that pauses for 5 s is replaced within 0.8 s, and the stale messages that it sends when it resumes do no harm.',
-  { kind: 'pause', at: { rank: 0 } },
+  (_, bounds) =>
+    `A leader that pauses for 5 s is replaced within ${recoveryText(bounds)}, and the stale messages that it sends when it resumes do no harm.`,
 );
 
 export const startInSilence = drillOf(
   'start-in-silence',
   'Clients that start while the server nearest to them accepts connections without answering are served by the next one within 2 s.',
-  { kind: 'pause', at: { rank: 0 }, swallows: true },
+  { swallows: true },
 );
 
-function drillOf(name: string, hypothesis: string, what: Fault): Drill {
+function drillOf(
+  name: string,
+  hypothesis: Drill['hypothesis'],
+  how: { swallows?: true } = {},
+): Drill {
   return {
     name,
     hypothesis,
@@ -31,11 +35,11 @@ function drillOf(name: string, hypothesis: string, what: Fault): Drill {
     units: 4,
     durationMs: MINUTE_MS,
     load: USUAL_LOAD,
-    faults: (durationMs) => [
+    faults: (durationMs, { server }) => [
       {
         atMs: Math.round(durationMs / 3),
         forMs: Math.min(PAUSE_MS, Math.round(durationMs / 3)),
-        what,
+        what: { kind: 'pause', at: server, ...how },
       },
     ],
     bounds: {

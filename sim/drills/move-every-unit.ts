@@ -1,5 +1,6 @@
 import type { Drill } from './drill.ts';
 import { ANSWERED_WITHIN_2S, between, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
+import { needsThreeZones, type Roles } from './roles.ts';
 
 /** A unit may lose its leader while it hands the lead over, and then has both pauses. */
 const GAP_MS = 1_500;
@@ -7,23 +8,26 @@ const GAP_MS = 1_500;
 export const moveEveryUnit: Drill = {
   name: 'move-every-unit',
   hypothesis:
-    'While the leading replica of every unit moves to another server, hz1 and then sh1 fall silent for a while; every unit arrives, is deleted where it was, and no request fails.',
+    'While the leading replica of every unit moves to another server, the leading zone and then another fall silent for a while; every unit arrives, is deleted where it was, and no request fails.',
   topology: '3-3-3',
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => {
+  faults: (durationMs, roles) => {
     const moves = between(durationMs, 0.2, 1, { kind: 'move', place: 0 });
     const lostMs = Math.round(durationMs / 6);
     // The first zone goes while the first copies are on their way.
     const firstMs = moves.atMs + Math.min(200, lostMs);
     return [
       moves,
-      ...loseZone('hz1', firstMs, lostMs),
-      ...loseZone('sh1', Math.round(durationMs * 0.65), lostMs),
+      ...loseZone(roles, firstMs, lostMs),
+      ...loseZone(roles, Math.round(durationMs * 0.65), lostMs, roles.following[0] ?? roles.second),
     ];
   },
+  unfit: (roles) =>
+    needsRoom(roles) ??
+    (roles.topology.layout?.placements.length ? null : 'all units are on all servers'),
   bounds: { answeredWithin2s: ANSWERED_WITHIN_2S, longestGapMs: GAP_MS, failed: 0 },
   notLive: "'evenkeel bench rooms' moves units between real servers",
 };
@@ -41,6 +45,18 @@ export const moveUnit: Drill = {
     between(durationMs, 0.1, 1, { kind: 'balance' }),
     between(durationMs, 0.5, 1, { kind: 'move', unit: 1, place: 0, andBack: true }),
   ],
+  unfit: needsRoom,
   bounds: { longestAnswerMs: 300, failed: 0 },
   notLive: moveEveryUnit.notLive,
 };
+
+function needsRoom(roles: Roles): string | null {
+  const { topology, zones, following } = roles;
+  const isSingle = (name: string): boolean =>
+    topology.servers.filter(({ zone }) => zone === name).length < 2;
+  const full = zones.find((zone) => !following.includes(zone) && isSingle(zone));
+  if (full !== undefined) return `${full} has no second server that a replica could move to`;
+  return topology.copies! < topology.servers.length
+    ? needsThreeZones(roles)
+    : 'all units are on all servers';
+}

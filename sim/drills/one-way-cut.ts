@@ -4,10 +4,11 @@ import {
   AVAILABILITY,
   between,
   MINUTE_MS,
-  otherZones,
   USUAL_LOAD,
   ZONE_SILENT_MS,
+  zoneLines,
 } from './parts.ts';
+import { needsThreeZones } from './roles.ts';
 
 export const oneWayCut: Drill = {
   name: 'one-way-cut',
@@ -18,15 +19,11 @@ export const oneWayCut: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs, zone = 'hz1') =>
-    otherZones(zone).map((other) =>
-      between(durationMs, 1 / 3, 2 / 3, {
-        kind: 'cut',
-        from: { zone: other },
-        to: { zone },
-        oneWay: true,
-      }),
+  faults: (durationMs, roles) =>
+    zoneLines(roles, roles.leading).map(({ from, to }) =>
+      between(durationMs, 1 / 3, 2 / 3, { kind: 'cut', from: to, to: from, oneWay: true }),
     ),
+  unfit: needsThreeZones,
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: ANSWERED_WITHIN_2S,

@@ -7,24 +7,26 @@ import {
   MINUTE_MS,
   USUAL_LOAD,
 } from './parts.ts';
+import { needsThreeZones } from './roles.ts';
 
 export const partialCut: Drill = {
   name: 'partial-cut',
-  hypothesis:
-    'When messages from hz1 to hz2 are lost and all other links work, each unit keeps one leader, and transfers between the two sides go by way of sh1.',
+  hypothesis: ({ leading, second }) =>
+    `When messages from ${leading} to ${second} are lost and all other links work, each unit keeps one leader, and transfers between the two sides go by way of a third zone.`,
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
+  faults: (durationMs, { leading, second }) => [
     between(durationMs, 1 / 3, 1 / 2, {
       kind: 'cut',
-      from: { zone: 'hz1' },
-      to: { zone: 'hz2' },
+      from: { zone: leading },
+      to: { zone: second },
       oneWay: true,
     }),
   ],
+  unfit: needsThreeZones,
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: ANSWERED_WITHIN_2S,

@@ -1,5 +1,7 @@
-import type { Fault } from '../plan/faults.ts';
+import type { Bounds } from '../plan/bounds.ts';
+import type { Direction, Fault } from '../plan/faults.ts';
 import type { LoadPlan, TimedFault } from '../plan/plan.ts';
+import type { Roles } from './roles.ts';
 
 /** Drills share the usual load, what the design promises, and zones that fall silent. */
 
@@ -33,28 +35,50 @@ export const ANSWERED_WITHIN_2S = 0.999;
  */
 export const FAIL_BACK_MS = 15_000;
 
-export const ZONES = ['hz1', 'hz2', 'sh1'];
 /** Lines go just before the power, so that nobody is told that a process has ended. */
 export const DARK_MS = 1;
 
 /** The zone loses its power and its lines. */
-export function loseZone(zone: string, atMs: number, forMs: number | null): TimedFault[] {
+export function loseZone(
+  roles: Roles,
+  atMs: number,
+  forMs: number | null,
+  zone = roles.leading,
+): TimedFault[] {
   return [
-    ...isolate(zone, atMs, forMs === null ? null : forMs + DARK_MS),
+    ...isolate(zoneLines(roles, zone), atMs, forMs === null ? null : forMs + DARK_MS),
     { atMs: atMs + DARK_MS, forMs, what: { kind: 'crash', at: { zone } } },
   ];
 }
 
-/** The zone's lines to all others are cut both ways, and its servers go on. */
-export function isolate(zone: string, atMs: number, forMs: number | null): TimedFault[] {
-  return otherZones(zone).map((other) => {
-    const what: Fault = { kind: 'cut', from: { zone }, to: { zone: other } };
-    return { atMs, forMs, what };
-  });
+export function loseMainCity(roles: Roles, atMs: number, forMs: number | null): TimedFault[] {
+  const city = roles.mainCity;
+  return [
+    ...isolate(cityLines(roles, city), atMs, forMs === null ? null : forMs + DARK_MS),
+    { atMs: atMs + DARK_MS, forMs, what: { kind: 'crash', at: { city } } },
+  ];
 }
 
-export function otherZones(zone: string): string[] {
-  return ZONES.filter((other) => other !== zone);
+/** The lines are cut both ways, and the servers go on. */
+export function isolate(
+  lines: readonly Direction[],
+  atMs: number,
+  forMs: number | null,
+): TimedFault[] {
+  return lines.map((line) => ({ atMs, forMs, what: { kind: 'cut', ...line } }));
+}
+
+/** Gives the lines from a zone to all others. */
+export function zoneLines({ zones }: Pick<Roles, 'zones'>, zone: string): Direction[] {
+  return zones.filter((to) => to !== zone).map((to) => ({ from: { zone }, to: { zone: to } }));
+}
+
+export function cityLines({ cities }: Roles, city: string): Direction[] {
+  return cities.filter((to) => to !== city).map((to) => ({ from: { city }, to: { city: to } }));
+}
+
+export function recoveryText({ rtoMs, longestGapMs }: Bounds): string {
+  return `${(rtoMs ?? longestGapMs)! / 1_000} s`;
 }
 
 /** The fault begins and ends at shares of the run. */

@@ -1,10 +1,9 @@
 import type { Fault } from '../plan/faults.ts';
 import type { TimedFault } from '../plan/plan.ts';
 import type { Drill } from './drill.ts';
-import { between, DARK_MS, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
+import { between, loseMainCity, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
+import { needsFollowingCity, needsMajorityInOneCity, type Roles } from './roles.ts';
 
-const FIRST_CITY = { city: 'hz' };
-const CUT: Fault = { kind: 'cut', from: FIRST_CITY, to: { city: 'sh' } };
 /** These operators confirm a promotion this long after the first city has fallen silent. */
 const DECIDED_MS = 1_000;
 const PROMOTED_MS = 15_000;
@@ -18,6 +17,7 @@ const FRAME = {
   units: 4,
   durationMs: MINUTE_MS,
   load: { ...USUAL_LOAD, perSecond: 2_000, crossings: 0.3, wideChains: 0.5 },
+  unfit: needsFarServer,
   notLive: null,
 } as const;
 const WITH_ARBITER = { ...FRAME, survives: 'city', arbiter: true } as const;
@@ -27,9 +27,9 @@ export const promotion: Drill = {
   name: 'promotion',
   hypothesis:
     'The first city is lost, and operators promote the far server. It books within 15 s of their confirmation, and lacks at most the last 50 ms, which programs send again.',
-  faults: (durationMs) => {
+  faults: (durationMs, roles) => {
     const atMs = Math.round(durationMs / 3);
-    return [...loseFirstCity(atMs), promote(atMs + DECIDED_MS)];
+    return [...loseMainCity(roles, atMs, null), promote(atMs + DECIDED_MS)];
   },
   bounds: { promoted: true, banks: 1, rpoMs: 50, rtoMs: DECIDED_MS + PROMOTED_MS, failed: 0 },
 };
@@ -39,10 +39,14 @@ export const cityCutOff: Drill = {
   name: 'city-cut-off',
   hypothesis:
     'The first city is only cut off, and operators promote the far server by mistake. Without an arbiter two banks book until the line returns. Then the old servers stop, and programs send again what those had booked.',
-  faults: (durationMs) => {
-    const cut = between(durationMs, 1 / 6, 5 / 6, CUT);
+  faults: (durationMs, roles) => {
+    const cut = between(durationMs, 1 / 6, 5 / 6, cutOf(roles));
     return [cut, promote(cut.atMs + DECIDED_MS)];
   },
+  unfit: (roles) =>
+    roles.topology.layout?.survives === 'city'
+      ? 'commits need two cities, so no second bank can arise'
+      : needsFarServer(roles),
   bounds: { promoted: true, banks: 2, failed: 0 },
 };
 
@@ -51,7 +55,8 @@ export const arbiterFarCityLost: Drill = {
   name: 'arbiter-far-city-lost',
   hypothesis:
     'Commits need two cities, and the far one is lost. With an arbiter the first city books again in all units within 5 s, and no acknowledged transfer is lost.',
-  faults: (durationMs) => loseZone('sh1', Math.round(durationMs / 3), null),
+  faults: (durationMs, roles) =>
+    loseZone(roles, Math.round(durationMs / 3), null, roles.following[0]),
   bounds: { banks: 1, rpoMs: 0, ...GOES_ON, failed: 0 },
 };
 
@@ -60,9 +65,9 @@ export const arbiterFirstCityLost: Drill = {
   name: 'arbiter-first-city-lost',
   hypothesis:
     'Commits need two cities, and the first one is lost. With an arbiter the far server promotes itself and books within 60 s, and no acknowledged transfer is lost.',
-  faults: (durationMs) => {
+  faults: (durationMs, roles) => {
     const atMs = Math.round(durationMs / 6);
-    return [...loseFirstCity(atMs), promoteWhenAlone(atMs, durationMs)];
+    return [...loseMainCity(roles, atMs, null), promoteWhenAlone(atMs, durationMs)];
   },
   bounds: { promoted: true, banks: 1, rpoMs: 0, rtoMs: MINUTE_MS, failed: 0 },
 };
@@ -72,18 +77,20 @@ export const arbiterCityCutOff: Drill = {
   name: 'arbiter-city-cut-off',
   hypothesis:
     'The line between the cities is cut, and both try to go on. The arbiter lets the first city book again within 5 s and refuses the promotion, so there is one bank.',
-  faults: (durationMs) => {
-    const cut = between(durationMs, 1 / 6, 5 / 6, CUT);
+  faults: (durationMs, roles) => {
+    const cut = between(durationMs, 1 / 6, 5 / 6, cutOf(roles));
     return [cut, promoteWhenAlone(cut.atMs, durationMs)];
   },
   bounds: { promoted: false, banks: 1, rpoMs: 0, ...GOES_ON, failed: 0 },
 };
 
-function loseFirstCity(atMs: number): TimedFault[] {
-  return [
-    { atMs, forMs: null, what: CUT },
-    { atMs: atMs + DARK_MS, forMs: null, what: { kind: 'crash', at: FIRST_CITY } },
-  ];
+function cutOf({ mainCity, farCity }: Roles): Fault {
+  return { kind: 'cut', from: { city: mainCity }, to: { city: farCity } };
+}
+
+function needsFarServer(roles: Roles): string | null {
+  if (roles.cities.length > 2) return 'it is for two cities; with more, run city-loss';
+  return needsFollowingCity(roles) ?? needsMajorityInOneCity(roles);
 }
 
 function promote(atMs: number): TimedFault {

@@ -7,22 +7,25 @@ import {
   USUAL_LOAD,
   ZONE_SILENT_MS,
 } from './parts.ts';
-
-const CITIES = { from: { city: 'hz' }, to: { city: 'sh' } };
+import { needsFollowingCity } from './roles.ts';
 
 export const remoteBrownout: Drill = {
   name: 'remote-brownout',
-  hypothesis:
-    'When the links to the remote zone are slow and lose packets, the main city commits without it: no leader changes, and no unit pauses.',
+  hypothesis: ({ mainCity, farCity }) =>
+    `When the links to ${farCity} are slow and lose packets, ${mainCity} commits without it: no leader changes, and no unit pauses.`,
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'delay', ms: 60, jitterMs: 40, ...CITIES }),
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'loss', share: 0.02, ...CITIES }),
-  ],
+  faults: (durationMs, { mainCity, farCity }) => {
+    const line = { from: { city: mainCity }, to: { city: farCity } };
+    return [
+      between(durationMs, 1 / 3, 2 / 3, { kind: 'delay', ms: 60, jitterMs: 40, ...line }),
+      between(durationMs, 1 / 3, 2 / 3, { kind: 'loss', share: 0.02, ...line }),
+    ];
+  },
+  unfit: needsFollowingCity,
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: ANSWERED_WITHIN_2S,

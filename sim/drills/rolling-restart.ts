@@ -1,12 +1,10 @@
 import type { TimedFault } from '../plan/plan.ts';
 import type { Drill } from './drill.ts';
 import { AVAILABILITY, between, MINUTE_MS, USUAL_LOAD, ZONE_SILENT_MS } from './parts.ts';
+import { needsThreeZones } from './roles.ts';
 
-const ZONES = ['hz1', 'hz2', 'sh1'];
-/** The third zone leads nothing that it could be drained of. */
-const LEADING = ['hz1', 'hz2'];
-/** Each zone has its turn for this share of the run, and the other shares are those of a turn. */
-const TURN = 0.25;
+/** The zones take turns within this share of the run, and the other shares are those of a turn. */
+const TURNS = 0.75;
 const STOPPED = { from: 0.3, to: 0.55 };
 const RESTORED = 0.7;
 
@@ -19,14 +17,16 @@ export const rollingRestart: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) =>
-    ZONES.flatMap((zone, i): TimedFault[] => {
-      const at = (share: number) => (i + 0.2 + share) * TURN;
+  faults: (durationMs, { zones, following }) =>
+    zones.flatMap((zone, i): TimedFault[] => {
+      const at = (share: number) => (i + 0.2 + share) * (TURNS / zones.length);
       const { from, to } = STOPPED;
       const stop = between(durationMs, at(from), at(to), { kind: 'stop', at: { zone } });
-      if (!LEADING.includes(zone)) return [stop];
+      // A zone that leads nothing has nothing to be drained of.
+      if (following.includes(zone)) return [stop];
       return [between(durationMs, at(0), at(RESTORED), { kind: 'drain', zone }), stop];
     }),
+  unfit: needsThreeZones,
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: 1,

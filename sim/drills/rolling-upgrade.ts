@@ -2,14 +2,16 @@ import type { Fault } from '../plan/faults.ts';
 import type { TimedFault } from '../plan/plan.ts';
 import type { Drill } from './drill.ts';
 import { AVAILABILITY, between, MINUTE_MS, USUAL_LOAD, ZONE_SILENT_MS } from './parts.ts';
+import type { Roles } from './roles.ts';
 
 /** Servers restart one after the other. After the last upgrade the units take the new version. */
-const STEPS: readonly Fault[] = [
-  { kind: 'upgrade', at: { server: 1 } },
-  { kind: 'upgrade', at: { server: 2 } },
-  { kind: 'upgrade', at: { server: 3 } },
-  { kind: 'downgrade', at: { server: 1 } },
-];
+function stepsOf({ topology: { servers } }: Roles): Fault[] {
+  return [
+    ...servers.map(({ id }): Fault => ({ kind: 'upgrade', at: { server: id } })),
+    { kind: 'downgrade', at: { server: servers[0]!.id } },
+  ];
+}
+
 /** Each server is down for this share of its turn. */
 const DOWN = 0.25;
 
@@ -22,11 +24,12 @@ export const rollingUpgrade: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) =>
-    STEPS.map((what, i): TimedFault => {
-      const at = (share: number) => (i + share) / STEPS.length;
+  faults: (durationMs, roles) =>
+    stepsOf(roles).map((what, i, steps): TimedFault => {
+      const at = (share: number) => (i + share) / steps.length;
       return between(durationMs, at(0.2), at(0.2 + DOWN), what);
     }),
+  unfit: ({ topology }) => (topology.spareUnits ? 'the older release has no spare units' : null),
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: 1,

@@ -20,8 +20,8 @@ export const slowDisk: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs) => [
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'slow disk', at: { rank: 0 }, times: TIMES }),
+  faults: (durationMs, { server }) => [
+    between(durationMs, 1 / 3, 2 / 3, { kind: 'slow disk', at: server, times: TIMES }),
   ],
   bounds: {
     availability: AVAILABILITY,

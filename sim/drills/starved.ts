@@ -1,5 +1,6 @@
 import type { Drill } from './drill.ts';
 import { MINUTE_MS, USUAL_LOAD } from './parts.ts';
+import { needsThreeServers } from './roles.ts';
 
 export const starved: Drill = {
   name: 'starved',
@@ -12,6 +13,7 @@ export const starved: Drill = {
   cores: 0.4,
   load: { ...USUAL_LOAD, perSecond: 20, accounts: 200, newAccounts: 0.1 },
   faults: () => [],
+  unfit: needsThreeServers,
   bounds: { leadersMoved: 0, unknown: 0, failed: 0 },
   notLive: 'real servers use whatever processor time this machine has left',
 };

@@ -18,8 +18,8 @@ export const zoneLossAndReturn: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: USUAL_LOAD,
-  faults: (durationMs, zone = 'hz1') =>
-    loseZone(zone, Math.round(durationMs / 4), Math.round(durationMs / 3)),
+  faults: (durationMs, roles) =>
+    loseZone(roles, Math.round(durationMs / 4), Math.round(durationMs / 3)),
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: ANSWERED_WITHIN_2S,

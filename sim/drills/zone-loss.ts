@@ -4,25 +4,26 @@ import {
   AVAILABILITY,
   loseZone,
   MINUTE_MS,
+  recoveryText,
   USUAL_LOAD,
   ZONE_SILENT_MS,
 } from './parts.ts';
 
-/** Each zone has a drill of its own. */
-export const zoneLoss = drillOf('zone-loss', 'hz1');
-export const zoneLossHz2 = drillOf('zone-loss-hz2', 'hz2');
-export const zoneLossSh1 = drillOf('zone-loss-sh1', 'sh1');
+export const zoneLoss = zoneLossOf();
 
-function drillOf(name: string, zone: string): Drill {
+/** Each zone has a drill of its own. Without a name it is the zone that leads most. */
+export function zoneLossOf(zone?: string): Drill {
   return {
-    name,
-    hypothesis: `When ${zone} stops responding permanently, the other two zones serve all units within 0.8 s, and no acknowledged transfer is lost.`,
+    name: zone === undefined ? 'zone-loss' : `zone-loss-${zone}`,
+    ...(zone !== undefined && { zone }),
+    hypothesis: ({ leading }, bounds) =>
+      `When ${zone ?? leading} stops responding permanently, the other zones serve all units within ${recoveryText(bounds)}, and no acknowledged transfer is lost.`,
     topology: '1-1-1',
     weights: '1:1:0',
     units: 4,
     durationMs: MINUTE_MS,
     load: USUAL_LOAD,
-    faults: (durationMs) => loseZone(zone, Math.round(durationMs / 3), null),
+    faults: (durationMs, roles) => loseZone(roles, Math.round(durationMs / 3), null, zone),
     bounds: {
       availability: AVAILABILITY,
       answeredWithin2s: ANSWERED_WITHIN_2S,

@@ -4,11 +4,7 @@ import { ZONES } from '../world/topologies.ts';
 const CLIENTS_PER_ZONE = 8;
 export const CLIENTS = CLIENTS_PER_ZONE * ZONES.length;
 
-export function zoneOfClient(client: number): number {
-  return client % ZONES.length;
-}
-
-/** The last client of each zone has no part in a surge. The others have the lower numbers. */
+/** The last three clients have no part in a surge. The others have the lower numbers. */
 export const SURGING_CLIENTS = CLIENTS - ZONES.length;
 
 export function isSmall(client: number): boolean {

@@ -3,13 +3,13 @@ import { Rhythm } from '../../proto/flow/rhythm.ts';
 import { slotOwners } from '../../server/core/topology.ts';
 import { isAboutCities, type Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
-import { cityOf as cityOfZone, ZONES } from '../world/topologies.ts';
+import { ZONES } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 import { Accounts } from './accounts.ts';
 import { type Arrivals, SteadyArrivals } from './arrivals.ts';
 import { BankDayArrivals } from './bank-day.ts';
 import { Calls } from './calls.ts';
-import { CLIENTS, SURGING_CLIENTS, zoneOfClient } from './clients.ts';
+import { CLIENTS, SURGING_CLIENTS } from './clients.ts';
 import { mixOf, type RequestSource } from './mix.ts';
 import { LoadNotes } from './notes.ts';
 import { OldMix } from './old.ts';
@@ -65,6 +65,7 @@ export interface RunningLoad {
 
 interface Client {
   readonly zone: number;
+  readonly city: string;
   readonly stream: Stream;
   readonly calls: Calls;
   readonly addresses: ServerId[];
@@ -141,9 +142,11 @@ class Load implements RunningLoad {
     this.#mix = hasOld ? new OldMix(mix, plan, this) : mix;
     this.#random = new Random(seed, 'clients');
     const random = new Random(seed, 'retries');
+    const { zones } = world.topology;
+    const zonesWithClients = typeof plan.topology === 'string' ? ZONES.length : zones.length;
     this.#clients = Array.from({ length: CLIENTS }, (_, client) => {
-      const zone = zoneOfClient(client);
-      const addresses = nearestFirst(world.topology, zone, Math.floor(client / ZONES.length));
+      const zone = client % zonesWithClients;
+      const addresses = nearestFirst(world.topology, zone, Math.floor(client / zonesWithClients));
       const options: ClientOptions = {
         peer: `client ${client}`,
         rhythm: new Rhythm(),
@@ -166,7 +169,7 @@ class Load implements RunningLoad {
       };
       const stream = new Stream(options);
       const calls = new Calls(options, this.readings, () => stream.preferred);
-      return { zone, stream, calls, addresses };
+      return { zone, city: zones[zone]!.city, stream, calls, addresses };
     });
   }
 
@@ -198,9 +201,8 @@ class Load implements RunningLoad {
   succeeded(server: ServerId, promised: Promised, lostMs: number): void {
     this.requests.succession = new Succession(this.requests, promised);
     this.#successor = { server, lostMs };
-    const city = cityOfZone(this.#world.host(server).zone);
-    for (const [client, { zone }] of this.#clients.entries())
-      if (ZONES[zone]!.city === city) this.#turn(client);
+    const own = this.#world.cityOf(this.#world.host(server).zone);
+    for (const [client, { city }] of this.#clients.entries()) if (city === own) this.#turn(client);
   }
 
   leaveFormer(): void {
@@ -340,11 +342,10 @@ function cityOf({ zones }: Pick<World['topology'], 'zones'>, zone: string): stri
  * Within a zone the way is short, and the end of the millisecond stands for it. Clients keep the
  * addresses that they were given, also of servers that were replaced since.
  */
-function delayUs({ topology, places }: World, zone: number, server: ServerId): number {
-  const place = places.find(({ id }) => id === server)!;
-  const own = topology.zones[zone]!;
-  if (place.zone === own.name) return 0;
-  return cityOf(topology, place.zone) === own.city ? 500 : 8_000;
+function delayUs(world: World, zone: number, server: ServerId): number {
+  const place = world.places.find(({ id }) => id === server)!;
+  const own = world.topology.zones[zone]!;
+  return place.zone === own.name ? 0 : world.delayUs(own, server);
 }
 
 function areAllLed({ hosts, topology }: World): boolean {

@@ -18,6 +18,8 @@ export interface RequestLog {
   readonly client: Uint16Array;
   /** The first try is no retry. */
   readonly retries: Uint8Array;
+  /** The client had a connection and sent the request then. NaN means that it never did. */
+  readonly sentMs: Float64Array;
   /** The request was sent for the second time then. NaN means that it never was. */
   readonly sentAgainMs: Float64Array;
   /** A read has 0 transfers, and a chain more than 1. */

@@ -121,6 +121,7 @@ export class Requests {
   client = new Uint16Array(ROWS_AT_FIRST);
   /** Requests that were sent more often count as sent 255 times. */
   tries = new Uint8Array(ROWS_AT_FIRST);
+  sentMs = new Float64Array(ROWS_AT_FIRST);
   sentAgainMs = new Float64Array(ROWS_AT_FIRST);
   outcome = new Uint8Array(ROWS_AT_FIRST);
   transfers = new Uint8Array(ROWS_AT_FIRST);
@@ -163,6 +164,7 @@ export class Requests {
     this.count += 1;
     this.dueMs[row] = dueMs;
     this.answeredMs[row] = NaN;
+    this.sentMs[row] = NaN;
     this.sentAgainMs[row] = NaN;
     this.unit[row] = unit;
     this.zone[row] = zone;
@@ -184,6 +186,7 @@ export class Requests {
   }
 
   sent(row: number, nowMs: number): void {
+    if (this.tries[row] === 0) this.sentMs[row] = nowMs;
     if (this.tries[row] === 1) this.sentAgainMs[row] = nowMs;
     if (this.tries[row]! < 255) this.tries[row]! += 1;
   }
@@ -219,6 +222,7 @@ export class Requests {
       zone: this.zone.slice(0, count),
       client: this.client.slice(0, count),
       retries: this.tries.slice(0, count).map((tries) => Math.max(0, tries - 1)),
+      sentMs: this.sentMs.slice(0, count),
       sentAgainMs: this.sentAgainMs.slice(0, count),
       transfers: this.transfers.slice(0, count),
       outcome: this.outcome.slice(0, count),
@@ -233,6 +237,7 @@ export class Requests {
     this.zone = longer(this.zone, new Uint8Array(rows));
     this.client = longer(this.client, new Uint16Array(rows));
     this.tries = longer(this.tries, new Uint8Array(rows));
+    this.sentMs = longer(this.sentMs, new Float64Array(rows));
     this.sentAgainMs = longer(this.sentAgainMs, new Float64Array(rows));
     this.outcome = longer(this.outcome, new Uint8Array(rows));
     this.transfers = longer(this.transfers, new Uint8Array(rows));

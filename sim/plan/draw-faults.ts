@@ -1,6 +1,6 @@
 import type { ServerId } from '../../consensus/types.ts';
 import type { Random } from '../world/random.ts';
-import { TOPOLOGIES, zonesOf } from '../world/topologies.ts';
+import { clusterOf } from './cluster.ts';
 import type { BooksInFlight, Direction, Fault, FaultKind, Target } from './faults.ts';
 import type { Plan, TimedFault } from './plan.ts';
 import { FORGETFUL_DOWN_MS } from './survivable.ts';
@@ -37,8 +37,8 @@ class Drawer {
   constructor(random: Random, frame: Frame) {
     this.#random = random;
     this.#frame = frame;
-    this.#servers = TOPOLOGIES[frame.topology].map(({ id }) => id);
-    const zones = zonesOf(frame.topology);
+    this.#servers = clusterOf(frame).servers.map(({ id }) => id);
+    const { zones } = clusterOf(frame);
     this.#zones = zones.map(({ name }) => name);
     this.#cities = [...new Set(zones.map(({ city }) => city))];
     this.#victim = this.#random.pick(this.#servers);

@@ -1,5 +1,6 @@
 import type { Random } from '../world/random.ts';
-import { ALL_ZONES, isSpread, TOPOLOGIES, zonesOf } from '../world/topologies.ts';
+import { ALL_ZONES, isSpread } from '../world/topologies.ts';
+import { clusterOf } from './cluster.ts';
 import type { Fault, Order } from './faults.ts';
 import type { Plan, TimedFault } from './plan.ts';
 
@@ -36,7 +37,7 @@ class OrderDrawer {
   constructor(random: Random, frame: Frame) {
     this.#random = random;
     this.#frame = frame;
-    this.#zones = zonesOf(frame.topology).map(({ name }) => name);
+    this.#zones = clusterOf(frame).zones.map(({ name }) => name);
   }
 
   /** Units that are on all servers can't move, so most such runs first give them lists and room. */
@@ -85,7 +86,7 @@ class OrderDrawer {
         return this.#inTurn(atMs, [{ kind: 'weight', zone, leaderWeight: this.#weight() }]);
       case 'keeper':
         return this.#inTurn(atMs, [
-          { kind: 'keeper', server: this.#random.pick(TOPOLOGIES[topology]).id },
+          { kind: 'keeper', server: this.#random.pick(clusterOf({ topology }).servers).id },
         ]);
       case 'survive': {
         const rules =

@@ -1,5 +1,6 @@
 import { Random } from '../world/random.ts';
-import { FIVE_ROOMS, isSpread, TOPOLOGIES } from '../world/topologies.ts';
+import { FIVE_ROOMS, isSpread } from '../world/topologies.ts';
+import { clusterOf } from './cluster.ts';
 import { DEPOSED_MS, drawPromotion, drawRuleChanges, drawSplits } from './draw-cities.ts';
 import { drawFaults } from './draw-faults.ts';
 import { drawOrders } from './draw-orders.ts';
@@ -104,7 +105,7 @@ export function withoutSpareUnits(plan: Plan): Plan {
 function withCorruption(plan: Plan): Plan {
   const random = new Random(plan.seed, 'corruption');
   if (plan.faults.length === 0 || !random.chance(CORRUPTION_SHARE)) return plan;
-  const at = { server: random.pick(TOPOLOGIES[plan.topology]).id };
+  const at = { server: random.pick(clusterOf(plan).servers).id };
   const atMs = random.below(plan.durationMs);
   const more = withFaults(plan, [{ atMs, forMs: 0, what: { kind: 'corrupt books', at } }]);
   return unsurvivable(more) === null ? more : plan;
@@ -325,7 +326,7 @@ function drawRooms(random: Random, base: Plan): Plan {
  * faults besides, so whatever is done twice is of the servers' own making.
  */
 function drawBusy(random: Random, plan: Plan): Plan {
-  const servers = TOPOLOGIES[plan.topology].length;
+  const servers = clusterOf(plan).servers.length;
   const cores = (servers * random.pick([13, 15, 20])) / 100;
   const surge = { perSecond: SURGE_PER_SECOND, from: 0.2, to: 0.2 + SURGE_MS / plan.durationMs };
   const load = random.chance(0.5) ? plan.load : { ...plan.load, surge };

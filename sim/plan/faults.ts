@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
+import { CITY_CHARS_MAX, LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
+import { ZONE_NAME } from '../../server/core/topology.ts';
 
 export const SHARE = z.number().min(0).max(1);
 const TIMES = z.number().min(1).max(1_000_000);
@@ -95,9 +96,13 @@ const CLOCKS = [
 ] as const;
 
 const ZONE = { zone: z.string() };
+export const NEW_ZONE = z
+  .string()
+  .regex(ZONE_NAME, 'must be a-z, 0-9 and -, and begin with a letter');
+export const CITY = z.string().trim().min(1).max(CITY_CHARS_MAX);
 const UNIT = z.int().min(1);
 const SERVER = { server: z.int().min(1) };
-const WEIGHT = { leaderWeight: z.int().min(0).max(LEADER_WEIGHT_MAX) };
+export const WEIGHT = { leaderWeight: z.int().min(0).max(LEADER_WEIGHT_MAX) };
 export const COPIES = z.literal([3, 5]);
 
 /** An operator drains the zone, and restores it when the fault ends. */
@@ -105,7 +110,7 @@ const OPERATORS = [fault('drain', ZONE)] as const;
 
 /** An operator asks for an order until it is taken or its time is over. What was taken stays. */
 const ORDERS = [
-  fault('add zone', { ...ZONE, ...WEIGHT }),
+  fault('add zone', { zone: NEW_ZONE, city: CITY.optional(), ...WEIGHT }),
   fault('remove zone', ZONE),
   fault('weight', { ...ZONE, ...WEIGHT }),
   fault('add server', ZONE),
@@ -135,7 +140,7 @@ const BUCKET = [
 ] as const;
 
 /**
- * Operators stop the server of the city sh that holds all units, promote it and start the successor,
+ * Operators stop the server of the far city that holds all units, promote it and start the successor,
  * as if no other server had answered. After a refusal they start the server as it was.
  */
 const PROMOTE = fault('promote', {

@@ -60,7 +60,7 @@ describe('a plan', () => {
 
   it.each([
     [withFault({ kind: 'earthquake', at: { server: 1 } }), /faults\[0\].what.kind: no such fault/],
-    [withFault({ kind: 'crash', at: { server: 6 } }), /no server 6; 2-2-1 has 1 to 5/],
+    [withFault({ kind: 'crash', at: { server: 6 } }), /no server 6; there are 1, 2, 3, 4, 5/],
     [withFault({ kind: 'crash', at: { zone: 'hz3' } }), /no zone "hz3"; there are hz1, hz2, sh1/],
     [withFault({ kind: 'crash', at: { city: 'bj' } }), /no city "bj"; there are hz, sh/],
     [withFault({ kind: 'crash', at: { leaderOf: 5 } }), /no unit 5; there are 4/],
@@ -78,7 +78,10 @@ describe('a plan', () => {
       /faults\[0\].what.share: Too big.*<=1/,
     ],
     [withFault({ kind: 'slow disk', at: { server: 1 }, times: 0.5 }), /times: Too small/],
-    [withFault({ kind: 'pause', at: { server: 1 }, ms: 3 }), /Unrecognized key: "ms"/],
+    [
+      withFault({ kind: 'pause', at: { server: 1 }, ms: 3 }),
+      /faults\[0\].what: no field "ms"; there are kind, at, swallows/,
+    ],
     [
       withFault({ kind: 'pause', at: { server: 1 } }, 10_000),
       /begins at 10000 ms, past the end of the run at 10000 ms/,
@@ -112,7 +115,7 @@ describe('a plan', () => {
       /load.surge: it must end after it begins/,
     ],
     [{ ...PLAN, cores: 0 }, /cores: Too small/],
-    [{ ...PLAN, speed: 3 }, /Unrecognized key: "speed"/],
+    [{ ...PLAN, speed: 3 }, /no field "speed"; there are drill, .*seed/],
     [null, /expected object/],
   ])('that makes no sense is refused with what is wrong: %#', (input, message) => {
     expect(problemOf(input)).toMatch(message);

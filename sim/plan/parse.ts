@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import { majority } from '../../consensus/quorum.ts';
 import { parseJson } from '../../server/core/json-text.ts';
-import { FIVE_ROOMS, isSpread, TOPOLOGIES, ZONES, zonesOf } from '../world/topologies.ts';
+import { FIVE_ROOMS, isSpread, TOPOLOGIES, ZONES } from '../world/topologies.ts';
+import { BOUNDS } from './bounds.ts';
+import { CLUSTER, clusterOf, clusterProblems, ruleProblem } from './cluster.ts';
 import { PlanError } from './error.ts';
 import { COPIES, FAULT, FAULT_KINDS, isOrder, needsArbiter, SHARE } from './faults.ts';
 import { hasOlderRelease, type LoadPlan, type Plan, type TimedFault } from './plan.ts';
@@ -31,6 +33,8 @@ const NOT_CONTENDED = [
   'imports',
   'spareRests',
 ] as const;
+
+const SURGE_BOUNDS = ['surgeGoodput', 'surgeSmallP99Ms', 'calmAfterSurgeMs'] as const;
 
 const loadPlan = z.strictObject({
   perSecond: z.number().min(1).max(PER_SECOND_MAX),
@@ -73,6 +77,8 @@ const loadPlan = z.strictObject({
 
 const plan = z.strictObject({
   drill: z.string().min(1),
+  hypothesis: z.string().min(1).optional(),
+  bounds: BOUNDS.optional(),
   seed: z.int().min(0),
   topology: z.string().superRefine((name, context) => {
     const problem = topologyProblem(name);
@@ -98,9 +104,13 @@ const plan = z.strictObject({
     .max(FAULTS_MAX),
 });
 
+/** The zones of one's own cluster have their weights themselves. */
+const ownPlan = plan.omit({ weights: true }).extend({ topology: CLUSTER });
+
 /** The input is what JSON.parse made of a file. A PlanError has all that is wrong. */
 export function parsePlan(input: unknown): Plan {
-  const parsed = plan.safeParse(input);
+  const isOwn = typeof (input as Partial<Plan> | null)?.topology === 'object';
+  const parsed = (isOwn ? ownPlan : plan).safeParse(input, { error: fieldMessage });
   if (!parsed.success) throw new PlanError(parsed.error.issues.map(messageOf));
   // Optional fields that are absent are absent, not undefined, since they come from JSON.
   const checked = parsed.data as Plan;
@@ -122,8 +132,17 @@ export function parsePlanText(text: string): Plan {
 
 /** Each field is well-formed by now. An empty list means that the plan makes sense. */
 export function planProblems(checked: Plan): string[] {
-  const { load } = checked;
+  const { load, topology, bounds = {} } = checked;
   const problems: string[] = [];
+  if (typeof topology !== 'string') {
+    const wrong = clusterProblems(topology, checked.units);
+    if (wrong.length > 0) return wrong;
+    const refusal = ruleProblem(checked);
+    if (refusal !== null) problems.push(`survives: ${refusal}`);
+  } else if (checked.copies !== undefined && !isSpread(topology))
+    problems.push(`copies: in ${topology} all units are on all servers`);
+  for (const name of SURGE_BOUNDS.filter((one) => one in bounds && load.surge === undefined))
+    problems.push(`bounds.${name}: it needs a "surge" in the load`);
   const { twoPhase, chains, reads, special = 0, newAccounts = 0 } = load;
   const shares = twoPhase + chains + reads + special + newAccounts;
   problems.push(...contentionProblems(load));
@@ -139,8 +158,6 @@ export function planProblems(checked: Plan): string[] {
     problems.push('spareUnits: it must be below "units", which counts them too');
   if (checked.spareUnits !== undefined && hasOlderRelease(checked))
     problems.push('spareUnits: the older release of an upgrade or a downgrade has none');
-  if (checked.copies !== undefined && !isSpread(checked.topology))
-    problems.push(`copies: in ${checked.topology} all units are on all servers`);
   if (checked.arbiter && checked.survives === undefined)
     problems.push('arbiter: it needs commits in two cities, "survives": "city"');
   if (checked.arbiter && checked.topology === FIVE_ROOMS)
@@ -170,21 +187,29 @@ function contentionProblems(load: LoadPlan): string[] {
 
 function timeProblem({ atMs, forMs }: TimedFault, durationMs: number): string | null {
   if (atMs >= durationMs)
-    return `it begins at ${atMs} ms, past the end of the run at ${durationMs} ms`;
+    return `it begins at ${atMs} ms, past the end of the run at ${durationMs} ms; lower its atMs, or raise durationMs`;
   if (forMs !== null && atMs + forMs > durationMs)
-    return `it ends at ${atMs + forMs} ms, past the end of the run at ${durationMs} ms; forMs null is until then`;
+    return `it ends at ${atMs + forMs} ms, past the end of the run at ${durationMs} ms; lower its forMs, or write null for until then`;
   return null;
 }
 
-function placeProblem({ what }: TimedFault, { topology, units, arbiter }: Plan): string | null {
-  if (!arbiter && needsArbiter(what)) return 'it needs "arbiter": true';
+function placeProblem({ what }: TimedFault, checked: Plan): string | null {
+  if (!checked.arbiter && needsArbiter(what)) return 'it needs "arbiter": true';
   if (what.kind === 'promote' || what.kind === 'archive') return null;
   if (what.kind === 'survive' && what.arbiter && what.survives !== 'city')
     return 'an arbiter needs "survives": "city"';
-  if ('at' in what) return targetProblem(what.at, topology, units);
-  if ('from' in what) return directionProblem(what, topology, units);
-  if (isOrder(what)) return orderProblem(what, topology, units);
-  return zoneProblem(what.zone, zonesOf(topology));
+  if ('at' in what) return targetProblem(what.at, checked);
+  if ('from' in what) return directionProblem(what, checked);
+  if (isOrder(what)) return orderProblem(what, checked);
+  return zoneProblem(what.zone, clusterOf(checked).zones);
+}
+
+/** A misspelled field is both unknown and missing. */
+function fieldMessage(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code === 'invalid_type' && issue.input === undefined) return 'it is missing';
+  if (issue.code !== 'unrecognized_keys' || !(issue.inst instanceof z.ZodObject)) return undefined;
+  const keys = issue.keys.map((key) => JSON.stringify(key)).join(', ');
+  return `no field ${keys}; there are ${Object.keys(issue.inst.shape).join(', ')}`;
 }
 
 function messageOf(issue: z.core.$ZodIssue): string {

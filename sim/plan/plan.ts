@@ -1,4 +1,5 @@
-import type { TopologyName, WeightsName } from '../world/topologies.ts';
+import type { Cluster, TopologyName, WeightsName } from '../world/topologies.ts';
+import type { Bounds } from './bounds.ts';
 import type { Fault } from './faults.ts';
 
 /**
@@ -9,10 +10,14 @@ import type { Fault } from './faults.ts';
 export interface Plan {
   /** The swarm's plans have its name here. */
   readonly drill: string;
+  /** The run can refute this one sentence. */
+  readonly hypothesis?: string;
+  /** Without bounds only safety is judged. */
+  readonly bounds?: Bounds;
   readonly seed: number;
-  readonly topology: TopologyName;
-  /** Leaders are shared out by zone, hz1:hz2:sh1. */
-  readonly weights: WeightsName;
+  readonly topology: TopologyName | Cluster;
+  /** A built-in topology shares its leaders out by zone, hz1:hz2:sh1. */
+  readonly weights?: WeightsName;
   /** Units that are spread over the servers have so many copies, or three if nothing is said. */
   readonly copies?: 3 | 5;
   /** Commits need two cities before the load begins. */

@@ -1,5 +1,6 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { cityOf, FIVE_ROOMS, TOPOLOGIES } from '../world/topologies.ts';
+import { cityOf, FIVE_ROOMS } from '../world/topologies.ts';
+import { clusterOf } from './cluster.ts';
 import { type FaultKind, isOrder } from './faults.ts';
 import type { Plan, TimedFault } from './plan.ts';
 
@@ -54,7 +55,7 @@ export function unsurvivable(
   if (victims.size > 1)
     return `servers ${[...victims].join(' and ')} lose their votes and acknowledged entries`;
   if (faults.some(({ what }) => what.kind === 'promote')) {
-    const places = TOPOLOGIES[plan.topology ?? '1-1-1'];
+    const places = clusterOf({ topology: plan.topology ?? '1-1-1' }).servers;
     if (places.some(({ id, zone }) => victims.has(id) && cityOf(zone) === 'sh'))
       return 'the server that is to be promoted may lose acknowledged entries';
     if (faults.some(({ what }) => what.kind === 'upgrade' || what.kind === 'downgrade'))

@@ -1,7 +1,9 @@
 import type { ServerId } from '../../consensus/types.ts';
-import type { TopologyName } from '../world/topologies.ts';
-import { ALL_ZONES, cityOf, TOPOLOGIES, zonesOf } from '../world/topologies.ts';
+import { preferredLeader, type Topology } from '../../server/core/topology.ts';
+import { ALL_ZONES, citiesOf, cityOf } from '../world/topologies.ts';
+import { clusterOf, type Stage, unitsUpTo } from './cluster.ts';
 import type { Direction, Order, Target } from './faults.ts';
+import type { Plan } from './plan.ts';
 
 export interface Link {
   readonly from: ServerId;
@@ -10,6 +12,7 @@ export interface Link {
 
 /** A target is looked up in a simulated world, or in what is known of real processes. */
 export interface Standing {
+  readonly topology: Pick<Topology, 'zones'>;
   readonly hosts: readonly {
     readonly id: ServerId;
     readonly zone: string;
@@ -29,7 +32,8 @@ interface Led {
 export function serversOf(world: Standing, target: Target): ServerId[] {
   if ('server' in target) return [target.server];
   if ('zone' in target) return idsWhere(world, (zone) => zone === target.zone);
-  if ('city' in target) return idsWhere(world, (zone) => cityOf(zone) === target.city);
+  if ('city' in target)
+    return idsWhere(world, (zone) => cityOf(zone, world.topology.zones) === target.city);
   if ('leaderOf' in target) {
     const leader = world.hosts.find(({ server }) => leads(server, target.leaderOf));
     return leader === undefined ? [] : [leader.id];
@@ -62,51 +66,69 @@ export function unitsLedBy(world: Standing, servers: readonly ServerId[]): numbe
   return [...new Set(units)].sort((a, b) => a - b);
 }
 
+/** A cluster stands so while all its leaders are at home. */
+export function standingAtRest(topology: Topology): Standing {
+  const hosts = topology.servers.map(({ id, zone }) => {
+    const led = (unit: number) => ({
+      unit,
+      group: { serving: preferredLeader(topology, unit) === id },
+    });
+    return { id, zone, server: { registry: led(0), units: unitsUpTo(topology.units).map(led) } };
+  });
+  return { topology, hosts };
+}
+
 /** Null means that the cluster has such a target. */
-export function targetProblem(
-  target: Target,
-  topology: TopologyName,
-  units: number,
-): string | null {
-  const servers = TOPOLOGIES[topology];
-  if ('server' in target) {
-    const isThere = servers.some(({ id }) => id === target.server);
-    return isThere ? null : `no server ${target.server}; ${topology} has 1 to ${servers.length}`;
-  }
-  if ('zone' in target) return zoneProblem(target.zone, zonesOf(topology));
+export function targetProblem(target: Target, stage: Stage): string | null {
+  const { zones, servers } = clusterOf(stage);
+  const ids = servers.map(({ id }) => id);
+  if ('server' in target)
+    return ids.includes(target.server)
+      ? null
+      : `no server ${target.server}; there are ${ids.join(', ')}`;
+  if ('zone' in target) return zoneProblem(target.zone, zones);
   if ('city' in target) {
-    const cities = [...new Set(zonesOf(topology).map(({ city }) => city))];
+    const cities = citiesOf(zones);
     return cities.includes(target.city)
       ? null
       : `no city ${JSON.stringify(target.city)}; there are ${cities.join(', ')}`;
   }
-  if ('leaderOf' in target)
-    return target.leaderOf <= units ? null : `no unit ${target.leaderOf}; there are ${units}`;
+  if ('leaderOf' in target) return unitProblem(target.leaderOf, stage);
   return target.rank < servers.length
     ? null
-    : `no rank ${target.rank}; ${topology} has ${servers.length} servers, from rank 0`;
+    : `no rank ${target.rank}; there are ${servers.length} servers, from rank 0`;
 }
 
-export function directionProblem(
-  direction: Direction,
-  topology: TopologyName,
-  units: number,
-): string | null {
+export function directionProblem(direction: Direction, stage: Stage): string | null {
   const { from, to } = direction;
-  const problem = targetProblem(from, topology, units) ?? targetProblem(to, topology, units);
-  if (problem !== null) return problem;
-  const [senders, receivers] = [fixedServers(from, topology), fixedServers(to, topology)];
-  if (senders === null || receivers === null) return null;
-  return receivers.some((id) => !senders.includes(id)) ? null : 'from and to are the same servers';
+  const problem = targetProblem(from, stage) ?? targetProblem(to, stage);
+  // Only the run shows who leads.
+  if (problem !== null || [from, to].some((end) => 'rank' in end || 'leaderOf' in end))
+    return problem;
+  const topology = clusterOf(stage);
+  const hosts = topology.servers.map((place) => ({ ...place, server: null }));
+  return linksOf({ topology, hosts }, direction).length > 0
+    ? null
+    : 'from and to are the same servers';
 }
 
 /** An order may name zones that come later. Whether it can be carried out is the cluster's matter. */
-export function orderProblem(order: Order, topology: TopologyName, units: number): string | null {
-  if ('unit' in order && (order.unit ?? 0) > units)
-    return `no unit ${order.unit}; there are ${units}`;
-  if ('server' in order) return targetProblem({ server: order.server }, topology, units);
+export function orderProblem(order: Order, plan: Plan): string | null {
+  if ('server' in order) return targetProblem({ server: order.server }, plan);
+  const { topology, faults } = plan;
+  if (order.kind === 'add zone' && order.city === undefined && typeof topology !== 'string')
+    return 'name the "city" of the new zone';
+  const added = faults.flatMap(({ what }) =>
+    what.kind === 'add zone' && what.city ? [{ name: what.zone, city: what.city }] : [],
+  );
+  const known = [...(typeof topology === 'string' ? ALL_ZONES : topology.zones), ...added];
   const zones = 'zone' in order ? [order.zone] : 'zones' in order ? order.zones : [];
-  return zones.map((zone) => zoneProblem(zone, ALL_ZONES)).find((one) => one !== null) ?? null;
+  const problem = zones.map((zone) => zoneProblem(zone, known)).find((one) => one !== null);
+  return problem ?? ('unit' in order ? unitProblem(order.unit ?? 0, plan) : null);
+}
+
+function unitProblem(unit: number, { units }: Stage): string | null {
+  return unit <= units ? null : `no unit ${unit}; there are ${units}`;
 }
 
 export function zoneProblem(zone: string, zones: typeof ALL_ZONES): string | null {
@@ -114,19 +136,6 @@ export function zoneProblem(zone: string, zones: typeof ALL_ZONES): string | nul
   return names.includes(zone)
     ? null
     : `no zone ${JSON.stringify(zone)}; there are ${names.join(', ')}`;
-}
-
-/** Null means that only the run shows which servers are meant. */
-function fixedServers(target: Target, topology: TopologyName): ServerId[] | null {
-  if ('server' in target) return [target.server];
-  const inside =
-    'zone' in target
-      ? (zone: string) => zone === target.zone
-      : 'city' in target
-        ? (zone: string) => cityOf(zone) === target.city
-        : null;
-  if (inside === null) return null;
-  return TOPOLOGIES[topology].filter(({ zone }) => inside(zone)).map(({ id }) => id);
 }
 
 function leads(server: Standing['hosts'][number]['server'], unit: number): boolean {

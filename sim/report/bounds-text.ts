@@ -1,4 +1,4 @@
-import type { Bounds } from '../drills/drill.ts';
+import type { Bounds } from '../plan/bounds.ts';
 import { percent } from './html/figure-text.ts';
 
 /** Describes each bound in words. Safety comes first, because it always counts. */

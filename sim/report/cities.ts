@@ -1,4 +1,4 @@
-import type { Bounds } from '../drills/drill.ts';
+import type { Bounds } from '../plan/bounds.ts';
 import type { CitiesSeen } from '../run/record.ts';
 import { count, msText, timeText } from './html/figure-text.ts';
 import type { Check } from './verdict.ts';

@@ -16,6 +16,8 @@ it('has the agreed fields on one line', () => {
   const { checks, ...fields } = JSON.parse(line);
   expect(fields).toEqual({
     drill: 'zone-loss',
+    safety_only: false,
+    advice: null,
     seed: 7,
     mode: 'simulated',
     topology: '1-1-1',

@@ -1,3 +1,4 @@
+import { topologyText } from '../plan/cluster.ts';
 import type { Report } from './report.ts';
 import type { Check } from './verdict.ts';
 
@@ -8,6 +9,10 @@ export interface JsonReport {
   readonly mode: 'simulated' | 'live';
   readonly topology: string;
   readonly verdict: 'pass' | 'fail';
+  /** True if the run had no bounds, so that availability was not judged. */
+  readonly safety_only: boolean;
+  /** What to change, if a bound was missed. */
+  readonly advice: string | null;
   readonly checks: readonly Check[];
   readonly offered_per_second: number;
   readonly transfers_per_second: number;
@@ -38,14 +43,23 @@ export interface JsonReport {
   readonly ok: boolean;
 }
 
-export function jsonOf({ record, metrics, checks, verdict }: Report): JsonReport {
+export function jsonOf({
+  record,
+  metrics,
+  checks,
+  verdict,
+  isSafetyOnly,
+  advice,
+}: Report): JsonReport {
   const { cities } = record;
   return {
     drill: record.plan.drill,
     seed: record.plan.seed,
     mode: record.mode,
-    topology: record.plan.topology,
+    topology: topologyText(record.plan),
     verdict,
+    safety_only: isSafetyOnly,
+    advice,
     checks,
     offered_per_second: metrics.offeredPerSecond,
     transfers_per_second: metrics.transfersPerSecond,

@@ -131,3 +131,11 @@ describe('several faults', () => {
 it('has no marks without faults', () => {
   expect(times(markRun(failover({ faults: [] })).run)).toEqual(Array(9).fill(null));
 });
+
+it('never says that errors did not rise if only the first fault was harmless', () => {
+  const rows = HEALTHY.map((row) => (row.due < 2_000 ? row : { ...row, done: 4_100, retries: 1 }));
+  const faults = [faultSeen({ atMs: 0 }), faultSeen({ atMs: 1_000, endedMs: 4_000 })];
+  const leaders = failover().leaders.slice(0, 2);
+  const { run } = markRun(failover({ requests: logOf(rows), faults, leaders }));
+  expect(run.T5).toMatchObject({ why: 'not while the fault lasted, which was to the end' });
+});

@@ -177,6 +177,37 @@ describe('gaps and recovery', () => {
     expect([rtoMs, longestGapMs]).toEqual([null, 5_000]);
   });
 
+  it('takes a unit without a leader for down although nobody asks', () => {
+    const rows = [
+      { due: 500, done: 505 },
+      { due: 2_500, done: 2_505 },
+    ];
+    expect(measure(rows, LOSS)).toMatchObject({ rtoMs: 400, longestGapMs: 400 });
+  });
+
+  it.each([{ retries: 1, again: 2_400 }, { sent: 2_400 }])(
+    'does not blame the unit for a client that was leaving a silent server: %o',
+    (detour) => {
+      const late = { due: 1_200, done: 2_405, ...detour };
+      expect(measure([late, { unit: 2, due: 1_500, done: 1_505 }], LOSS).rtoMs).toBe(400);
+      // Here nothing shows that any server answered meanwhile.
+      expect(measure([late], LOSS).rtoMs).toBe(1_405);
+    },
+  );
+
+  it('does not join single slow requests to one outage', () => {
+    expect(measure(steady(1, 1_500, 4_000, 400, 150), LOSS).rtoMs).toBe(400);
+  });
+
+  it('lets no read hide that nothing is booked', () => {
+    const reads = steady(1, 0, 4_000, 20, 5).map((row) => ({ ...row, transfers: 0 }));
+    expect(measure([...STOPPED, ...reads]).longestGapMs).toBe(450);
+  });
+
+  it('counts the recovery of a unit whose leader lost its followers', () => {
+    expect(measure(STOPPED, { ...LOSS, faults: [fault(1_000, null, [])] }).rtoMs).toBe(450);
+  });
+
   it('puts nothing down to a fault that met no leader', () => {
     expect(measure(STOPPED, { faults: [fault(1_000, null, [])] }).rtoMs).toBe(0);
   });

@@ -70,11 +70,8 @@ export interface Seen {
 export function lookAt(record: RunRecord): Seen {
   const { requests, plan } = record;
   const byUnit = rowsByUnit(requests, plan.units);
-  // Leaders go on answering reads while commits wait for the arbiter, which would hide the outage.
-  const watched =
-    plan.arbiter === true
-      ? byUnit.map((rows) => rows.filter((row) => requests.transfers[row]! > 0))
-      : byUnit;
+  // Leaders may go on answering reads while commits wait, which would hide the outage.
+  const watched = byUnit.map((rows) => rows.filter((row) => requests.transfers[row]! > 0));
   return {
     record,
     pairs: pairsOf(requests, byUnit, record.loadEndedMs, !plan.spareUnits),

@@ -2,8 +2,8 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { z } from 'zod';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { parseJson } from '../../server/core/json-text.ts';
-import type { Bounds } from '../drills/drill.ts';
 import { Outcome, type RequestLog } from '../load/request-log.ts';
+import { BOUNDS } from '../plan/bounds.ts';
 import { parsePlan } from '../plan/parse.ts';
 import type { RunRecord } from '../run/record.ts';
 import type { Judged } from './report.ts';
@@ -57,7 +57,11 @@ export function loadRun(text: string): { readonly record: RunRecord; readonly ju
     columns.sentAgainMs === undefined
       ? known.answeredMs.map((ms, row) => (known.retries[row]! > 0 ? ms : Number.NaN))
       : column('sentAgainMs', (bytes) => new Float64Array(bytes));
-  const requests: RequestLog = { ...known, sentAgainMs };
+  const sentMs =
+    columns.sentMs === undefined
+      ? known.dueMs
+      : column('sentMs', (bytes) => new Float64Array(bytes));
+  const requests: RequestLog = { ...known, sentMs, sentAgainMs };
   const plan = planOf(record.plan);
   checkRequests(requests, plan.units);
   // Older releases did not say that what still went on was ended with the load.
@@ -137,28 +141,6 @@ const minor = z
   .transform((digits) => BigInt(digits));
 const change = z.object({ atMs: MS, unit: z.int(), server: z.int(), term: z.number() });
 
-const BOUNDS = z.strictObject({
-  availability: z.number(),
-  answeredWithin2s: z.number(),
-  longestGapMs: z.number(),
-  rtoMs: z.number(),
-  p99Ms: z.number(),
-  longestAnswerMs: z.number(),
-  olderRefused: z.int().min(0),
-  failed: z.number(),
-  failBackMs: z.number(),
-  stops: z.literal('all units'),
-  leadersMoved: z.int().min(0),
-  unknown: z.number(),
-  timesSent: z.number(),
-  surgeGoodput: z.number(),
-  surgeSmallP99Ms: z.number(),
-  calmAfterSurgeMs: z.number(),
-  promoted: z.boolean(),
-  rpoMs: z.number(),
-  banks: z.literal([1, 2]),
-} satisfies Record<keyof Bounds, z.ZodType>);
-
 const RECORD = z.object({
   mode: z.enum(['simulated', 'live']),
   plan: z.unknown(),
@@ -175,6 +157,8 @@ const RECORD = z.object({
     /** Older releases left this column out. */
     client: z.string().optional(),
     retries: z.string(),
+    /** Older releases left this column out: requests then count as sent when they fell due. */
+    sentMs: z.string().optional(),
     /** Older releases left this column out: trouble then counts when it was over. */
     sentAgainMs: z.string().optional(),
     transfers: z.string(),
@@ -230,11 +214,7 @@ const RECORD = z.object({
 const SAVED = z.object({
   format: z.literal(FORMAT),
   hypothesis: z.string(),
-  bounds: BOUNDS.partial().transform(withoutUndefined),
+  bounds: BOUNDS,
   again: z.string(),
   record: RECORD,
 });
-
-function withoutUndefined(bounds: object): Bounds {
-  return Object.fromEntries(Object.entries(bounds).filter(([, value]) => value !== undefined));
-}

@@ -1,9 +1,13 @@
 import { cityFacts } from './cities.ts';
+import { clusterFacts } from './cluster-text.ts';
 import { count, msText, percent, timeText } from './html/figure-text.ts';
 import { MARK_NAMES, type MarkId } from './marks.ts';
 import type { Report } from './report.ts';
+import { safeText } from './report.ts';
 
-export function reportText({ record, metrics, marks, checks, verdict, again }: Report): string {
+export function reportText(report: Report): string {
+  const { record, metrics, marks, checks, verdict, advice, again } = report;
+  const isOnlySafe = verdict === 'pass' && report.isSafetyOnly;
   const { plan, runHash, cities } = record;
   const width = Math.max(...checks.map(({ check }) => check.length));
   const rows = checks.map(
@@ -18,8 +22,14 @@ export function reportText({ record, metrics, marks, checks, verdict, again }: R
   });
   const { p50, p99, p999 } = metrics.latencyMs;
   const latency = [p50, p99, p999].map((ms) => (ms === null ? 'never' : msText(ms))).join(' / ');
+  const facts = [
+    ...(cities ? cityFacts(cities, metrics.rtoMs) : []),
+    ...(typeof plan.topology === 'string' ? [] : clusterFacts(plan)),
+  ];
   return [
-    `${plan.drill}: ${verdict === 'pass' ? 'PASS' : 'FAIL'}`,
+    `${plan.drill}: ${isOnlySafe ? 'SAFE' : verdict.toUpperCase()}`,
+    `  ${isOnlySafe ? safeText(report) : report.hypothesis}`,
+    ...(advice === null ? [] : [`  What to change: ${advice}`]),
     ...rows,
     '',
     ...times,
@@ -27,7 +37,7 @@ export function reportText({ record, metrics, marks, checks, verdict, again }: R
     `  ${count(metrics.offeredPerSecond)} requests per second offered, ${count(metrics.transfersPerSecond)} transfers per second booked`,
     `  availability ${percent(metrics.availability)}, answered within 2 s ${percent(metrics.answeredWithin2s)}`,
     `  latency p50 / p99 / p99.9: ${latency}; longest gap ${msText(metrics.longestGapMs)}`,
-    ...(cities ? cityFacts(cities, metrics.rtoMs) : []).map(([name, text]) => `  ${name}: ${text}`),
+    ...facts.map(([name, text]) => `  ${name}: ${text}`),
     ...(runHash === null ? [] : [`  run hash ${runHash}`]),
     `again: ${again}`,
   ].join('\n');

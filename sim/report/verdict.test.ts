@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Bounds } from '../drills/drill.ts';
+import type { Bounds } from '../plan/bounds.ts';
 import type { RunRecord } from '../run/record.ts';
 import { reportOf } from './report.ts';
 import { FAILOVER_ROWS, failover, faultSeen, HEALTHY } from './testing/failover.ts';

@@ -1,5 +1,5 @@
-import type { Bounds } from '../drills/drill.ts';
 import { Outcome } from '../load/request-log.ts';
+import type { Bounds } from '../plan/bounds.ts';
 import type { Plan } from '../plan/plan.ts';
 import { OLDER_REFUSED } from '../run/rare-paths.ts';
 import type { RunRecord } from '../run/record.ts';
@@ -31,15 +31,15 @@ const IDLE_NAMED_MAX = 4;
 /** Answers were on their way when all stopped. */
 const ON_THEIR_WAY_MS = 100;
 
-/** Bounds come first, then that the run showed anything, then safety. */
-export function checksOf(
+/** Judges a run by its bounds. */
+export function checksOfBounds(
   record: RunRecord,
   metrics: Metrics,
   marks: Marks,
   bounds: Bounds,
 ): Check[] {
   return [
-    ...boundChecks(metrics, marks, bounds),
+    ...boundChecks(record, metrics, marks, bounds),
     ...(bounds.longestAnswerMs === undefined
       ? []
       : [longestAnswer(record, bounds.longestAnswerMs)]),
@@ -47,15 +47,22 @@ export function checksOf(
     ...(bounds.stops === undefined ? [] : stopChecks(record)),
     ...loadChecks(record, bounds),
     ...cityChecks(record.cities, bounds),
+  ];
+}
+
+/** Every run must have shown something, and must have been safe. */
+export function checksOfAnyRun(record: RunRecord, metrics: Metrics): Check[] {
+  return [
     offered(record, metrics),
     faultsBit(record),
+    ...(record.plan.bounds?.rtoMs === undefined ? [] : [interrupted(metrics)]),
     kept(record, metrics),
     balanced(record),
     ...checkerChecks(record),
   ];
 }
 
-function boundChecks(metrics: Metrics, marks: Marks, bounds: Bounds): Check[] {
+function boundChecks(record: RunRecord, metrics: Metrics, marks: Marks, bounds: Bounds): Check[] {
   const { availability, answeredWithin2s, rtoMs, longestGapMs, latencyMs, requests } = metrics;
   const checks: Check[] = [];
   const atLeast = (check: string, bound: number | undefined, measured: number) => {
@@ -75,7 +82,12 @@ function boundChecks(metrics: Metrics, marks: Marks, bounds: Bounds): Check[] {
   };
   atLeast('availability', bounds.availability, availability);
   atLeast('answered within 2 s', bounds.answeredWithin2s, answeredWithin2s);
-  within('recovery time', bounds.rtoMs, rtoMs, 'a unit did not recover');
+  // A fault that is meant for good ends with the load, which is no recovery however soon it comes.
+  const isForGood =
+    bounds.promoted !== true && record.plan.faults.some(({ forMs }) => forMs === null);
+  if (isForGood && (marks.T4.atMs ?? 0) > record.loadEndedMs)
+    within('recovery time', bounds.rtoMs, null, 'not before the run ended the fault');
+  else within('recovery time', bounds.rtoMs, rtoMs, 'a unit did not recover');
   within('longest gap', bounds.longestGapMs, longestGapMs, '');
   within('p99 latency', bounds.p99Ms, latencyMs.p99, 'over 1 % were never served');
   within('leaders home after the end of faults', bounds.failBackMs, ...failBack(marks));
@@ -226,7 +238,10 @@ function stopChecks(record: RunRecord): Check[] {
 
 function offered({ plan }: RunRecord, { offeredPerSecond, requests }: Metrics): Check {
   const steady = plan.load.shape === 'steady' && !isDrawn(plan);
-  const least = steady ? plan.load.perSecond * OFFERED_SHARE_MIN : 0;
+  // Requests come at random, so a few of them may fall short by four standard deviations.
+  const chance = 4 / Math.sqrt((plan.load.perSecond * plan.durationMs) / 1_000);
+  const share = Math.max(0, Math.min(OFFERED_SHARE_MIN, 1 - chance));
+  const least = steady ? Math.floor(plan.load.perSecond * share) : 0;
   return {
     check: 'load offered',
     bound: steady ? `at least ${count(least)} a second` : 'some',
@@ -256,6 +271,20 @@ function faultsBit({ faults, plan }: RunRecord): Check {
     bound: planned === 0 ? 'none planned' : bound,
     measured: `${bit}${which}`,
     pass: bit >= least,
+  };
+}
+
+/** A bound on recovery holds by itself if there was nothing to recover from. */
+function interrupted({ units }: Metrics): Check {
+  const { length } = units.filter(({ rtoMs }) => rtoMs !== 0);
+  return {
+    check: 'units that had to recover',
+    bound: 'at least 1',
+    measured:
+      length > 0
+        ? count(length)
+        : '0; aim a fault at a leader, or bound longestGapMs in place of rtoMs',
+    pass: length > 0,
   };
 }
 

@@ -1,8 +1,10 @@
+import { EvenkeelError } from '../../server/core/error.ts';
 import { MEMBERS_STEP_MS } from '../../server/core/limits.ts';
 import { membersAreThere } from '../check/members.ts';
 import { leadersAreHome } from '../check/settle.ts';
 import { Orders } from '../plan/apply/orders.ts';
 import type { Order } from '../plan/faults.ts';
+import type { Cluster } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 
 const START_MS_MAX = 60_000;
@@ -11,8 +13,9 @@ const LOOK_MS = 10;
 
 /** Runs a world that was started until each unit is where it belongs, and is led from there. */
 export function goHome(world: World, survives?: 'city', arbiter?: true): void {
-  const { copies = Number.POSITIVE_INFINITY, servers } = world.topology;
-  if (copies < servers.length)
+  const { copies = Number.POSITIVE_INFINITY, servers, zones } = world.topology;
+  // With fewer than three zones the units stay on all servers.
+  if (copies < servers.length && zones.length >= 3)
     until(world, 'all units spread', () => world.topology.layout !== undefined);
   if (survives !== undefined) {
     new Orders(world, 'founding').give(
@@ -28,6 +31,19 @@ export function goHome(world: World, survives?: 'city', arbiter?: true): void {
     until(world, "the arbiter's first record", () => world.bucket.newest?.says === 'both');
   const isPlaced = () => world.topology.layout === undefined || membersAreThere(world);
   until(world, 'all leaders home', () => isPlaced() && leadersAreHome(world));
+}
+
+/** Takes units that are on all servers to where a running cluster has them. */
+export function layOut(world: World, layout: NonNullable<Cluster['layout']>, copies: number): void {
+  goHome(world);
+  const before = world.topology.servers.map(({ id }) => id);
+  const placements = layout.placements.map((placement) => ({ ...placement, before }));
+  until(world, 'all units placed', () => {
+    if (world.topology.layout !== undefined) return true;
+    for (const { server } of world.hosts)
+      server?.registry.revise({ ...layout, placements, copies });
+    return false;
+  });
 }
 
 /** Spreads the units of a world that has gone home so that no server holds them all. */
@@ -50,7 +66,10 @@ function until(world: World, what: string, isSo: () => boolean): void {
   const { scheduler } = world;
   while (!isSo()) {
     if (scheduler.nowUs >= START_MS_MAX * 1_000)
-      throw new Error(`not within ${START_MS_MAX / 1_000} s of the start: ${what}`);
+      throw new EvenkeelError(
+        'unavailable',
+        `not within ${START_MS_MAX / 1_000} s of the start, before any fault: ${what}; the timeouts in consensus must be well above the round trips, and well below a minute`,
+      );
     scheduler.run(scheduler.nowUs + LOOK_MS * 1_000);
     world.followRegistry();
   }

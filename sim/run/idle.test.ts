@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { dayOnTwoZones } from '../drills/day-on-two-zones.ts';
 import type { Plan } from '../plan/plan.ts';
 import { reportOf } from '../report/report.ts';
+import { USUAL_ROLES } from '../testing/plan.ts';
 import { runPlan } from './run-plan.ts';
 
 const DURATION_MS = 1_800_000;
@@ -13,7 +14,7 @@ const PLAN: Plan = {
   units: 2,
   durationMs: DURATION_MS,
   load: { ...dayOnTwoZones.load, perSecond: 0.02, accounts: 20 },
-  faults: dayOnTwoZones.faults(DURATION_MS),
+  faults: dayOnTwoZones.faults(DURATION_MS, USUAL_ROLES),
 };
 
 it('time in which nothing happens is skipped, and no server takes that for a stall or a wrong clock', () => {

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { boundsFor } from '../drills/drill.ts';
+import { claimOf } from '../drills/drill.ts';
 import { loseZone } from '../drills/parts.ts';
 import { zoneLoss } from '../drills/zone-loss.ts';
 import type { Plan } from '../plan/plan.ts';
 import { reportOf } from '../report/report.ts';
+import { USUAL_ROLES } from '../testing/plan.ts';
 import { runPlan, stepPlan } from './run-plan.ts';
 
 const DURATION_MS = 3_000;
@@ -20,14 +21,14 @@ const PLAN: Plan = {
   units: 2,
   durationMs: DURATION_MS,
   load: { ...zoneLoss.load, perSecond: 200, accounts: 200 },
-  faults: zoneLoss.faults(DURATION_MS),
+  faults: zoneLoss.faults(DURATION_MS, USUAL_ROLES),
 };
 
 describe('a run of a plan', () => {
   const record = runPlan(PLAN);
 
   it('passes as the drill that it is a short form of', () => {
-    const bounds = boundsFor(zoneLoss, DURATION_MS);
+    const { bounds } = claimOf(zoneLoss, PLAN);
     const { checks } = reportOf(record, { hypothesis: '', bounds, again: '' });
     expect(checks.filter(({ pass }) => !pass)).toEqual([]);
   });
@@ -45,7 +46,7 @@ describe('a run of a plan', () => {
   it('has a new leader for each of many units about as soon as for few', () => {
     const [lostMs, units] = [100, 24];
     const load = { ...PLAN.load, perSecond: 50 };
-    const faults = loseZone('hz1', lostMs, null);
+    const faults = loseZone(USUAL_ROLES, lostMs, null);
     const { leaders } = runPlan({ ...PLAN, units, load, durationMs: 1_000, faults });
     const hit = leaders.filter(({ atMs, server }) => atMs === 0 && server === 1);
     expect(hit).toHaveLength(units / 2);

@@ -14,19 +14,20 @@ import {
 } from '../check/index.ts';
 import { loseIdleLeader } from '../check/settle.ts';
 import { spareCheckers } from '../check/spare-units.ts';
+import { rolesOf } from '../drills/roles.ts';
 import { endedOverUnits } from '../load/ended-over-units.ts';
 import { type RunningLoad, startLoad } from '../load/load.ts';
 import { TrialBalances } from '../load/trial-balances.ts';
 import { PlanFaults } from '../plan/apply/apply.ts';
+import { clusterOf, isLaidOut } from '../plan/cluster.ts';
 import { SWARM } from '../plan/draw.ts';
 import { isOrder } from '../plan/faults.ts';
 import { isAboutCities, type Plan } from '../plan/plan.ts';
 import { COSTS } from '../world/costs.ts';
 import { withoutEntropy } from '../world/no-entropy.ts';
-import { foundingOf } from '../world/topologies.ts';
 import { World } from '../world/world.ts';
 import { BooksPaths } from './books-paths.ts';
-import { goHome } from './founding.ts';
+import { goHome, layOut } from './founding.ts';
 import { skipIdle } from './idle.ts';
 import { ENDED_OVER_UNITS } from './rare-paths.ts';
 import type { RunRecord } from './record.ts';
@@ -108,13 +109,17 @@ class Run {
       termOf: (server, unit) => world.host(server).server?.unit(unit)?.group.raft.term ?? 0,
     });
     this.#recorder = recorder;
+    const { layout, copies, consensus, ...places } = clusterOf(plan);
     const world: World = new World({
       seed: plan.seed,
       units: plan.units,
       spareUnits: plan.spareUnits,
-      ...foundingOf(plan.topology, plan.weights, plan.copies),
+      ...places,
+      // A cluster that is founded with a number of replicas places its units by itself.
+      ...(layout === undefined && copies !== undefined && { copies }),
+      ...(typeof plan.topology !== 'string' && { farCity: rolesOf(plan).farCity }),
       ...ledgersOf(plan),
-      server: serverSettings(plan),
+      server: { ...serverSettings(plan), ...consensus },
       books: { ...booksSettings(plan), folder, paths: this.#booksPaths },
       costs: COSTS,
       ...(plan.cores !== undefined && { sharedCores: plan.cores }),
@@ -126,6 +131,7 @@ class Run {
     this.#watch.campaigns = (unit, term, server) => recorder.campaigns(unit, term, server);
     this.#faults = new PlanFaults(world, plan.seed, plan.faults);
     world.start();
+    if (isLaidOut(layout)) layOut(world, layout, copies!);
     goHome(world, plan.survives, plan.arbiter);
     this.#load = startLoad(world, plan);
     const everyMs = plan.drill === SWARM ? BALANCE_MS.swarm : BALANCE_MS.drill;

@@ -45,11 +45,11 @@ const SERVERS = [1, 2, 3];
  * at moments between which whole transfers are booked.
  */
 function skewedUnits(): ThreeUnits {
-  const links = [
-    { zones: ['hz1', 'sh1'], delayUs: 500, jitterUs: 100 },
-    { zones: ['hz2', 'sh1'], delayUs: 15_000, jitterUs: 2_000 },
+  const roundTrips = [
+    { zones: ['hz1', 'sh1'], ms: 1 },
+    { zones: ['hz2', 'sh1'], ms: 30, jitterMs: 2 },
   ] as const;
-  return upgraded(new ThreeUnits({ links }));
+  return upgraded(new ThreeUnits({ roundTrips }));
 }
 
 function upgraded(units: ThreeUnits): ThreeUnits {

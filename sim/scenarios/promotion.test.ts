@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ARBITER_ALONE_MS } from '../../server/core/limits.ts';
 import type { Drill } from '../drills/drill.ts';
+import { claimOf } from '../drills/drill.ts';
 import {
   arbiterCityCutOff,
   arbiterFarCityLost,
@@ -17,19 +18,20 @@ import { type Report, reportOf } from '../report/report.ts';
 import { loadRun, saveRun } from '../report/saved.ts';
 import { reportText } from '../report/terminal.ts';
 import { runPlan } from '../run/run-plan.ts';
+import { USUAL_ROLES } from '../testing/plan.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 
 function run(drill: Drill, durationMs: number, more: Partial<Plan> = {}): Report {
-  const { name, topology, weights, survives, arbiter, hypothesis, bounds } = drill;
+  const { name, topology, weights, survives, arbiter } = drill;
   const plan = parsePlan({
     ...{ drill: name, seed: 1, topology, weights, units: 3, durationMs },
     ...(arbiter && { survives, arbiter }),
     load: { ...drill.load, accounts: 100, perSecond: 300, twoPhase: 0, wideChains: 0 },
-    faults: drill.faults(durationMs),
+    faults: drill.faults(durationMs, USUAL_ROLES),
     ...more,
   });
-  return reportOf(runPlan(plan), { hypothesis, bounds, again: '' });
+  return reportOf(runPlan(plan), { ...claimOf(drill, plan), again: '' });
 }
 
 function failed({ checks }: Report): string[] {
@@ -49,7 +51,7 @@ describe('a promotion after a slow line', () => {
     ms: 150,
     jitterMs: 0,
   } as const;
-  const faults = [{ atMs: 0, forMs: null, what }, ...promotion.faults(2_100)];
+  const faults = [{ atMs: 0, forMs: null, what }, ...promotion.faults(2_100, USUAL_ROLES)];
 
   it('loses more than the bound allows, and programs book it again', () => {
     const report = run(promotion, 2_100, { faults });
@@ -92,7 +94,7 @@ describe('a city that was only cut off', () => {
   });
 
   it('ends within a second of a promotion that accepts loss, since it reads the arbiter', () => {
-    const [cut] = arbiterCityCutOff.faults(6_000);
+    const [cut] = arbiterCityCutOff.faults(6_000, USUAL_ROLES);
     const promote = {
       atMs: 2_600,
       forMs: null,

@@ -6,6 +6,7 @@ import { parsePlan } from '../plan/parse.ts';
 import type { TimedFault } from '../plan/plan.ts';
 import type { RunRecord } from '../run/record.ts';
 import { runPlan } from '../run/run-plan.ts';
+import { USUAL_ROLES } from '../testing/plan.ts';
 import { World } from '../world/world.ts';
 
 function run(
@@ -23,7 +24,9 @@ it('a spare unit that has rested through a horizon, a repair and a promotion tak
   const { findings, faults, requests, cities } = run('rest', 10_000, 0.9, [
     { atMs: 0, forMs: null, what: { kind: 'archive', ageMs: 0 } },
     { atMs: 1_500, forMs: 100, what: { kind: 'wipe', at: { server: 1 } } },
-    ...promotion.faults(2_100).map((fault) => ({ ...fault, atMs: fault.atMs + 6_000 })),
+    ...promotion
+      .faults(2_100, USUAL_ROLES)
+      .map((fault) => ({ ...fault, atMs: fault.atMs + 6_000 })),
   ]);
   expect([findings, faults.filter(({ bit }) => !bit)]).toEqual([[], []]);
   const booked = requests.dueMs.filter(
@@ -34,7 +37,12 @@ it('a spare unit that has rested through a horizon, a repair and a promotion tak
 });
 
 it('the drill of growth notices if servers join before the units are placed', () => {
-  const { findings } = run(grow.name, 6_000, 0.5, grow.faults(6_000).slice(1));
+  const { findings } = run(
+    grow.name,
+    6_000,
+    0.5,
+    grow.faults(6_000, { ...USUAL_ROLES, leading: 'hz2' }).slice(1),
+  );
   expect(findings.map(({ text }) => text)).toContain('unit 1 was copied to server 4');
 });
 

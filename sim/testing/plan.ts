@@ -1,3 +1,4 @@
+import { rolesOf } from '../drills/roles.ts';
 import type { LoadPlan, Plan } from '../plan/plan.ts';
 
 const TEST_LOAD: LoadPlan = {
@@ -25,3 +26,5 @@ export function testPlan(load: Partial<LoadPlan> = {}, durationMs = 500): Plan {
     faults: [],
   };
 }
+
+export const USUAL_ROLES = rolesOf({ topology: '1-1-1', weights: '1:1:0', units: 4 });

@@ -1,4 +1,9 @@
-import { COPIES_BY_DEFAULT, type ServerPlace, type Zone } from '../../server/core/topology.ts';
+import {
+  COPIES_BY_DEFAULT,
+  type Layout,
+  type ServerPlace,
+  type Zone,
+} from '../../server/core/topology.ts';
 
 /**
  * The name has the servers in hz1, hz2 and sh1. In 2-2-1 the servers 1 and 2 are in hz1, 3 and 4 in
@@ -7,6 +12,35 @@ import { COPIES_BY_DEFAULT, type ServerPlace, type Zone } from '../../server/cor
 export type TopologyName = '1-1-1' | '2-2-1' | '3-3-3' | typeof FIVE_ROOMS;
 export const FIVE_ROOMS = '1-1-1-1-1';
 export type WeightsName = '1:1:0' | '1:1:1';
+
+/** Somebody's own cluster, which a plan may have in place of a topology's name. */
+export interface Cluster {
+  readonly zones: readonly Zone[];
+  readonly servers: readonly Pick<ServerPlace, 'id' | 'zone'>[];
+  /** Zones that are not named here are 1 ms apart within a city, and 16 ms between cities. */
+  readonly roundTrips?: readonly RoundTrip[];
+  /** The timeouts, as in a server's configuration. */
+  readonly consensus?: Readonly<typeof USUAL_TIMEOUTS>;
+  /** Without this the units lie where a new cluster puts them. */
+  readonly layout?: Pick<Layout, 'keepers' | 'placements'>;
+}
+
+export const USUAL_TIMEOUTS = {
+  tickMs: 5,
+  heartbeatMs: 50,
+  voteRefusalMs: 300,
+  stallMs: 300,
+  shrinkAfterMs: 60_000,
+  candidacyCityMs: { min: 320, max: 400 },
+  candidacyRemoteMs: { min: 1_000, max: 1_300 },
+};
+
+export interface RoundTrip {
+  readonly zones: readonly [string, string];
+  readonly ms: number;
+  /** Each way takes up to this much longer. */
+  readonly jitterMs?: number;
+}
 
 export type LeaderWeights = readonly [hz1: number, hz2: number, sh1: number];
 
@@ -49,17 +83,37 @@ export const ALL_ZONES: typeof ZONES = [
   { name: 'sz2', city: 'sz' },
 ];
 
-export function cityOf(zone: string): string | undefined {
-  return ALL_ZONES.find(({ name }) => name === zone)?.city;
+export function cityOf(zone: string, zones = ALL_ZONES): string | undefined {
+  return zones.find(({ name }) => name === zone)?.city;
+}
+
+export function citiesOf(zones: typeof ZONES): string[] {
+  return [...new Set(zones.map(({ city }) => city))];
+}
+
+/** The last entry for two zones counts. */
+export function roundTripOf(
+  trips: readonly RoundTrip[] | undefined,
+  a: Zone,
+  b: Zone,
+): Omit<RoundTrip, 'zones'> & { readonly isAssumed: boolean } {
+  const own = trips?.findLast(
+    ({ zones }) => a.name !== b.name && zones.includes(a.name) && zones.includes(b.name),
+  );
+  return { ms: a.city === b.city ? 1 : 16, ...own, isAssumed: own === undefined };
+}
+
+export function pairsOfZones<T>(zones: readonly T[]): [T, T][] {
+  return zones.flatMap((a, i) => zones.slice(i + 1).map((b): [T, T] => [a, b]));
 }
 
 /** The cluster is founded with these zones. */
-export function zonesOf(topology: TopologyName): typeof ZONES {
+function zonesOf(topology: TopologyName): typeof ZONES {
   return ALL_ZONES.filter(({ name }) => TOPOLOGIES[topology].some(({ zone }) => zone === name));
 }
 
 /** In 1-1-1 and 2-2-1 all units are on all servers, until an operator places them. */
-export function isSpread(topology: TopologyName): boolean {
+export function isSpread(topology: TopologyName | Cluster): boolean {
   return topology === '3-3-3' || topology === FIVE_ROOMS;
 }
 

@@ -18,7 +18,15 @@ import { type Busy, Host } from './host.ts';
 import { type LinkModel, Network } from './network.ts';
 import { Random } from './random.ts';
 import { Scheduler } from './scheduler.ts';
-import { type LeaderWeights, TOPOLOGIES, ZONES } from './topologies.ts';
+import {
+  cityOf,
+  type LeaderWeights,
+  type RoundTrip,
+  roundTripOf,
+  TOPOLOGIES,
+  USUAL_TIMEOUTS,
+  ZONES,
+} from './topologies.ts';
 
 export interface WorldOptions {
   readonly seed: number;
@@ -39,11 +47,9 @@ export interface WorldOptions {
   readonly moreLedgers?: readonly LedgerDefinition[];
   /** The weights are those of hz1, hz2 and sh1. */
   readonly leaderWeights?: LeaderWeights;
-  /**
-   * Some links differ from the usual ones. They are named by two zones, in any order, or by one
-   * zone twice.
-   */
-  readonly links?: readonly ZoneLink[];
+  readonly roundTrips?: readonly RoundTrip[];
+  /** Operators would promote a server of this city, or of sh if nothing is said. */
+  readonly farCity?: string;
   /** Without costs CPU is free, and all that comes in is a turn of its own. */
   readonly costs?: Costs;
   /**
@@ -82,16 +88,9 @@ export interface Watcher {
   recorded(world: World, record: ArbiterRecord): void;
 }
 
-export interface ZoneLink extends LinkModel {
-  readonly zones: readonly [string, string];
-}
-
 export const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
 
-/** These delays are those of one way. */
-const CITY_DELAY_US = 500;
-const REMOTE_DELAY_US = 8_000;
-const LOCAL_JITTER_US = 100;
+const JITTER_MS = 0.1;
 /**
  * When a process ends its peers find their connections closed one way later, and a new one refused
  * after two more.
@@ -106,6 +105,7 @@ export class World {
   readonly backup: SimulatedBackup;
   /** All threads run on these cores. */
   readonly cores: Cores;
+  readonly farCity: string;
   readonly #options: WorldOptions;
   readonly #folder: BooksFolder;
   #hosts: readonly Host[];
@@ -120,7 +120,6 @@ export class World {
   /** What is on its way to a machine that is gone finds nobody. */
   readonly #retired = new Map<ServerId, Host>();
   readonly #busy: Busy | null;
-  readonly #links: readonly ZoneLink[];
   readonly #members: Set<ServerId>;
   /** The disk of these servers was told to fail, so that their process may end itself. */
   readonly #mayFail = new Set<ServerId>();
@@ -158,7 +157,7 @@ export class World {
       ...(options.spareUnits !== undefined && { spareUnits: options.spareUnits }),
       ...(options.copies !== undefined && { copies: options.copies }),
     };
-    this.#links = options.links ?? [];
+    this.farCity = options.farCity ?? 'sh';
     this.#ended = options.ended ?? (() => {});
     this.network = new Network({
       scheduler: this.scheduler,
@@ -479,13 +478,21 @@ export class World {
   }
 
   #link(from: ServerId, to: ServerId): LinkModel {
-    const [a, b] = [this.#zone(from), this.#zone(to)];
-    const own = this.#links.find(
-      ({ zones: [c, d] }) => (c === a.name && d === b.name) || (c === b.name && d === a.name),
+    const { ms, jitterMs = JITTER_MS } = roundTripOf(
+      this.#options.roundTrips,
+      this.#zone(from),
+      this.#zone(to),
     );
-    if (own !== undefined) return own;
-    const delayUs = a.city === b.city ? CITY_DELAY_US : REMOTE_DELAY_US;
-    return { delayUs, jitterUs: LOCAL_JITTER_US };
+    return { delayUs: Math.round(ms * 500), jitterUs: Math.round(jitterMs * 1_000) };
+  }
+
+  /** The time of one way from a client in this zone. */
+  delayUs(from: Zone, to: ServerId): number {
+    return Math.round(roundTripOf(this.#options.roundTrips, from, this.#zone(to)).ms * 500);
+  }
+
+  cityOf(zone: string): string | undefined {
+    return cityOf(zone, this.#topology.zones);
   }
 
   #zone(server: ServerId): Zone {
@@ -501,18 +508,12 @@ export function serverOptions(self: ServerId, zone: string, topology: Topology):
     clusterId: CLUSTER_ID,
     topology,
     founders: topology.servers.map(({ id }) => id),
-    tickMs: 5,
-    heartbeatMs: 50,
-    voteRefusalMs: 300,
-    stallMs: 300,
-    candidacyCityMs: { min: 320, max: 400 },
-    candidacyRemoteMs: { min: 1_000, max: 1_300 },
+    ...USUAL_TIMEOUTS,
     segmentBytes: 1 << 20,
     logCacheBytes: 1 << 20,
     diskReserveBytes: 8 << 20,
     logKeepBytes: 64 << 20,
     residentTransfersMax: 256,
-    shrinkAfterMs: 60_000,
     release: RELEASE,
   };
 }

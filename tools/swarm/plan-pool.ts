@@ -1,21 +1,22 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { PLAN_CHILD } from '../../package/files.ts';
+import type { Plan } from '../../sim/plan/plan.ts';
 import { InterruptedError } from '../terminal/exit.ts';
-import type { PlanResult, PlanTask } from './plan-child.ts';
+import type { PlanResult } from './plan-child.ts';
 
 /** A run that takes longer will never end. */
 const RUN_MS_MAX = 600_000;
 
 /** Runs plans in `jobs` child processes. `take` gets each result as it comes. */
 export async function runPlans(
-  tasks: Iterable<PlanTask>,
+  plans: Iterable<Plan>,
   jobs: number,
   take: (result: PlanResult) => void,
   signal: AbortSignal,
 ): Promise<void> {
   // All workers share this iterator, and each takes the next plan from it.
-  const left = Iterator.from(tasks);
+  const left = Iterator.from(plans);
   const failure = new AbortController();
   const stopped = AbortSignal.any([signal, failure.signal]);
   const worker = async () => {
@@ -23,7 +24,7 @@ export async function runPlans(
     try {
       for (let next = left.next(); next.done !== true; next = left.next()) {
         child ??= fork(PLAN_CHILD, { execArgv: [] });
-        const result = await runTask(child, next.value, stopped);
+        const result = await runIn(child, next.value, stopped);
         take(result ?? lost(next.value, child));
         // The child has ended, so the next plan gets a new one.
         if (result === null) child = null;
@@ -40,9 +41,9 @@ export async function runPlans(
 }
 
 /** Gives null if the child ended, or had to be ended. */
-async function runTask(
+async function runIn(
   child: ChildProcess,
-  task: PlanTask,
+  plan: Plan,
   signal: AbortSignal,
 ): Promise<PlanResult | null> {
   const limit = AbortSignal.timeout(RUN_MS_MAX);
@@ -50,7 +51,7 @@ async function runTask(
   const exited = () => exit.abort();
   child.once('exit', exited);
   // Sending fails only if the child is ending, and its end tells why.
-  child.send(task, () => {});
+  child.send(plan, () => {});
   try {
     const [result] = (await once(child, 'message', {
       signal: AbortSignal.any([signal, limit, exit.signal]),
@@ -67,7 +68,7 @@ async function runTask(
   }
 }
 
-function lost({ plan }: PlanTask, child: ChildProcess): PlanResult {
+function lost(plan: Plan, child: ChildProcess): PlanResult {
   const { exitCode, signalCode } = child;
   const how =
     exitCode === null && signalCode === null

@@ -149,7 +149,7 @@ export class PlanFaults {
   }
 
   get #standing(): Standing {
-    return { hosts: this.#world.machines };
+    return { hosts: this.#world.machines, topology: this.#world.topology };
   }
 
   #linksOf(what: Fault): Link[] {

@@ -53,8 +53,8 @@ export class Orders {
   #wishOf(order: Exclude<Order, { kind: 'move' }>): Wish {
     switch (order.kind) {
       case 'add zone': {
-        const { zone, leaderWeight } = order;
-        return () => ({ change: 'addZone', zone, city: cityOf(zone)!, leaderWeight });
+        const { zone, city = cityOf(zone)!, leaderWeight } = order;
+        return () => ({ change: 'addZone', zone, city, leaderWeight });
       }
       case 'remove zone':
         return () => ({ change: 'removeZone', zone: order.zone });

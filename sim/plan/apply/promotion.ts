@@ -3,10 +3,9 @@ import { claimPromotion } from '../../../server/core/arbiter/claim.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
 import { type Cut, findCut } from '../../../server/core/promotion/cut.ts';
 import { loadSurvivor, type Survivor } from '../../../server/core/promotion/survivor.ts';
-import { holdersOf } from '../../../server/core/topology.ts';
+import { farServerOf } from '../../drills/roles.ts';
 import type { Host } from '../../world/host.ts';
 import { foundSuccessor } from '../../world/successor.ts';
-import { cityOf } from '../../world/topologies.ts';
 import { CLUSTER_ID, type World } from '../../world/world.ts';
 import type { Promote } from '../faults.ts';
 import type { Processes } from './processes.ts';
@@ -109,11 +108,7 @@ export class Promotion {
   }
 }
 
-/** Operators choose a server of the far city that holds all units, if there is one. */
-export function farHost({ members, topology }: World): Host | undefined {
-  const far = members.filter(({ zone }) => cityOf(zone) === 'sh');
-  const units = Array.from({ length: topology.units }, (_, i) => i + 1);
-  return (
-    far.find(({ id }) => units.every((unit) => holdersOf(topology, unit).includes(id))) ?? far[0]
-  );
+export function farHost({ members, topology, farCity }: World): Host | undefined {
+  const far = farServerOf(topology, farCity, members);
+  return members.find(({ id }) => id === far);
 }

@@ -1,24 +1,31 @@
+import { clusterOf, topologyText } from '../../plan/cluster.ts';
 import { lossText } from '../cities.ts';
+import { clusterFacts } from '../cluster-text.ts';
 import { count, msText, percent, timeText } from '../html/figure-text.ts';
 import { escaped, section } from '../html/html.ts';
 import type { Report } from '../report.ts';
+import { safeText } from '../report.ts';
 
 /** The verdict's line names at most this many failed checks. */
 const FAILED_NAMED_MAX = 3;
 
 /** The head is short, so that the timeline is on the first screen. */
 export function headOf(report: Report): string {
-  const { record, hypothesis } = report;
+  const { record, hypothesis, advice } = report;
+  const change = advice === null ? '' : `<p><b>What to change.</b> ${escaped(advice)}</p>`;
   return `<header><p class="brand">Evenkeel · failure drill, <span data-field="mode">${record.mode}</span></p>
 <h1 data-field="drill">${escaped(record.plan.drill)}</h1>
 <blockquote>${escaped(hypothesis)}</blockquote>
-${verdictLine(report)}${recoveryLine(report)}
+${verdictLine(report)}${change}${recoveryLine(report)}
 </header>`;
 }
 
-function verdictLine({ checks, verdict }: Report): string {
+function verdictLine(report: Report): string {
+  const { checks, verdict, metrics } = report;
+  if (verdict === 'pass' && report.isSafetyOnly)
+    return `<p class="verdict">${safeText(report)}</p>`;
   if (verdict === 'pass') {
-    return `<p class="verdict ok">✓ <b data-field="verdict">pass</b>: all ${checks.length} checks passed</p>`;
+    return `<p class="verdict ok">✓ <b data-field="verdict">pass</b>: all ${checks.length} checks passed. The longest outage lasted ${timeText(metrics.longestGapMs)}.</p>`;
   }
   const failed = checks.filter(({ pass }) => !pass).map(({ check }) => check);
   const names = failed.slice(0, FAILED_NAMED_MAX);
@@ -39,9 +46,9 @@ export function figuresSection(report: Report): string {
 }
 
 function facts({ record }: Report): string {
-  const { plan, servers, runHash, loadEndedMs, endedMs } = record;
+  const { plan, runHash, loadEndedMs, endedMs } = record;
   const { load } = plan;
-  const zones = [...new Set(servers.map(({ zone }) => zone))];
+  const { zones } = clusterOf(plan);
   const shares = [
     [load.crossings, 'between units'],
     [load.twoPhase, 'two-phase'],
@@ -61,13 +68,11 @@ function facts({ record }: Report): string {
     .map(([share, what]) => `${percent(share)} ${what}`);
   const rate = `${count(load.perSecond)} requests per second${load.shape === 'steady' ? '' : `, shaped as a ${load.shape}`}`;
   const rows: readonly (readonly [string, string, string?])[] = [
-    [
-      'topology',
-      `<span data-field="topology">${plan.topology}</span> over ${escaped(zones.join(', '))}`,
-    ],
-    ['leader weights', plan.weights],
+    ['topology', `<span data-field="topology">${topologyText(plan)}</span>`],
+    ['leader weights', zones.map(({ leaderWeight }) => leaderWeight).join(':')],
     ['units', `${plan.units}${plan.spareUnits ? `, ${plan.spareUnits} of them spare` : ''}`],
     ['seed', `<span data-field="seed">${plan.seed}</span>`],
+    ...clusterFacts(plan).map(([name, text]) => [name, escaped(text), 'wide'] as const),
     ['load', `${timeText(loadEndedMs)}, then settled by ${timeText(endedMs)}`, 'wide'],
     ['offered', `${rate}; ${count(load.accounts)} accounts, ${load.popularity}`, 'wide'],
     ['mix', mix.length === 0 ? 'plain transfers' : mix.join(', '), 'wide'],

@@ -9,6 +9,7 @@ import { CHARACTER, type Frame, type LegendEntry, type Panel } from './frame.ts'
 /** Strips of bars show what was done to the cluster, and who led which unit. */
 
 const LANE = 17;
+const ZONE_COLOURS = 6;
 /** With more faults their labels are numbers, and the table of faults tells the rest. */
 const FAULTS_IN_WORDS_MAX = 8;
 const WORDS_MAX = 64;
@@ -115,7 +116,7 @@ export function leaderPanel(
   };
   const draw = (top: number) => Array.from({ length: units }, (_, i) => row(i + 1, top)).join('');
   const legend: LegendEntry[] = [
-    ...zones.map((zone, i): LegendEntry => ['box', `zone zone-${i}`, zone]),
+    ...zones.map((zone, i): LegendEntry => ['box', `zone zone-${i % ZONE_COLOURS}`, zone]),
     ['box', 'leaderless', 'no leader'],
   ];
   return { title: 'leaders', unit: '', legend, height: units * height, draw };
@@ -143,7 +144,7 @@ function leaderRow(
     const label = `${zone} · server ${server}`;
     const fits = height >= 13 && width > label.length * CHARACTER + 8;
     const title = `unit ${unit}: server ${server} in ${zone} from ${timeText(Math.max(0, atMs))}`;
-    const bar = rect(`zone zone-${zones.indexOf(zone)}`, x, y, width, height - 1);
+    const bar = rect(`zone zone-${zones.indexOf(zone) % ZONE_COLOURS}`, x, y, width, height - 1);
     return titled(title, bar + (fits ? text('on-bar', x + 5, y + height / 2 + 3.5, label) : ''));
   });
   return bars.join('');

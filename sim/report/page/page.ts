@@ -21,7 +21,8 @@ import { marksWithin, type Stretch, timelineOf } from './timeline.ts';
 
 /** The page needs nothing from elsewhere, so that it can be read, printed and filed. */
 export function pageOf(report: Report): string {
-  const { record, again, verdict } = report;
+  const { record, again, isSafetyOnly } = report;
+  const verdict = isSafetyOnly && report.verdict === 'pass' ? 'safe' : report.verdict;
   const body = [
     HATCHES + headOf(report),
     timelineSection(report),

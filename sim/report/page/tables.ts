@@ -8,7 +8,7 @@ import type { Check } from '../verdict.ts';
 const IDS = Object.keys(MARK_NAMES) as MarkId[];
 
 /** Failed checks stand first and in the open. Passed ones are folded. */
-export function checksSection({ checks }: Report): string {
+export function checksSection({ checks, isSafetyOnly }: Report): string {
   const tableOf = (some: readonly Check[]): string =>
     table(
       '',
@@ -20,7 +20,7 @@ export function checksSection({ checks }: Report): string {
   const others = checks.filter(({ pass }) => pass);
   return section(
     'Checks',
-    '<p>The bounds were set before the run, and every check must pass. A run also fails if a fault had no effect or a check was never made, because it has then shown nothing.</p>',
+    `<p>${isSafetyOnly ? 'No' : 'The'} bounds were set before the run, and every check must pass. A run also fails if a fault had no effect or a check was never made, because it has then shown nothing.</p>`,
     failed.length === 0 ? '' : `<div class="failed">${tableOf(failed)}</div>`,
     others.length === 0
       ? ''

@@ -13,6 +13,7 @@ export interface Row {
   readonly unit?: number;
   readonly client?: number;
   readonly outcome?: number;
+  readonly sent?: number;
   readonly retries?: number;
   /** A request that was sent more than once was so as soon as it fell due, if nothing else is said. */
   readonly again?: number;
@@ -29,6 +30,7 @@ export function logOf(rows: readonly Row[]): RequestLog {
     zone: new Uint8Array(sorted.length),
     client: Uint16Array.from(sorted, ({ client }) => client ?? 0),
     retries: Uint8Array.from(sorted, ({ retries }) => retries ?? 0),
+    sentMs: Float64Array.from(sorted, ({ due, sent }) => sent ?? due),
     sentAgainMs: Float64Array.from(sorted, ({ due, retries, again }) =>
       retries ? (again ?? due) : Number.NaN,
     ),

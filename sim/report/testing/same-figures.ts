@@ -1,11 +1,14 @@
 import { expect } from 'vitest';
+import { escaped } from '../html/html.ts';
 import type { JsonReport } from '../json.ts';
 import { checksOf, fieldsOf, numberOf } from './page-figures.ts';
 
 /** Every figure and word of the JSON line must stand on the page as it is there. */
 export function expectSameFigures(page: string, json: JsonReport): void {
   const fields = fieldsOf(page);
-  const { checks, latency_ms, ok, ...rest } = json;
+  const { advice, safety_only: isSafetyOnly, checks, latency_ms, ok, ...rest } = json;
+  expect(page.includes(`What to change.</b> ${escaped(advice ?? '')}`)).toBe(advice !== null);
+  expect(page.includes('No bounds were set')).toBe(isSafetyOnly);
   expect(ok).toBe(fields.get('verdict') === 'pass');
   const flat = {
     ...rest,

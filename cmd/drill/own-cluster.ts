@@ -1,0 +1,133 @@
+import { type Command, Option } from 'commander';
+import type { Topology } from '../../client/index.ts';
+import { spareUnitsAmong, type Zone } from '../../server/core/topology.ts';
+import { loadConfig } from '../../server/system/config/config.ts';
+import { linkOf } from '../../server/system/net/emulation.ts';
+import type { Stage } from '../../sim/plan/cluster.ts';
+import { type Cluster, pairsOfZones, type RoundTrip } from '../../sim/world/topologies.ts';
+import { registryViewOf, unitPlaces } from '../../tools/cluster/unit-places.ts';
+import { MisuseError, misuseOnError } from '../../tools/terminal/exit.ts';
+import { askViews } from '../cluster/ask-servers.ts';
+import { type ServersFlags, withServers } from '../cluster/connect.ts';
+
+export interface ClusterFlags extends ServersFlags {
+  readonly config?: string;
+  readonly running?: true;
+  readonly roundTrip?: readonly string[];
+}
+
+/** Somebody's own cluster, as far as a drill copies it. */
+export interface OwnCluster extends Stage {
+  readonly topology: Cluster;
+}
+
+export function addClusterFlags(command: Command): Command {
+  const config = new Option(
+    '--config <file>',
+    "drill a copy of the cluster of this server's configuration",
+  );
+  command
+    .addOption(config.conflicts(['running', 'servers']))
+    .option(
+      '--running',
+      'drill a copy of the running cluster, which is only asked for its layout; --servers implies it',
+    )
+    .option(
+      '--round-trip <a:b=time>',
+      'the round trip between two of your zones or cities, such as paris:milan=18ms; repeatable',
+      (text: string, others: string[] = []) => [...others, text],
+    );
+  return withServers(command);
+}
+
+/** Gives null if the flags name no cluster. */
+export async function ownClusterOf(flags: ClusterFlags): Promise<OwnCluster | null> {
+  const { config, running, servers, roundTrip = [] } = flags;
+  if (config === undefined && !running && servers === undefined) {
+    if (roundTrip.length > 0) throw new MisuseError('--round-trip needs --config or --running');
+    return null;
+  }
+  const own = config === undefined ? clusterOfViews(await askViews(flags)) : clusterOfFile(config);
+  const { zones, roundTrips = [] } = own.topology;
+  const given = roundTrip.flatMap((text) => parseRoundTrip(text, zones));
+  return { ...own, topology: { ...own.topology, roundTrips: [...roundTrips, ...given] } };
+}
+
+function clusterOfFile(file: string): OwnCluster {
+  // The environment of this shell is not that of the server.
+  const config = misuseOnError('--config', () => loadConfig(file, {}, {}));
+  const { units, spareUnits, copies, consensus, links } = config;
+  const places = placesOf(config);
+  const roundTrips = pairsOfZones(places.zones).flatMap(([a, b]): RoundTrip[] => {
+    const [from, to] = [a, b].map(({ name }) => places.servers.find(({ zone }) => zone === name)!);
+    const { delayMs, jitterMs } = linkOf(links, from!, to!);
+    const ms = delayMs + linkOf(links, to!, from!).delayMs;
+    return ms > 0 ? [{ zones: [a.name, b.name], ms, ...(jitterMs > 0 && { jitterMs }) }] : [];
+  });
+  return { topology: { ...places, roundTrips, consensus }, units, spareUnits, copies };
+}
+
+/** A unit that is moving counts as arrived, and a drained zone as restored. */
+export function clusterOfViews(views: readonly Topology[]): OwnCluster {
+  const view = registryViewOf(views);
+  const places = placesOf(view);
+  const zoneOf = (server: number) => places.servers.find(({ id }) => id === server)?.zone;
+  const measured = (from: Zone, to: Zone): number[] =>
+    views
+      .flatMap(({ zone, timing }) => (zone === from.name ? (timing?.roundTrips ?? []) : []))
+      .flatMap(({ serverId, ms }) => (zoneOf(serverId) === to.name ? [ms] : []));
+  const roundTrips = pairsOfZones(places.zones).flatMap(([a, b]): RoundTrip[] => {
+    // The shortest has waited least in the servers.
+    const ms = Math.round(10 * Math.min(...measured(a, b), ...measured(b, a))) / 10;
+    return Number.isFinite(ms) ? [{ zones: [a.name, b.name], ms }] : [];
+  });
+  const placements = unitPlaces(views)
+    .filter(({ isPlaced }) => isPlaced)
+    .map(({ id, goal, zones }) => ({
+      unit: id,
+      servers: goal,
+      ...(zones.length > 0 && { zones }),
+    }));
+  const layout = { keepers: view.keepers, placements };
+  const timing = views.find((one) => one.timing !== undefined)?.timing;
+  return {
+    topology: { ...places, roundTrips, ...(timing && { consensus: timeoutsOf(timing) }), layout },
+    units: view.units.length,
+    spareUnits: spareUnitsAmong(view.units.map(({ slotCount }) => slotCount)),
+    copies: view.copies === 5 ? 5 : 3,
+    ...(view.survives === 'city' && { survives: 'city' }),
+    ...(view.arbiter && { arbiter: true }),
+  };
+}
+
+function timeoutsOf(timing: NonNullable<Topology['timing']>): NonNullable<Cluster['consensus']> {
+  const { roundTrips: _, cityMinMs, cityMaxMs, remoteMinMs, remoteMaxMs, ...others } = timing;
+  return {
+    ...others,
+    candidacyCityMs: { min: cityMinMs, max: cityMaxMs },
+    candidacyRemoteMs: { min: remoteMinMs, max: remoteMaxMs },
+  };
+}
+
+/** No address gets into a plan, and no zone that has no server yet. */
+function placesOf({ zones, servers }: Pick<Cluster, 'zones' | 'servers'>): Cluster {
+  return {
+    zones: zones
+      .filter(({ name }) => servers.some(({ zone }) => zone === name))
+      .map(({ name, city, leaderWeight }) => ({ name, city, leaderWeight })),
+    servers: servers.map(({ id, zone }) => ({ id, zone })),
+  };
+}
+
+function parseRoundTrip(text: string, zones: readonly Zone[]): RoundTrip[] {
+  const [, from, to, ms] = /^(.+):(.+)=(\d+(?:\.\d+)?)ms$/.exec(text) ?? [];
+  const isAt = ({ name, city }: Zone, place?: string): boolean => name === place || city === place;
+  const trips = pairsOfZones(zones)
+    .filter(([a, b]) => (isAt(a, from) && isAt(b, to)) || (isAt(a, to) && isAt(b, from)))
+    .map(([a, b]): RoundTrip => ({ zones: [a.name, b.name], ms: Number(ms) }));
+  if (trips.length > 0) return trips;
+  const known = zones.map(({ name, city }) => `${name} in ${city}`).join(', ');
+  throw new MisuseError(
+    `--round-trip takes two zones or cities and a time, as in A:B=18ms, got '${text}'; there are ${known}`,
+  );
+}

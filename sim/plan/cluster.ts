@@ -1,0 +1,158 @@
+import { z } from 'zod';
+import { SERVER_ID_MAX } from '../../consensus/types.ts';
+import { SERVERS_MAX, ZONES_MAX } from '../../server/core/limits.ts';
+import { decide } from '../../server/core/placement/decide.ts';
+import { type Decision, isRefusal } from '../../server/core/placement/decision.ts';
+import { KEEPERS_MAX } from '../../server/core/placement/keepers.ts';
+import { Planner } from '../../server/core/placement/planner.ts';
+import type { LayoutChange } from '../../server/core/placement/request.ts';
+import { revised } from '../../server/core/placement/revision.ts';
+import { COPIES_BY_DEFAULT, sitesOf, type Topology } from '../../server/core/topology.ts';
+import { BUCKET_URL } from '../world/bucket.ts';
+import { type Cluster, foundingOf } from '../world/topologies.ts';
+import { CITY, NEW_ZONE, WEIGHT } from './faults.ts';
+import type { Plan } from './plan.ts';
+
+/** The part of a plan that says which cluster it runs on. */
+export type Stage = Pick<
+  Plan,
+  'topology' | 'weights' | 'copies' | 'units' | 'spareUnits' | 'survives' | 'arbiter'
+>;
+
+const ID = z.int().min(1).max(SERVER_ID_MAX);
+const ZONE = z.string();
+const MS = z.int().min(1).max(600_000);
+const RANGE = z.strictObject({ min: MS, max: MS });
+const DELAY = z.number().min(0).max(120_000);
+const ROUND_TRIP = z.strictObject({
+  zones: z.tuple([ZONE, ZONE]),
+  ms: DELAY,
+  jitterMs: DELAY.optional(),
+});
+const PLACEMENT = z.strictObject({
+  unit: z.int().min(1),
+  servers: z.array(ID).min(3).max(5),
+  zones: z.array(ZONE).optional(),
+});
+
+export const CLUSTER = z.strictObject({
+  zones: z.array(z.strictObject({ name: NEW_ZONE, city: CITY, ...WEIGHT })).max(ZONES_MAX),
+  servers: z.array(z.strictObject({ id: ID, zone: ZONE })).max(SERVERS_MAX),
+  roundTrips: z.array(ROUND_TRIP).optional(),
+  consensus: z
+    .strictObject({
+      tickMs: MS,
+      heartbeatMs: MS,
+      voteRefusalMs: MS,
+      stallMs: MS,
+      shrinkAfterMs: MS,
+      candidacyCityMs: RANGE,
+      candidacyRemoteMs: RANGE,
+    })
+    .optional(),
+  layout: z
+    .strictObject({ keepers: z.array(ID).max(KEEPERS_MAX), placements: z.array(PLACEMENT) })
+    .optional(),
+});
+
+/** Spells a built-in topology out. Without `copies` all units are on all servers. */
+export function clusterOf({
+  topology,
+  weights = '1:1:0',
+  copies,
+}: Pick<Stage, 'topology' | 'weights' | 'copies'>): Cluster & { readonly copies?: number } {
+  if (typeof topology === 'string') return foundingOf(topology, weights, copies);
+  return { ...topology, copies: copies ?? COPIES_BY_DEFAULT };
+}
+
+/** Counts the servers of each zone, as in 2-2-1. */
+export function topologyText(stage: Stage): string {
+  const { zones, servers } = clusterOf(stage);
+  return zones.map(({ name }) => servers.filter(({ zone }) => zone === name).length).join('-');
+}
+
+/** Works out by the registry's own rules where the units are when the load begins. */
+export function restingOf(stage: Stage): Topology {
+  const { zones, servers, copies = servers.length, layout } = clusterOf(stage);
+  let topology: Topology = {
+    zones,
+    servers,
+    copies,
+    ledgers: [],
+    units: stage.units,
+    spareUnits: stage.spareUnits ?? 0,
+  };
+  if (layout === undefined && copies < servers.length) {
+    const spread = decided(topology, { change: 'balance' });
+    if (!isRefusal(spread)) topology = revised(topology, spread);
+  } else if (isLaidOut(layout)) topology = revised(topology, layout);
+  if (stage.survives === undefined) return topology;
+  topology = revised(topology, { survives: stage.survives });
+  const planner = new Planner(topology, sitesOf(topology), () => true);
+  const placements = topology.layout!.placements.map((one) => ({
+    ...one,
+    servers: planner.mended(one.unit),
+  }));
+  return revised(topology, { placements });
+}
+
+export function isLaidOut(layout: Cluster['layout']): layout is NonNullable<Cluster['layout']> {
+  return layout !== undefined && layout.keepers.length + layout.placements.length > 0;
+}
+
+/** Says why the registry would refuse the plan's commit rule or its arbiter, or null. */
+export function ruleProblem({ survives, arbiter, ...stage }: Stage): string | null {
+  if (survives === undefined) return null;
+  const change = { change: 'survive', survives, ...(arbiter && { arbiter: BUCKET_URL }) } as const;
+  const decision = decided(restingOf(stage), change);
+  return isRefusal(decision) ? decision.message : null;
+}
+
+function decided(topology: Topology, change: LayoutChange): Decision {
+  const isWell = (): boolean => true;
+  return decide(
+    { topology, siteOf: sitesOf(topology), isHeard: isWell, isAvailable: isWell },
+    change,
+  );
+}
+
+/** Each field is well-formed by now. Each problem begins with its place in the plan. */
+export function clusterProblems(
+  { zones, servers, roundTrips = [], layout }: Cluster,
+  units: number,
+): string[] {
+  const names = zones.map(({ name }) => name);
+  const ids = servers.map(({ id }) => id);
+  const { keepers = [], placements = [] } = layout ?? {};
+  const problems: string[] = [];
+  const check = <T>(place: string, values: readonly T[], known: readonly T[]): void => {
+    for (const [i, value] of values.entries()) {
+      if (!known.includes(value))
+        problems.push(`${place}: no ${JSON.stringify(value)}; there are ${known.join(', ')}`);
+      else if (values.indexOf(value) < i) problems.push(`${place}: name ${value} only once`);
+    }
+  };
+  check('zones', names, names);
+  check('servers', ids, ids);
+  check('layout.keepers', keepers, ids);
+  check(
+    'layout.placements',
+    placements.map(({ unit }) => unit),
+    unitsUpTo(units),
+  );
+  for (const [i, { zone }] of servers.entries()) check(`servers[${i}].zone`, [zone], names);
+  for (const [i, trip] of roundTrips.entries()) check(`roundTrips[${i}].zones`, trip.zones, names);
+  for (const [i, placement] of placements.entries()) {
+    check(`layout.placements[${i}].servers`, placement.servers, ids);
+    check(`layout.placements[${i}].zones`, placement.zones ?? [], names);
+  }
+  for (const name of names.filter((one) => servers.every(({ zone }) => zone !== one)))
+    problems.push(`zones: give ${name} a server, or leave it out`);
+  if (zones.every(({ leaderWeight }) => leaderWeight === 0))
+    problems.push('zones: give one a leaderWeight above 0');
+  return problems.map((problem) => `topology.${problem}`);
+}
+
+export function unitsUpTo(units: number): number[] {
+  return Array.from({ length: units }, (_, i) => i + 1);
+}

@@ -1,0 +1,120 @@
+import type { ServerId } from '../../consensus/types.ts';
+import { canCommit } from '../../server/core/placement/risk.ts';
+import { isRemote, sitesOf, zoneOfServer } from '../../server/core/topology.ts';
+import { type Roles, rolesOf, votersOf } from '../drills/roles.ts';
+import { clusterOf, unitsUpTo } from '../plan/cluster.ts';
+import type { Plan } from '../plan/plan.ts';
+import { linksOf, serversOf, standingAtRest } from '../plan/targets.ts';
+import type { RunRecord } from '../run/record.ts';
+import { USUAL_TIMEOUTS } from '../world/topologies.ts';
+import { msText, timeText } from './html/figure-text.ts';
+import type { RunMarks } from './marks.ts';
+
+const DOWN: readonly string[] = [
+  'crash',
+  'stop',
+  'pause',
+  'wipe',
+  'upgrade',
+  'downgrade',
+  'failed sync',
+  'full disk',
+  'stalled disk',
+];
+const SILENT: readonly string[] = ['cut', 'half-open', 'clog'];
+
+/** Says what to change in a cluster that has missed a bound. */
+export function adviceOf(record: RunRecord, marks: RunMarks): string {
+  const { plan } = record;
+  const roles = rolesOf(plan);
+  const mustGoOn = plan.bounds?.stops === undefined && plan.bounds?.promoted === undefined;
+  for (const { atMs } of mustGoOn ? plan.faults.toReversed() : []) {
+    const advice = quorumAdvice(plan, roles, atMs);
+    if (advice !== null) return advice;
+  }
+  return (
+    timeoutAdvice(record, roles, marks) ??
+    "Neither a lost majority nor an election timeout explains this. Try a lower rate, and see 'evenkeel drill capacity'. If the round trips are the cause, bring a majority nearer to the leaders, or set bounds for your distances in a plan."
+  );
+}
+
+/** Looks for a unit that can't commit under the faults of one moment. */
+function quorumAdvice(plan: Plan, roles: Roles, nowMs: number): string | null {
+  const { topology } = roles;
+  const siteOf = sitesOf(topology);
+  const standing = standingAtRest(topology);
+  const active = plan.faults
+    .filter(({ atMs, forMs }) => atMs <= nowMs && nowMs < atMs + (forMs ?? Infinity))
+    .map(({ what }) => what);
+  const down = active.flatMap((what) =>
+    'at' in what && DOWN.includes(what.kind) ? serversOf(standing, what.at) : [],
+  );
+  const cuts = active.flatMap((what) =>
+    'from' in what && SILENT.includes(what.kind) ? linksOf(standing, what) : [],
+  );
+  const sends = (a: ServerId, b: ServerId): boolean =>
+    !down.includes(a) && !cuts.some(({ from, to }) => from === a && to === b);
+  const stopped = unitsUpTo(plan.units).filter((unit) => {
+    const voters = votersOf(topology, unit);
+    return !voters.some((a) =>
+      canCommit(voters, (b) => sends(a, b) && sends(b, a), siteOf, plan.survives ?? 'zone'),
+    );
+  });
+  if (stopped.length === 0) return null;
+  const zones = votersOf(topology, stopped[0]!).map((id) => siteOf(id)!.zone);
+  const city = roles.cities.find((one) => {
+    const isIn = (id: ServerId): boolean => siteOf(id)!.city === one;
+    return down.every(isIn) && cuts.every(({ from, to }) => isIn(from) || isIn(to));
+  });
+  return `At ${timeText(nowMs)}, ${stopped.length} of ${plan.units} units have too few replicas left to commit: unit ${stopped[0]} has them in ${zones.join(', ')}. ${remedy(plan, roles, city)}`;
+}
+
+/** `city` is the one that all faults meet, if there is one. */
+function remedy(
+  { survives, arbiter }: Plan,
+  { zones, cities, mainCity }: Roles,
+  city?: string,
+): string {
+  if (zones.length < 3)
+    return "Put servers into three zones, with 'evenkeel zone add' and 'evenkeel member add'.";
+  if (city === undefined || cities.length === 1)
+    return "A majority must be left. Five replicas in five zones outlive the loss of two: 'evenkeel unit balance --copies 5'.";
+  if (cities.length > 2)
+    return survives === undefined
+      ? "Run 'evenkeel survive city', which leaves no majority in one city. --survive city tries that in a drill."
+      : `Add servers outside ${city}, so that it holds no majority.`;
+  if (city === mainCity || survives === undefined)
+    return `Add a zone in a third city, and run 'evenkeel survive city'. With two cities, the loss of ${city} takes a promotion.`;
+  return arbiter
+    ? 'The arbiter lets them go on after some seconds. For less, add a zone in a third city.'
+    : "Add an arbiter, with 'evenkeel survive city --arbiter', or a zone in a third city.";
+}
+
+/** Timeouts are to blame if most of an interruption had passed before the first election began. */
+function timeoutAdvice(
+  { plan, candidacies }: RunRecord,
+  { topology }: Roles,
+  { incidents }: RunMarks,
+): string | null {
+  const waits = incidents.flatMap(({ incident: { atMs }, marks: { T2, T4 } }) =>
+    T2.atMs !== null && T4.atMs !== null && T2.atMs - atMs > T4.atMs - T2.atMs
+      ? [{ atMs, ms: Math.round(T2.atMs - atMs) }]
+      : [],
+  );
+  const [wait] = waits.sort((a, b) => b.ms - a.ms);
+  if (wait === undefined) return null;
+  const { consensus = USUAL_TIMEOUTS } = clusterOf(plan);
+  const waited = `The first election began ${msText(wait.ms)} after the fault.`;
+  if (plan.faults.some(({ what }) => what.kind === 'slow disk' || what.kind === 'stalled disk'))
+    return `${waited} Lower consensus.stallMs, which is ${consensus.stallMs} ms.`;
+  const candidate = candidacies.find(({ atMs }) => atMs > wait.atMs)?.server ?? 0;
+  const isFar = isRemote(topology, candidate);
+  const name = isFar ? 'candidacyRemoteMs' : 'candidacyCityMs';
+  const { min, max } = consensus[name];
+  // A timeout runs from the last heartbeat before the fault.
+  if (wait.ms + consensus.heartbeatMs < min) return null;
+  const more = isFar
+    ? `or let another city lead too: 'evenkeel zone set ${zoneOfServer(topology, candidate)!.name} --leader-weight 1'`
+    : 'and keep consensus.voteRefusalMs below it';
+  return `${waited} Lower consensus.${name}, which is ${min} to ${max} ms, ${more}.`;
+}

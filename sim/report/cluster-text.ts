@@ -1,0 +1,26 @@
+import { clusterOf, restingOf } from '../plan/cluster.ts';
+import type { Plan } from '../plan/plan.ts';
+import { pairsOfZones, roundTripOf, USUAL_TIMEOUTS } from '../world/topologies.ts';
+
+/** The terminal and the page say which cluster was drilled, and what was only assumed of it. */
+export function clusterFacts(plan: Plan): [string, string][] {
+  const { zones, roundTrips, consensus } = clusterOf(plan);
+  const { candidacyCityMs: near, candidacyRemoteMs: far } = consensus ?? USUAL_TIMEOUTS;
+  const trips = pairsOfZones(zones).map(([a, b]) => {
+    const { ms, isAssumed } = roundTripOf(roundTrips, a, b);
+    return `${a.name}:${b.name} ${ms} ms${isAssumed ? ' (assumed)' : ''}`;
+  });
+  const placed = restingOf(plan).layout?.placements.map(
+    ({ unit, servers }) => `unit ${unit} on ${servers.join(', ')}`,
+  );
+  return [
+    ['zones', zones.map(({ name, city }) => `${name} in ${city}`).join(', ')],
+    ['round trips', trips.join(', ') || 'none'],
+    ['replicas', placed?.join('; ') || 'on all servers'],
+    ['commit rule', `survive ${plan.survives ?? 'zone'}${plan.arbiter ? ', with an arbiter' : ''}`],
+    [
+      'election timeouts',
+      `${near.min} to ${near.max} ms, remote ${far.min} to ${far.max} ms${consensus ? '' : ' (assumed)'}`,
+    ],
+  ];
+}
