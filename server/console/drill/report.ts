@@ -12,6 +12,8 @@ export interface DrillReport {
   readonly mode: string;
   readonly topology: string;
   readonly passed: boolean;
+  /** The run had no bounds. */
+  readonly isSafetyOnly: boolean;
   readonly checks: readonly DrillCheck[];
   readonly transfersPerSecond: number | null;
   readonly availability: number | null;
@@ -106,6 +108,7 @@ function reportOf(value: unknown): DrillReport {
     mode: text(run, 'mode'),
     topology: text(run, 'topology'),
     passed: text(run, 'verdict') === 'pass',
+    isSafetyOnly: run.safety_only === true,
     checks: list(run.checks, 'checks', CHECKS_MAX).map((one) => {
       const check = fields(one, 'a check');
       const [name, bound, measured] = [

@@ -49,13 +49,16 @@ export function DrillView({ format }: { format: Format }): Markup {
 
 function runOf(report: DrillReport, format: Format): Markup {
   const { drill, passed, mode, topology, seed, hypothesis, timeline, checks, lost } = report;
+  const success = report.isSafetyOnly
+    ? badge('warn', 'safe, availability not judged')
+    : badge('good', 'passed');
   const or = (value: number | null, text: (value: number) => string) =>
     value === null ? '–' : text(value);
   const count = (value: number | null) => or(value, (one) => format.count(one));
   const time = (ms: number | null) => or(ms, (one) => format.duration(one));
   return html`<article class="stack">
     <div class="heading">
-      <h2>${drill}</h2>${passed ? badge('good', 'passed') : badge('bad', 'failed')}
+      <h2>${drill}</h2>${passed ? success : badge('bad', 'failed')}
       <span class="quiet">${`${mode}, topology ${topology}, seed ${seed}`}</span>
     </div>
     ${hypothesis !== null && html`<p>${hypothesis}</p>`}
