@@ -485,7 +485,9 @@ type GetTopologyResponse struct {
 	// all units on the answering server are later. Releases up to 0.4.0 give 0.
 	TimeMs uint64 `protobuf:"varint,43,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// This is a server for tests, whose clock may jump forward at any moment.
-	MovableClock  bool `protobuf:"varint,44,opt,name=movable_clock,json=movableClock,proto3" json:"movable_clock,omitempty"`
+	MovableClock bool `protobuf:"varint,44,opt,name=movable_clock,json=movableClock,proto3" json:"movable_clock,omitempty"`
+	// Absent from releases up to 0.4.0.
+	Timing        *Timing `protobuf:"bytes,50,opt,name=timing,proto3" json:"timing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -744,6 +746,185 @@ func (x *GetTopologyResponse) GetMovableClock() bool {
 	return false
 }
 
+func (x *GetTopologyResponse) GetTiming() *Timing {
+	if x != nil {
+		return x.Timing
+	}
+	return nil
+}
+
+// The answering server's settings in `consensus`, and how far away its peers are.
+type Timing struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TickMs        uint32                 `protobuf:"varint,1,opt,name=tick_ms,json=tickMs,proto3" json:"tick_ms,omitempty"`
+	HeartbeatMs   uint32                 `protobuf:"varint,2,opt,name=heartbeat_ms,json=heartbeatMs,proto3" json:"heartbeat_ms,omitempty"`
+	VoteRefusalMs uint32                 `protobuf:"varint,3,opt,name=vote_refusal_ms,json=voteRefusalMs,proto3" json:"vote_refusal_ms,omitempty"`
+	StallMs       uint32                 `protobuf:"varint,4,opt,name=stall_ms,json=stallMs,proto3" json:"stall_ms,omitempty"`
+	ShrinkAfterMs uint32                 `protobuf:"varint,5,opt,name=shrink_after_ms,json=shrinkAfterMs,proto3" json:"shrink_after_ms,omitempty"`
+	// The ends of `candidacyCityMs`.
+	CityMinMs uint32 `protobuf:"varint,6,opt,name=city_min_ms,json=cityMinMs,proto3" json:"city_min_ms,omitempty"`
+	CityMaxMs uint32 `protobuf:"varint,7,opt,name=city_max_ms,json=cityMaxMs,proto3" json:"city_max_ms,omitempty"`
+	// The ends of `candidacyRemoteMs`.
+	RemoteMinMs   uint32       `protobuf:"varint,8,opt,name=remote_min_ms,json=remoteMinMs,proto3" json:"remote_min_ms,omitempty"`
+	RemoteMaxMs   uint32       `protobuf:"varint,9,opt,name=remote_max_ms,json=remoteMaxMs,proto3" json:"remote_max_ms,omitempty"`
+	RoundTrips    []*RoundTrip `protobuf:"bytes,10,rep,name=round_trips,json=roundTrips,proto3" json:"round_trips,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Timing) Reset() {
+	*x = Timing{}
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Timing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Timing) ProtoMessage() {}
+
+func (x *Timing) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Timing.ProtoReflect.Descriptor instead.
+func (*Timing) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Timing) GetTickMs() uint32 {
+	if x != nil {
+		return x.TickMs
+	}
+	return 0
+}
+
+func (x *Timing) GetHeartbeatMs() uint32 {
+	if x != nil {
+		return x.HeartbeatMs
+	}
+	return 0
+}
+
+func (x *Timing) GetVoteRefusalMs() uint32 {
+	if x != nil {
+		return x.VoteRefusalMs
+	}
+	return 0
+}
+
+func (x *Timing) GetStallMs() uint32 {
+	if x != nil {
+		return x.StallMs
+	}
+	return 0
+}
+
+func (x *Timing) GetShrinkAfterMs() uint32 {
+	if x != nil {
+		return x.ShrinkAfterMs
+	}
+	return 0
+}
+
+func (x *Timing) GetCityMinMs() uint32 {
+	if x != nil {
+		return x.CityMinMs
+	}
+	return 0
+}
+
+func (x *Timing) GetCityMaxMs() uint32 {
+	if x != nil {
+		return x.CityMaxMs
+	}
+	return 0
+}
+
+func (x *Timing) GetRemoteMinMs() uint32 {
+	if x != nil {
+		return x.RemoteMinMs
+	}
+	return 0
+}
+
+func (x *Timing) GetRemoteMaxMs() uint32 {
+	if x != nil {
+		return x.RemoteMaxMs
+	}
+	return 0
+}
+
+func (x *Timing) GetRoundTrips() []*RoundTrip {
+	if x != nil {
+		return x.RoundTrips
+	}
+	return nil
+}
+
+// The last round trip of a heartbeat to a peer that took at most 200 ms.
+type RoundTrip struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ServerId      uint32                 `protobuf:"varint,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
+	Ms            float64                `protobuf:"fixed64,2,opt,name=ms,proto3" json:"ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RoundTrip) Reset() {
+	*x = RoundTrip{}
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RoundTrip) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RoundTrip) ProtoMessage() {}
+
+func (x *RoundTrip) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
+func (*RoundTrip) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *RoundTrip) GetServerId() uint32 {
+	if x != nil {
+		return x.ServerId
+	}
+	return 0
+}
+
+func (x *RoundTrip) GetMs() float64 {
+	if x != nil {
+		return x.Ms
+	}
+	return 0
+}
+
 // The horizon, and how far the answering server has come with it.
 type ArchiveStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -769,7 +950,7 @@ type ArchiveStatus struct {
 
 func (x *ArchiveStatus) Reset() {
 	*x = ArchiveStatus{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[6]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -781,7 +962,7 @@ func (x *ArchiveStatus) String() string {
 func (*ArchiveStatus) ProtoMessage() {}
 
 func (x *ArchiveStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[6]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -794,7 +975,7 @@ func (x *ArchiveStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveStatus.ProtoReflect.Descriptor instead.
 func (*ArchiveStatus) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ArchiveStatus) GetMinimumDays() float64 {
@@ -883,7 +1064,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[7]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -895,7 +1076,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[7]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -908,7 +1089,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Forecast) GetMeasuredMs() float64 {
@@ -1006,7 +1187,7 @@ type Promotion struct {
 
 func (x *Promotion) Reset() {
 	*x = Promotion{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[8]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1018,7 +1199,7 @@ func (x *Promotion) String() string {
 func (*Promotion) ProtoMessage() {}
 
 func (x *Promotion) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[8]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1031,7 +1212,7 @@ func (x *Promotion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promotion.ProtoReflect.Descriptor instead.
 func (*Promotion) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Promotion) GetFarServerIds() []uint32 {
@@ -1078,7 +1259,7 @@ type FormerCluster struct {
 
 func (x *FormerCluster) Reset() {
 	*x = FormerCluster{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[9]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1090,7 +1271,7 @@ func (x *FormerCluster) String() string {
 func (*FormerCluster) ProtoMessage() {}
 
 func (x *FormerCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[9]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1103,7 +1284,7 @@ func (x *FormerCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerCluster.ProtoReflect.Descriptor instead.
 func (*FormerCluster) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FormerCluster) GetClusterId() string {
@@ -1147,7 +1328,7 @@ type Roster struct {
 
 func (x *Roster) Reset() {
 	*x = Roster{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[10]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1159,7 +1340,7 @@ func (x *Roster) String() string {
 func (*Roster) ProtoMessage() {}
 
 func (x *Roster) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[10]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1172,7 +1353,7 @@ func (x *Roster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Roster.ProtoReflect.Descriptor instead.
 func (*Roster) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Roster) GetCertNames() []string {
@@ -1199,7 +1380,7 @@ type ConsoleInfo struct {
 
 func (x *ConsoleInfo) Reset() {
 	*x = ConsoleInfo{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1392,7 @@ func (x *ConsoleInfo) String() string {
 func (*ConsoleInfo) ProtoMessage() {}
 
 func (x *ConsoleInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1405,7 @@ func (x *ConsoleInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsoleInfo.ProtoReflect.Descriptor instead.
 func (*ConsoleInfo) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ConsoleInfo) GetAddress() string {
@@ -1252,7 +1433,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1264,7 +1445,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1277,7 +1458,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Usage) GetCpuUs() uint64 {
@@ -1332,7 +1513,7 @@ type Placement struct {
 
 func (x *Placement) Reset() {
 	*x = Placement{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1344,7 +1525,7 @@ func (x *Placement) String() string {
 func (*Placement) ProtoMessage() {}
 
 func (x *Placement) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1357,7 +1538,7 @@ func (x *Placement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Placement.ProtoReflect.Descriptor instead.
 func (*Placement) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Placement) GetServers() []uint32 {
@@ -1402,7 +1583,7 @@ type AddZoneRequest struct {
 
 func (x *AddZoneRequest) Reset() {
 	*x = AddZoneRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1595,7 @@ func (x *AddZoneRequest) String() string {
 func (*AddZoneRequest) ProtoMessage() {}
 
 func (x *AddZoneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1608,7 @@ func (x *AddZoneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddZoneRequest.ProtoReflect.Descriptor instead.
 func (*AddZoneRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AddZoneRequest) GetZone() string {
@@ -1459,7 +1640,7 @@ type AddZoneResponse struct {
 
 func (x *AddZoneResponse) Reset() {
 	*x = AddZoneResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1471,7 +1652,7 @@ func (x *AddZoneResponse) String() string {
 func (*AddZoneResponse) ProtoMessage() {}
 
 func (x *AddZoneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1484,7 +1665,7 @@ func (x *AddZoneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddZoneResponse.ProtoReflect.Descriptor instead.
 func (*AddZoneResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 // Fields that are not set stay unchanged.
@@ -1505,7 +1686,7 @@ type SetZoneRequest struct {
 
 func (x *SetZoneRequest) Reset() {
 	*x = SetZoneRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1517,7 +1698,7 @@ func (x *SetZoneRequest) String() string {
 func (*SetZoneRequest) ProtoMessage() {}
 
 func (x *SetZoneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1530,7 +1711,7 @@ func (x *SetZoneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetZoneRequest.ProtoReflect.Descriptor instead.
 func (*SetZoneRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetZoneRequest) GetZone() string {
@@ -1600,7 +1781,7 @@ type SetZoneResponse struct {
 
 func (x *SetZoneResponse) Reset() {
 	*x = SetZoneResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1612,7 +1793,7 @@ func (x *SetZoneResponse) String() string {
 func (*SetZoneResponse) ProtoMessage() {}
 
 func (x *SetZoneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1625,7 +1806,7 @@ func (x *SetZoneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetZoneResponse.ProtoReflect.Descriptor instead.
 func (*SetZoneResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 type RemoveZoneRequest struct {
@@ -1637,7 +1818,7 @@ type RemoveZoneRequest struct {
 
 func (x *RemoveZoneRequest) Reset() {
 	*x = RemoveZoneRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1649,7 +1830,7 @@ func (x *RemoveZoneRequest) String() string {
 func (*RemoveZoneRequest) ProtoMessage() {}
 
 func (x *RemoveZoneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1662,7 +1843,7 @@ func (x *RemoveZoneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveZoneRequest.ProtoReflect.Descriptor instead.
 func (*RemoveZoneRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RemoveZoneRequest) GetZone() string {
@@ -1680,7 +1861,7 @@ type RemoveZoneResponse struct {
 
 func (x *RemoveZoneResponse) Reset() {
 	*x = RemoveZoneResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +1873,7 @@ func (x *RemoveZoneResponse) String() string {
 func (*RemoveZoneResponse) ProtoMessage() {}
 
 func (x *RemoveZoneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +1886,7 @@ func (x *RemoveZoneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveZoneResponse.ProtoReflect.Descriptor instead.
 func (*RemoveZoneResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 type MoveUnitRequest struct {
@@ -1719,7 +1900,7 @@ type MoveUnitRequest struct {
 
 func (x *MoveUnitRequest) Reset() {
 	*x = MoveUnitRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1731,7 +1912,7 @@ func (x *MoveUnitRequest) String() string {
 func (*MoveUnitRequest) ProtoMessage() {}
 
 func (x *MoveUnitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1744,7 +1925,7 @@ func (x *MoveUnitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveUnitRequest.ProtoReflect.Descriptor instead.
 func (*MoveUnitRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MoveUnitRequest) GetUnitId() uint32 {
@@ -1777,7 +1958,7 @@ type MoveUnitResponse struct {
 
 func (x *MoveUnitResponse) Reset() {
 	*x = MoveUnitResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1789,7 +1970,7 @@ func (x *MoveUnitResponse) String() string {
 func (*MoveUnitResponse) ProtoMessage() {}
 
 func (x *MoveUnitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1802,7 +1983,7 @@ func (x *MoveUnitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveUnitResponse.ProtoReflect.Descriptor instead.
 func (*MoveUnitResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MoveUnitResponse) GetPlan() *LayoutPlan {
@@ -1823,7 +2004,7 @@ type PlaceUnitRequest struct {
 
 func (x *PlaceUnitRequest) Reset() {
 	*x = PlaceUnitRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[22]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1835,7 +2016,7 @@ func (x *PlaceUnitRequest) String() string {
 func (*PlaceUnitRequest) ProtoMessage() {}
 
 func (x *PlaceUnitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[22]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1848,7 +2029,7 @@ func (x *PlaceUnitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlaceUnitRequest.ProtoReflect.Descriptor instead.
 func (*PlaceUnitRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PlaceUnitRequest) GetUnitId() uint32 {
@@ -1874,7 +2055,7 @@ type PlaceUnitResponse struct {
 
 func (x *PlaceUnitResponse) Reset() {
 	*x = PlaceUnitResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[23]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1886,7 +2067,7 @@ func (x *PlaceUnitResponse) String() string {
 func (*PlaceUnitResponse) ProtoMessage() {}
 
 func (x *PlaceUnitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[23]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1899,7 +2080,7 @@ func (x *PlaceUnitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlaceUnitResponse.ProtoReflect.Descriptor instead.
 func (*PlaceUnitResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PlaceUnitResponse) GetPlan() *LayoutPlan {
@@ -1921,7 +2102,7 @@ type BalanceUnitsRequest struct {
 
 func (x *BalanceUnitsRequest) Reset() {
 	*x = BalanceUnitsRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[24]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2114,7 @@ func (x *BalanceUnitsRequest) String() string {
 func (*BalanceUnitsRequest) ProtoMessage() {}
 
 func (x *BalanceUnitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[24]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2127,7 @@ func (x *BalanceUnitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceUnitsRequest.ProtoReflect.Descriptor instead.
 func (*BalanceUnitsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *BalanceUnitsRequest) GetApply() bool {
@@ -1972,7 +2153,7 @@ type BalanceUnitsResponse struct {
 
 func (x *BalanceUnitsResponse) Reset() {
 	*x = BalanceUnitsResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[25]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1984,7 +2165,7 @@ func (x *BalanceUnitsResponse) String() string {
 func (*BalanceUnitsResponse) ProtoMessage() {}
 
 func (x *BalanceUnitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[25]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1997,7 +2178,7 @@ func (x *BalanceUnitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceUnitsResponse.ProtoReflect.Descriptor instead.
 func (*BalanceUnitsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *BalanceUnitsResponse) GetPlan() *LayoutPlan {
@@ -2019,7 +2200,7 @@ type SetKeepersRequest struct {
 
 func (x *SetKeepersRequest) Reset() {
 	*x = SetKeepersRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[26]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2031,7 +2212,7 @@ func (x *SetKeepersRequest) String() string {
 func (*SetKeepersRequest) ProtoMessage() {}
 
 func (x *SetKeepersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[26]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2044,7 +2225,7 @@ func (x *SetKeepersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetKeepersRequest.ProtoReflect.Descriptor instead.
 func (*SetKeepersRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SetKeepersRequest) GetServerIds() []uint32 {
@@ -2069,7 +2250,7 @@ type SetKeepersResponse struct {
 
 func (x *SetKeepersResponse) Reset() {
 	*x = SetKeepersResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[27]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2081,7 +2262,7 @@ func (x *SetKeepersResponse) String() string {
 func (*SetKeepersResponse) ProtoMessage() {}
 
 func (x *SetKeepersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[27]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2094,7 +2275,7 @@ func (x *SetKeepersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetKeepersResponse.ProtoReflect.Descriptor instead.
 func (*SetKeepersResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 type SurviveRequest struct {
@@ -2109,7 +2290,7 @@ type SurviveRequest struct {
 
 func (x *SurviveRequest) Reset() {
 	*x = SurviveRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[28]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2121,7 +2302,7 @@ func (x *SurviveRequest) String() string {
 func (*SurviveRequest) ProtoMessage() {}
 
 func (x *SurviveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[28]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2134,7 +2315,7 @@ func (x *SurviveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurviveRequest.ProtoReflect.Descriptor instead.
 func (*SurviveRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SurviveRequest) GetSurvives() Survives {
@@ -2159,7 +2340,7 @@ type SurviveResponse struct {
 
 func (x *SurviveResponse) Reset() {
 	*x = SurviveResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[29]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2171,7 +2352,7 @@ func (x *SurviveResponse) String() string {
 func (*SurviveResponse) ProtoMessage() {}
 
 func (x *SurviveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[29]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2184,7 +2365,7 @@ func (x *SurviveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurviveResponse.ProtoReflect.Descriptor instead.
 func (*SurviveResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 type RelayEventsRequest struct {
@@ -2199,7 +2380,7 @@ type RelayEventsRequest struct {
 
 func (x *RelayEventsRequest) Reset() {
 	*x = RelayEventsRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[30]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2211,7 +2392,7 @@ func (x *RelayEventsRequest) String() string {
 func (*RelayEventsRequest) ProtoMessage() {}
 
 func (x *RelayEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[30]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2224,7 +2405,7 @@ func (x *RelayEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayEventsRequest.ProtoReflect.Descriptor instead.
 func (*RelayEventsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RelayEventsRequest) GetRequest() []byte {
@@ -2251,7 +2432,7 @@ type RelayEventsResponse struct {
 
 func (x *RelayEventsResponse) Reset() {
 	*x = RelayEventsResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[31]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2263,7 +2444,7 @@ func (x *RelayEventsResponse) String() string {
 func (*RelayEventsResponse) ProtoMessage() {}
 
 func (x *RelayEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[31]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2276,7 +2457,7 @@ func (x *RelayEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelayEventsResponse.ProtoReflect.Descriptor instead.
 func (*RelayEventsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RelayEventsResponse) GetResponse() []byte {
@@ -2297,7 +2478,7 @@ type ProbeArbiterRequest struct {
 
 func (x *ProbeArbiterRequest) Reset() {
 	*x = ProbeArbiterRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[32]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2309,7 +2490,7 @@ func (x *ProbeArbiterRequest) String() string {
 func (*ProbeArbiterRequest) ProtoMessage() {}
 
 func (x *ProbeArbiterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[32]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2322,7 +2503,7 @@ func (x *ProbeArbiterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProbeArbiterRequest.ProtoReflect.Descriptor instead.
 func (*ProbeArbiterRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ProbeArbiterRequest) GetUrl() string {
@@ -2351,7 +2532,7 @@ type ProbeArbiterResponse struct {
 
 func (x *ProbeArbiterResponse) Reset() {
 	*x = ProbeArbiterResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[33]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2544,7 @@ func (x *ProbeArbiterResponse) String() string {
 func (*ProbeArbiterResponse) ProtoMessage() {}
 
 func (x *ProbeArbiterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[33]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2557,7 @@ func (x *ProbeArbiterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProbeArbiterResponse.ProtoReflect.Descriptor instead.
 func (*ProbeArbiterResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ProbeArbiterResponse) GetWins() []uint32 {
@@ -2416,7 +2597,7 @@ type ArbiterStatus struct {
 
 func (x *ArbiterStatus) Reset() {
 	*x = ArbiterStatus{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[34]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2428,7 +2609,7 @@ func (x *ArbiterStatus) String() string {
 func (*ArbiterStatus) ProtoMessage() {}
 
 func (x *ArbiterStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[34]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2441,7 +2622,7 @@ func (x *ArbiterStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArbiterStatus.ProtoReflect.Descriptor instead.
 func (*ArbiterStatus) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ArbiterStatus) GetUrl() string {
@@ -2511,7 +2692,7 @@ type LayoutPlan struct {
 
 func (x *LayoutPlan) Reset() {
 	*x = LayoutPlan{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[35]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2523,7 +2704,7 @@ func (x *LayoutPlan) String() string {
 func (*LayoutPlan) ProtoMessage() {}
 
 func (x *LayoutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[35]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2536,7 +2717,7 @@ func (x *LayoutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LayoutPlan.ProtoReflect.Descriptor instead.
 func (*LayoutPlan) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *LayoutPlan) GetMoves() []*UnitMove {
@@ -2565,7 +2746,7 @@ type UnitMove struct {
 
 func (x *UnitMove) Reset() {
 	*x = UnitMove{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[36]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2577,7 +2758,7 @@ func (x *UnitMove) String() string {
 func (*UnitMove) ProtoMessage() {}
 
 func (x *UnitMove) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[36]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2590,7 +2771,7 @@ func (x *UnitMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitMove.ProtoReflect.Descriptor instead.
 func (*UnitMove) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *UnitMove) GetUnitId() uint32 {
@@ -2629,7 +2810,7 @@ type AccessStatus struct {
 
 func (x *AccessStatus) Reset() {
 	*x = AccessStatus{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[37]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2641,7 +2822,7 @@ func (x *AccessStatus) String() string {
 func (*AccessStatus) ProtoMessage() {}
 
 func (x *AccessStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[37]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2654,7 +2835,7 @@ func (x *AccessStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessStatus.ProtoReflect.Descriptor instead.
 func (*AccessStatus) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AccessStatus) GetInForce() bool {
@@ -2696,7 +2877,7 @@ type Tls struct {
 
 func (x *Tls) Reset() {
 	*x = Tls{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[38]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2708,7 +2889,7 @@ func (x *Tls) String() string {
 func (*Tls) ProtoMessage() {}
 
 func (x *Tls) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[38]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2721,7 +2902,7 @@ func (x *Tls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tls.ProtoReflect.Descriptor instead.
 func (*Tls) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Tls) GetPlaintext() string {
@@ -2770,7 +2951,7 @@ type Validity struct {
 
 func (x *Validity) Reset() {
 	*x = Validity{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[39]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2782,7 +2963,7 @@ func (x *Validity) String() string {
 func (*Validity) ProtoMessage() {}
 
 func (x *Validity) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[39]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2795,7 +2976,7 @@ func (x *Validity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Validity.ProtoReflect.Descriptor instead.
 func (*Validity) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Validity) GetFromMs() float64 {
@@ -2822,7 +3003,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[40]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2834,7 +3015,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[40]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2847,7 +3028,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Program) GetVersion() string {
@@ -2871,7 +3052,7 @@ type AuditTrouble struct {
 
 func (x *AuditTrouble) Reset() {
 	*x = AuditTrouble{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[41]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2883,7 +3064,7 @@ func (x *AuditTrouble) String() string {
 func (*AuditTrouble) ProtoMessage() {}
 
 func (x *AuditTrouble) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[41]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2896,7 +3077,7 @@ func (x *AuditTrouble) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditTrouble.ProtoReflect.Descriptor instead.
 func (*AuditTrouble) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AuditTrouble) GetLog() uint32 {
@@ -2931,7 +3112,7 @@ type RefusedPeer struct {
 
 func (x *RefusedPeer) Reset() {
 	*x = RefusedPeer{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2943,7 +3124,7 @@ func (x *RefusedPeer) String() string {
 func (*RefusedPeer) ProtoMessage() {}
 
 func (x *RefusedPeer) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[42]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2956,7 +3137,7 @@ func (x *RefusedPeer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPeer.ProtoReflect.Descriptor instead.
 func (*RefusedPeer) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RefusedPeer) GetServerId() uint32 {
@@ -2992,7 +3173,7 @@ type Recovery struct {
 
 func (x *Recovery) Reset() {
 	*x = Recovery{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3004,7 +3185,7 @@ func (x *Recovery) String() string {
 func (*Recovery) ProtoMessage() {}
 
 func (x *Recovery) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[43]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3017,7 +3198,7 @@ func (x *Recovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recovery.ProtoReflect.Descriptor instead.
 func (*Recovery) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Recovery) GetUnitId() uint32 {
@@ -3072,7 +3253,7 @@ type Zone struct {
 
 func (x *Zone) Reset() {
 	*x = Zone{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3084,7 +3265,7 @@ func (x *Zone) String() string {
 func (*Zone) ProtoMessage() {}
 
 func (x *Zone) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[44]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3097,7 +3278,7 @@ func (x *Zone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Zone.ProtoReflect.Descriptor instead.
 func (*Zone) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Zone) GetName() string {
@@ -3142,7 +3323,7 @@ type Server struct {
 
 func (x *Server) Reset() {
 	*x = Server{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3154,7 +3335,7 @@ func (x *Server) String() string {
 func (*Server) ProtoMessage() {}
 
 func (x *Server) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[45]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3167,7 +3348,7 @@ func (x *Server) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Server.ProtoReflect.Descriptor instead.
 func (*Server) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Server) GetId() uint32 {
@@ -3217,7 +3398,7 @@ type LedgerInfo struct {
 
 func (x *LedgerInfo) Reset() {
 	*x = LedgerInfo{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3229,7 +3410,7 @@ func (x *LedgerInfo) String() string {
 func (*LedgerInfo) ProtoMessage() {}
 
 func (x *LedgerInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[46]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3242,7 +3423,7 @@ func (x *LedgerInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LedgerInfo.ProtoReflect.Descriptor instead.
 func (*LedgerInfo) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LedgerInfo) GetNumber() uint32 {
@@ -3299,7 +3480,7 @@ type CreateLedgerRequest struct {
 
 func (x *CreateLedgerRequest) Reset() {
 	*x = CreateLedgerRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3311,7 +3492,7 @@ func (x *CreateLedgerRequest) String() string {
 func (*CreateLedgerRequest) ProtoMessage() {}
 
 func (x *CreateLedgerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[47]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3324,7 +3505,7 @@ func (x *CreateLedgerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLedgerRequest.ProtoReflect.Descriptor instead.
 func (*CreateLedgerRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CreateLedgerRequest) GetNumber() uint32 {
@@ -3366,7 +3547,7 @@ type CreateLedgerResponse struct {
 
 func (x *CreateLedgerResponse) Reset() {
 	*x = CreateLedgerResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3378,7 +3559,7 @@ func (x *CreateLedgerResponse) String() string {
 func (*CreateLedgerResponse) ProtoMessage() {}
 
 func (x *CreateLedgerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[48]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3391,7 +3572,7 @@ func (x *CreateLedgerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLedgerResponse.ProtoReflect.Descriptor instead.
 func (*CreateLedgerResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CreateLedgerResponse) GetLedger() *LedgerInfo {
@@ -3416,7 +3597,7 @@ type ListLedgersRequest struct {
 
 func (x *ListLedgersRequest) Reset() {
 	*x = ListLedgersRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3428,7 +3609,7 @@ func (x *ListLedgersRequest) String() string {
 func (*ListLedgersRequest) ProtoMessage() {}
 
 func (x *ListLedgersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[49]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3441,7 +3622,7 @@ func (x *ListLedgersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLedgersRequest.ProtoReflect.Descriptor instead.
 func (*ListLedgersRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 type ListLedgersResponse struct {
@@ -3453,7 +3634,7 @@ type ListLedgersResponse struct {
 
 func (x *ListLedgersResponse) Reset() {
 	*x = ListLedgersResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3465,7 +3646,7 @@ func (x *ListLedgersResponse) String() string {
 func (*ListLedgersResponse) ProtoMessage() {}
 
 func (x *ListLedgersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[50]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3478,7 +3659,7 @@ func (x *ListLedgersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLedgersResponse.ProtoReflect.Descriptor instead.
 func (*ListLedgersResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListLedgersResponse) GetLedgers() []*LedgerInfo {
@@ -3500,7 +3681,7 @@ type AddServerRequest struct {
 
 func (x *AddServerRequest) Reset() {
 	*x = AddServerRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3512,7 +3693,7 @@ func (x *AddServerRequest) String() string {
 func (*AddServerRequest) ProtoMessage() {}
 
 func (x *AddServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[51]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3525,7 +3706,7 @@ func (x *AddServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddServerRequest.ProtoReflect.Descriptor instead.
 func (*AddServerRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *AddServerRequest) GetServer() *Server {
@@ -3550,7 +3731,7 @@ type AddServerResponse struct {
 
 func (x *AddServerResponse) Reset() {
 	*x = AddServerResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3562,7 +3743,7 @@ func (x *AddServerResponse) String() string {
 func (*AddServerResponse) ProtoMessage() {}
 
 func (x *AddServerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[52]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3575,7 +3756,7 @@ func (x *AddServerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddServerResponse.ProtoReflect.Descriptor instead.
 func (*AddServerResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 type RemoveServersRequest struct {
@@ -3590,7 +3771,7 @@ type RemoveServersRequest struct {
 
 func (x *RemoveServersRequest) Reset() {
 	*x = RemoveServersRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3602,7 +3783,7 @@ func (x *RemoveServersRequest) String() string {
 func (*RemoveServersRequest) ProtoMessage() {}
 
 func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[53]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3615,7 +3796,7 @@ func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveServersRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RemoveServersRequest) GetServerIds() []uint32 {
@@ -3640,7 +3821,7 @@ type RemoveServersResponse struct {
 
 func (x *RemoveServersResponse) Reset() {
 	*x = RemoveServersResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3652,7 +3833,7 @@ func (x *RemoveServersResponse) String() string {
 func (*RemoveServersResponse) ProtoMessage() {}
 
 func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[54]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3665,7 +3846,7 @@ func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveServersResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 type DrainZoneRequest struct {
@@ -3677,7 +3858,7 @@ type DrainZoneRequest struct {
 
 func (x *DrainZoneRequest) Reset() {
 	*x = DrainZoneRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3689,7 +3870,7 @@ func (x *DrainZoneRequest) String() string {
 func (*DrainZoneRequest) ProtoMessage() {}
 
 func (x *DrainZoneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[55]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3702,7 +3883,7 @@ func (x *DrainZoneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainZoneRequest.ProtoReflect.Descriptor instead.
 func (*DrainZoneRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *DrainZoneRequest) GetZone() string {
@@ -3720,7 +3901,7 @@ type DrainZoneResponse struct {
 
 func (x *DrainZoneResponse) Reset() {
 	*x = DrainZoneResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3732,7 +3913,7 @@ func (x *DrainZoneResponse) String() string {
 func (*DrainZoneResponse) ProtoMessage() {}
 
 func (x *DrainZoneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[56]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3745,7 +3926,7 @@ func (x *DrainZoneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainZoneResponse.ProtoReflect.Descriptor instead.
 func (*DrainZoneResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 type RestoreZoneRequest struct {
@@ -3757,7 +3938,7 @@ type RestoreZoneRequest struct {
 
 func (x *RestoreZoneRequest) Reset() {
 	*x = RestoreZoneRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3769,7 +3950,7 @@ func (x *RestoreZoneRequest) String() string {
 func (*RestoreZoneRequest) ProtoMessage() {}
 
 func (x *RestoreZoneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[57]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3782,7 +3963,7 @@ func (x *RestoreZoneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreZoneRequest.ProtoReflect.Descriptor instead.
 func (*RestoreZoneRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RestoreZoneRequest) GetZone() string {
@@ -3800,7 +3981,7 @@ type RestoreZoneResponse struct {
 
 func (x *RestoreZoneResponse) Reset() {
 	*x = RestoreZoneResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3812,7 +3993,7 @@ func (x *RestoreZoneResponse) String() string {
 func (*RestoreZoneResponse) ProtoMessage() {}
 
 func (x *RestoreZoneResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[58]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3825,7 +4006,7 @@ func (x *RestoreZoneResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreZoneResponse.ProtoReflect.Descriptor instead.
 func (*RestoreZoneResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 type ListOpenCrossingsRequest struct {
@@ -3843,7 +4024,7 @@ type ListOpenCrossingsRequest struct {
 
 func (x *ListOpenCrossingsRequest) Reset() {
 	*x = ListOpenCrossingsRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3855,7 +4036,7 @@ func (x *ListOpenCrossingsRequest) String() string {
 func (*ListOpenCrossingsRequest) ProtoMessage() {}
 
 func (x *ListOpenCrossingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[59]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3868,7 +4049,7 @@ func (x *ListOpenCrossingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOpenCrossingsRequest.ProtoReflect.Descriptor instead.
 func (*ListOpenCrossingsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListOpenCrossingsRequest) GetUnitId() uint32 {
@@ -3903,7 +4084,7 @@ type ListOpenCrossingsResponse struct {
 
 func (x *ListOpenCrossingsResponse) Reset() {
 	*x = ListOpenCrossingsResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3915,7 +4096,7 @@ func (x *ListOpenCrossingsResponse) String() string {
 func (*ListOpenCrossingsResponse) ProtoMessage() {}
 
 func (x *ListOpenCrossingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[60]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3928,7 +4109,7 @@ func (x *ListOpenCrossingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOpenCrossingsResponse.ProtoReflect.Descriptor instead.
 func (*ListOpenCrossingsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{60}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListOpenCrossingsResponse) GetCrossings() []*OpenCrossing {
@@ -3968,7 +4149,7 @@ type OpenCrossing struct {
 
 func (x *OpenCrossing) Reset() {
 	*x = OpenCrossing{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3980,7 +4161,7 @@ func (x *OpenCrossing) String() string {
 func (*OpenCrossing) ProtoMessage() {}
 
 func (x *OpenCrossing) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[61]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3993,7 +4174,7 @@ func (x *OpenCrossing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenCrossing.ProtoReflect.Descriptor instead.
 func (*OpenCrossing) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{61}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *OpenCrossing) GetId() []byte {
@@ -4083,7 +4264,7 @@ type GetTrialBalanceRequest struct {
 
 func (x *GetTrialBalanceRequest) Reset() {
 	*x = GetTrialBalanceRequest{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4095,7 +4276,7 @@ func (x *GetTrialBalanceRequest) String() string {
 func (*GetTrialBalanceRequest) ProtoMessage() {}
 
 func (x *GetTrialBalanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[62]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4108,7 +4289,7 @@ func (x *GetTrialBalanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrialBalanceRequest.ProtoReflect.Descriptor instead.
 func (*GetTrialBalanceRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{62}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *GetTrialBalanceRequest) GetEpoch() uint32 {
@@ -4156,7 +4337,7 @@ type GetTrialBalanceResponse struct {
 
 func (x *GetTrialBalanceResponse) Reset() {
 	*x = GetTrialBalanceResponse{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4168,7 +4349,7 @@ func (x *GetTrialBalanceResponse) String() string {
 func (*GetTrialBalanceResponse) ProtoMessage() {}
 
 func (x *GetTrialBalanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[63]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4181,7 +4362,7 @@ func (x *GetTrialBalanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrialBalanceResponse.ProtoReflect.Descriptor instead.
 func (*GetTrialBalanceResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{63}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *GetTrialBalanceResponse) GetEpoch() uint32 {
@@ -4230,7 +4411,7 @@ type UnitCut struct {
 
 func (x *UnitCut) Reset() {
 	*x = UnitCut{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4242,7 +4423,7 @@ func (x *UnitCut) String() string {
 func (*UnitCut) ProtoMessage() {}
 
 func (x *UnitCut) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[64]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4255,7 +4436,7 @@ func (x *UnitCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitCut.ProtoReflect.Descriptor instead.
 func (*UnitCut) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{64}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *UnitCut) GetUnit() uint32 {
@@ -4288,7 +4469,7 @@ type LedgerBalance struct {
 
 func (x *LedgerBalance) Reset() {
 	*x = LedgerBalance{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4300,7 +4481,7 @@ func (x *LedgerBalance) String() string {
 func (*LedgerBalance) ProtoMessage() {}
 
 func (x *LedgerBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[65]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4313,7 +4494,7 @@ func (x *LedgerBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LedgerBalance.ProtoReflect.Descriptor instead.
 func (*LedgerBalance) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{65}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *LedgerBalance) GetLedger() uint32 {
@@ -4362,7 +4543,7 @@ type CodeBalance struct {
 
 func (x *CodeBalance) Reset() {
 	*x = CodeBalance{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4374,7 +4555,7 @@ func (x *CodeBalance) String() string {
 func (*CodeBalance) ProtoMessage() {}
 
 func (x *CodeBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[66]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4387,7 +4568,7 @@ func (x *CodeBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeBalance.ProtoReflect.Descriptor instead.
 func (*CodeBalance) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{66}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *CodeBalance) GetCode() uint32 {
@@ -4450,7 +4631,7 @@ type ClearingPair struct {
 
 func (x *ClearingPair) Reset() {
 	*x = ClearingPair{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4462,7 +4643,7 @@ func (x *ClearingPair) String() string {
 func (*ClearingPair) ProtoMessage() {}
 
 func (x *ClearingPair) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[67]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4475,7 +4656,7 @@ func (x *ClearingPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearingPair.ProtoReflect.Descriptor instead.
 func (*ClearingPair) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{67}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ClearingPair) GetFromUnitId() uint32 {
@@ -4596,7 +4777,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4608,7 +4789,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[68]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4621,7 +4802,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{68}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Unit) GetId() uint32 {
@@ -4834,7 +5015,7 @@ type SnapshotProgress struct {
 
 func (x *SnapshotProgress) Reset() {
 	*x = SnapshotProgress{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4846,7 +5027,7 @@ func (x *SnapshotProgress) String() string {
 func (*SnapshotProgress) ProtoMessage() {}
 
 func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[69]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4859,7 +5040,7 @@ func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotProgress.ProtoReflect.Descriptor instead.
 func (*SnapshotProgress) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{69}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SnapshotProgress) GetFromServerId() uint32 {
@@ -4894,7 +5075,7 @@ type SlotRange struct {
 
 func (x *SlotRange) Reset() {
 	*x = SlotRange{}
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4906,7 +5087,7 @@ func (x *SlotRange) String() string {
 func (*SlotRange) ProtoMessage() {}
 
 func (x *SlotRange) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_cluster_proto_msgTypes[70]
+	mi := &file_evenkeel_v1_cluster_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4919,7 +5100,7 @@ func (x *SlotRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRange.ProtoReflect.Descriptor instead.
 func (*SlotRange) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{70}
+	return file_evenkeel_v1_cluster_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SlotRange) GetFirst() uint32 {
@@ -4951,8 +5132,7 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x10before_timestamp\x18\x02 \x01(\x06R\x0fbeforeTimestamp\"\x14\n" +
 	"\x12ReportFeedResponse\"\x14\n" +
-	"\x12GetTopologyRequest\"\xec\n" +
-	"\n" +
+	"\x12GetTopologyRequest\"\x99\v\n" +
 	"\x13GetTopologyResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12)\n" +
@@ -4990,7 +5170,24 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\aarchive\x18) \x01(\v2\x1a.evenkeel.v1.ArchiveStatusR\aarchive\x12'\n" +
 	"\x0fcluster_version\x18* \x01(\rR\x0eclusterVersion\x12\x17\n" +
 	"\atime_ms\x18+ \x01(\x04R\x06timeMs\x12#\n" +
-	"\rmovable_clock\x18, \x01(\bR\fmovableClock\"\x94\x02\n" +
+	"\rmovable_clock\x18, \x01(\bR\fmovableClock\x12+\n" +
+	"\x06timing\x182 \x01(\v2\x13.evenkeel.v1.TimingR\x06timing\"\xf0\x02\n" +
+	"\x06Timing\x12\x17\n" +
+	"\atick_ms\x18\x01 \x01(\rR\x06tickMs\x12!\n" +
+	"\fheartbeat_ms\x18\x02 \x01(\rR\vheartbeatMs\x12&\n" +
+	"\x0fvote_refusal_ms\x18\x03 \x01(\rR\rvoteRefusalMs\x12\x19\n" +
+	"\bstall_ms\x18\x04 \x01(\rR\astallMs\x12&\n" +
+	"\x0fshrink_after_ms\x18\x05 \x01(\rR\rshrinkAfterMs\x12\x1e\n" +
+	"\vcity_min_ms\x18\x06 \x01(\rR\tcityMinMs\x12\x1e\n" +
+	"\vcity_max_ms\x18\a \x01(\rR\tcityMaxMs\x12\"\n" +
+	"\rremote_min_ms\x18\b \x01(\rR\vremoteMinMs\x12\"\n" +
+	"\rremote_max_ms\x18\t \x01(\rR\vremoteMaxMs\x127\n" +
+	"\vround_trips\x18\n" +
+	" \x03(\v2\x16.evenkeel.v1.RoundTripR\n" +
+	"roundTrips\"8\n" +
+	"\tRoundTrip\x12\x1b\n" +
+	"\tserver_id\x18\x01 \x01(\rR\bserverId\x12\x0e\n" +
+	"\x02ms\x18\x02 \x01(\x01R\x02ms\"\x94\x02\n" +
 	"\rArchiveStatus\x12!\n" +
 	"\fminimum_days\x18\x01 \x01(\x01R\vminimumDays\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\rR\x05epoch\x12\x17\n" +
@@ -5354,7 +5551,7 @@ func file_evenkeel_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_evenkeel_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_evenkeel_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
+var file_evenkeel_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_evenkeel_v1_cluster_proto_goTypes = []any{
 	(Survives)(0),                     // 0: evenkeel.v1.Survives
 	(CrossingStep)(0),                 // 1: evenkeel.v1.CrossingStep
@@ -5365,160 +5562,164 @@ var file_evenkeel_v1_cluster_proto_goTypes = []any{
 	(*ReportFeedResponse)(nil),        // 6: evenkeel.v1.ReportFeedResponse
 	(*GetTopologyRequest)(nil),        // 7: evenkeel.v1.GetTopologyRequest
 	(*GetTopologyResponse)(nil),       // 8: evenkeel.v1.GetTopologyResponse
-	(*ArchiveStatus)(nil),             // 9: evenkeel.v1.ArchiveStatus
-	(*Forecast)(nil),                  // 10: evenkeel.v1.Forecast
-	(*Promotion)(nil),                 // 11: evenkeel.v1.Promotion
-	(*FormerCluster)(nil),             // 12: evenkeel.v1.FormerCluster
-	(*Roster)(nil),                    // 13: evenkeel.v1.Roster
-	(*ConsoleInfo)(nil),               // 14: evenkeel.v1.ConsoleInfo
-	(*Usage)(nil),                     // 15: evenkeel.v1.Usage
-	(*Placement)(nil),                 // 16: evenkeel.v1.Placement
-	(*AddZoneRequest)(nil),            // 17: evenkeel.v1.AddZoneRequest
-	(*AddZoneResponse)(nil),           // 18: evenkeel.v1.AddZoneResponse
-	(*SetZoneRequest)(nil),            // 19: evenkeel.v1.SetZoneRequest
-	(*SetZoneResponse)(nil),           // 20: evenkeel.v1.SetZoneResponse
-	(*RemoveZoneRequest)(nil),         // 21: evenkeel.v1.RemoveZoneRequest
-	(*RemoveZoneResponse)(nil),        // 22: evenkeel.v1.RemoveZoneResponse
-	(*MoveUnitRequest)(nil),           // 23: evenkeel.v1.MoveUnitRequest
-	(*MoveUnitResponse)(nil),          // 24: evenkeel.v1.MoveUnitResponse
-	(*PlaceUnitRequest)(nil),          // 25: evenkeel.v1.PlaceUnitRequest
-	(*PlaceUnitResponse)(nil),         // 26: evenkeel.v1.PlaceUnitResponse
-	(*BalanceUnitsRequest)(nil),       // 27: evenkeel.v1.BalanceUnitsRequest
-	(*BalanceUnitsResponse)(nil),      // 28: evenkeel.v1.BalanceUnitsResponse
-	(*SetKeepersRequest)(nil),         // 29: evenkeel.v1.SetKeepersRequest
-	(*SetKeepersResponse)(nil),        // 30: evenkeel.v1.SetKeepersResponse
-	(*SurviveRequest)(nil),            // 31: evenkeel.v1.SurviveRequest
-	(*SurviveResponse)(nil),           // 32: evenkeel.v1.SurviveResponse
-	(*RelayEventsRequest)(nil),        // 33: evenkeel.v1.RelayEventsRequest
-	(*RelayEventsResponse)(nil),       // 34: evenkeel.v1.RelayEventsResponse
-	(*ProbeArbiterRequest)(nil),       // 35: evenkeel.v1.ProbeArbiterRequest
-	(*ProbeArbiterResponse)(nil),      // 36: evenkeel.v1.ProbeArbiterResponse
-	(*ArbiterStatus)(nil),             // 37: evenkeel.v1.ArbiterStatus
-	(*LayoutPlan)(nil),                // 38: evenkeel.v1.LayoutPlan
-	(*UnitMove)(nil),                  // 39: evenkeel.v1.UnitMove
-	(*AccessStatus)(nil),              // 40: evenkeel.v1.AccessStatus
-	(*Tls)(nil),                       // 41: evenkeel.v1.Tls
-	(*Validity)(nil),                  // 42: evenkeel.v1.Validity
-	(*Program)(nil),                   // 43: evenkeel.v1.Program
-	(*AuditTrouble)(nil),              // 44: evenkeel.v1.AuditTrouble
-	(*RefusedPeer)(nil),               // 45: evenkeel.v1.RefusedPeer
-	(*Recovery)(nil),                  // 46: evenkeel.v1.Recovery
-	(*Zone)(nil),                      // 47: evenkeel.v1.Zone
-	(*Server)(nil),                    // 48: evenkeel.v1.Server
-	(*LedgerInfo)(nil),                // 49: evenkeel.v1.LedgerInfo
-	(*CreateLedgerRequest)(nil),       // 50: evenkeel.v1.CreateLedgerRequest
-	(*CreateLedgerResponse)(nil),      // 51: evenkeel.v1.CreateLedgerResponse
-	(*ListLedgersRequest)(nil),        // 52: evenkeel.v1.ListLedgersRequest
-	(*ListLedgersResponse)(nil),       // 53: evenkeel.v1.ListLedgersResponse
-	(*AddServerRequest)(nil),          // 54: evenkeel.v1.AddServerRequest
-	(*AddServerResponse)(nil),         // 55: evenkeel.v1.AddServerResponse
-	(*RemoveServersRequest)(nil),      // 56: evenkeel.v1.RemoveServersRequest
-	(*RemoveServersResponse)(nil),     // 57: evenkeel.v1.RemoveServersResponse
-	(*DrainZoneRequest)(nil),          // 58: evenkeel.v1.DrainZoneRequest
-	(*DrainZoneResponse)(nil),         // 59: evenkeel.v1.DrainZoneResponse
-	(*RestoreZoneRequest)(nil),        // 60: evenkeel.v1.RestoreZoneRequest
-	(*RestoreZoneResponse)(nil),       // 61: evenkeel.v1.RestoreZoneResponse
-	(*ListOpenCrossingsRequest)(nil),  // 62: evenkeel.v1.ListOpenCrossingsRequest
-	(*ListOpenCrossingsResponse)(nil), // 63: evenkeel.v1.ListOpenCrossingsResponse
-	(*OpenCrossing)(nil),              // 64: evenkeel.v1.OpenCrossing
-	(*GetTrialBalanceRequest)(nil),    // 65: evenkeel.v1.GetTrialBalanceRequest
-	(*GetTrialBalanceResponse)(nil),   // 66: evenkeel.v1.GetTrialBalanceResponse
-	(*UnitCut)(nil),                   // 67: evenkeel.v1.UnitCut
-	(*LedgerBalance)(nil),             // 68: evenkeel.v1.LedgerBalance
-	(*CodeBalance)(nil),               // 69: evenkeel.v1.CodeBalance
-	(*ClearingPair)(nil),              // 70: evenkeel.v1.ClearingPair
-	(*Unit)(nil),                      // 71: evenkeel.v1.Unit
-	(*SnapshotProgress)(nil),          // 72: evenkeel.v1.SnapshotProgress
-	(*SlotRange)(nil),                 // 73: evenkeel.v1.SlotRange
+	(*Timing)(nil),                    // 9: evenkeel.v1.Timing
+	(*RoundTrip)(nil),                 // 10: evenkeel.v1.RoundTrip
+	(*ArchiveStatus)(nil),             // 11: evenkeel.v1.ArchiveStatus
+	(*Forecast)(nil),                  // 12: evenkeel.v1.Forecast
+	(*Promotion)(nil),                 // 13: evenkeel.v1.Promotion
+	(*FormerCluster)(nil),             // 14: evenkeel.v1.FormerCluster
+	(*Roster)(nil),                    // 15: evenkeel.v1.Roster
+	(*ConsoleInfo)(nil),               // 16: evenkeel.v1.ConsoleInfo
+	(*Usage)(nil),                     // 17: evenkeel.v1.Usage
+	(*Placement)(nil),                 // 18: evenkeel.v1.Placement
+	(*AddZoneRequest)(nil),            // 19: evenkeel.v1.AddZoneRequest
+	(*AddZoneResponse)(nil),           // 20: evenkeel.v1.AddZoneResponse
+	(*SetZoneRequest)(nil),            // 21: evenkeel.v1.SetZoneRequest
+	(*SetZoneResponse)(nil),           // 22: evenkeel.v1.SetZoneResponse
+	(*RemoveZoneRequest)(nil),         // 23: evenkeel.v1.RemoveZoneRequest
+	(*RemoveZoneResponse)(nil),        // 24: evenkeel.v1.RemoveZoneResponse
+	(*MoveUnitRequest)(nil),           // 25: evenkeel.v1.MoveUnitRequest
+	(*MoveUnitResponse)(nil),          // 26: evenkeel.v1.MoveUnitResponse
+	(*PlaceUnitRequest)(nil),          // 27: evenkeel.v1.PlaceUnitRequest
+	(*PlaceUnitResponse)(nil),         // 28: evenkeel.v1.PlaceUnitResponse
+	(*BalanceUnitsRequest)(nil),       // 29: evenkeel.v1.BalanceUnitsRequest
+	(*BalanceUnitsResponse)(nil),      // 30: evenkeel.v1.BalanceUnitsResponse
+	(*SetKeepersRequest)(nil),         // 31: evenkeel.v1.SetKeepersRequest
+	(*SetKeepersResponse)(nil),        // 32: evenkeel.v1.SetKeepersResponse
+	(*SurviveRequest)(nil),            // 33: evenkeel.v1.SurviveRequest
+	(*SurviveResponse)(nil),           // 34: evenkeel.v1.SurviveResponse
+	(*RelayEventsRequest)(nil),        // 35: evenkeel.v1.RelayEventsRequest
+	(*RelayEventsResponse)(nil),       // 36: evenkeel.v1.RelayEventsResponse
+	(*ProbeArbiterRequest)(nil),       // 37: evenkeel.v1.ProbeArbiterRequest
+	(*ProbeArbiterResponse)(nil),      // 38: evenkeel.v1.ProbeArbiterResponse
+	(*ArbiterStatus)(nil),             // 39: evenkeel.v1.ArbiterStatus
+	(*LayoutPlan)(nil),                // 40: evenkeel.v1.LayoutPlan
+	(*UnitMove)(nil),                  // 41: evenkeel.v1.UnitMove
+	(*AccessStatus)(nil),              // 42: evenkeel.v1.AccessStatus
+	(*Tls)(nil),                       // 43: evenkeel.v1.Tls
+	(*Validity)(nil),                  // 44: evenkeel.v1.Validity
+	(*Program)(nil),                   // 45: evenkeel.v1.Program
+	(*AuditTrouble)(nil),              // 46: evenkeel.v1.AuditTrouble
+	(*RefusedPeer)(nil),               // 47: evenkeel.v1.RefusedPeer
+	(*Recovery)(nil),                  // 48: evenkeel.v1.Recovery
+	(*Zone)(nil),                      // 49: evenkeel.v1.Zone
+	(*Server)(nil),                    // 50: evenkeel.v1.Server
+	(*LedgerInfo)(nil),                // 51: evenkeel.v1.LedgerInfo
+	(*CreateLedgerRequest)(nil),       // 52: evenkeel.v1.CreateLedgerRequest
+	(*CreateLedgerResponse)(nil),      // 53: evenkeel.v1.CreateLedgerResponse
+	(*ListLedgersRequest)(nil),        // 54: evenkeel.v1.ListLedgersRequest
+	(*ListLedgersResponse)(nil),       // 55: evenkeel.v1.ListLedgersResponse
+	(*AddServerRequest)(nil),          // 56: evenkeel.v1.AddServerRequest
+	(*AddServerResponse)(nil),         // 57: evenkeel.v1.AddServerResponse
+	(*RemoveServersRequest)(nil),      // 58: evenkeel.v1.RemoveServersRequest
+	(*RemoveServersResponse)(nil),     // 59: evenkeel.v1.RemoveServersResponse
+	(*DrainZoneRequest)(nil),          // 60: evenkeel.v1.DrainZoneRequest
+	(*DrainZoneResponse)(nil),         // 61: evenkeel.v1.DrainZoneResponse
+	(*RestoreZoneRequest)(nil),        // 62: evenkeel.v1.RestoreZoneRequest
+	(*RestoreZoneResponse)(nil),       // 63: evenkeel.v1.RestoreZoneResponse
+	(*ListOpenCrossingsRequest)(nil),  // 64: evenkeel.v1.ListOpenCrossingsRequest
+	(*ListOpenCrossingsResponse)(nil), // 65: evenkeel.v1.ListOpenCrossingsResponse
+	(*OpenCrossing)(nil),              // 66: evenkeel.v1.OpenCrossing
+	(*GetTrialBalanceRequest)(nil),    // 67: evenkeel.v1.GetTrialBalanceRequest
+	(*GetTrialBalanceResponse)(nil),   // 68: evenkeel.v1.GetTrialBalanceResponse
+	(*UnitCut)(nil),                   // 69: evenkeel.v1.UnitCut
+	(*LedgerBalance)(nil),             // 70: evenkeel.v1.LedgerBalance
+	(*CodeBalance)(nil),               // 71: evenkeel.v1.CodeBalance
+	(*ClearingPair)(nil),              // 72: evenkeel.v1.ClearingPair
+	(*Unit)(nil),                      // 73: evenkeel.v1.Unit
+	(*SnapshotProgress)(nil),          // 74: evenkeel.v1.SnapshotProgress
+	(*SlotRange)(nil),                 // 75: evenkeel.v1.SlotRange
 }
 var file_evenkeel_v1_cluster_proto_depIdxs = []int32{
-	47, // 0: evenkeel.v1.GetTopologyResponse.zones:type_name -> evenkeel.v1.Zone
-	48, // 1: evenkeel.v1.GetTopologyResponse.servers:type_name -> evenkeel.v1.Server
-	49, // 2: evenkeel.v1.GetTopologyResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
-	71, // 3: evenkeel.v1.GetTopologyResponse.units:type_name -> evenkeel.v1.Unit
-	45, // 4: evenkeel.v1.GetTopologyResponse.refused_peers:type_name -> evenkeel.v1.RefusedPeer
-	46, // 5: evenkeel.v1.GetTopologyResponse.recoveries:type_name -> evenkeel.v1.Recovery
-	44, // 6: evenkeel.v1.GetTopologyResponse.audit_troubles:type_name -> evenkeel.v1.AuditTrouble
-	43, // 7: evenkeel.v1.GetTopologyResponse.program:type_name -> evenkeel.v1.Program
-	41, // 8: evenkeel.v1.GetTopologyResponse.tls:type_name -> evenkeel.v1.Tls
-	40, // 9: evenkeel.v1.GetTopologyResponse.access:type_name -> evenkeel.v1.AccessStatus
+	49, // 0: evenkeel.v1.GetTopologyResponse.zones:type_name -> evenkeel.v1.Zone
+	50, // 1: evenkeel.v1.GetTopologyResponse.servers:type_name -> evenkeel.v1.Server
+	51, // 2: evenkeel.v1.GetTopologyResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
+	73, // 3: evenkeel.v1.GetTopologyResponse.units:type_name -> evenkeel.v1.Unit
+	47, // 4: evenkeel.v1.GetTopologyResponse.refused_peers:type_name -> evenkeel.v1.RefusedPeer
+	48, // 5: evenkeel.v1.GetTopologyResponse.recoveries:type_name -> evenkeel.v1.Recovery
+	46, // 6: evenkeel.v1.GetTopologyResponse.audit_troubles:type_name -> evenkeel.v1.AuditTrouble
+	45, // 7: evenkeel.v1.GetTopologyResponse.program:type_name -> evenkeel.v1.Program
+	43, // 8: evenkeel.v1.GetTopologyResponse.tls:type_name -> evenkeel.v1.Tls
+	42, // 9: evenkeel.v1.GetTopologyResponse.access:type_name -> evenkeel.v1.AccessStatus
 	0,  // 10: evenkeel.v1.GetTopologyResponse.survives:type_name -> evenkeel.v1.Survives
-	37, // 11: evenkeel.v1.GetTopologyResponse.arbiter:type_name -> evenkeel.v1.ArbiterStatus
-	15, // 12: evenkeel.v1.GetTopologyResponse.usage:type_name -> evenkeel.v1.Usage
-	14, // 13: evenkeel.v1.GetTopologyResponse.console:type_name -> evenkeel.v1.ConsoleInfo
-	13, // 14: evenkeel.v1.GetTopologyResponse.roster:type_name -> evenkeel.v1.Roster
-	11, // 15: evenkeel.v1.GetTopologyResponse.promotion:type_name -> evenkeel.v1.Promotion
-	10, // 16: evenkeel.v1.GetTopologyResponse.forecast:type_name -> evenkeel.v1.Forecast
-	9,  // 17: evenkeel.v1.GetTopologyResponse.archive:type_name -> evenkeel.v1.ArchiveStatus
-	12, // 18: evenkeel.v1.Promotion.formers:type_name -> evenkeel.v1.FormerCluster
-	38, // 19: evenkeel.v1.MoveUnitResponse.plan:type_name -> evenkeel.v1.LayoutPlan
-	38, // 20: evenkeel.v1.PlaceUnitResponse.plan:type_name -> evenkeel.v1.LayoutPlan
-	38, // 21: evenkeel.v1.BalanceUnitsResponse.plan:type_name -> evenkeel.v1.LayoutPlan
-	0,  // 22: evenkeel.v1.SurviveRequest.survives:type_name -> evenkeel.v1.Survives
-	39, // 23: evenkeel.v1.LayoutPlan.moves:type_name -> evenkeel.v1.UnitMove
-	42, // 24: evenkeel.v1.Tls.chain:type_name -> evenkeel.v1.Validity
-	49, // 25: evenkeel.v1.CreateLedgerResponse.ledger:type_name -> evenkeel.v1.LedgerInfo
-	49, // 26: evenkeel.v1.ListLedgersResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
-	48, // 27: evenkeel.v1.AddServerRequest.server:type_name -> evenkeel.v1.Server
-	64, // 28: evenkeel.v1.ListOpenCrossingsResponse.crossings:type_name -> evenkeel.v1.OpenCrossing
-	1,  // 29: evenkeel.v1.OpenCrossing.step:type_name -> evenkeel.v1.CrossingStep
-	68, // 30: evenkeel.v1.GetTrialBalanceResponse.ledgers:type_name -> evenkeel.v1.LedgerBalance
-	67, // 31: evenkeel.v1.GetTrialBalanceResponse.cuts:type_name -> evenkeel.v1.UnitCut
-	69, // 32: evenkeel.v1.LedgerBalance.codes:type_name -> evenkeel.v1.CodeBalance
-	70, // 33: evenkeel.v1.LedgerBalance.pairs:type_name -> evenkeel.v1.ClearingPair
-	69, // 34: evenkeel.v1.LedgerBalance.settled:type_name -> evenkeel.v1.CodeBalance
-	73, // 35: evenkeel.v1.Unit.slots:type_name -> evenkeel.v1.SlotRange
-	2,  // 36: evenkeel.v1.Unit.role:type_name -> evenkeel.v1.Role
-	16, // 37: evenkeel.v1.Unit.placement:type_name -> evenkeel.v1.Placement
-	0,  // 38: evenkeel.v1.Unit.survives:type_name -> evenkeel.v1.Survives
-	72, // 39: evenkeel.v1.Unit.snapshot:type_name -> evenkeel.v1.SnapshotProgress
-	7,  // 40: evenkeel.v1.Cluster.GetTopology:input_type -> evenkeel.v1.GetTopologyRequest
-	50, // 41: evenkeel.v1.Cluster.CreateLedger:input_type -> evenkeel.v1.CreateLedgerRequest
-	52, // 42: evenkeel.v1.Cluster.ListLedgers:input_type -> evenkeel.v1.ListLedgersRequest
-	54, // 43: evenkeel.v1.Cluster.AddServer:input_type -> evenkeel.v1.AddServerRequest
-	56, // 44: evenkeel.v1.Cluster.RemoveServers:input_type -> evenkeel.v1.RemoveServersRequest
-	58, // 45: evenkeel.v1.Cluster.DrainZone:input_type -> evenkeel.v1.DrainZoneRequest
-	60, // 46: evenkeel.v1.Cluster.RestoreZone:input_type -> evenkeel.v1.RestoreZoneRequest
-	17, // 47: evenkeel.v1.Cluster.AddZone:input_type -> evenkeel.v1.AddZoneRequest
-	19, // 48: evenkeel.v1.Cluster.SetZone:input_type -> evenkeel.v1.SetZoneRequest
-	21, // 49: evenkeel.v1.Cluster.RemoveZone:input_type -> evenkeel.v1.RemoveZoneRequest
-	23, // 50: evenkeel.v1.Cluster.MoveUnit:input_type -> evenkeel.v1.MoveUnitRequest
-	25, // 51: evenkeel.v1.Cluster.PlaceUnit:input_type -> evenkeel.v1.PlaceUnitRequest
-	27, // 52: evenkeel.v1.Cluster.BalanceUnits:input_type -> evenkeel.v1.BalanceUnitsRequest
-	29, // 53: evenkeel.v1.Cluster.SetKeepers:input_type -> evenkeel.v1.SetKeepersRequest
-	31, // 54: evenkeel.v1.Cluster.Survive:input_type -> evenkeel.v1.SurviveRequest
-	35, // 55: evenkeel.v1.Cluster.ProbeArbiter:input_type -> evenkeel.v1.ProbeArbiterRequest
-	33, // 56: evenkeel.v1.Cluster.RelayEvents:input_type -> evenkeel.v1.RelayEventsRequest
-	62, // 57: evenkeel.v1.Cluster.ListOpenCrossings:input_type -> evenkeel.v1.ListOpenCrossingsRequest
-	65, // 58: evenkeel.v1.Cluster.GetTrialBalance:input_type -> evenkeel.v1.GetTrialBalanceRequest
-	3,  // 59: evenkeel.v1.Cluster.Archive:input_type -> evenkeel.v1.ArchiveRequest
-	5,  // 60: evenkeel.v1.Cluster.ReportFeed:input_type -> evenkeel.v1.ReportFeedRequest
-	8,  // 61: evenkeel.v1.Cluster.GetTopology:output_type -> evenkeel.v1.GetTopologyResponse
-	51, // 62: evenkeel.v1.Cluster.CreateLedger:output_type -> evenkeel.v1.CreateLedgerResponse
-	53, // 63: evenkeel.v1.Cluster.ListLedgers:output_type -> evenkeel.v1.ListLedgersResponse
-	55, // 64: evenkeel.v1.Cluster.AddServer:output_type -> evenkeel.v1.AddServerResponse
-	57, // 65: evenkeel.v1.Cluster.RemoveServers:output_type -> evenkeel.v1.RemoveServersResponse
-	59, // 66: evenkeel.v1.Cluster.DrainZone:output_type -> evenkeel.v1.DrainZoneResponse
-	61, // 67: evenkeel.v1.Cluster.RestoreZone:output_type -> evenkeel.v1.RestoreZoneResponse
-	18, // 68: evenkeel.v1.Cluster.AddZone:output_type -> evenkeel.v1.AddZoneResponse
-	20, // 69: evenkeel.v1.Cluster.SetZone:output_type -> evenkeel.v1.SetZoneResponse
-	22, // 70: evenkeel.v1.Cluster.RemoveZone:output_type -> evenkeel.v1.RemoveZoneResponse
-	24, // 71: evenkeel.v1.Cluster.MoveUnit:output_type -> evenkeel.v1.MoveUnitResponse
-	26, // 72: evenkeel.v1.Cluster.PlaceUnit:output_type -> evenkeel.v1.PlaceUnitResponse
-	28, // 73: evenkeel.v1.Cluster.BalanceUnits:output_type -> evenkeel.v1.BalanceUnitsResponse
-	30, // 74: evenkeel.v1.Cluster.SetKeepers:output_type -> evenkeel.v1.SetKeepersResponse
-	32, // 75: evenkeel.v1.Cluster.Survive:output_type -> evenkeel.v1.SurviveResponse
-	36, // 76: evenkeel.v1.Cluster.ProbeArbiter:output_type -> evenkeel.v1.ProbeArbiterResponse
-	34, // 77: evenkeel.v1.Cluster.RelayEvents:output_type -> evenkeel.v1.RelayEventsResponse
-	63, // 78: evenkeel.v1.Cluster.ListOpenCrossings:output_type -> evenkeel.v1.ListOpenCrossingsResponse
-	66, // 79: evenkeel.v1.Cluster.GetTrialBalance:output_type -> evenkeel.v1.GetTrialBalanceResponse
-	4,  // 80: evenkeel.v1.Cluster.Archive:output_type -> evenkeel.v1.ArchiveResponse
-	6,  // 81: evenkeel.v1.Cluster.ReportFeed:output_type -> evenkeel.v1.ReportFeedResponse
-	61, // [61:82] is the sub-list for method output_type
-	40, // [40:61] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	39, // 11: evenkeel.v1.GetTopologyResponse.arbiter:type_name -> evenkeel.v1.ArbiterStatus
+	17, // 12: evenkeel.v1.GetTopologyResponse.usage:type_name -> evenkeel.v1.Usage
+	16, // 13: evenkeel.v1.GetTopologyResponse.console:type_name -> evenkeel.v1.ConsoleInfo
+	15, // 14: evenkeel.v1.GetTopologyResponse.roster:type_name -> evenkeel.v1.Roster
+	13, // 15: evenkeel.v1.GetTopologyResponse.promotion:type_name -> evenkeel.v1.Promotion
+	12, // 16: evenkeel.v1.GetTopologyResponse.forecast:type_name -> evenkeel.v1.Forecast
+	11, // 17: evenkeel.v1.GetTopologyResponse.archive:type_name -> evenkeel.v1.ArchiveStatus
+	9,  // 18: evenkeel.v1.GetTopologyResponse.timing:type_name -> evenkeel.v1.Timing
+	10, // 19: evenkeel.v1.Timing.round_trips:type_name -> evenkeel.v1.RoundTrip
+	14, // 20: evenkeel.v1.Promotion.formers:type_name -> evenkeel.v1.FormerCluster
+	40, // 21: evenkeel.v1.MoveUnitResponse.plan:type_name -> evenkeel.v1.LayoutPlan
+	40, // 22: evenkeel.v1.PlaceUnitResponse.plan:type_name -> evenkeel.v1.LayoutPlan
+	40, // 23: evenkeel.v1.BalanceUnitsResponse.plan:type_name -> evenkeel.v1.LayoutPlan
+	0,  // 24: evenkeel.v1.SurviveRequest.survives:type_name -> evenkeel.v1.Survives
+	41, // 25: evenkeel.v1.LayoutPlan.moves:type_name -> evenkeel.v1.UnitMove
+	44, // 26: evenkeel.v1.Tls.chain:type_name -> evenkeel.v1.Validity
+	51, // 27: evenkeel.v1.CreateLedgerResponse.ledger:type_name -> evenkeel.v1.LedgerInfo
+	51, // 28: evenkeel.v1.ListLedgersResponse.ledgers:type_name -> evenkeel.v1.LedgerInfo
+	50, // 29: evenkeel.v1.AddServerRequest.server:type_name -> evenkeel.v1.Server
+	66, // 30: evenkeel.v1.ListOpenCrossingsResponse.crossings:type_name -> evenkeel.v1.OpenCrossing
+	1,  // 31: evenkeel.v1.OpenCrossing.step:type_name -> evenkeel.v1.CrossingStep
+	70, // 32: evenkeel.v1.GetTrialBalanceResponse.ledgers:type_name -> evenkeel.v1.LedgerBalance
+	69, // 33: evenkeel.v1.GetTrialBalanceResponse.cuts:type_name -> evenkeel.v1.UnitCut
+	71, // 34: evenkeel.v1.LedgerBalance.codes:type_name -> evenkeel.v1.CodeBalance
+	72, // 35: evenkeel.v1.LedgerBalance.pairs:type_name -> evenkeel.v1.ClearingPair
+	71, // 36: evenkeel.v1.LedgerBalance.settled:type_name -> evenkeel.v1.CodeBalance
+	75, // 37: evenkeel.v1.Unit.slots:type_name -> evenkeel.v1.SlotRange
+	2,  // 38: evenkeel.v1.Unit.role:type_name -> evenkeel.v1.Role
+	18, // 39: evenkeel.v1.Unit.placement:type_name -> evenkeel.v1.Placement
+	0,  // 40: evenkeel.v1.Unit.survives:type_name -> evenkeel.v1.Survives
+	74, // 41: evenkeel.v1.Unit.snapshot:type_name -> evenkeel.v1.SnapshotProgress
+	7,  // 42: evenkeel.v1.Cluster.GetTopology:input_type -> evenkeel.v1.GetTopologyRequest
+	52, // 43: evenkeel.v1.Cluster.CreateLedger:input_type -> evenkeel.v1.CreateLedgerRequest
+	54, // 44: evenkeel.v1.Cluster.ListLedgers:input_type -> evenkeel.v1.ListLedgersRequest
+	56, // 45: evenkeel.v1.Cluster.AddServer:input_type -> evenkeel.v1.AddServerRequest
+	58, // 46: evenkeel.v1.Cluster.RemoveServers:input_type -> evenkeel.v1.RemoveServersRequest
+	60, // 47: evenkeel.v1.Cluster.DrainZone:input_type -> evenkeel.v1.DrainZoneRequest
+	62, // 48: evenkeel.v1.Cluster.RestoreZone:input_type -> evenkeel.v1.RestoreZoneRequest
+	19, // 49: evenkeel.v1.Cluster.AddZone:input_type -> evenkeel.v1.AddZoneRequest
+	21, // 50: evenkeel.v1.Cluster.SetZone:input_type -> evenkeel.v1.SetZoneRequest
+	23, // 51: evenkeel.v1.Cluster.RemoveZone:input_type -> evenkeel.v1.RemoveZoneRequest
+	25, // 52: evenkeel.v1.Cluster.MoveUnit:input_type -> evenkeel.v1.MoveUnitRequest
+	27, // 53: evenkeel.v1.Cluster.PlaceUnit:input_type -> evenkeel.v1.PlaceUnitRequest
+	29, // 54: evenkeel.v1.Cluster.BalanceUnits:input_type -> evenkeel.v1.BalanceUnitsRequest
+	31, // 55: evenkeel.v1.Cluster.SetKeepers:input_type -> evenkeel.v1.SetKeepersRequest
+	33, // 56: evenkeel.v1.Cluster.Survive:input_type -> evenkeel.v1.SurviveRequest
+	37, // 57: evenkeel.v1.Cluster.ProbeArbiter:input_type -> evenkeel.v1.ProbeArbiterRequest
+	35, // 58: evenkeel.v1.Cluster.RelayEvents:input_type -> evenkeel.v1.RelayEventsRequest
+	64, // 59: evenkeel.v1.Cluster.ListOpenCrossings:input_type -> evenkeel.v1.ListOpenCrossingsRequest
+	67, // 60: evenkeel.v1.Cluster.GetTrialBalance:input_type -> evenkeel.v1.GetTrialBalanceRequest
+	3,  // 61: evenkeel.v1.Cluster.Archive:input_type -> evenkeel.v1.ArchiveRequest
+	5,  // 62: evenkeel.v1.Cluster.ReportFeed:input_type -> evenkeel.v1.ReportFeedRequest
+	8,  // 63: evenkeel.v1.Cluster.GetTopology:output_type -> evenkeel.v1.GetTopologyResponse
+	53, // 64: evenkeel.v1.Cluster.CreateLedger:output_type -> evenkeel.v1.CreateLedgerResponse
+	55, // 65: evenkeel.v1.Cluster.ListLedgers:output_type -> evenkeel.v1.ListLedgersResponse
+	57, // 66: evenkeel.v1.Cluster.AddServer:output_type -> evenkeel.v1.AddServerResponse
+	59, // 67: evenkeel.v1.Cluster.RemoveServers:output_type -> evenkeel.v1.RemoveServersResponse
+	61, // 68: evenkeel.v1.Cluster.DrainZone:output_type -> evenkeel.v1.DrainZoneResponse
+	63, // 69: evenkeel.v1.Cluster.RestoreZone:output_type -> evenkeel.v1.RestoreZoneResponse
+	20, // 70: evenkeel.v1.Cluster.AddZone:output_type -> evenkeel.v1.AddZoneResponse
+	22, // 71: evenkeel.v1.Cluster.SetZone:output_type -> evenkeel.v1.SetZoneResponse
+	24, // 72: evenkeel.v1.Cluster.RemoveZone:output_type -> evenkeel.v1.RemoveZoneResponse
+	26, // 73: evenkeel.v1.Cluster.MoveUnit:output_type -> evenkeel.v1.MoveUnitResponse
+	28, // 74: evenkeel.v1.Cluster.PlaceUnit:output_type -> evenkeel.v1.PlaceUnitResponse
+	30, // 75: evenkeel.v1.Cluster.BalanceUnits:output_type -> evenkeel.v1.BalanceUnitsResponse
+	32, // 76: evenkeel.v1.Cluster.SetKeepers:output_type -> evenkeel.v1.SetKeepersResponse
+	34, // 77: evenkeel.v1.Cluster.Survive:output_type -> evenkeel.v1.SurviveResponse
+	38, // 78: evenkeel.v1.Cluster.ProbeArbiter:output_type -> evenkeel.v1.ProbeArbiterResponse
+	36, // 79: evenkeel.v1.Cluster.RelayEvents:output_type -> evenkeel.v1.RelayEventsResponse
+	65, // 80: evenkeel.v1.Cluster.ListOpenCrossings:output_type -> evenkeel.v1.ListOpenCrossingsResponse
+	68, // 81: evenkeel.v1.Cluster.GetTrialBalance:output_type -> evenkeel.v1.GetTrialBalanceResponse
+	4,  // 82: evenkeel.v1.Cluster.Archive:output_type -> evenkeel.v1.ArchiveResponse
+	6,  // 83: evenkeel.v1.Cluster.ReportFeed:output_type -> evenkeel.v1.ReportFeedResponse
+	63, // [63:84] is the sub-list for method output_type
+	42, // [42:63] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_evenkeel_v1_cluster_proto_init() }
@@ -5526,7 +5727,7 @@ func file_evenkeel_v1_cluster_proto_init() {
 	if File_evenkeel_v1_cluster_proto != nil {
 		return
 	}
-	file_evenkeel_v1_cluster_proto_msgTypes[16].OneofWrappers = []any{
+	file_evenkeel_v1_cluster_proto_msgTypes[18].OneofWrappers = []any{
 		(*SetZoneRequest_City)(nil),
 		(*SetZoneRequest_LeaderWeight)(nil),
 	}
@@ -5536,7 +5737,7 @@ func file_evenkeel_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_evenkeel_v1_cluster_proto_rawDesc), len(file_evenkeel_v1_cluster_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   71,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
