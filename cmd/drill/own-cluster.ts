@@ -24,18 +24,18 @@ export interface OwnCluster extends Stage {
 export function addClusterFlags(command: Command): Command {
   const config = new Option(
     '--config <file>',
-    "drill a copy of the cluster of this server's configuration",
+    "take the layout and the timeouts from this server's configuration",
   );
   command
     .addOption(config.conflicts(['running', 'servers']))
     .option(
       '--running',
-      'drill a copy of the running cluster, which is only asked for its layout; --servers implies it',
+      'take them from the running cluster, which is not changed; --servers implies it',
     )
     .option(
       '--round-trip <a:b=time>',
       'the round trip between two of your zones or cities, such as paris:milan=18ms; repeatable',
-      (text: string, others: string[] = []) => [...others, text],
+      (text: string, others: string[] | undefined) => [...(others ?? []), text],
     );
   return withServers(command);
 }

@@ -15,7 +15,7 @@ export const TRIALS: Readonly<Record<string, HelpText>> = {
   ],
   'drill run': [
     'run one drill in the simulator',
-    'Run a drill or a plan file in the simulator, on a built-in topology or on a copy of your cluster. The same seed gives the same run. Exits with 0 only if all checks pass.',
+    "Run a drill or a plan file in the simulator, on a built-in topology or on your cluster's layout. The same seed gives the same run. Exits with 0 only if all checks pass.",
     'drill run zone-loss-and-return --seed 7 --report drill.html',
     'drill run zone-loss --config config.json --round-trip paris:milan=18ms',
     'drill run zone-loss --running --plan ours.json',
@@ -28,7 +28,7 @@ export const TRIALS: Readonly<Record<string, HelpText>> = {
   ],
   'drill all': [
     'run every drill once',
-    'Run every drill once in the simulator. On a copy of your cluster, those that do not apply are skipped with the reason. Exits with 0 only if all checks pass.',
+    "Run every drill once in the simulator. On your cluster's layout, those that do not apply are skipped with the reason. Exits with 0 only if all checks pass.",
     'drill all --jobs 4',
     'drill all --config config.json --duration 15s --rate 800',
   ],

@@ -125,7 +125,11 @@ export function clusterProblems(
   const ids = servers.map(({ id }) => id);
   const { keepers = [], placements = [] } = layout ?? {};
   const problems: string[] = [];
-  const check = <T>(place: string, values: readonly T[], known: readonly T[]): void => {
+  const check = <T extends string | number>(
+    place: string,
+    values: readonly T[],
+    known: readonly T[],
+  ): void => {
     for (const [i, value] of values.entries()) {
       if (!known.includes(value))
         problems.push(`${place}: no ${JSON.stringify(value)}; there are ${known.join(', ')}`);

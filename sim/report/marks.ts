@@ -44,6 +44,7 @@ export interface RunMarks {
  */
 const SLOW_TIMES = 2;
 const SLOW_SHARE = 0.01;
+const NOT_UNDER_LOAD = 'not while the load lasted';
 const NEVER_CALM = 'not while the fault lasted, which was to the end';
 
 export function marksOf({ record, outages }: Seen): RunMarks {
@@ -58,24 +59,26 @@ export function marksOf({ record, outages }: Seen): RunMarks {
         : at(Math.max(...interruptions.map(({ toMs }) => toMs)), 'a unit did not recover');
     // Clients may wait for long before they see an error.
     const untilNext = { ...incident, spanEndsMs: incidents[i + 1]?.atMs ?? record.endedMs };
-    // The slow answers then come after the load, where no second is looked at.
-    const isDownAtEnd = incident.lasted && (back.atMs ?? 0) >= record.loadEndedMs;
+    // Errors and slow answers may come after the load, where no second is looked at.
+    const erred = firstError(record.requests, untilNext);
+    const unlessLate = ({ atMs }: Mark, why: string): string =>
+      (atMs ?? 0) < record.loadEndedMs ? why : NOT_UNDER_LOAD;
     const marks: Marks = {
       T0: at(incident.atMs),
-      T1: firstError(record.requests, untilNext),
+      T1: erred,
       T2: detected(record, leaders, incident),
       T3: newLeaders(leaders, incident, record.endedMs),
       T4: back,
-      T5: normalAgain(normal.errors, untilNext, back, 'the error rate did not rise'),
+      T5: normalAgain(
+        normal.errors,
+        untilNext,
+        back,
+        unlessLate(erred, 'the error rate did not rise'),
+      ),
       T6:
         normal.latency === null
           ? not('there was no load before the fault to compare with')
-          : normalAgain(
-              normal.latency,
-              incident,
-              back,
-              isDownAtEnd ? NEVER_CALM : 'latency did not rise',
-            ),
+          : normalAgain(normal.latency, incident, back, unlessLate(back, 'latency did not rise')),
       T7: incident.endedMs === null ? not('the fault lasted to the end') : at(incident.endedMs),
       T8: failedBack(leaders, incident, record.endedMs),
     };
@@ -142,7 +145,7 @@ function normalAgain(calm: Calm, incident: Incident, back: Mark, elseWhy: string
   if (disturbedMs === null) return not(elseWhy);
   const calmMs = calm.calmMs(Math.max(disturbedMs, backMs));
   if (calmMs !== null) return at(calmMs);
-  return not(lasted ? NEVER_CALM : 'not while the load lasted', !lasted);
+  return not(lasted ? NEVER_CALM : NOT_UNDER_LOAD, !lasted);
 }
 
 /** All units that were hit are led from the zones that led them at the start. */
@@ -186,7 +189,8 @@ function overAll(all: readonly Marks[]): Marks {
   const pick = (id: MarkId): Mark => {
     const marks = all.map((of) => of[id]);
     const missing = marks.find(
-      (mark) => mark.atMs === null && (mark.missing || mark.why === NEVER_CALM),
+      (mark) =>
+        mark.atMs === null && (mark.missing || [NEVER_CALM, NOT_UNDER_LOAD].includes(mark.why)),
     );
     if (missing !== undefined) return missing;
     const times = marks.flatMap(({ atMs }) => (atMs === null ? [] : [atMs]));

@@ -195,6 +195,16 @@ describe('gaps and recovery', () => {
     },
   );
 
+  it('blames the unit for the wait at a paused server only while that one leads it', () => {
+    const faults = [{ ...fault(1_000, 3_000, [1]), text: 'pause at server 1' }];
+    const rows = [
+      { due: 2_000, done: 3_005 },
+      { unit: 2, due: 2_100, done: 2_105 },
+    ];
+    expect(measure(rows, { ...LOSS, faults }).rtoMs).toBe(400);
+    expect(measure(rows, { faults }).rtoMs).toBe(1_005);
+  });
+
   it('does not join single slow requests to one outage', () => {
     expect(measure(steady(1, 1_500, 4_000, 400, 150), LOSS).rtoMs).toBe(400);
   });
@@ -205,7 +215,8 @@ describe('gaps and recovery', () => {
   });
 
   it('counts the recovery of a unit whose leader lost its followers', () => {
-    expect(measure(STOPPED, { ...LOSS, faults: [fault(1_000, null, [])] }).rtoMs).toBe(450);
+    const leaders = LOSS.leaders.toSpliced(2, 0, { atMs: 1_200, unit: 1, server: 0, term: 1 });
+    expect(measure(STOPPED, { leaders, faults: [fault(1_000, null, [])] }).rtoMs).toBe(450);
   });
 
   it('puts nothing down to a fault that met no leader', () => {

@@ -42,7 +42,7 @@ export function outagesOf(
   incidents: readonly Incident[] = incidentsOf(record),
 ): UnitOutages[] {
   const leaders = new Leaders(record);
-  const askedMs = askedTimes(record.requests);
+  const askedMs = askedTimes(record, leaders);
   return byUnit.slice(1).map((rows, i) => {
     const unit = i + 1;
     const changesMs = leaders.of(unit).map(({ atMs }) => atMs);
@@ -62,7 +62,8 @@ export function outagesOf(
       const election = electionOf(incident, leaders.of(unit), ends.successes);
       for (const gap of election) longest = longer(longest, gap);
       // A leader that no fault has met may still lose its majority.
-      if (election.length === 0 && !incident.unitsHit.includes(unit)) return null;
+      const isHandover = election.every((gap) => lengthMs(gap) <= WINDOW_MS);
+      if (isHandover && !incident.unitsHit.includes(unit)) return null;
       return interruption(
         incident,
         [...election, ...kept].sort((a, b) => a.fromMs - b.fromMs),
@@ -77,11 +78,22 @@ export function outagesOf(
  * A request waits for its unit from its due time, unless its client was still leaving a silent server
  * while later requests were served. Under a light load that wait would pass for the unit's.
  */
-function askedTimes(log: RequestLog): Float64Array {
+function askedTimes({ requests: log, faults }: RunRecord, leaders: Leaders): Float64Array {
+  // A paused gateway may resume before its client has left it. The text begins with the kind.
+  const pauses = faults.filter(({ text }) => text.startsWith('pause'));
+  const resumedMs = (row: number): number => {
+    const [unit, dueMs] = [log.unit[row]!, log.dueMs[row]!];
+    const pause = pauses.find(({ atMs, endedMs }) => atMs < dueMs && dueMs < (endedMs ?? 0));
+    if (pause === undefined || pause.endedMs! > log.answeredMs[row]!) return 0;
+    const leads =
+      pause.unitsHit.includes(unit) && leaders.at(unit, dueMs) === leaders.at(unit, pause.atMs);
+    return leads ? 0 : pause.endedMs!;
+  };
   const askedMs = log.dueMs.slice();
   let overtakenMs = Number.POSITIVE_INFINITY;
   for (let row = log.count - 1; row >= 0; row--) {
-    const sentMs = log.retries[row]! > 0 ? log.sentAgainMs[row]! : log.sentMs[row]!;
+    const sentMs =
+      log.retries[row]! > 0 ? log.sentAgainMs[row]! : Math.max(log.sentMs[row]!, resumedMs(row));
     const isDetour = overtakenMs < sentMs && sentMs - log.dueMs[row]! <= DETOUR_MS_MAX;
     if (isDetour && sentMs < log.answeredMs[row]!) askedMs[row] = sentMs;
     overtakenMs = Math.min(overtakenMs, servedMs(log, row));
