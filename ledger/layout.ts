@@ -165,6 +165,8 @@ export const RuleVersion = {
   reservedLedgers: 26,
   /** Leaders report the results of a bundle as they come. No rule of the ledger changes. */
   partialResults: 26,
+  /** Servers tell when their reserve of memory is spent. No rule of the ledger changes. */
+  memoryReserve: 26,
   /** This release can apply no newer rules. */
   last: 26,
 } as const;

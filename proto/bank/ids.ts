@@ -51,6 +51,8 @@ const RESERVED_ENDS: ReadonlySet<number> = new Set([
   IdEnd.retained,
 ]);
 
+const LATER_ENDS: ReadonlySet<number> = new Set(Object.values(LaterBorrowerCode));
+
 /** An account's id is `party << 64 | ledger << 32 | MARK << 16 | code`. */
 function lowHalf(ledger: number, code: number): bigint {
   return (BigInt(ledger) << 32n) | BigInt(lowestWord(MARK, code));
@@ -118,6 +120,11 @@ export function isReservedId(id: bigint): boolean {
 /** Tells the same by an id's lowest 32 bits. */
 export function isReservedWord(word: number): boolean {
   return isMarked(word) && RESERVED_ENDS.has(word & 0xffff);
+}
+
+/** Tells by an id's lowest 32 bits whether a running loan gets this account when it first needs it. */
+export function isLaterWord(word: number): boolean {
+  return isMarked(word) && LATER_ENDS.has(word & 0xffff);
 }
 
 /** The ids that the bank derives for transfers begin with the milliseconds of a midnight (bank/basics/derived-id.ts). */

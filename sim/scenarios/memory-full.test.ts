@@ -2,7 +2,9 @@ import { expect, it } from 'vitest';
 import { AccountFlag, ResultWord } from '../../ledger/layout.ts';
 import { spreadId } from '../../ledger/model/fields.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
-import { accountOf, packAccounts } from '../../ledger/testing/records.ts';
+import { type AccountFields, accountOf, packAccounts } from '../../ledger/testing/records.ts';
+import { BorrowerCode, LaterBorrowerCode } from '../../proto/bank/codes.ts';
+import { borrowerAccountId } from '../../proto/bank/ids.ts';
 import { accountsIn, accountsMaxOf } from '../../server/core/server/memory.ts';
 import { LEDGER, statusesOf, ThreeUnits, UNITS } from '../testing/three-units.ts';
 
@@ -50,12 +52,32 @@ it('refuses new accounts once a follower is full, and nothing else', () => {
   // A server that is down needs its memory when it comes back.
   units.world.kill(3);
   pass(units, 2_000);
-  let statuses: number[] = [];
-  units.gateway(1).createAccounts(packAccounts(more), more.length, (_, results) => {
-    statuses = statusesOf(results);
-  });
-  units.until(() => statuses.length > 0);
-  expect(statuses).toEqual(refused);
+  expect(createAtFirst(units, more)).toEqual(refused);
+});
+
+it('keeps a reserve for running loans, which a server that is down does not bound', () => {
+  const units = new ThreeUnits({ serverOf: (id) => (id === 3 ? { accountsMax: 1_000 } : {}) });
+  let party = 0n;
+  const create = (...codes: number[]) => {
+    pass(units, 200);
+    party += 1n;
+    const accounts = codes.map((code) => account(borrowerAccountId(LEDGER, party, code)));
+    return createAtFirst(units, accounts);
+  };
+  const { principal } = BorrowerCode;
+  const later = Object.values(LaterBorrowerCode);
+  units.create(Array.from({ length: 880 }, (_, i) => account(BigInt(i + 1) << 64n)));
+  while (party < 20n && create(principal)[0] === created);
+  expect(create(LaterBorrowerCode.overdue, principal)).toEqual([memory_full, memory_full]);
+
+  const statuses = Array.from({ length: 12 }, () => create(...later)).flat();
+  expect(statuses.indexOf(memory_full)).toBeGreaterThanOrEqual(40);
+  expect(statuses.lastIndexOf(created)).toBeLessThan(50);
+
+  units.world.kill(3);
+  pass(units, 2_000);
+  expect(create(...later)).toEqual(later.map(() => created));
+  expect(create(principal)).toEqual([memory_full]);
 });
 
 it('creates a chain or a spread account whole or not at all, if only some units are full', () => {
@@ -84,6 +106,16 @@ it('creates a chain or a spread account whole or not at all, if only some units 
   pass(units, 200);
   expect(units.world.host(small).server!.unit(full)!.machine.accountCount).toBe(1);
 });
+
+/** Asks server 1, since another may be down. */
+function createAtFirst(units: ThreeUnits, accounts: readonly AccountFields[]): number[] {
+  let statuses: number[] = [];
+  units.gateway(1).createAccounts(packAccounts(accounts), accounts.length, (_, results) => {
+    statuses = statusesOf(results);
+  });
+  units.until(() => statuses.length > 0);
+  return statuses;
+}
 
 function pass(units: ThreeUnits, ms: number): void {
   const untilUs = units.world.scheduler.nowUs + ms * 1_000;

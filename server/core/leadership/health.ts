@@ -69,6 +69,10 @@ export class Health {
     return this.#peers.isMemoryFull(peer);
   }
 
+  isReserveSpent(peer: ServerId): boolean {
+    return this.#peers.isReserveSpent(peer, this.#nowMs());
+  }
+
   /** The newest rules that the peer can apply, as its envelopes tell (PeerViews). */
   ruleVersionOf(peer: ServerId): number {
     return this.#peers.ruleVersionOf(peer, this.#nowMs());

@@ -24,6 +24,7 @@ export interface PeerView {
   ruleVersion: number;
   /** The peer has last said that it has no memory for more accounts. This outlasts its silence. */
   isMemoryFull: boolean;
+  isReserveSpent: boolean;
   /** The round trip is null until the peer has answered. */
   rttMs: number | null;
   /** The peer's wall clock minus ours. */
@@ -51,6 +52,7 @@ export class PeerViews {
     view.stallMs = message.stoodMs;
     view.ruleVersion = message.ruleVersion;
     view.isMemoryFull = message.isMemoryFull ?? view.isMemoryFull;
+    view.isReserveSpent = message.isReserveSpent === true;
     // A peer whose log is corrupt tells no end, and may write all the same.
     if (message.logEnd !== view.logEnd || message.logEnd === 0) this.#grownMs = nowMs;
     view.logEnd = isAnother ? message.logEnd : Math.max(view.logEnd, message.logEnd);
@@ -138,6 +140,11 @@ export class PeerViews {
     return this.#view(peer)?.isMemoryFull ?? false;
   }
 
+  /** A silent peer must not hold up the day's work. It needs more memory to come back anyway. */
+  isReserveSpent(peer: ServerId, nowMs: number): boolean {
+    return this.isInTouch(peer, nowMs) && this.#view(peer)!.isReserveSpent;
+  }
+
   #view(peer: ServerId): PeerView | undefined {
     return this.all.find(({ server }) => server === peer);
   }
@@ -153,6 +160,7 @@ export class PeerViews {
       logEnd: 0,
       ruleVersion: 0,
       isMemoryFull: false,
+      isReserveSpent: false,
       rttMs: null,
       clockOffsetMs: null,
     };

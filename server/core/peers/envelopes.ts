@@ -5,7 +5,15 @@ import { ACK_NUMBERS, BEAT_NUMBERS, type EnvelopeMessage } from './messages.ts';
 /** Every envelope of a turn says the same of its sender. */
 export type EnvelopeHead = Pick<
   EnvelopeMessage,
-  'epoch' | 'sentUs' | 'wallMs' | 'logEnd' | 'isSick' | 'stoodMs' | 'ruleVersion' | 'isMemoryFull'
+  | 'epoch'
+  | 'sentUs'
+  | 'wallMs'
+  | 'logEnd'
+  | 'isSick'
+  | 'stoodMs'
+  | 'ruleVersion'
+  | 'isMemoryFull'
+  | 'isReserveSpent'
 >;
 
 interface Waiting {

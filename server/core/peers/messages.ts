@@ -53,6 +53,8 @@ export interface EnvelopeMessage {
   readonly ruleVersion: number;
   /** True if the sender has no memory for more accounts. Only refused releases leave this out. */
   readonly isMemoryFull?: boolean;
+  /** True if it has none for those of running loans either. This needs RuleVersion.memoryReserve. */
+  readonly isReserveSpent?: boolean;
   /** Each heartbeat is four numbers: unit, term, commit and read context. */
   readonly beats: readonly number[];
   /** Each reply to a heartbeat is three numbers: unit, term and read context. */

@@ -6,8 +6,10 @@ const ACCOUNT_BYTES = 550;
 const SECOND_LOG_BYTES = 209;
 /** Heap and caches take this much under full load. A small server is reckoned with half of its memory. */
 const BASE_BYTES = 1.5 * 2 ** 30;
-/** The rest is for the accounts that are never refused, and for those that are under way. */
+/** The rest is for the reserve, the accounts that are never refused, and those that are under way. */
 const USABLE_SHARE = 0.9;
+/** A full server takes this share of accounts more for running loans, so that the day's work goes on. */
+export const RESERVE_SHARE = 0.05;
 
 /** Gives the number of accounts that fit into so much memory, if no base is computed. */
 export function accountsMaxOf(memoryBytes: number): number {

@@ -32,6 +32,7 @@ function proposedRules(ruleVersion: number, current: number): number[] {
     isRegistered: () => true,
     horizon: () => null,
     isMemoryFull: () => false,
+    isReserveSpent: () => false,
     isFlushing: () => false,
     onWork: () => {},
   };

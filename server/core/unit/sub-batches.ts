@@ -1,5 +1,13 @@
 import { mayAddAccounts } from '../../../ledger/entry.ts';
-import { SUB_BATCH_HEADER_WORDS, SubBatchFlag, SubBatchWord } from '../../../ledger/layout.ts';
+import {
+  AccountWord,
+  RECORD_WORDS,
+  SUB_BATCH_HEADER_WORDS,
+  SubBatchFlag,
+  SubBatchKind,
+  SubBatchWord,
+} from '../../../ledger/layout.ts';
+import { isLaterWord } from '../../../proto/bank/ids.ts';
 
 /** The results are views of `words`. Throws RangeError if a sub-batch doesn't fit. */
 export function splitSubBatches(words: Uint32Array): Uint32Array[] {
@@ -20,4 +28,14 @@ export function refusingAccounts(subBatch: Uint32Array): Uint32Array {
   const word = subBatch[SubBatchWord.kindAndFlags]!;
   if (!mayAddAccounts(word & 0xffff, word >>> 16)) return subBatch;
   return subBatch.with(SubBatchWord.kindAndFlags, word | (SubBatchFlag.memoryFull << 16));
+}
+
+/** True if the sub-batch creates only accounts that running loans need. */
+export function mayUseReserve(subBatch: Uint32Array): boolean {
+  if ((subBatch[SubBatchWord.kindAndFlags]! & 0xffff) !== SubBatchKind.createAccounts) return false;
+  for (let i = 0; i < subBatch[SubBatchWord.count]!; i += 1) {
+    const at = SUB_BATCH_HEADER_WORDS + i * RECORD_WORDS;
+    if (!isLaterWord(subBatch[at + AccountWord.id]!)) return false;
+  }
+  return true;
 }

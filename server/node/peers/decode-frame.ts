@@ -213,7 +213,8 @@ export class FrameDecoder {
       isSick: isSick !== 0,
       stoodMs,
       ruleVersion: f[ENVELOPE_RULES] ?? 0,
-      ...(f[ENVELOPE_MEMORY] && { isMemoryFull: f[ENVELOPE_MEMORY] === Memory.full }),
+      ...(f[ENVELOPE_MEMORY] && { isMemoryFull: f[ENVELOPE_MEMORY] !== Memory.free }),
+      ...(f[ENVELOPE_MEMORY] === Memory.spent && { isReserveSpent: true }),
       beats,
       acks,
     };

@@ -51,4 +51,4 @@ export const ENVELOPE_BEATS = 8;
 export const ENVELOPE_ACKS = 9;
 export const ENVELOPE_RULES = 10;
 export const ENVELOPE_MEMORY = 11;
-export const Memory = { free: 1, full: 2 } as const;
+export const Memory = { free: 1, full: 2, spent: 3 } as const;

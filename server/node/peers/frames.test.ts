@@ -163,11 +163,12 @@ describe('every message', () => {
   }
 
   test.each([
-    [false, 1],
-    [true, 2],
-  ])('tells that memory is full: %s', (isMemoryFull, memory) => {
-    const frame = encodeFrame([{ ...ENVELOPE, isMemoryFull }]);
-    expect(decode(frame)).toEqual([{ ...ENVELOPE, isMemoryFull }]);
+    [{ isMemoryFull: false }, 1],
+    [{ isMemoryFull: true }, 2],
+    [{ isMemoryFull: true, isReserveSpent: true }, 3],
+  ])('tells that memory is full: %j', (told, memory) => {
+    const frame = encodeFrame([{ ...ENVELOPE, ...told }]);
+    expect(decode(frame)).toEqual([{ ...ENVELOPE, ...told }]);
     expect(LaneFrame.decode(frame)).toMatchObject({ messages: [{ envelope: { memory } }] });
   });
 
