@@ -4,7 +4,8 @@ import { TransferStatus } from '../../../ledger/status.ts';
 import { CHAIN_EXISTS } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { GatewayDone } from '../../core/gateway/api.ts';
-import { CHAIN_LOOKUP_MS_MAX, withChainRetries } from './chain-retries.ts';
+import { ArchivedError } from '../../core/reads/archived.ts';
+import { withChainRetries } from './chain-retries.ts';
 
 const { exists, linked_event_failed } = TransferStatus;
 
@@ -19,12 +20,12 @@ function retry() {
     .with(RESULT_WORDS + ResultWord.status, linked_event_failed);
   const cancel = vi.fn();
   const lookUp = vi.fn((_ids: Uint32Array, _count: number, _done: GatewayDone) => ({ cancel }));
-  const statuses: number[] = [];
+  const statuses: unknown[] = [];
   const handle = withChainRetries(
     { lookupAccounts: lookUp, lookupTransfers: lookUp },
     'lookupTransfers',
     { records, count: 2 },
-    (_, words) => statuses.push(words[RESULT_WORDS + ResultWord.status]!),
+    (error, words) => statuses.push(error ?? words[RESULT_WORDS + ResultWord.status]!),
     (done) => {
       done(null, results);
       return { cancel: () => {} };
@@ -33,20 +34,27 @@ function retry() {
   return { handle, statuses, cancel, found: lookUp.mock.calls[0]![2] };
 }
 
-it('lets the first member speak for all when a unit does not answer', () => {
-  const { statuses, cancel } = retry();
-  vi.advanceTimersByTime(CHAIN_LOOKUP_MS_MAX - 1);
+it('waits for a slow unit, and confirms no member that it lacks', () => {
+  const { statuses, found } = retry();
+  vi.runAllTimers();
   expect(statuses).toEqual([]);
-  vi.advanceTimersByTime(1);
-  expect(statuses).toEqual([CHAIN_EXISTS]);
-  expect(cancel).toHaveBeenCalled();
+  found(null, new Uint32Array(0));
+  expect(statuses).toEqual([linked_event_failed]);
 });
 
-it('answers once, and without an error, when the other members are archived', () => {
+it('leaves the outcome open when the lookup fails', () => {
   const { statuses, found } = retry();
-  found(new EvenkeelError('archived', 'archived'), new Uint32Array(0));
-  vi.runAllTimers();
-  expect(statuses).toEqual([CHAIN_EXISTS]);
+  found(new EvenkeelError('overloaded', 'busy', { nothingDone: true }), new Uint32Array(0));
+  expect(statuses).toMatchObject([{ code: 'unavailable', nothingDone: false }]);
+});
+
+it.each([
+  [0, CHAIN_EXISTS],
+  [1, linked_event_failed],
+])('trusts only the member that is archived: position %i', (position, status) => {
+  const { statuses, found } = retry();
+  found(new ArchivedError(1n, [position]), new Uint32Array(0));
+  expect(statuses).toEqual([status]);
 });
 
 it('ends the lookup when its caller leaves', () => {

@@ -18,11 +18,10 @@ import {
 } from '../../../ledger/transfers/exists-rules.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
 import { CHAIN_EXISTS } from '../../core/codec/responses.ts';
+import { EvenkeelError } from '../../core/error.ts';
 import type { Gateway, GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
+import { ArchivedError } from '../../core/reads/archived.ts';
 import { concat } from '../../core/words.ts';
-
-/** A lookup of transfers needs every unit, and a write must not wait long for one that it does not need. */
-export const CHAIN_LOOKUP_MS_MAX = 1_000;
 
 /** Writers need not be readers, so this gateway checks no rights. They learn only of events that they sent. */
 export type Lookups = Pick<Gateway, 'lookupAccounts' | 'lookupTransfers'>;
@@ -44,8 +43,8 @@ const KINDS = {
 
 /**
  * Calls `create`, and gives the status CHAIN_EXISTS to the later members of a chain that exist as they
- * were sent. If the lookup fails or takes too long, the first member speaks for all, since a chain is
- * never done in part.
+ * were sent. The lookup needs the units of those members, and waits for them as their booking would.
+ * A member that is archived can't be compared, and counts as existing, since no chain is done in part.
  */
 export function withChainRetries(
   lookups: Lookups,
@@ -57,16 +56,19 @@ export function withChainRetries(
   if (count === 1) return create(done);
   const { exists, words, isSame } = KINDS[lookUp];
   const recordOf = (i: number) => records.subarray(i * RECORD_WORDS, (i + 1) * RECORD_WORDS);
-  let stopLookup = (): void => {};
+  let lookup: RequestHandle | undefined;
   const created = create((error, results) => {
     const members = error === null ? laterMembers(records, count, results, exists) : [];
     if (members.length === 0) return done(error, results);
-    const answer = (found: ReadonlyMap<bigint, Uint32Array> | null): void => {
-      stopLookup();
-      for (const i of members) {
+    const answer: GatewayDone = (failure, rows) => {
+      if (failure !== null && !(failure instanceof ArchivedError))
+        return done(unconfirmed(failure), rows);
+      const found = byId(rows, words);
+      const archived = new Set(failure?.positions);
+      for (const [position, i] of members.entries()) {
         const at = (i * results.length) / count;
-        const stored = found?.get(toBigInt(recordOf(i), ID));
-        if (found !== null && (stored === undefined || !isSame(recordOf(i), stored))) continue;
+        const stored = found.get(toBigInt(recordOf(i), ID));
+        if (!(stored ? isSame(recordOf(i), stored) : archived.has(position))) continue;
         results[at + ResultWord.status] = CHAIN_EXISTS;
         if (stored)
           results.set(stored.subarray(TIMESTAMP, TIMESTAMP + 2), at + ResultWord.timestamp);
@@ -74,21 +76,20 @@ export function withChainRetries(
       done(null, results);
     };
     const ids = concat(members.map((i) => recordOf(i).subarray(ID, ID + 4)));
-    const timer = setTimeout(answer, CHAIN_LOOKUP_MS_MAX, null);
-    const lookup = lookups[lookUp](ids, members.length, (failure, rows) =>
-      answer(failure === null ? byId(rows, words) : null),
-    );
-    stopLookup = () => {
-      clearTimeout(timer);
-      lookup.cancel();
-    };
+    lookup = lookups[lookUp](ids, members.length, answer, false, concat(members.map(recordOf)));
   });
   return {
     cancel: () => {
       created.cancel();
-      stopLookup();
+      lookup?.cancel();
     },
   };
+}
+
+/** The lookup's own error may say that nothing was done, which is not true of the request. */
+function unconfirmed(cause: EvenkeelError): EvenkeelError {
+  const text = `the first member of a chain exists, but the others could not be looked up (${cause.message}); send the same request again`;
+  return new EvenkeelError('unavailable', text, { cause });
 }
 
 /** Lists the events that follow an existing first member in its chain. */

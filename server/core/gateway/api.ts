@@ -45,13 +45,15 @@ export interface Gateway {
   ): RequestHandle;
   /**
    * The result has the rows (TRANSFER_ROW_WORDS) of the transfers found, in the order of the ids.
-   * Every unit is asked. Linearizable, and `consistent` as for accounts.
+   * Every unit is asked. Linearizable, and `consistent` as for accounts. A plain look-up that gets
+   * the transfers' records as they were `sent` needs only the units that could have booked these.
    */
   lookupTransfers(
     ids: Uint32Array,
     count: number,
     done: GatewayDone,
     consistent?: boolean,
+    sent?: Uint32Array,
   ): RequestHandle;
   /**
    * The result has the account's current record (RECORD_WORDS), then its transfers' rows

@@ -1,3 +1,4 @@
+import { isUnnamed } from '../../../ledger/doubt.ts';
 import {
   AccountWord,
   Leg,
@@ -8,7 +9,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { legOf, otherUnitOf, resolves } from '../../../ledger/leg.ts';
-import { isSpreadId } from '../../../ledger/spread.ts';
+import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { sameId } from '../books/row.ts';
 import { RequestKind } from '../peers/messages.ts';
 import { ArchivedError } from '../reads/archived.ts';
@@ -120,7 +121,13 @@ export class AgreedTransferLookup implements RequestHandle {
   /** This is null until a round leaves an id unsettled. */
   #waiting: WaitingRead | null = null;
 
-  constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
+  constructor(
+    context: ReadContext,
+    ids: Uint32Array,
+    count: number,
+    done: GatewayDone,
+    sent?: Uint32Array,
+  ) {
     this.#context = context;
     this.#ids = ids;
     this.#found = new Array(count).fill(undefined);
@@ -128,6 +135,7 @@ export class AgreedTransferLookup implements RequestHandle {
     this.#sent = this.#ask(
       Array.from({ length: count }, (_, i) => i),
       ids,
+      sent && { ...context, units: () => unitsOfTransfers(context, sent) },
     );
   }
 
@@ -136,8 +144,12 @@ export class AgreedTransferLookup implements RequestHandle {
     this.#waiting?.cancel();
   }
 
-  #ask(positions: readonly number[], ids: Uint32Array): RequestHandle {
-    return findSides(this.#context, ids, positions.length, (all, archived) => {
+  #ask(
+    positions: readonly number[],
+    ids: Uint32Array,
+    context: ReadContext = this.#context,
+  ): RequestHandle {
+    return findSides(context, ids, positions.length, (all, archived) => {
       const unsettled: number[] = [];
       const open: { position: number; pendingId: Uint32Array }[] = [];
       all.forEach((sides, i) => {
@@ -189,6 +201,17 @@ export class AgreedTransferLookup implements RequestHandle {
     this.#waiting?.cancel();
     this.#done(errorOf(this.#found, this.#archived), join(this.#found, TRANSFER_ROW_WORDS));
   }
+}
+
+/** Gives the units that book these records. A post or void without its accounts may be in any. */
+function unitsOfTransfers(context: ReadContext, records: Uint32Array): readonly number[] {
+  const units = new Set<number>();
+  for (let at = 0; at < records.length; at += RECORD_WORDS) {
+    if (isUnnamed(records, at)) return context.units();
+    units.add(context.unitOf(records, debitHome(records, at)));
+    units.add(context.unitOf(records, creditHome(records, at)));
+  }
+  return context.units().filter((unit) => units.has(unit));
 }
 
 /** `done` gets for each id the rows that units have given, ascending by unit, and those with ARCHIVED_LEG. */
