@@ -1,44 +1,80 @@
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { without } from '../../core/placement/lists.ts';
+import type { LayoutPlan } from '../../core/placement/request.ts';
 import { withReconnect } from '../../system/net/reconnect.ts';
 
 /** Asks the server at this address for its view. */
 export type AskTopology = (address: string) => Promise<GetTopologyResponse>;
 
+type Unit = GetTopologyResponse['units'][number];
+type ViewOf = (server: number) => Promise<GetTopologyResponse>;
+
 /**
- * Throws `no_room` if the disk of server `to` can't take the books of a unit, and `server_silent` if
- * that server doesn't say. The size is that of the first copy to tell one, for the server that the
- * unit leaves may be dead.
+ * Throws `no_room` if a server that gains a replica by the plan can't take all books that it has yet to
+ * fetch, and `server_silent` if it doesn't say. Replicas that leave it don't count, for they may go last.
  */
 export async function assertFreeSpace(
   own: GetTopologyResponse,
   ask: AskTopology,
-  unit: number,
-  to: number,
+  { moves, keepers }: LayoutPlan,
 ): Promise<void> {
-  const viewOf = async (server: number) => {
-    if (server === own.serverId) return own;
-    const address = own.servers.find(({ id }) => id === server)?.address;
-    if (address === undefined) throw new Error('its address is not known here yet');
-    return withReconnect(() => ask(address));
-  };
-  const unitIn = ({ units }: GetTopologyResponse) => units.find(({ id }) => id === unit);
-  const target = await viewOf(to).catch((cause: Error) => {
-    const text = `server_silent: server ${to} does not report its free space (${cause.message}); start it, or choose another`;
+  const viewOf = viewsBy(own, ask);
+  // A unit without a placement is on all servers already.
+  const placed = own.units.filter(({ placement }) => placement !== undefined);
+  const gaining = new Set([
+    ...moves.flatMap(({ from, to }) => (from.length === 0 ? [] : without(to, from))),
+    ...(placed.length === 0 ? [] : without(keepers, own.keepers)),
+  ]);
+  const aimOf = ({ id, placement }: Unit) =>
+    moves.find(({ unit }) => unit === id)?.to ?? [...placement!.servers, ...placement!.goal];
+  for (const server of gaining) {
+    const units = placed.filter((unit) => keepers.includes(server) || aimOf(unit).includes(server));
+    await assertTakes(viewOf, server, units);
+  }
+}
+
+async function assertTakes(viewOf: ViewOf, server: number, units: readonly Unit[]): Promise<void> {
+  const target = await viewOf(server).catch((cause: Error) => {
+    const text = `server_silent: server ${server} does not report its free space (${cause.message}); start it, or choose another`;
     throw new EvenkeelError('server_silent', text, { cause });
   });
-  // A keeper has the books already.
-  if (unitIn(target)?.hasCopy === true) return;
-  const sizes = (unitIn(own)?.placement?.servers ?? []).map(async (server) => {
-    const copy = unitIn(await viewOf(server));
-    if (copy?.hasCopy !== true) throw new Error(`server ${server} has no replica`);
-    return copy.booksBytes;
+  const coming = units.filter(({ id }) => replicaIn(target, id) === undefined);
+  const sizes = await Promise.all(coming.map((unit) => booksBytesOf(viewOf, unit)));
+  const booksBytes = sizes.reduce((sum, bytes) => sum + bytes, 0n);
+  if (target.roomBytes >= booksBytes) return;
+  const names = `${coming.length === 1 ? 'unit' : 'units'} ${coming.map(({ id }) => id).join(', ')}`;
+  const text = `no_room: server ${server} has ${target.roomBytes} bytes free beyond its reserve, and the books of ${names} take ${booksBytes}; free some space, or choose another server`;
+  throw new EvenkeelError('no_room', text);
+}
+
+/** The size is that of the first whole replica to tell one, for the server that the unit leaves may be dead. */
+function booksBytesOf(viewOf: ViewOf, { id, placement }: Unit): Promise<bigint> {
+  const { before, servers } = placement!;
+  const sizes = (before.length > 0 ? before : servers).map(async (server) => {
+    const replica = replicaIn(await viewOf(server), id);
+    if (replica === undefined) throw new Error(`server ${server} has no replica`);
+    return replica.booksBytes;
   });
-  const booksBytes = await Promise.any(sizes).catch((cause: unknown) => {
-    const text = `no server with a replica of unit ${unit} reports the size of its books`;
+  return Promise.any(sizes).catch((cause: unknown) => {
+    const text = `no server with a replica of unit ${id} reports the size of its books`;
     throw new EvenkeelError('unavailable', text, { cause });
   });
-  if (target.roomBytes >= booksBytes) return;
-  const text = `no_room: server ${to} has ${target.roomBytes} bytes free beyond its reserve, and the books of unit ${unit} take ${booksBytes}; free some space, or choose another server`;
-  throw new EvenkeelError('no_room', text);
+}
+
+/** A replica that is still fetching its books counts as none. */
+function replicaIn({ units }: GetTopologyResponse, unit: number): Unit | undefined {
+  return units.find(({ id, hasCopy, snapshot }) => id === unit && hasCopy && !snapshot);
+}
+
+/** Asks each server at most once. */
+function viewsBy(own: GetTopologyResponse, ask: AskTopology): ViewOf {
+  const views = new Map([[own.serverId, Promise.resolve(own)]]);
+  return async (server) => {
+    const address = own.servers.find(({ id }) => id === server)?.address;
+    if (address === undefined) throw new Error('its address is not known here yet');
+    const view = views.get(server) ?? withReconnect(() => ask(address));
+    views.set(server, view);
+    return view;
+  };
 }

@@ -19,7 +19,7 @@ it('each call about the layout asks the registry for its change', async () => {
   await server.call('Cluster/SetKeepers', { serverIds: [1, 3] });
   await server.call('Cluster/Survive', { survives: 'SURVIVES_CITY' });
   await server.call('Cluster/BalanceUnits', { apply: true, copies: 5 });
-  expect(asked()).toEqual([
+  expect(asked().filter(([, isTrial]) => !isTrial)).toEqual([
     [{ change: 'addZone', zone: 'sh2', city: 'shanghai', leaderWeight: 2 }, false],
     [{ change: 'setZone', zone: 'sh2', leaderWeight: 0 }, false],
     [{ change: 'removeZone', zone: 'sh2' }, false],
@@ -38,13 +38,22 @@ it('a balance that is not applied is a trial, and gives its plan', async () => {
   expect(asked()).toEqual([[{ change: 'balance' }, true]]);
 });
 
-it('a move stays a trial if its server tells of no room, and the registry refuses first', async () => {
-  const move = () => server.call('Cluster/MoveUnit', { unitId: 1, fromServerId: 2, toServerId: 4 });
-  await expect(move()).rejects.toThrow('FAILED_PRECONDITION: server_silent');
-  expect(asked()).toEqual([[{ change: 'moveUnit', unit: 1, from: 2, to: 4 }, true]]);
-  server.changes.refusal = new EvenkeelError('member_unknown', 'there is no server 4');
-  await expect(move()).rejects.toMatchObject({ code: status.NOT_FOUND });
-});
+it.each([
+  ['MoveUnit', { unitId: 1, fromServerId: 2, toServerId: 4 }],
+  ['PlaceUnit', { unitId: 1, zones: ['a', 'b', 'c'] }],
+  ['BalanceUnits', { apply: true }],
+  ['SetKeepers', { serverIds: [4] }],
+])(
+  '%s stays a trial if its server tells of no room, and the registry refuses first',
+  async (method, request) => {
+    server.changes.plan = { moves: [{ unit: 1, from: [2], to: [4] }], keepers: [] };
+    const move = () => server.call(`Cluster/${method}`, request);
+    await expect(move()).rejects.toThrow('FAILED_PRECONDITION: server_silent');
+    expect(asked()).toEqual([[expect.anything(), true]]);
+    server.changes.refusal = new EvenkeelError('member_unknown', 'there is no server 4');
+    await expect(move()).rejects.toMatchObject({ code: status.NOT_FOUND });
+  },
+);
 
 it.each([
   ['AddZone', { zone: 'sh2', city: 'shanghai', leaderWeight: 101 }],

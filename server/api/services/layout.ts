@@ -101,10 +101,10 @@ export async function changeLayout(
   id: string,
   left: AbortSignal,
 ): Promise<LayoutPlan> {
-  if (change.change === 'moveUnit') {
+  if (['moveUnit', 'placeUnit', 'balance', 'setKeepers'].includes(change.change)) {
     // The registry's own refusals come first, for they say more than a lack of room.
-    await ask(deps, { id, change, isTrial: true }, left);
-    await assertFreeSpace(deps.topology(), deps.askTopology, change.unit, change.to);
+    const plan = await ask(deps, { id, change, isTrial: true }, left);
+    await assertFreeSpace(deps.topology(), deps.askTopology, plan);
   }
   if (change.change === 'survive' && change.arbiter !== undefined) {
     const { arbiter } = change;

@@ -10,7 +10,13 @@ function server() {
     return {
       unit,
       asked,
-      group: { unit, leader: 1, raft: { membership: { learners: [] as number[] } } },
+      group: {
+        unit,
+        leader: 1,
+        raft: {
+          membership: { voters: [1, 2], outgoing: [] as number[], learners: [] as number[] },
+        },
+      },
       machine: { initialised: true },
       confirmCurrent: (confirmed: (isCurrent: boolean) => void) => asked.push(confirmed),
     };
@@ -93,6 +99,30 @@ it.each<[string | null, (core: Core) => unknown]>([
   change(core);
   expect(readiness.whyNotReady(0)).toBe(why);
 });
+
+it.each([
+  [false, 'voters', { servers: [1, 2, SELF], before: [1, 2, 4] }],
+  [false, 'voters', { servers: [1, 2, 4], before: [1, 2, SELF] }],
+  [false, 'outgoing', { servers: [1, 2, 4], before: [1, 2, SELF] }],
+  [true, 'learners', { servers: [1, 2, SELF], before: [1, 2, 4] }],
+  [true, 'voters', { servers: [1, 2, 4] }],
+] as const)(
+  'ready is %s while a replica among the %s of %j is behind',
+  (isReady, role, placement) => {
+    const { core, readiness, answer } = server();
+    place(core, placement);
+    core.units[0].group.raft.membership[role].push(SELF);
+    readiness.askLeaders(0);
+    const [slow] = core.units[0].asked.splice(0);
+    answer();
+    expect(readiness.whyNotServing()).toBeNull();
+    expect(readiness.whyNotReady(0)).toBe(
+      isReady ? null : 'unit 1 has not caught up with its leader',
+    );
+    slow!(true);
+    expect(readiness.whyNotReady(0)).toBeNull();
+  },
+);
 
 it('asks less often while no log grows, but in time to stay ready', () => {
   const { core, readiness, answer } = server();

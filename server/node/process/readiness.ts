@@ -1,3 +1,4 @@
+import { votersOf } from '../../../consensus/membership.ts';
 import type { Authority } from '../../api/access/authority.ts';
 import type { Server } from '../../core/server/server.ts';
 import { placementOf, REGISTRY_UNIT, votersOfList } from '../../core/topology.ts';
@@ -20,6 +21,7 @@ export type ReadinessCore = Pick<
  *
  * Only the units count in which the registry has this server vote for good. A copy that comes, goes
  * or is kept without a vote holds up no request, so it takes no server from a load balancer.
+ * But while one that comes or goes has a vote, its unit relies on it, so it must be level and sound.
  */
 export class Readiness {
   readonly #self: number;
@@ -64,7 +66,7 @@ export class Readiness {
     if (registry.isRemoved) return 'this server was removed from the cluster';
     if (isDiskSpent) return 'the disk is full, so this server accepts no log entries';
     if (isCutOff) return 'this server reaches no other zone';
-    const damaged = recovering.find(({ unit }) => this.#counts(unit));
+    const damaged = recovering.find(({ unit }) => this.#isReliedOn(unit));
     if (damaged !== undefined)
       return `${nameOf(damaged.unit)} lacks entries, because the log is corrupt`;
     const halted = this.#replicas.find(({ group }) => group.isHalted);
@@ -90,7 +92,15 @@ export class Readiness {
   }
 
   get #replicas() {
-    return [this.#core.registry, ...this.#core.units].filter(({ unit }) => this.#counts(unit));
+    return [this.#core.registry, ...this.#core.units].filter(({ unit }) => this.#isReliedOn(unit));
+  }
+
+  #isReliedOn(unit: number): boolean {
+    if (this.#counts(unit)) return true;
+    // A replica that has left may never hear that it has lost its vote.
+    if (placementOf(this.#core.registry.topology ?? {}, unit)?.before === undefined) return false;
+    const replica = this.#core.units.find((one) => one.unit === unit);
+    return replica !== undefined && votersOf(replica.group.raft.membership).includes(this.#self);
   }
 
   #counts(unit: number): boolean {
