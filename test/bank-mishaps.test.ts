@@ -14,8 +14,10 @@ import {
   repay,
   standingOf,
   TransferCode,
+  writeOff,
 } from '../bank/index.ts';
 import { chargeThrough } from '../bank/loans/charge.ts';
+import { feeOf } from '../bank/loans/draw.ts';
 import { unchargedOf } from '../bank/loans/uncharged.ts';
 import { nextVersion } from '../bank/loans/version.ts';
 import { ClientError, id, type NewTransfer, pending, TransferFlag } from '../client/index.ts';
@@ -369,4 +371,36 @@ it('loads an institution without the list of all ledgers', async () => {
   expect((await Institution.load(client, institution.ledger)).units).toEqual([1, 2]);
   expect(spies.flatMap(({ mock }) => mock.calls)).toEqual([]);
   for (const spy of spies) spy.mockRestore();
+});
+
+it.each([
+  ['fee', 'written_off', 100_00n],
+  ['writeOff', 'done', 105_00n],
+] as const)(
+  'leaves no fee beside the claim if the %s is overtaken',
+  async (slow, outcome, claim) => {
+    const loan = await (await newBank()).lend(100_00n);
+    const orders = {
+      fee: () => chargeFee(loan, { id: id(), amount: 5_00n }),
+      writeOff: () => writeOff(loan, { id: id() }),
+    };
+    const create = client.createTransfers.bind(client);
+    const spy = vi.spyOn(client, 'createTransfers').mockImplementation(async (transfers) => {
+      if (transfers[0]!.code === TransferCode[slow]) {
+        spy.mockRestore();
+        await orders[slow === 'fee' ? 'writeOff' : 'fee']();
+      }
+      return create(transfers);
+    });
+    expect(await refusal(orders[slow]())).toBe(outcome);
+    expect(await standingOf(loan)).toMatchObject({ owed: 0n, claim });
+  },
+);
+
+it('knows a fee again that release 0.4.0 has booked without a version', async () => {
+  const loan = await (await newBank()).lend(100_00n);
+  const fee = { id: id(), amount: 5_00n };
+  await book(feeOf(loan, fee));
+  await chargeFee(loan, fee);
+  expect(await standingOf(loan)).toMatchObject({ owed: 105_00n });
 });

@@ -16,6 +16,7 @@ import {
   type Receipt,
   withNote,
 } from './order.ts';
+import { nextVersion, sendAsVersion, untilBooked, type Version } from './version.ts';
 
 /** A draw's transfers are booked as one chain. */
 export function transfersOfDraw(loan: Loan, { id, amount }: Order): NewTransfer[] {
@@ -51,11 +52,14 @@ export function feeOf(loan: Loan, { id, amount }: Order): NewTransfer {
   return { ...loan.transfer(TransferCode.fee, loan.account('feesDue'), income, amount), id };
 }
 
-export async function sendFee(loan: Loan, order: Order): Promise<BookedOrder> {
+/** A fee books a version, so that it can't pass a write-off. */
+export function sendFee(loan: Loan, order: Order): Promise<BookedOrder> {
   const fee = feeOf(loan, order);
-  await assertNotWrittenOff(loan, 'a fee', fee);
-  // No limit stands against a fee.
-  return (await send(loan, 'the fee', order, [fee]))!;
+  return untilBooked('the fee', async () => {
+    const version = await nextVersion(loan);
+    await assertNotWrittenOff(loan, 'a fee', fee);
+    return send(loan, 'the fee', order, [fee], version);
+  });
 }
 
 async function assertNotWrittenOff(loan: Loan, what: string, head: NewTransfer): Promise<Credit> {
@@ -64,18 +68,22 @@ async function assertNotWrittenOff(loan: Loan, what: string, head: NewTransfer):
   return credit;
 }
 
-/** Gives null if the chain has met a limit. */
+/** Gives null if the chain has met a limit, or another order has booked the version. */
 async function send(
   loan: Loan,
   what: string,
   { id, note }: Order,
   plain: readonly NewTransfer[],
+  version?: Version,
 ): Promise<BookedOrder | null> {
   const { institution } = loan;
   const transfers = hasContent(note)
     ? withNote(loan, plain, note, businessDay(institution, (await institution.present()).today))
     : plain;
-  const results = await institution.client.createTransfers(chain(transfers));
+  const results = version
+    ? await sendAsVersion(loan, version, transfers)
+    : await institution.client.createTransfers(chain(transfers));
+  if (results === null) return null;
   const { status, timestamp } = results[0]!;
   if (isTaken(status)) return bookedBefore(loan, plain[0]!, note);
   return isWithinLimits(what, id, results) ? { isNew: true, timestamp, transfers } : null;

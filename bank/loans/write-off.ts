@@ -28,7 +28,7 @@ export function headOfWriteOff(loan: Loan, id: bigint): NewTransfer {
 
 /**
  * Charges the interest of all closed days, takes all debts to the losses, and leaves no credit. A fee
- * books no version, so one may come at the same moment. A further write-off then adds it to the claim.
+ * of release 0.4.0 books no version, so it may come later. A further write-off adds it to the claim.
  */
 export async function writeOffLine(
   loan: Loan,
