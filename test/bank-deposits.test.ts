@@ -136,6 +136,24 @@ describe('savings', () => {
     ]);
   });
 
+  it('get a code for the tax later, but no second one', async () => {
+    const untaxed = { ...SAVINGS, codes: { ...CODES, tax: undefined } };
+    const bank = await saver(untaxed);
+    const add = (...later: object[]) =>
+      openInstitution(client, parseCharter({ ...bank.file, terms: [TERMS, untaxed, ...later] }));
+    const taxed = { ...SAVINGS, from: '2024-01-10', tax: '25%' };
+    const { institution } = await add(taxed, { ...untaxed, from: '2024-06-01', tax: '0%' });
+    expect(institution.version).toBe(3);
+    const other = { ...taxed, from: '2024-03-01', codes: { ...CODES, tax: 2041 } };
+    expect(await refusal(add(other))).toBe('terms_differ');
+    const withheld = () => bank.balance(institution.coded('tax', CODES.tax));
+    await bank.liveThrough(30);
+    await bank.liveThrough(31);
+    expect(await withheld()).toBe(7_75n);
+    await closeDeposit(bank.deposit, {});
+    expect(await withheld()).toBeGreaterThan(7_75n);
+  });
+
   it('earn nothing while they are overdrawn', async () => {
     const bank = await saver();
     await bank.liveThrough(1);

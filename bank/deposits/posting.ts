@@ -128,8 +128,10 @@ export function onceOf(deposit: Deposit, first: Day): Once {
  */
 export function transfersOfPosting(deposit: Deposit, posting: Posting, to: bigint): NewTransfer[] {
   const { first, gross, taxes, net, accrued, taken, next } = posting;
-  const { institution, rules } = deposit;
-  const own = (name: 'accrued' | 'expense' | 'tax') => institution.coded(name, rules.codes[name]);
+  const { institution, contract } = deposit;
+  // The product may have got its code for the tax since the deposit was loaded.
+  const { codes } = institution.depositRules(contract.product)!;
+  const own = (name: 'accrued' | 'expense' | 'tax') => institution.coded(name, codes[name]);
   const passage = deposit.account('interestDue');
   const money = (minor: bigint) => formatAmount(minor, institution.ledger.scale);
   const text = `${money(gross)} for ${formatDay(first)} to ${formatDay(next.through)}, less ${money(gross - net)} of tax`;

@@ -30,7 +30,7 @@ export interface SetUp {
   readonly amendment: Transfer | undefined;
   /** In the order of booking. */
   readonly entered: readonly EnteredTerms[];
-  /** Each deposit product has these rules in one of its terms. */
+  /** Each deposit product has these rules in one of its terms, with the tax's code if any has it. */
   readonly deposits: ReadonlyMap<number, DepositRules>;
   /**
    * The next opening entry and the next terms are entered under these names. So of two changes that
@@ -82,9 +82,9 @@ export function setUpOf(rows: readonly Transfer[]): SetUp {
     amendment: entryOfVersion(3),
     entered: entered.filter(({ terms }) => terms.product !== GUARD_PRODUCT),
     deposits: new Map(
-      entered.flatMap(({ terms }) =>
-        terms.deposit ? [[terms.product, terms.deposit] as const] : [],
-      ),
+      entered
+        .flatMap(({ terms }) => (terms.deposit ? [[terms.product, terms.deposit] as const] : []))
+        .sort(([, a], [, b]) => a.codes.tax - b.codes.tax),
     ),
     nextOpening: `the opening after ${countOf(TransferCode.opening)}`,
     nextTerms: `terms after ${countOf(TransferCode.terms)}`,

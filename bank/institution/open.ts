@@ -4,7 +4,7 @@ import { BankError } from '../basics/error.ts';
 import { unitsOf } from '../basics/units.ts';
 import { backdatedEntry, openingEntry, termsEntries, timeZoneEntries } from '../diary/entries.ts';
 import type { EnteredTerms, SetUp } from '../diary/set-up.ts';
-import { assertFits, codesIn } from '../interest/deposit-product.ts';
+import { assertFits, codesIn, gainsTaxCode } from '../interest/deposit-product.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { assertClasses, chartOf, enterChart } from './chart.ts';
 import { type Charter, withKept, writtenOf } from './charter.ts';
@@ -141,8 +141,10 @@ async function addTerms(
     const isBackdated = ({ from }: Terms) => from < today;
     if (codes.length > 0 || added.some((one) => one.late || isBackdated(one)))
       await enterVersion2(institution);
-    // Release 0.4.0 would close deposits without their penalty.
-    if (added.some(({ deposit }) => deposit?.penalty)) await requireVersion3(institution);
+    // Release 0.4.0 would close deposits without their penalty, and could miss a later code for the tax.
+    const all = [...setUp.entered.map(({ terms }) => terms), ...added];
+    if (added.some(({ deposit }) => deposit?.penalty) || gainsTaxCode(all))
+      await requireVersion3(institution);
     await createCoded(
       institution,
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),

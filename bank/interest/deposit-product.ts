@@ -70,10 +70,13 @@ export function assertFits(path: string, terms: Terms, others: readonly Terms[])
         `product: ${deposit ? 'loans' : 'deposits'} use the number ${product}; take another`,
       );
     if (deposit === undefined) continue;
-    const [ours, theirs] = [
-      { ...terms, ...deposit },
-      { ...other, ...other.deposit },
-    ];
+    // A product may get its code for the tax later, but only one.
+    const anyTax = deposit.codes.tax || other.deposit!.codes.tax;
+    const lastingOf = (one: Terms) => {
+      const { codes } = one.deposit!;
+      return { ...one, ...one.deposit, codes: { ...codes, tax: codes.tax || anyTax } };
+    };
+    const [ours, theirs] = [lastingOf(terms), lastingOf(other)];
     const field = LASTING.find((one) => !isDeepStrictEqual(ours[one], theirs[one]));
     if (field !== undefined)
       throw refuse(
@@ -86,4 +89,10 @@ export function assertFits(path: string, terms: Terms, others: readonly Terms[])
     if (rival !== undefined)
       throw refuse(`codes.${role}: ${code} is also used for ${rival[0]}; take another code`);
   }
+}
+
+/** True if only some terms of a product have a code for the tax. */
+export function gainsTaxCode(all: readonly Terms[]): boolean {
+  const taxed = new Set(all.filter(({ deposit }) => deposit?.codes.tax).map((one) => one.product));
+  return all.some(({ product, deposit }) => deposit?.codes.tax === 0 && taxed.has(product));
 }
