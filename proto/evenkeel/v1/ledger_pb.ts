@@ -522,8 +522,8 @@ export type CreateTransferResult = Message<"evenkeel.v1.CreateTransferResult"> &
 
   /**
    * The status is `linked_event_failed` only because the chain was booked before, with this transfer. The
-   * server looks the transfer up, and gives its timestamp. If a unit does not answer within a second, or the
-   * transfer is archived, the chain's first member speaks for all, and the timestamp is that of this answer.
+   * server looks the transfer up, and gives its timestamp. One that is archived counts as booked, and has
+   * the timestamp of this answer.
    *
    * @generated from field: bool chain_exists = 5;
    */

@@ -1857,8 +1857,8 @@ type CreateTransferResult struct {
 	// The same for the credit account.
 	CreditAccount *Balances `protobuf:"bytes,4,opt,name=credit_account,json=creditAccount,proto3" json:"credit_account,omitempty"`
 	// The status is `linked_event_failed` only because the chain was booked before, with this transfer. The
-	// server looks the transfer up, and gives its timestamp. If a unit does not answer within a second, or the
-	// transfer is archived, the chain's first member speaks for all, and the timestamp is that of this answer.
+	// server looks the transfer up, and gives its timestamp. One that is archived counts as booked, and has
+	// the timestamp of this answer.
 	ChainExists   bool `protobuf:"varint,5,opt,name=chain_exists,json=chainExists,proto3" json:"chain_exists,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
