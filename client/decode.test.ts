@@ -181,6 +181,7 @@ describe('responses that protobufjs encodes', () => {
     expect(decodeTopology(bytes)).toEqual({
       ...topology,
       movableClock: false,
+      clockJumpMs: 0,
       survives: 'zone',
       units,
     });

@@ -323,6 +323,8 @@ export interface Topology {
         readonly roundTrips: readonly { readonly serverId: number; readonly ms: number }[];
       }
     | undefined;
+  /** The clock of the server's machine has jumped ahead by this much, which the server ignores. */
+  readonly clockJumpMs?: number;
   /** The answering server's audit logs that are lagging or have failed. */
   readonly auditTroubles: readonly TopologyAuditTrouble[];
   /** The horizon, and this server's progress. Absent from older releases. */

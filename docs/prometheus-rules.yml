@@ -150,6 +150,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value }} s; at 0.5 s it stops leading"
+      - alert: EvenkeelClockJumped
+        expr: evenkeel_clock_jump_seconds > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} has jumped ahead and is ignored; correct it before the server restarts"
       - alert: EvenkeelFarServerNotPromotable
         # A far server that is down, or runs an older release, reports nothing itself.
         expr: max by (job, cluster) (evenkeel_far_servers) > 0 unless on (job, cluster) evenkeel_promotable == 1

@@ -94,6 +94,10 @@ export function describe(answers: readonly Answer[]): string {
         `server ${serverId} and server ${peer.serverId} don't hear each other: ${peer.reason}`,
       );
     if (ailment !== '') problems.push(`server ${serverId} ${ailmentText(ailment, clockErrorMs)}`);
+    if (answer.topology.clockJumpMs)
+      problems.push(
+        `server ${serverId} ignores its machine's clock, which has jumped ahead by ${ageText(answer.topology.clockJumpMs)}: correct the clock, and restart the server only if the new time is right`,
+      );
     for (const recovery of recoveries)
       problems.push(`server ${serverId} ${recoveryText(recovery)}`);
     if (isAdrift(answer.topology))

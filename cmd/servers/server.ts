@@ -5,6 +5,7 @@ import type { LogLine } from '../../server/core/log-line.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { loadConfig } from '../../server/system/config/config.ts';
 import { createLogger } from '../../server/system/text/logger.ts';
+import { guardWallClock } from '../../server/system/wall-clock.ts';
 import { EXIT_FAILED, EXIT_SUPERSEDED } from '../../tools/terminal/exit.ts';
 import { type ConfigFlags, withConfig } from './config-options.ts';
 
@@ -58,6 +59,7 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
   process.on('SIGTERM', () => void stop('SIGTERM'));
   // A terminal sends Ctrl-C to all of its processes. A supervised server leaves it to its parent.
   process.on('SIGINT', () => void (supervised === true || stop('SIGINT')));
+  guardWallClock(config.limits.clockJumpSeconds * 1_000, log);
   const server = await ServerProcess.start(config, log, fatal).catch((error: Error) => {
     if (isSuperseded(error)) fatal(error);
     throw error;

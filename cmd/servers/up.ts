@@ -130,7 +130,8 @@ async function run(
     ...parseUnits(flags),
     zones: flags.single ? 1 : 3,
     ...(firstPort > 0 && { firstPort }),
-    ...(movableClock && { overrides: { movableClock } }),
+    // The clock of a laptop's virtual machine jumps after each sleep.
+    overrides: { limits: { clockJumpSeconds: 0 }, ...(movableClock && { movableClock }) },
     metrics: true,
     consoles: true,
     http: true,

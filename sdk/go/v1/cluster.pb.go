@@ -486,8 +486,10 @@ type GetTopologyResponse struct {
 	TimeMs uint64 `protobuf:"varint,43,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// This is a server for tests, whose clock may jump forward at any moment.
 	MovableClock bool `protobuf:"varint,44,opt,name=movable_clock,json=movableClock,proto3" json:"movable_clock,omitempty"`
+	// The clock of the answering server's machine has jumped ahead by this much, which the server ignores.
+	ClockJumpMs uint64 `protobuf:"varint,45,opt,name=clock_jump_ms,json=clockJumpMs,proto3" json:"clock_jump_ms,omitempty"`
 	// Absent from releases up to 0.4.0.
-	Timing        *Timing `protobuf:"bytes,50,opt,name=timing,proto3" json:"timing,omitempty"`
+	Timing        *Timing `protobuf:"bytes,46,opt,name=timing,proto3" json:"timing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -744,6 +746,13 @@ func (x *GetTopologyResponse) GetMovableClock() bool {
 		return x.MovableClock
 	}
 	return false
+}
+
+func (x *GetTopologyResponse) GetClockJumpMs() uint64 {
+	if x != nil {
+		return x.ClockJumpMs
+	}
+	return 0
 }
 
 func (x *GetTopologyResponse) GetTiming() *Timing {
@@ -5132,7 +5141,7 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x10before_timestamp\x18\x02 \x01(\x06R\x0fbeforeTimestamp\"\x14\n" +
 	"\x12ReportFeedResponse\"\x14\n" +
-	"\x12GetTopologyRequest\"\x99\v\n" +
+	"\x12GetTopologyRequest\"\xbd\v\n" +
 	"\x13GetTopologyResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12)\n" +
@@ -5170,8 +5179,9 @@ const file_evenkeel_v1_cluster_proto_rawDesc = "" +
 	"\aarchive\x18) \x01(\v2\x1a.evenkeel.v1.ArchiveStatusR\aarchive\x12'\n" +
 	"\x0fcluster_version\x18* \x01(\rR\x0eclusterVersion\x12\x17\n" +
 	"\atime_ms\x18+ \x01(\x04R\x06timeMs\x12#\n" +
-	"\rmovable_clock\x18, \x01(\bR\fmovableClock\x12+\n" +
-	"\x06timing\x182 \x01(\v2\x13.evenkeel.v1.TimingR\x06timing\"\xf0\x02\n" +
+	"\rmovable_clock\x18, \x01(\bR\fmovableClock\x12\"\n" +
+	"\rclock_jump_ms\x18- \x01(\x04R\vclockJumpMs\x12+\n" +
+	"\x06timing\x18. \x01(\v2\x13.evenkeel.v1.TimingR\x06timing\"\xf0\x02\n" +
 	"\x06Timing\x12\x17\n" +
 	"\atick_ms\x18\x01 \x01(\rR\x06tickMs\x12!\n" +
 	"\fheartbeat_ms\x18\x02 \x01(\rR\vheartbeatMs\x12&\n" +

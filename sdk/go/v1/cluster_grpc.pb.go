@@ -102,15 +102,15 @@ type ClusterClient interface {
 	MoveUnit(ctx context.Context, in *MoveUnitRequest, opts ...grpc.CallOption) (*MoveUnitResponse, error)
 	// Restricts a unit to some zones, and moves its replicas into them. Fails with NOT_FOUND (`unit_unknown`),
 	// or with FAILED_PRECONDITION: `zone_unknown`, `too_few_zones`, `too_few_cities`, `keeper_shut_out`,
-	// `move_under_way` or `server_silent`.
+	// `move_under_way`, `server_silent` or `no_room`.
 	PlaceUnit(ctx context.Context, in *PlaceUnitRequest, opts ...grpc.CallOption) (*PlaceUnitResponse, error)
 	// Plans an even distribution of replicas and leaders, and optionally applies it. A move waits while its
 	// target is unhealthy, for example with a full disk. Fails with FAILED_PRECONDITION: `too_few_zones`,
-	// `too_few_cities` or `server_silent`.
+	// `too_few_cities`, `server_silent` or `no_room`.
 	BalanceUnits(ctx context.Context, in *BalanceUnitsRequest, opts ...grpc.CallOption) (*BalanceUnitsResponse, error)
 	// Chooses up to two servers that hold a full replica of all units, and so can be promoted. Fails
 	// with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`,
-	// `zone_not_allowed` or `server_silent`.
+	// `zone_not_allowed`, `server_silent` or `no_room`.
 	SetKeepers(ctx context.Context, in *SetKeepersRequest, opts ...grpc.CallOption) (*SetKeepersResponse, error)
 	// Sets whether a commit must survive the loss of a zone or of a city. Fails with FAILED_PRECONDITION:
 	// `city_silent`, `too_few_cities`, `change_in_flight`, `arbiter_topology` or `arbiter_unfit`.
@@ -419,15 +419,15 @@ type ClusterServer interface {
 	MoveUnit(context.Context, *MoveUnitRequest) (*MoveUnitResponse, error)
 	// Restricts a unit to some zones, and moves its replicas into them. Fails with NOT_FOUND (`unit_unknown`),
 	// or with FAILED_PRECONDITION: `zone_unknown`, `too_few_zones`, `too_few_cities`, `keeper_shut_out`,
-	// `move_under_way` or `server_silent`.
+	// `move_under_way`, `server_silent` or `no_room`.
 	PlaceUnit(context.Context, *PlaceUnitRequest) (*PlaceUnitResponse, error)
 	// Plans an even distribution of replicas and leaders, and optionally applies it. A move waits while its
 	// target is unhealthy, for example with a full disk. Fails with FAILED_PRECONDITION: `too_few_zones`,
-	// `too_few_cities` or `server_silent`.
+	// `too_few_cities`, `server_silent` or `no_room`.
 	BalanceUnits(context.Context, *BalanceUnitsRequest) (*BalanceUnitsResponse, error)
 	// Chooses up to two servers that hold a full replica of all units, and so can be promoted. Fails
 	// with NOT_FOUND (`member_unknown`), or with FAILED_PRECONDITION: `zone_loss_at_risk`, `quorum_at_risk`,
-	// `zone_not_allowed` or `server_silent`.
+	// `zone_not_allowed`, `server_silent` or `no_room`.
 	SetKeepers(context.Context, *SetKeepersRequest) (*SetKeepersResponse, error)
 	// Sets whether a commit must survive the loss of a zone or of a city. Fails with FAILED_PRECONDITION:
 	// `city_silent`, `too_few_cities`, `change_in_flight`, `arbiter_topology` or `arbiter_unfit`.

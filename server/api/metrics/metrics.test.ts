@@ -133,6 +133,7 @@ it('and of the server itself', async () => {
     'evenkeel_arbiter_both 0',
     'evenkeel_ailing 1',
     'evenkeel_clock_error_seconds -0.612',
+    'evenkeel_clock_jump_seconds 0',
     'evenkeel_far_servers 1',
     'evenkeel_promotable 1',
     'evenkeel_promotion_loss_seconds 0.024',

@@ -290,6 +290,11 @@ export const METRICS = {
     help: "This server's clock minus the median clock of the servers that it can reach, itself included.",
     samples: ({ topology }) => [[Number(topology.clockErrorMs) / 1_000]],
   },
+  evenkeel_clock_jump_seconds: {
+    type: 'gauge',
+    help: "How far the machine's clock has jumped ahead of the time that this server keeps, or 0.",
+    samples: ({ topology }) => [[Number(topology.clockJumpMs) / 1_000]],
+  },
   evenkeel_far_servers: {
     type: 'gauge',
     help: 'Servers that hold all units in a city that leads none, whether they are running or not.',

@@ -458,6 +458,25 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       sounds: [],
     },
   ],
+  EvenkeelClockJumped: [
+    {
+      what: 'a jump of a day',
+      at: '7m',
+      series: { [`evenkeel_clock_jump_seconds{${a}}`]: '86400' },
+      sounds: [
+        [
+          { ...AT_A, ...PAGE },
+          'The clock of a has jumped ahead and is ignored; correct it before the server restarts',
+        ],
+      ],
+    },
+    {
+      what: 'no jump',
+      at: '7m',
+      series: { [`evenkeel_clock_jump_seconds{${a}}`]: '0' },
+      sounds: [],
+    },
+  ],
   EvenkeelFarServerNotPromotable: [
     {
       what: 'a far server that reports nothing',

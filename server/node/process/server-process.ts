@@ -50,7 +50,7 @@ import { assertNotPromoted } from '../../system/files/promoted-folder.ts';
 import { bind } from '../../system/net/bind.ts';
 import { ServerCalls } from '../../system/net/server-calls.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
-import { wallMs } from '../../system/wall-clock.ts';
+import { reviewJump, wallMs } from '../../system/wall-clock.ts';
 import { hasMetPeers } from '../peers/known-disks.ts';
 import type { PeerLinks } from '../peers/links.ts';
 import { refuseIfSuperseded } from '../promotion/fence.ts';
@@ -74,6 +74,7 @@ import { assertRestoredBooks } from './restored-books.ts';
 import { ServerPeers } from './server-peers.ts';
 import { noteStart, refuseSkippedRelease } from './skipped-release.ts';
 import { topologyOf } from './status.ts';
+import { clusterTimeMs } from './topology-view.ts';
 import { Turns } from './turns.ts';
 import { warmUp } from './warm-up.ts';
 
@@ -424,6 +425,7 @@ export class ServerProcess {
 
   #lookAtHealth(): void {
     if (isPromotionDue(this.#core)) this.#guarded(() => assertNoStopRequest(this.#folder.path));
+    reviewJump(() => clusterTimeMs(this.#core, this.#config.units));
     void this.#arbiterCheck.look(this.#core.arbiter);
     this.#services.setServing(this.#readiness.whyNotServing() === null);
     if (this.#metrics !== null) this.#guarded(() => this.#readiness.askLeaders(performance.now()));

@@ -26,7 +26,7 @@ import type { LedgerUnit } from '../../core/unit/unit.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 import { certNameOf, serversOf } from '../../system/config/servers.ts';
 import type { TlsState } from '../../system/tls/server-tls.ts';
-import { wallMs } from '../../system/wall-clock.ts';
+import { ignoredJumpMs, wallMs } from '../../system/wall-clock.ts';
 import { promotionView } from '../promotion/view.ts';
 import { slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
@@ -96,7 +96,8 @@ export function topologyView(
     registryLeaderServerId: core.registry.group.leader,
     ailment: ailment ?? '',
     clockErrorMs: BigInt(Math.round(clockErrorMs)),
-    timeMs: clusterTimeMs(core, config.units, clockErrorMs),
+    timeMs: BigInt(clusterTimeMs(core, config.units)),
+    clockJumpMs: BigInt(ignoredJumpMs()),
     movableClock: config.movableClock === true,
     timing: {
       ...timeouts,
@@ -130,12 +131,12 @@ export function topologyView(
 }
 
 /** This server's clock alone does not decide. Timestamps never go back, so the time is not before them. */
-function clusterTimeMs(core: Server, units: number, clockErrorMs: number): bigint {
+export function clusterTimeMs(core: Server, units: number): number {
   const bookedMs = Array.from({ length: units }, (_, i) => core.unit(i + 1)).flatMap((unit) =>
     unit === undefined ? [] : Number(unit.machine.lastTimestamp / 1_000_000n),
   );
   const reachedMs = bookedMs.length === 0 ? 0 : Math.min(...bookedMs);
-  return BigInt(Math.max(Math.round(wallMs() - clockErrorMs), reachedMs));
+  return Math.max(Math.round(wallMs() - core.health.clockErrorMs), reachedMs);
 }
 
 /** An institution is known here by the account of its control records. */

@@ -191,6 +191,10 @@ const limitsSchema = z.strictObject({
         'The server reads all its books and audit files within this time, in the background, and fetches those that are corrupt again. With 0 it checks none, not even the indexes that a snapshot has brought.',
       unit: 'ms',
     }),
+  clockJumpSeconds: z.int().min(0).max(86_400).default(60).meta({
+    description:
+      "A running server [ignores](../operate/troubleshoot.md#a-clock-has-jumped) its machine's clock if that jumps ahead by more than this. With 0, as under `up`, it follows every jump.",
+  }),
   slowRequestMs: z.int().min(0).max(3_600_000).default(1_000).meta({
     description:
       'A request that takes this long is [logged](../operate/monitor.md#a-slow-payment) with its trace. With 0 none is.',
