@@ -37,7 +37,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'tools/cluster': ['server/system', 'server/core', 'client'],
   'tools/local': ['server/audit', 'server/system', 'server/core'],
   'tools/audit': ['tools/cluster', 'tools/local', 'tools/terminal', ...STORAGE, 'client'],
-  'tools/backup': ['package', ...SERVER],
+  'tools/backup': ['proto', 'package', ...SERVER],
   'tools/feed': ['tools/backup', 'server/system', 'server/core', 'client', 'proto'],
   'tools/witness': ['tools/terminal', 'server/system', 'ledger'],
   'tools/promote': ['tools/terminal', 'package', 'proto', ...SERVER],

@@ -19,7 +19,7 @@ const LONG = [
   'server/books/{copy/crash,copy/runs,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
   'sim/scenarios/{consistent-reads,copy-loss,log-damage,members,repair}.test.ts',
   'server/audit/{damage,export/dishonest-bank}.test.ts',
-  'test/{backup,bank-lives,bank-neighbour,bank-overdrafts,bank-salvage,salvage}.test.ts',
+  'test/{backup,backup-access-log,backup-erasure,bank-lives,bank-neighbour,bank-overdrafts,bank-salvage,salvage}.test.ts',
   'test/bank-{closing,instalments,late,overdrawn,servicing,strays,term-deposits,twins}.test.ts',
 ];
 
@@ -32,7 +32,7 @@ const SLOW = [
   'scripts/*.test.ts',
   'tools/backup/store/s3-store.test.ts',
   'tools/doctor/*.test.ts',
-  'test/{bank*,client-*,long,old-books,server-bundle}.test.ts',
+  'test/{backup-horizon,bank*,client-*,long,old-books,server-bundle}.test.ts',
   'test/docs/client-page.test.ts',
   'test/mutants/*.test.ts',
   // Whole simulated clusters.

@@ -167,6 +167,8 @@ export const RuleVersion = {
   partialResults: 26,
   /** Servers tell when their reserve of memory is spent. No rule of the ledger changes. */
   memoryReserve: 26,
+  /** Servers tell the registry how far backups have come. No rule of the ledger changes. */
+  backupMarks: 26,
   /** This release can apply no newer rules. */
   last: 26,
 } as const;

@@ -47,7 +47,7 @@ export const NoteForm = {
    * these. They begin with the body of their audit record, and have a sequence.
    */
   erasure: 2,
-  /** A head that stands for a note behind the horizon. Only answers to reads have these. */
+  /** A head that stands for a note behind the horizon. Only reads and backups have these. */
   archived: 3,
 } as const;
 export const NOTE_BODY_WORDS = NoteWord.form;

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/access_log.proto.
  */
 export const file_evenkeel_v1_access_log: GenFile = /*@__PURE__*/
-  fileDesc("ChxldmVua2VlbC92MS9hY2Nlc3NfbG9nLnByb3RvEgtldmVua2VlbC52MSJQChRSZWFkQWNjZXNzTG9nUmVxdWVzdBINCgVjaGFpbhgBIAEoCRISCgpwYWdlX3Rva2VuGAIgASgJEhUKDXRpbWVzdGFtcF9taW4YAyABKAQiPwoVUmVhZEFjY2Vzc0xvZ1Jlc3BvbnNlEg0KBWxpbmVzGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSI6ChVMaXN0Tm90ZWRIZWFkc1JlcXVlc3QSDQoFY2hhaW4YASABKAkSEgoKcGFnZV90b2tlbhgCIAEoCSJAChZMaXN0Tm90ZWRIZWFkc1Jlc3BvbnNlEg0KBWxpbmVzGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSIZChdHZXRBY2Nlc3NMb2dIZWFkUmVxdWVzdCKGAQoYR2V0QWNjZXNzTG9nSGVhZFJlc3BvbnNlEhEKCXNlcnZlcl9pZBgBIAEoDRIpCgVjYWxscxgCIAEoCzIaLmV2ZW5rZWVsLnYxLkFjY2Vzc0xvZ0hlYWQSLAoIcmVmdXNhbHMYAyABKAsyGi5ldmVua2VlbC52MS5BY2Nlc3NMb2dIZWFkIisKDUFjY2Vzc0xvZ0hlYWQSDAoEbGluZRgBIAEoBBIMCgRoYXNoGAIgASgJMp8CCglBY2Nlc3NMb2cSVgoNUmVhZEFjY2Vzc0xvZxIhLmV2ZW5rZWVsLnYxLlJlYWRBY2Nlc3NMb2dSZXF1ZXN0GiIuZXZlbmtlZWwudjEuUmVhZEFjY2Vzc0xvZ1Jlc3BvbnNlElkKDkxpc3ROb3RlZEhlYWRzEiIuZXZlbmtlZWwudjEuTGlzdE5vdGVkSGVhZHNSZXF1ZXN0GiMuZXZlbmtlZWwudjEuTGlzdE5vdGVkSGVhZHNSZXNwb25zZRJfChBHZXRBY2Nlc3NMb2dIZWFkEiQuZXZlbmtlZWwudjEuR2V0QWNjZXNzTG9nSGVhZFJlcXVlc3QaJS5ldmVua2VlbC52MS5HZXRBY2Nlc3NMb2dIZWFkUmVzcG9uc2VCNwoLZXZlbmtlZWwudjFCDkFjY2Vzc0xvZ1Byb3RvUAFaFmV2ZW5rZWVsL3YxO2V2ZW5rZWVsdjFiBnByb3RvMw");
+  fileDesc("ChxldmVua2VlbC92MS9hY2Nlc3NfbG9nLnByb3RvEgtldmVua2VlbC52MSJQChRSZWFkQWNjZXNzTG9nUmVxdWVzdBINCgVjaGFpbhgBIAEoCRISCgpwYWdlX3Rva2VuGAIgASgJEhUKDXRpbWVzdGFtcF9taW4YAyABKAQiPwoVUmVhZEFjY2Vzc0xvZ1Jlc3BvbnNlEg0KBWxpbmVzGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSI6ChVMaXN0Tm90ZWRIZWFkc1JlcXVlc3QSDQoFY2hhaW4YASABKAkSEgoKcGFnZV90b2tlbhgCIAEoCSJAChZMaXN0Tm90ZWRIZWFkc1Jlc3BvbnNlEg0KBWxpbmVzGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSIuChRUcmltQWNjZXNzTG9nUmVxdWVzdBIWCg5zdG9yZWRfdGhyb3VnaBgBIAEoCSJCChVUcmltQWNjZXNzTG9nUmVzcG9uc2USKQoFZmlsZXMYASADKAsyGi5ldmVua2VlbC52MS5BY2Nlc3NMb2dGaWxlIkUKDUFjY2Vzc0xvZ0ZpbGUSDAoEbmFtZRgBIAEoCRISCgpwYWdlX3Rva2VuGAIgASgJEhIKCnNpemVfYnl0ZXMYAyABKAQiGQoXR2V0QWNjZXNzTG9nSGVhZFJlcXVlc3QihgEKGEdldEFjY2Vzc0xvZ0hlYWRSZXNwb25zZRIRCglzZXJ2ZXJfaWQYASABKA0SKQoFY2FsbHMYAiABKAsyGi5ldmVua2VlbC52MS5BY2Nlc3NMb2dIZWFkEiwKCHJlZnVzYWxzGAMgASgLMhouZXZlbmtlZWwudjEuQWNjZXNzTG9nSGVhZCIrCg1BY2Nlc3NMb2dIZWFkEgwKBGxpbmUYASABKAQSDAoEaGFzaBgCIAEoCTL3AgoJQWNjZXNzTG9nElYKDVJlYWRBY2Nlc3NMb2cSIS5ldmVua2VlbC52MS5SZWFkQWNjZXNzTG9nUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlJlYWRBY2Nlc3NMb2dSZXNwb25zZRJZCg5MaXN0Tm90ZWRIZWFkcxIiLmV2ZW5rZWVsLnYxLkxpc3ROb3RlZEhlYWRzUmVxdWVzdBojLmV2ZW5rZWVsLnYxLkxpc3ROb3RlZEhlYWRzUmVzcG9uc2USXwoQR2V0QWNjZXNzTG9nSGVhZBIkLmV2ZW5rZWVsLnYxLkdldEFjY2Vzc0xvZ0hlYWRSZXF1ZXN0GiUuZXZlbmtlZWwudjEuR2V0QWNjZXNzTG9nSGVhZFJlc3BvbnNlElYKDVRyaW1BY2Nlc3NMb2cSIS5ldmVua2VlbC52MS5UcmltQWNjZXNzTG9nUmVxdWVzdBoiLmV2ZW5rZWVsLnYxLlRyaW1BY2Nlc3NMb2dSZXNwb25zZUI3CgtldmVua2VlbC52MUIOQWNjZXNzTG9nUHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
 
 /**
  * @generated from message evenkeel.v1.ReadAccessLogRequest
@@ -124,6 +124,77 @@ export const ListNotedHeadsResponseSchema: GenMessage<ListNotedHeadsResponse> = 
   messageDesc(file_evenkeel_v1_access_log, 3);
 
 /**
+ * @generated from message evenkeel.v1.TrimAccessLogRequest
+ */
+export type TrimAccessLogRequest = Message<"evenkeel.v1.TrimAccessLogRequest"> & {
+  /**
+   * The name of a file. The caller has stored it and all before it. Nothing is deleted if there is no such file.
+   *
+   * @generated from field: string stored_through = 1;
+   */
+  storedThrough: string;
+};
+
+/**
+ * Describes the message evenkeel.v1.TrimAccessLogRequest.
+ * Use `create(TrimAccessLogRequestSchema)` to create a new message.
+ */
+export const TrimAccessLogRequestSchema: GenMessage<TrimAccessLogRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access_log, 4);
+
+/**
+ * @generated from message evenkeel.v1.TrimAccessLogResponse
+ */
+export type TrimAccessLogResponse = Message<"evenkeel.v1.TrimAccessLogResponse"> & {
+  /**
+   * Oldest first. These files never change.
+   *
+   * @generated from field: repeated evenkeel.v1.AccessLogFile files = 1;
+   */
+  files: AccessLogFile[];
+};
+
+/**
+ * Describes the message evenkeel.v1.TrimAccessLogResponse.
+ * Use `create(TrimAccessLogResponseSchema)` to create a new message.
+ */
+export const TrimAccessLogResponseSchema: GenMessage<TrimAccessLogResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access_log, 5);
+
+/**
+ * @generated from message evenkeel.v1.AccessLogFile
+ */
+export type AccessLogFile = Message<"evenkeel.v1.AccessLogFile"> & {
+  /**
+   * The number of the first line in 15 digits, a hyphen, 16 hex digits that tell logs apart, and ".jsonl".
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * ReadAccessLog gives the file's first page for this token.
+   *
+   * @generated from field: string page_token = 2;
+   */
+  pageToken: string;
+
+  /**
+   * The size of the file. A page never has lines of two files.
+   *
+   * @generated from field: uint64 size_bytes = 3;
+   */
+  sizeBytes: bigint;
+};
+
+/**
+ * Describes the message evenkeel.v1.AccessLogFile.
+ * Use `create(AccessLogFileSchema)` to create a new message.
+ */
+export const AccessLogFileSchema: GenMessage<AccessLogFile> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_access_log, 6);
+
+/**
  * @generated from message evenkeel.v1.GetAccessLogHeadRequest
  */
 export type GetAccessLogHeadRequest = Message<"evenkeel.v1.GetAccessLogHeadRequest"> & {
@@ -134,7 +205,7 @@ export type GetAccessLogHeadRequest = Message<"evenkeel.v1.GetAccessLogHeadReque
  * Use `create(GetAccessLogHeadRequestSchema)` to create a new message.
  */
 export const GetAccessLogHeadRequestSchema: GenMessage<GetAccessLogHeadRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access_log, 4);
+  messageDesc(file_evenkeel_v1_access_log, 7);
 
 /**
  * @generated from message evenkeel.v1.GetAccessLogHeadResponse
@@ -161,7 +232,7 @@ export type GetAccessLogHeadResponse = Message<"evenkeel.v1.GetAccessLogHeadResp
  * Use `create(GetAccessLogHeadResponseSchema)` to create a new message.
  */
 export const GetAccessLogHeadResponseSchema: GenMessage<GetAccessLogHeadResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access_log, 5);
+  messageDesc(file_evenkeel_v1_access_log, 8);
 
 /**
  * @generated from message evenkeel.v1.AccessLogHead
@@ -187,7 +258,7 @@ export type AccessLogHead = Message<"evenkeel.v1.AccessLogHead"> & {
  * Use `create(AccessLogHeadSchema)` to create a new message.
  */
 export const AccessLogHeadSchema: GenMessage<AccessLogHead> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_access_log, 6);
+  messageDesc(file_evenkeel_v1_access_log, 9);
 
 /**
  * Serves the answering server's access log, which records refused callers and the calls of operators,
@@ -228,6 +299,17 @@ export const AccessLog: GenService<{
     methodKind: "unary";
     input: typeof GetAccessLogHeadRequestSchema;
     output: typeof GetAccessLogHeadResponseSchema;
+  },
+  /**
+   * Deletes files of the chain "calls" that the caller has stored, except for the newest 256 MiB, and lists
+   * the finished files that are left. Only the names in the server's `archive.logArchivers` may call it.
+   *
+   * @generated from rpc evenkeel.v1.AccessLog.TrimAccessLog
+   */
+  trimAccessLog: {
+    methodKind: "unary";
+    input: typeof TrimAccessLogRequestSchema;
+    output: typeof TrimAccessLogResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_evenkeel_v1_access_log, 0);

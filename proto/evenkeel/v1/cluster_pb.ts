@@ -2981,11 +2981,11 @@ export const Cluster: GenService<{
     output: typeof GetTrialBalanceResponseSchema;
   },
   /**
-   * Sets the horizon, after which all servers delete the rows up to it. Servers can't see the backup: the
-   * caller must have verified that it holds these rows, as `evenkeel archive` does. The call returns once the
+   * Sets the horizon, after which all servers delete the rows up to it. The cluster must have sent these
+   * rows to a backup job; `evenkeel archive` also verifies the backup's files. The call returns once the
    * change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
-   * `horizon_too_near`, `base_differs`, `day_open`, `feed_behind`, `audit_off`, `release_too_old` or
-   * `server_silent`.
+   * `horizon_too_near`, `horizon_beyond_backup`, `base_differs`, `day_open`, `feed_behind`, `audit_off`,
+   * `release_too_old` or `server_silent`.
    *
    * @generated from rpc evenkeel.v1.Cluster.Archive
    */

@@ -246,6 +246,159 @@ func (x *ListNotedHeadsResponse) GetNextPageToken() string {
 	return ""
 }
 
+type TrimAccessLogRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of a file. The caller has stored it and all before it. Nothing is deleted if there is no such file.
+	StoredThrough string `protobuf:"bytes,1,opt,name=stored_through,json=storedThrough,proto3" json:"stored_through,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrimAccessLogRequest) Reset() {
+	*x = TrimAccessLogRequest{}
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrimAccessLogRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrimAccessLogRequest) ProtoMessage() {}
+
+func (x *TrimAccessLogRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrimAccessLogRequest.ProtoReflect.Descriptor instead.
+func (*TrimAccessLogRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_access_log_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *TrimAccessLogRequest) GetStoredThrough() string {
+	if x != nil {
+		return x.StoredThrough
+	}
+	return ""
+}
+
+type TrimAccessLogResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Oldest first. These files never change.
+	Files         []*AccessLogFile `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrimAccessLogResponse) Reset() {
+	*x = TrimAccessLogResponse{}
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrimAccessLogResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrimAccessLogResponse) ProtoMessage() {}
+
+func (x *TrimAccessLogResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrimAccessLogResponse.ProtoReflect.Descriptor instead.
+func (*TrimAccessLogResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_access_log_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *TrimAccessLogResponse) GetFiles() []*AccessLogFile {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+type AccessLogFile struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of the first line in 15 digits, a hyphen, 16 hex digits that tell logs apart, and ".jsonl".
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// ReadAccessLog gives the file's first page for this token.
+	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// The size of the file. A page never has lines of two files.
+	SizeBytes     uint64 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccessLogFile) Reset() {
+	*x = AccessLogFile{}
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccessLogFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccessLogFile) ProtoMessage() {}
+
+func (x *AccessLogFile) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccessLogFile.ProtoReflect.Descriptor instead.
+func (*AccessLogFile) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_access_log_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *AccessLogFile) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AccessLogFile) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *AccessLogFile) GetSizeBytes() uint64 {
+	if x != nil {
+		return x.SizeBytes
+	}
+	return 0
+}
+
 type GetAccessLogHeadRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -254,7 +407,7 @@ type GetAccessLogHeadRequest struct {
 
 func (x *GetAccessLogHeadRequest) Reset() {
 	*x = GetAccessLogHeadRequest{}
-	mi := &file_evenkeel_v1_access_log_proto_msgTypes[4]
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -266,7 +419,7 @@ func (x *GetAccessLogHeadRequest) String() string {
 func (*GetAccessLogHeadRequest) ProtoMessage() {}
 
 func (x *GetAccessLogHeadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_log_proto_msgTypes[4]
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -279,7 +432,7 @@ func (x *GetAccessLogHeadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAccessLogHeadRequest.ProtoReflect.Descriptor instead.
 func (*GetAccessLogHeadRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_log_proto_rawDescGZIP(), []int{4}
+	return file_evenkeel_v1_access_log_proto_rawDescGZIP(), []int{7}
 }
 
 type GetAccessLogHeadResponse struct {
@@ -293,7 +446,7 @@ type GetAccessLogHeadResponse struct {
 
 func (x *GetAccessLogHeadResponse) Reset() {
 	*x = GetAccessLogHeadResponse{}
-	mi := &file_evenkeel_v1_access_log_proto_msgTypes[5]
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -305,7 +458,7 @@ func (x *GetAccessLogHeadResponse) String() string {
 func (*GetAccessLogHeadResponse) ProtoMessage() {}
 
 func (x *GetAccessLogHeadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_log_proto_msgTypes[5]
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -318,7 +471,7 @@ func (x *GetAccessLogHeadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAccessLogHeadResponse.ProtoReflect.Descriptor instead.
 func (*GetAccessLogHeadResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_log_proto_rawDescGZIP(), []int{5}
+	return file_evenkeel_v1_access_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetAccessLogHeadResponse) GetServerId() uint32 {
@@ -354,7 +507,7 @@ type AccessLogHead struct {
 
 func (x *AccessLogHead) Reset() {
 	*x = AccessLogHead{}
-	mi := &file_evenkeel_v1_access_log_proto_msgTypes[6]
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -366,7 +519,7 @@ func (x *AccessLogHead) String() string {
 func (*AccessLogHead) ProtoMessage() {}
 
 func (x *AccessLogHead) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_access_log_proto_msgTypes[6]
+	mi := &file_evenkeel_v1_access_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -379,7 +532,7 @@ func (x *AccessLogHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessLogHead.ProtoReflect.Descriptor instead.
 func (*AccessLogHead) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_access_log_proto_rawDescGZIP(), []int{6}
+	return file_evenkeel_v1_access_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AccessLogHead) GetLine() uint64 {
@@ -415,7 +568,17 @@ const file_evenkeel_v1_access_log_proto_rawDesc = "" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\"V\n" +
 	"\x16ListNotedHeadsResponse\x12\x14\n" +
 	"\x05lines\x18\x01 \x01(\fR\x05lines\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x19\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"=\n" +
+	"\x14TrimAccessLogRequest\x12%\n" +
+	"\x0estored_through\x18\x01 \x01(\tR\rstoredThrough\"I\n" +
+	"\x15TrimAccessLogResponse\x120\n" +
+	"\x05files\x18\x01 \x03(\v2\x1a.evenkeel.v1.AccessLogFileR\x05files\"a\n" +
+	"\rAccessLogFile\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x1d\n" +
+	"\n" +
+	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\"\x19\n" +
 	"\x17GetAccessLogHeadRequest\"\xa1\x01\n" +
 	"\x18GetAccessLogHeadResponse\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\rR\bserverId\x120\n" +
@@ -423,11 +586,12 @@ const file_evenkeel_v1_access_log_proto_rawDesc = "" +
 	"\brefusals\x18\x03 \x01(\v2\x1a.evenkeel.v1.AccessLogHeadR\brefusals\"7\n" +
 	"\rAccessLogHead\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\x04R\x04line\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\tR\x04hash2\x9f\x02\n" +
+	"\x04hash\x18\x02 \x01(\tR\x04hash2\xf7\x02\n" +
 	"\tAccessLog\x12V\n" +
 	"\rReadAccessLog\x12!.evenkeel.v1.ReadAccessLogRequest\x1a\".evenkeel.v1.ReadAccessLogResponse\x12Y\n" +
 	"\x0eListNotedHeads\x12\".evenkeel.v1.ListNotedHeadsRequest\x1a#.evenkeel.v1.ListNotedHeadsResponse\x12_\n" +
-	"\x10GetAccessLogHead\x12$.evenkeel.v1.GetAccessLogHeadRequest\x1a%.evenkeel.v1.GetAccessLogHeadResponseB7\n" +
+	"\x10GetAccessLogHead\x12$.evenkeel.v1.GetAccessLogHeadRequest\x1a%.evenkeel.v1.GetAccessLogHeadResponse\x12V\n" +
+	"\rTrimAccessLog\x12!.evenkeel.v1.TrimAccessLogRequest\x1a\".evenkeel.v1.TrimAccessLogResponseB7\n" +
 	"\vevenkeel.v1B\x0eAccessLogProtoP\x01Z\x16evenkeel/v1;evenkeelv1b\x06proto3"
 
 var (
@@ -442,30 +606,36 @@ func file_evenkeel_v1_access_log_proto_rawDescGZIP() []byte {
 	return file_evenkeel_v1_access_log_proto_rawDescData
 }
 
-var file_evenkeel_v1_access_log_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_evenkeel_v1_access_log_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_evenkeel_v1_access_log_proto_goTypes = []any{
 	(*ReadAccessLogRequest)(nil),     // 0: evenkeel.v1.ReadAccessLogRequest
 	(*ReadAccessLogResponse)(nil),    // 1: evenkeel.v1.ReadAccessLogResponse
 	(*ListNotedHeadsRequest)(nil),    // 2: evenkeel.v1.ListNotedHeadsRequest
 	(*ListNotedHeadsResponse)(nil),   // 3: evenkeel.v1.ListNotedHeadsResponse
-	(*GetAccessLogHeadRequest)(nil),  // 4: evenkeel.v1.GetAccessLogHeadRequest
-	(*GetAccessLogHeadResponse)(nil), // 5: evenkeel.v1.GetAccessLogHeadResponse
-	(*AccessLogHead)(nil),            // 6: evenkeel.v1.AccessLogHead
+	(*TrimAccessLogRequest)(nil),     // 4: evenkeel.v1.TrimAccessLogRequest
+	(*TrimAccessLogResponse)(nil),    // 5: evenkeel.v1.TrimAccessLogResponse
+	(*AccessLogFile)(nil),            // 6: evenkeel.v1.AccessLogFile
+	(*GetAccessLogHeadRequest)(nil),  // 7: evenkeel.v1.GetAccessLogHeadRequest
+	(*GetAccessLogHeadResponse)(nil), // 8: evenkeel.v1.GetAccessLogHeadResponse
+	(*AccessLogHead)(nil),            // 9: evenkeel.v1.AccessLogHead
 }
 var file_evenkeel_v1_access_log_proto_depIdxs = []int32{
-	6, // 0: evenkeel.v1.GetAccessLogHeadResponse.calls:type_name -> evenkeel.v1.AccessLogHead
-	6, // 1: evenkeel.v1.GetAccessLogHeadResponse.refusals:type_name -> evenkeel.v1.AccessLogHead
-	0, // 2: evenkeel.v1.AccessLog.ReadAccessLog:input_type -> evenkeel.v1.ReadAccessLogRequest
-	2, // 3: evenkeel.v1.AccessLog.ListNotedHeads:input_type -> evenkeel.v1.ListNotedHeadsRequest
-	4, // 4: evenkeel.v1.AccessLog.GetAccessLogHead:input_type -> evenkeel.v1.GetAccessLogHeadRequest
-	1, // 5: evenkeel.v1.AccessLog.ReadAccessLog:output_type -> evenkeel.v1.ReadAccessLogResponse
-	3, // 6: evenkeel.v1.AccessLog.ListNotedHeads:output_type -> evenkeel.v1.ListNotedHeadsResponse
-	5, // 7: evenkeel.v1.AccessLog.GetAccessLogHead:output_type -> evenkeel.v1.GetAccessLogHeadResponse
-	5, // [5:8] is the sub-list for method output_type
-	2, // [2:5] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	6, // 0: evenkeel.v1.TrimAccessLogResponse.files:type_name -> evenkeel.v1.AccessLogFile
+	9, // 1: evenkeel.v1.GetAccessLogHeadResponse.calls:type_name -> evenkeel.v1.AccessLogHead
+	9, // 2: evenkeel.v1.GetAccessLogHeadResponse.refusals:type_name -> evenkeel.v1.AccessLogHead
+	0, // 3: evenkeel.v1.AccessLog.ReadAccessLog:input_type -> evenkeel.v1.ReadAccessLogRequest
+	2, // 4: evenkeel.v1.AccessLog.ListNotedHeads:input_type -> evenkeel.v1.ListNotedHeadsRequest
+	7, // 5: evenkeel.v1.AccessLog.GetAccessLogHead:input_type -> evenkeel.v1.GetAccessLogHeadRequest
+	4, // 6: evenkeel.v1.AccessLog.TrimAccessLog:input_type -> evenkeel.v1.TrimAccessLogRequest
+	1, // 7: evenkeel.v1.AccessLog.ReadAccessLog:output_type -> evenkeel.v1.ReadAccessLogResponse
+	3, // 8: evenkeel.v1.AccessLog.ListNotedHeads:output_type -> evenkeel.v1.ListNotedHeadsResponse
+	8, // 9: evenkeel.v1.AccessLog.GetAccessLogHead:output_type -> evenkeel.v1.GetAccessLogHeadResponse
+	5, // 10: evenkeel.v1.AccessLog.TrimAccessLog:output_type -> evenkeel.v1.TrimAccessLogResponse
+	7, // [7:11] is the sub-list for method output_type
+	3, // [3:7] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_evenkeel_v1_access_log_proto_init() }
@@ -479,7 +649,7 @@ func file_evenkeel_v1_access_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_evenkeel_v1_access_log_proto_rawDesc), len(file_evenkeel_v1_access_log_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -22,6 +22,7 @@ const (
 	AccessLog_ReadAccessLog_FullMethodName    = "/evenkeel.v1.AccessLog/ReadAccessLog"
 	AccessLog_ListNotedHeads_FullMethodName   = "/evenkeel.v1.AccessLog/ListNotedHeads"
 	AccessLog_GetAccessLogHead_FullMethodName = "/evenkeel.v1.AccessLog/GetAccessLogHead"
+	AccessLog_TrimAccessLog_FullMethodName    = "/evenkeel.v1.AccessLog/TrimAccessLog"
 )
 
 // AccessLogClient is the client API for AccessLog service.
@@ -40,6 +41,9 @@ type AccessLogClient interface {
 	ListNotedHeads(ctx context.Context, in *ListNotedHeadsRequest, opts ...grpc.CallOption) (*ListNotedHeadsResponse, error)
 	// Returns the latest durable line of each chain, for another server to record.
 	GetAccessLogHead(ctx context.Context, in *GetAccessLogHeadRequest, opts ...grpc.CallOption) (*GetAccessLogHeadResponse, error)
+	// Deletes files of the chain "calls" that the caller has stored, except for the newest 256 MiB, and lists
+	// the finished files that are left. Only the names in the server's `archive.logArchivers` may call it.
+	TrimAccessLog(ctx context.Context, in *TrimAccessLogRequest, opts ...grpc.CallOption) (*TrimAccessLogResponse, error)
 }
 
 type accessLogClient struct {
@@ -80,6 +84,16 @@ func (c *accessLogClient) GetAccessLogHead(ctx context.Context, in *GetAccessLog
 	return out, nil
 }
 
+func (c *accessLogClient) TrimAccessLog(ctx context.Context, in *TrimAccessLogRequest, opts ...grpc.CallOption) (*TrimAccessLogResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TrimAccessLogResponse)
+	err := c.cc.Invoke(ctx, AccessLog_TrimAccessLog_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AccessLogServer is the server API for AccessLog service.
 // All implementations must embed UnimplementedAccessLogServer
 // for forward compatibility.
@@ -96,6 +110,9 @@ type AccessLogServer interface {
 	ListNotedHeads(context.Context, *ListNotedHeadsRequest) (*ListNotedHeadsResponse, error)
 	// Returns the latest durable line of each chain, for another server to record.
 	GetAccessLogHead(context.Context, *GetAccessLogHeadRequest) (*GetAccessLogHeadResponse, error)
+	// Deletes files of the chain "calls" that the caller has stored, except for the newest 256 MiB, and lists
+	// the finished files that are left. Only the names in the server's `archive.logArchivers` may call it.
+	TrimAccessLog(context.Context, *TrimAccessLogRequest) (*TrimAccessLogResponse, error)
 	mustEmbedUnimplementedAccessLogServer()
 }
 
@@ -114,6 +131,9 @@ func (UnimplementedAccessLogServer) ListNotedHeads(context.Context, *ListNotedHe
 }
 func (UnimplementedAccessLogServer) GetAccessLogHead(context.Context, *GetAccessLogHeadRequest) (*GetAccessLogHeadResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetAccessLogHead not implemented")
+}
+func (UnimplementedAccessLogServer) TrimAccessLog(context.Context, *TrimAccessLogRequest) (*TrimAccessLogResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method TrimAccessLog not implemented")
 }
 func (UnimplementedAccessLogServer) mustEmbedUnimplementedAccessLogServer() {}
 func (UnimplementedAccessLogServer) testEmbeddedByValue()                   {}
@@ -190,6 +210,24 @@ func _AccessLog_GetAccessLogHead_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AccessLog_TrimAccessLog_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TrimAccessLogRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessLogServer).TrimAccessLog(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessLog_TrimAccessLog_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessLogServer).TrimAccessLog(ctx, req.(*TrimAccessLogRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // AccessLog_ServiceDesc is the grpc.ServiceDesc for AccessLog service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -208,6 +246,10 @@ var AccessLog_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetAccessLogHead",
 			Handler:    _AccessLog_GetAccessLogHead_Handler,
+		},
+		{
+			MethodName: "TrimAccessLog",
+			Handler:    _AccessLog_TrimAccessLog_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -129,11 +129,11 @@ type ClusterClient interface {
 	// Fails with UNAVAILABLE if any unit does not answer, INVALID_ARGUMENT if the epoch does not exist yet, and
 	// NOT_FOUND (`epoch_gone`) if it has been discarded.
 	GetTrialBalance(ctx context.Context, in *GetTrialBalanceRequest, opts ...grpc.CallOption) (*GetTrialBalanceResponse, error)
-	// Sets the horizon, after which all servers delete the rows up to it. Servers can't see the backup: the
-	// caller must have verified that it holds these rows, as `evenkeel archive` does. The call returns once the
+	// Sets the horizon, after which all servers delete the rows up to it. The cluster must have sent these
+	// rows to a backup job; `evenkeel archive` also verifies the backup's files. The call returns once the
 	// change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
-	// `horizon_too_near`, `base_differs`, `day_open`, `feed_behind`, `audit_off`, `release_too_old` or
-	// `server_silent`.
+	// `horizon_too_near`, `horizon_beyond_backup`, `base_differs`, `day_open`, `feed_behind`, `audit_off`,
+	// `release_too_old` or `server_silent`.
 	Archive(ctx context.Context, in *ArchiveRequest, opts ...grpc.CallOption) (*ArchiveResponse, error)
 	// Tells how far a reader of WatchEvents has stored its events, so that no horizon passes it. The cluster
 	// remembers this to within a day, for up to 32 feeds of each caller. Fails with FAILED_PRECONDITION
@@ -446,11 +446,11 @@ type ClusterServer interface {
 	// Fails with UNAVAILABLE if any unit does not answer, INVALID_ARGUMENT if the epoch does not exist yet, and
 	// NOT_FOUND (`epoch_gone`) if it has been discarded.
 	GetTrialBalance(context.Context, *GetTrialBalanceRequest) (*GetTrialBalanceResponse, error)
-	// Sets the horizon, after which all servers delete the rows up to it. Servers can't see the backup: the
-	// caller must have verified that it holds these rows, as `evenkeel archive` does. The call returns once the
+	// Sets the horizon, after which all servers delete the rows up to it. The cluster must have sent these
+	// rows to a backup job; `evenkeel archive` also verifies the backup's files. The call returns once the
 	// change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
-	// `horizon_too_near`, `base_differs`, `day_open`, `feed_behind`, `audit_off`, `release_too_old` or
-	// `server_silent`.
+	// `horizon_too_near`, `horizon_beyond_backup`, `base_differs`, `day_open`, `feed_behind`, `audit_off`,
+	// `release_too_old` or `server_silent`.
 	Archive(context.Context, *ArchiveRequest) (*ArchiveResponse, error)
 	// Tells how far a reader of WatchEvents has stored its events, so that no horizon passes it. The cluster
 	// remembers this to within a day, for up to 32 feeds of each caller. Fails with FAILED_PRECONDITION

@@ -108,6 +108,7 @@ const TABLE = `
   Access/GetReadiness          .      .     .      .      .        .       .             x      .      .
   AccessLog/ReadAccessLog      .      .     .      .      .        x       .             .      .      .
   AccessLog/ListNotedHeads     .      .     .      .      .        x       .             .      .      .
+  AccessLog/TrimAccessLog      .      .     .      .      .        x       .             .      .      .
   AccessLog/GetAccessLogHead   .      .     .      .      .        .       .             x      .      .
 `;
 const [COLUMNS, ...ROWS] = TABLE.trim()

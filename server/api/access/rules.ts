@@ -137,6 +137,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
   ...rows(AccessLog, {
     readAccessLog: ['auditor'],
     listNotedHeads: ['auditor'],
+    trimAccessLog: ['auditor'],
     getAccessLogHead: ['server'],
   }),
   standard('grpc.health.v1.Health/Check', 'anybody'),

@@ -123,6 +123,7 @@ function statusOf(error: EvenkeelError): CallStatus {
     case 'horizon_goes_back':
     case 'horizon_too_near':
     case 'base_differs':
+    case 'horizon_beyond_backup':
     case 'feed_behind':
     case 'day_open':
     case 'too_many_feeds':

@@ -320,6 +320,10 @@ const auditSchema = z.strictObject({
 });
 
 const archiveSchema = z.strictObject({
+  logArchivers: z.array(z.string()).max(64).default(['cert:backup']).meta({
+    description:
+      'Auditors that may [move old files of the access log](../operate/security.md#archiving) from this server into a backup.',
+  }),
   minimumDays: z.number().min(0).max(36_500).default(HORIZON_DAYS_MIN).meta({
     description:
       'This server refuses a [horizon](../operate/archive.md) that lies fewer days back. Lower it only for tests and demos.',
