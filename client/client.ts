@@ -599,7 +599,8 @@ export class EvenkeelClient {
 
   /**
    * Makes all servers delete the rows up to the `horizon` that `evenkeel archive --dry-run --json` has
-   * printed. That command verifies the backup, and this call can't.
+   * printed. That command verifies the backup's files. The server refuses a horizon whose records no
+   * backup has fetched.
    */
   archive(
     horizon: object,

@@ -1,5 +1,6 @@
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
+import { CutFile } from '../../../ledger/backup/cut.ts';
 import {
   BackupRequestSchema,
   ExportRequestSchema,
@@ -45,10 +46,26 @@ const readExport: Reading = (bytes) => {
   };
 };
 
-const readBackup: Reading = (bytes) => {
+/** Takes the time of a cut whose last piece has left. The stream ends only afterwards. */
+type OnCutSent = (timeMs: number) => Promise<void>;
+
+function readBackup(bytes: Buffer, onSent: OnCutSent): ReturnType<Reading> {
   const request = decodeRequest(BackupRequestSchema, bytes, NOTE_BYTES_MAX);
-  return async (audit, left) => withFirst(await audit.backup(request), left);
-};
+  return async (audit, left) => {
+    const pieces = await audit.backup(request);
+    const about: Buffer[] = [];
+    let lastPath: string | undefined;
+    const next = async (): Promise<BundlePart | null> => {
+      const piece = await pieces.next();
+      if (piece?.path === CutFile.about) about.push(Buffer.from(piece.bytes));
+      if (piece === null && lastPath === CutFile.manifest)
+        await onSent(Date.parse(JSON.parse(Buffer.concat(about).toString()).time));
+      lastPath = piece?.path;
+      return piece;
+    };
+    return withFirst({ next, close: () => pieces.close() }, left);
+  };
+}
 
 const readUnit: Reading = (bytes) => {
   const { unit, question } = decodeRequest(ExportUnitRequestSchema, bytes);
@@ -78,7 +95,8 @@ export class ExportStreams {
 
   readonly open = (call: Call, caller: Reader): void => this.#open(call, caller, readExport);
 
-  readonly openBackup = (call: Call, caller: Reader): void => this.#open(call, caller, readBackup);
+  readonly openBackup = (call: Call, caller: Reader, onSent: OnCutSent): void =>
+    this.#open(call, caller, (bytes) => readBackup(bytes, onSent));
 
   readonly openUnit = (call: Call, caller: Reader): void => this.#open(call, caller, readUnit);
 

@@ -18,7 +18,7 @@ export function auditHandlers(deps: ServiceDeps) {
       units.openUnit(call, callerOf(call)),
     Export: (call: ServerWritableStream<Buffer, Buffer>) => exports.open(call, callerOf(call)),
     Backup: (call: ServerWritableStream<Buffer, Buffer>) =>
-      exports.openBackup(call, callerOf(call)),
+      exports.openBackup(call, callerOf(call), (timeMs) => deps.archiving.reportBackup(timeMs)),
     GetCheckpoint: answer(method.getCheckpoint, async ({ log }) => {
       const note = await auditOf(deps).checkpoint(log);
       if (note !== null) return { note };

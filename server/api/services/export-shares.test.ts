@@ -15,7 +15,7 @@ it('leaves an export to a second name, and ends those that nobody reads', async 
     const call = new EventEmitter();
     const ended = once(call, 'error').then(([{ code }]) => status[code]);
     const sent = new Promise((write) => Object.assign(call, { request: Buffer.of(), write }));
-    streams.openBackup(call as never, { name, onRefused: () => {} });
+    streams.openBackup(call as never, { name, onRefused: () => {} }, async () => {});
     return { ended, state: await Promise.race([ended, sent.then(() => 'sending')]) };
   };
   const all = [await open('ann'), await open('ann'), await open('ann'), await open('backup')];

@@ -99,6 +99,7 @@ export interface ServiceDeps {
     check(operation: ArchiveOperation, read: ReadAll): Promise<boolean>;
     store(operation: ArchiveOperation, left: AbortSignal): Promise<void>;
     reportFeed(caller: string, feed: string, beforeMs: number, left: AbortSignal): Promise<void>;
+    reportBackup(timeMs: number): Promise<void>;
   };
   /** Takes errors that clients see only as INTERNAL. */
   readonly onDefect: Report;

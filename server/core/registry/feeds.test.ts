@@ -1,6 +1,13 @@
 import { expect, it } from 'vitest';
 import { FEEDS_MAX, FEEDS_PER_CALLER_MAX } from '../limits.ts';
-import { type FeedMark, feedOwners, feedRefusal, isBehind, isWorthAnEntry } from './feeds.ts';
+import {
+  BACKUP_FEED,
+  type FeedMark,
+  feedOwners,
+  feedRefusal,
+  isBehind,
+  isWorthAnEntry,
+} from './feeds.ts';
 import { RegistryState } from './state.ts';
 import { horizonAt } from './testing/horizon.ts';
 
@@ -81,5 +88,6 @@ it('a caller gets a part of the names, and keeps those that it has beyond it', (
   // Release 0.3.0 let one caller store 256.
   expect(codeOf('cert:ann/255', 256)).toBeUndefined();
   expect(codeOf('cert:bob/lake', 256)).toBeUndefined();
+  expect(codeOf(BACKUP_FEED, FEEDS_MAX)).toBeUndefined();
   expect(codeOf('cert:bob/lake', FEEDS_MAX)).toBe('too_many_feeds');
 });

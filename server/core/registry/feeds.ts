@@ -18,6 +18,9 @@ export interface FeedReport {
   readonly stepMs: number;
 }
 
+/** Servers report under this name how far backups have come. No caller can give an empty name. */
+export const BACKUP_FEED = '';
+
 export function feedPrefix(caller: string): string {
   return caller === '' || caller === LOCAL ? '' : `${caller}/`;
 }
@@ -38,10 +41,11 @@ export function feedOwners(grants: readonly Pick<Grant, 'name'>[]): (feed: strin
 /** Refuses a new name for which its caller has no room. A known feed may always report. */
 export function feedRefusal(
   name: string,
-  feeds: readonly FeedMark[],
+  marks: readonly FeedMark[],
   grants: readonly Pick<Grant, 'name'>[],
 ): HorizonRefusal | null {
-  if (feeds.some((mark) => mark.name === name)) return null;
+  if (name === BACKUP_FEED || marks.some((mark) => mark.name === name)) return null;
+  const feeds = marks.filter((mark) => mark.name !== BACKUP_FEED);
   const ownerOf = feedOwners(grants);
   const owner = ownerOf(name);
   const own = feeds.filter((mark) => ownerOf(mark.name) === owner).length;

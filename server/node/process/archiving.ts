@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { create } from '@bufbuild/protobuf';
+import { RuleVersion } from '../../../ledger/layout.ts';
 import { type ArchiveStatus, ArchiveStatusSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { refusal as denial } from '../../api/access/refusals.ts';
 import type { ReadAll } from '../../api/services/read-all.ts';
@@ -9,7 +11,13 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { RequestHandle } from '../../core/gateway/api.ts';
 import { HORIZON_DAYS_MIN } from '../../core/limits.ts';
 import type { ArchiveOperation } from '../../core/registry/access-change.ts';
-import { type FeedMark, feedOwners, feedPrefix, isBehind } from '../../core/registry/feeds.ts';
+import {
+  BACKUP_FEED,
+  type FeedMark,
+  feedOwners,
+  feedPrefix,
+  isBehind,
+} from '../../core/registry/feeds.ts';
 import {
   type ClusterHorizon,
   horizonOfUnit,
@@ -25,6 +33,8 @@ import { assertBooksAllow } from './horizon-books.ts';
 const DAY_MS = 86_400_000;
 /** A refusal names at most so many feeds. */
 const NAMED_FEEDS_MAX = 8;
+/** The end of a cut waits this long for the registry. */
+const REPORT_BACKUP_MS = 10_000;
 
 type Done = (error: EvenkeelError | null) => void;
 
@@ -65,7 +75,7 @@ export class Archiving {
   /** Rejects with the reason to refuse it. Gives false if the cluster has this horizon already. */
   async check(operation: ArchiveOperation, read: ReadAll): Promise<boolean> {
     const { horizon, ignoredFeeds } = operation;
-    const { registry, changes, units } = this.#core;
+    const { registry, changes, units, version } = this.#core;
     if (this.#audit === null)
       throw refused(
         'audit_off',
@@ -88,6 +98,8 @@ export class Archiving {
     ].filter((one) => one !== null);
     if (refusal !== undefined) throw refused(refusal.code, refusal.message);
     await assertSealed(this.#audit, horizon);
+    // A server of the previous release may have sent the cuts, and reports none.
+    if (version.supports(RuleVersion.backupMarks)) assertBackedUp(registry.feeds, horizon);
     assertFeedsPassed(registry.feeds, horizon, ignoredFeeds);
     await assertBooksAllow(operation, registry.horizon, read);
     return true;
@@ -98,14 +110,29 @@ export class Archiving {
     return asked((done) => this.#core.changes.changeHorizon(horizon, done), left);
   }
 
-  /** The registry knows a feed's place to within a day, which is a 35th of the nearest horizon. */
   reportFeed(caller: string, feed: string, beforeMs: number, left: AbortSignal): Promise<void> {
     const prefix = feedPrefix(caller);
     const name = `${prefix}${feed}`;
     if (feedOwners(this.#core.registry.access.grants)(name).length > prefix.length)
       throw denial('permission_denied', `'${name}' names a feed of another caller: rename yours`);
     const atMs = wallMs();
-    const mark = { name, beforeMs: Math.min(beforeMs, atMs), atMs };
+    return this.#report({ name, beforeMs: Math.min(beforeMs, atMs), atMs }, left);
+  }
+
+  /**
+   * Records that a backup job has got the whole cut of this time. It never rejects: the cut is worth
+   * more than its mark, for which the next run makes up.
+   */
+  async reportBackup(timeMs: number): Promise<void> {
+    if (!this.#core.version.supports(RuleVersion.backupMarks)) return;
+    const late = AbortSignal.timeout(REPORT_BACKUP_MS);
+    // With the cut's own time as that of the report, a slow run never moves the mark back.
+    const mark = { name: BACKUP_FEED, beforeMs: timeMs + 1, atMs: timeMs };
+    await Promise.race([this.#report(mark, late).catch(() => {}), once(late, 'abort')]);
+  }
+
+  /** The registry knows a feed's place to within a day, which is a 35th of the nearest horizon. */
+  #report(mark: FeedMark, left: AbortSignal): Promise<void> {
     const stepMs = Math.round(Math.min(this.#minimumDays / HORIZON_DAYS_MIN, 1) * DAY_MS);
     return asked((done) => this.#core.changes.reportFeed({ mark, stepMs }, done), left);
   }
@@ -133,6 +160,13 @@ async function assertSealed(audit: Audit, { epoch, time, units }: ClusterHorizon
     throw differs(
       `epoch ${epoch} was sealed at ${timeText(sealed)}, and the base has another time`,
     );
+}
+
+/** Unlike other feeds, the backup must exist, and can't be ignored. */
+function assertBackedUp(feeds: readonly FeedMark[], horizon: ClusterHorizon): void {
+  if (feeds.some((mark) => mark.name === BACKUP_FEED && !isBehind(mark, horizon))) return;
+  const text = `the cluster knows of no backup with the records up to ${timeText(horizon.time)}; run 'evenkeel backup' first`;
+  throw refused('horizon_beyond_backup', text);
 }
 
 /** `CALLER/*` among the ignored names stands for all that begin with `CALLER/`. */

@@ -117,7 +117,12 @@ export class Harness {
       feeds: this.feeds,
       slotOwners: slotOwners(this.feeds.units),
       audit: null,
-      archiving: { check: async () => true, store: async () => {}, reportFeed: async () => {} },
+      archiving: {
+        check: async () => true,
+        store: async () => {},
+        reportFeed: async () => {},
+        reportBackup: async () => {},
+      },
       onWritten: (_, messages) => {
         this.timedWrites += messages;
       },
