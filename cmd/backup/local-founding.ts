@@ -3,6 +3,7 @@ import type { CutSettings } from '../../server/audit/export/cut-settings.ts';
 import { carryToLocal } from '../../tools/backup/restore/settings.ts';
 import { unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { clusterIn, writeCluster } from '../../tools/local/cluster-folder.ts';
+import { switchLine } from '../cluster/client-file.ts';
 import { type DescribedFounding, type FormerCluster, ledgersOf } from './foundings.ts';
 
 /** Founds three zones on this machine, in a folder for `evenkeel up`. */
@@ -26,7 +27,8 @@ export function localFounding(
       const plans = await planCluster({ dataDir: root, ...counts, zones: 3 });
       return plans.map(({ config }) => ({ config, dataFolder: config.dataDir }));
     },
-    nextSteps: `Run it on this machine, where no rights are in force: evenkeel up --data ${root} ${unitFlagsText(counts)}`,
+    nextSteps: `Run it on this machine, where no rights are in force: evenkeel up --data ${root} ${unitFlagsText(counts)}
+Send your commands to it, and to no other cluster: ${switchLine(root)}`,
     facts: {},
   };
 }

@@ -43,3 +43,12 @@ export function readClientFile(file: string): ClientFile {
   if (!parsed.success) throw wrong(loadZod().prettifyError(parsed.error));
   return parsed.data;
 }
+
+/** `up` writes this file into its folder. It names the cluster, so that any other refuses its user. */
+export const LOCAL_CLIENT_FILE = 'client.json';
+
+/** Gives the line that points a shell's commands at the cluster of `up` in this folder. */
+export function switchLine(folder: string): string {
+  const file = resolve(folder, LOCAL_CLIENT_FILE).replaceAll("'", "'\\''");
+  return `unset EVENKEEL_SERVERS; export EVENKEEL_CLIENT='${file}'`;
+}

@@ -14,6 +14,7 @@ import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { addAdministrator } from '../access/administrators.ts';
+import { LOCAL_CLIENT_FILE, switchLine } from '../cluster/client-file.ts';
 import { DEFAULT_UNITS, givenUnits, ONE_UNIT_ADVICE, SPARE_UNITS_HELP } from '../options/units.ts';
 import { SERVER_COMMAND } from './server-command.ts';
 
@@ -161,6 +162,10 @@ async function run(
       metrics: `http://${plan.config.metricsListen}/metrics`,
     }));
     const { config, controlPort } = cluster.servers[0]!.plan;
+    writeWhole(flags.data, LOCAL_CLIENT_FILE, {
+      servers: cluster.addresses,
+      clusterId: config.clusterId,
+    });
     const running = {
       ...{ http: servers[0]!.http, servers, data: flags.data, administrators },
       clusterId: config.clusterId,
@@ -178,6 +183,9 @@ function textOf(running: Running, firstPort: number, isTemporary = false): strin
   const rows = servers.map(({ id, zone, address }) => [`${id}`, zone, address]);
   const also = (use: 'console' | 'http') => `(also ${servers[1]![use]} and ${servers[2]![use]})`;
   const addresses = servers.map(({ address }) => address).join();
+  const { EVENKEEL_CLIENT, EVENKEEL_SERVERS } = process.env;
+  const usual =
+    firstPort === DEFAULT_PORT ? [] : [`for other commands: export EVENKEEL_SERVERS=${addresses}`];
   return [
     table([['server', 'zone', 'gRPC'], ...rows]),
     ...(servers.length === 1
@@ -190,9 +198,9 @@ function textOf(running: Running, firstPort: number, isTemporary = false): strin
         ]),
     ...(control === undefined ? [] : [`control socket for the clock: ${control}`]),
     `data in ${data}; Ctrl-C stops ${servers.length === 1 ? 'it' : 'all three'}${isTemporary ? ' and removes the data' : ''}`,
-    ...(firstPort === DEFAULT_PORT
-      ? []
-      : [`for other commands: export EVENKEEL_SERVERS=${addresses}`]),
+    ...(EVENKEEL_CLIENT || EVENKEEL_SERVERS
+      ? [`your shell may send commands to another cluster; for this one: ${switchLine(data)}`]
+      : usual),
     ...administrators.map(
       ({ name, clientFile }) => `to be ${name}: export EVENKEEL_CLIENT=${clientFile}`,
     ),
