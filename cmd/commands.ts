@@ -17,7 +17,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Loa
     account: () => import('./bank/account.ts'),
     transfer: () => import('./ledger/transfer.ts'),
     block: () => import('./ledger/block.ts'),
-    note: () => import('./ledger/note.ts'),
+    note: () => import('./note/note.ts'),
     statement: () => import('./ledger/statement.ts'),
     balance: () => import('./ledger/balance.ts'),
     'trial-balance': () => import('./ledger/trial-balance.ts'),

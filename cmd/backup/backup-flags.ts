@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { parsePolicy } from '../../ledger/audit/bundle/verify.mjs';
-import type { Store } from '../../server/system/store/store.ts';
+import type { SharedStore } from '../../server/system/store/store.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
 import type { CutPoint } from '../../tools/backup/cuts.ts';
 import { openStore } from '../../tools/backup/store/open-store.ts';
@@ -61,7 +61,7 @@ export function policyOf({ policy }: BackupFlags): Uint8Array | null {
 }
 
 export interface Work {
-  readonly store: Store;
+  readonly store: SharedStore;
   readonly signal: AbortSignal;
   readonly progress: Progress;
   /** Shows how many records are done, and throws once the user has interrupted. */

@@ -91,6 +91,10 @@ async function run(place: string, flags: Flags): Promise<void> {
   );
   const { cluster: formerClusterId, epoch, time, units } = chain.last.about;
   const { clusterId, facts, nextSteps, survives } = founding;
+  if (chain.rewritten.length > 0)
+    warnings.push(
+      `the texts of notes that were erased in ${chain.rewritten.length} files of the backup`,
+    );
   const dropped = [
     ...founding.dropped,
     ...lostHistory(chain),

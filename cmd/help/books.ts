@@ -110,8 +110,9 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'note erase': [
     'erase notes for good',
-    'Erase the notes of up to 256 transfers, except for their value days. The id of a loan order erases its note from all its transfers. The transfers and all audit proofs stay valid. This needs the role compliance, and under four eyes a second person. Exits with 1 if a transfer is not found, or if only the backup can have its note.',
+    'Erase the notes of up to 256 transfers, except for their value days. The id of a loan order erases its note from all its transfers. The transfers and all audit proofs stay valid. This needs the role compliance, and under four eyes a second person. Exits with 1 if a transfer is not found, or if it is archived and --backup is missing.',
     'note erase 100 101',
+    'note erase 100 --backup /backups/retail',
   ],
   statement: [
     "print an account's statement",

@@ -2,6 +2,8 @@
  * The records of a block have only the hashes of notes. Their contents are a file of their own, which
  * lacks those that were erased when the cut was made. Another small file lists the block's erasures, so
  * that a restore knows them all before it writes any text.
+ *
+ * A text that is erased in the backup itself leaves its head in the file, in the form `archived`.
  */
 import { kindAt } from '../audit/log.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
@@ -59,11 +61,18 @@ export function notesOf(records: Uint32Array, contents: Uint32Array): Uint32Arra
       continue;
     }
     const end = noteEnd(contents, next);
-    if (end > contents.length || isErased(contents, next) || !fitsHash(contents, next)) return null;
+    if (end > contents.length) return null;
+    const isSound = isErased(contents, next) ? isStruck(contents, next) : fitsHash(contents, next);
+    if (!isSound) return null;
     notes.push(contents.subarray(next, end));
     next = end;
   }
   return next === contents.length ? notes : null;
+}
+
+/** The cut had the text of this note, which was later erased in the backup. */
+export function isStruck(notes: Uint32Array, at: number): boolean {
+  return notes[at + NoteWord.form] === NoteForm.archived;
 }
 
 /** Gives what is left after an erasure of the note, or of the record's body, at `at`. */
@@ -78,13 +87,12 @@ export function erasedNote(words: Uint32Array, at: number): Uint32Array {
 export function withoutTexts(
   notes: Uint32Array,
   isGone: (note: Uint32Array) => boolean,
+  form: number = NoteForm.erased,
 ): Uint32Array {
   const left: Uint32Array[] = [];
   for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
     const note = notes.subarray(at, noteEnd(notes, at));
-    left.push(
-      isGone(note) ? note.slice(0, NOTE_HEAD_WORDS).with(NoteWord.form, NoteForm.erased) : note,
-    );
+    left.push(isGone(note) ? note.slice(0, NOTE_HEAD_WORDS).with(NoteWord.form, form) : note);
   }
   return joinRows(left);
 }
@@ -102,7 +110,7 @@ export function erasuresOf(
   const gone = new Set<string>();
   for (let at = 0, note = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
     const kind = kindAt(records, at);
-    if (kind === RECORD_KIND.note && isErased(notes[note++]!, 0))
+    if (kind === RECORD_KIND.note && notes[note++]![NoteWord.form] === NoteForm.erased)
       gone.add(noteKey(records, at + body));
     if (kind !== RECORD_KIND.erasure) continue;
     const isGone = gone.delete(noteKey(records, at + body));

@@ -149,9 +149,10 @@ export class Rebuild {
   }
 
   #addNote(stored: Uint32Array): void {
-    const note = this.#erasures.cover(stored, this.#leaf) ? erasedNote(stored, 0) : stored;
+    const isGone = isErased(stored, 0) || this.#erasures.cover(stored, this.#leaf);
+    const note = isGone ? erasedNote(stored, 0) : stored;
     restoreNote(this.#state, note);
-    if (isErased(note, 0)) this.#oweErasure(note);
+    if (isGone) this.#oweErasure(note);
   }
 
   #oweErasure(note: Uint32Array): void {

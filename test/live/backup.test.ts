@@ -108,11 +108,11 @@ test('a guarded cluster comes back from an encrypted backup in a bucket on new m
   await evenkeel(`init ${former} ${layout} --administrator ann --console`);
   const servers = await start(former);
   expect(await errorOf(backup, inFormer)).toBe('permission_denied');
-  for (const role of ['writer', 'reader', 'auditor', 'operator'])
+  for (const role of ['writer', 'reader', 'auditor', 'operator', 'compliance'])
     await evenkeel(`access grant cert:ann ${role}`, inFormer);
   await evenkeel('survive city', inFormer);
   for (const id of [1, 2]) await evenkeel(`account create ${id} --ledger EUR --code 1`, inFormer);
-  await evenkeel('transfer 1 2 10.00 --ledger EUR', inFormer);
+  await evenkeel('transfer 1 2 10.00 --ledger EUR --id 77 --text Erika', inFormer);
   await evenkeel(backup, inFormer);
   for (const name of MACHINES)
     appendFileSync(join(former, name, 'audit-secret.txt'), `${'7'.repeat(64)}\n`);
@@ -120,12 +120,14 @@ test('a guarded cluster comes back from an encrypted backup in a bucket on new m
   await evenkeel('transfer 1 2 2.34 --ledger EUR', inFormer);
   const formerPolicy = join(root, 'former-policy.txt');
   writeFileSync(formerPolicy, await evenkeel('audit policy', inFormer));
-  const { time } = JSON.parse(
+  const { time, clusterId } = JSON.parse(
     await evenkeel(`${backup} --policy ${formerPolicy} --json`, inFormer),
   );
   await evenkeel('transfer 1 2 99.00 --ledger EUR', inFormer);
   await evenkeel(backup, inFormer);
   expect(await errorOf(`backup ${place}`, inFormer)).toBe('backup_encrypted');
+  const erase = `note erase 77 --${backup} --identity ${identity}`;
+  expect(await evenkeel(erase, inFormer)).toContain(`erased in ${place}`);
   for (const server of servers) server.signal('SIGKILL');
   await Promise.all(servers.map(({ ended }) => ended));
   rmSync(former, { recursive: true });
@@ -152,6 +154,9 @@ test('a guarded cluster comes back from an encrypted backup in a bucket on new m
   expect(await evenkeel('access whoami', inRestored)).toMatch(/cert:ann.*administrator/s);
   await evenkeel('transfer 1 2 1.00 --ledger EUR', inRestored);
   expect(await errorOf(backup, inRestored)).toBe('backup_foreign');
+  expect(await errorOf(erase, inRestored)).toBe('backup_foreign');
+  const again = `${erase} --former-cluster ${clusterId}`;
+  expect(await evenkeel(again, inRestored)).toMatch(/erased before; no text/);
   await evenkeel(`backup ${place}-2`, inRestored);
   const [policy, bundle] = [join(root, 'policy.txt'), join(root, 'bundle')];
   const since = `--since ${join(restored, 'former-checkpoint')}`;

@@ -118,13 +118,17 @@ export function encodeChunks(chunks: readonly BooksChunk[]): Uint8Array {
   );
 }
 
-/** Throws `base_differs` and `backup_changed`. */
-export function chunksIn(file: BaseFile): BooksChunk[] {
-  const words = unpack(file.path, file.bytes);
+export function decodeChunks(words: Uint32Array): BooksChunk[] {
   const chunks: BooksChunk[] = [];
   for (let at = 0; at < words.length; at += 2 + words[at + 1]!) {
     chunks.push({ table: words[at]!, rows: words.slice(at + 2, at + 2 + words[at + 1]!) });
   }
+  return chunks;
+}
+
+/** Throws `base_differs` and `backup_changed`. */
+export function chunksIn(file: BaseFile): BooksChunk[] {
+  const chunks = decodeChunks(unpack(file.path, file.bytes));
   if (hashOf(chunks) === file.hash) return chunks;
   throw baseDiffers(file.path, `it is not as ${BASE_FILE} lists it`);
 }

@@ -113,6 +113,11 @@ export class Chain {
     return this.base !== null && signedHash(this.base.epoch, this.#cuts) === undefined;
   }
 
+  /** Lists the files read so far in which notes were erased. No signature covers that they were. */
+  get rewritten(): string[] {
+    return this.#cuts.flatMap((cut) => [...cut.rewritten].map((path) => `${cut.folder}/${path}`));
+  }
+
   get length(): number {
     return this.#cuts.length;
   }

@@ -18,6 +18,7 @@ import { parseJson } from '../../server/core/json-text.ts';
 import type { Files } from '../../server/system/store/store.ts';
 import { type NamedCut, nameOf } from './cuts.ts';
 import { changed, cutShort, foreign, notByPolicy } from './errors.ts';
+import { isRewritten } from './rewritten.ts';
 
 /** This leaves room for as many units, ledgers and grants as a cluster can have. */
 const ABOUT_VALUES_MAX = 2_000_000;
@@ -57,6 +58,8 @@ export class Cut {
   readonly texts: CutTexts;
   /** Maps each path in the cut to its fingerprint. */
   readonly files: ReadonlyMap<string, string>;
+  /** Of the files that `get` has read, these have lost texts of notes since they were signed. */
+  readonly rewritten = new Set<string>();
 
   static async read(store: Files, { folder }: NamedCut): Promise<Cut> {
     const get = (path: string) => getFile(store, `${folder}/${path}`);
@@ -95,7 +98,8 @@ export class Cut {
   /** Reads a file, and checks it against the manifest. */
   async get(store: Files, path: string): Promise<Buffer> {
     const bytes = await getFile(store, `${this.folder}/${path}`);
-    this.check(path, fingerprintOf(bytes));
+    if (isRewritten(path, bytes)) this.rewritten.add(path);
+    else this.check(path, fingerprintOf(bytes));
     return bytes;
   }
 

@@ -4,9 +4,9 @@ import { type Cut, getFile } from './cut.ts';
 import { INDEX_FILE, parseIndex } from './cut-index.ts';
 import { type CutPoint, isUpTo, type NamedCut } from './cuts.ts';
 import { decrypting } from './decrypting.ts';
-import { baseDiffers, noBase } from './errors.ts';
+import { baseDiffers, noBase, otherRecipients } from './errors.ts';
 import { Folders } from './folders.ts';
-import type { Identities } from './keys.ts';
+import { type Identities, shortKey } from './keys.ts';
 
 /** What a backup's location holds, and the keys by which it is read and checked. */
 export class Place {
@@ -39,6 +39,17 @@ export class Place {
   async readersOf({ isEncrypted, folder }: NamedCut): Promise<readonly string[]> {
     if (!isEncrypted) return [];
     return parseIndex(folder, await getFile(this.store, `${folder}/${INDEX_FILE}`)).readers;
+  }
+
+  /** Throws `other_recipients` unless all who can restore the backup could read a file for these keys. */
+  async assertAllRead(keys: readonly string[]): Promise<void> {
+    const readers = await this.readersOf(await this.folders.newest());
+    const left = readers.find((key) => !keys.includes(key));
+    if (left !== undefined)
+      throw otherRecipients(
+        `${shortKey(left)} could not restore from the new files`,
+        'give it too, with --recipient',
+      );
   }
 
   /** Gives the epoch from which a chain to this cut starts (`ChainStart`). Throws `no_base`. */

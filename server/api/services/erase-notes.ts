@@ -29,11 +29,14 @@ export function eraseNotesHandler(deps: ServiceDeps) {
     const isDryRun = authority.state.fourEyes;
     const results = await erase(deps, caller, given, isAllowed, isDryRun, left);
     const transfers = withNotes(given, results);
-    if (isDryRun && transfers.length > 0) {
+    if (isDryRun && results.some(({ status }) => status === ErasureStatus.erased)) {
       const ledgers = [...new Set(results.flatMap(({ ledgers }) => ledgers))].sort((a, b) => a - b);
       // Four eyes are never switched off, so this rejects with `approval_needed`.
       await administration.assertMayDoAlone(caller, { change: 'eraseNotes', transfers, ledgers });
     }
+    // A repeat only cleans the logs, and so needs no second person. The backup's erasure follows on one.
+    const repeats = given.filter((_, i) => results[i]!.status === ErasureStatus.alreadyErased);
+    if (isDryRun && repeats.length > 0) await erase(deps, caller, repeats, isAllowed, false, left);
     return { results: results.map(({ status }) => ({ status })) };
   });
 }

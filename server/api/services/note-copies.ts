@@ -21,13 +21,17 @@ export interface NoteCopies {
 }
 
 /** The members of a chain have consecutive timestamps. */
-const CHAIN_NS = BigInt(EVENTS_PER_REQUEST_MAX);
+export const CHAIN_NS = BigInt(EVENTS_PER_REQUEST_MAX);
 
-/**
- * A post or void without a note shows that of its pending transfer, and a loan order has copies of its
- * note on several transfers whose ids the lender never sees. This finds them, in the allowed ledgers.
- */
-export async function findNoteCopies(
+/** The cluster or a backup has these records of transfers. */
+export interface CopySource {
+  lookUp(ids: readonly bigint[]): Promise<Uint32Array[]>;
+  /** Gives the transfers with a note in the chain of this order. */
+  membersOf(head: Uint32Array): Promise<NoteCopies>;
+}
+
+/** Finds the copies that the cluster has in the allowed ledgers. */
+export function findNoteCopies(
   gateway: Gateway,
   ids: readonly bigint[],
   isAllowed: (ledger: number) => boolean,
@@ -41,7 +45,15 @@ export async function findNoteCopies(
     );
     return rowsOf(words).filter((row) => isAllowed(row[TransferWord.ledger]!));
   };
-  const rows = new Map((await lookUp(ids)).map((row) => [fieldsOf(row).id, row]));
+  return copiesIn({ lookUp, membersOf: (head) => membersOf(gateway, head, left) }, ids);
+}
+
+/**
+ * A post or void without a note shows that of its pending transfer, and a loan order has copies of its
+ * note on several transfers whose ids the lender never sees. This finds them.
+ */
+export async function copiesIn(source: CopySource, ids: readonly bigint[]): Promise<NoteCopies[]> {
+  const rows = new Map((await source.lookUp(ids)).map((row) => [fieldsOf(row).id, row]));
   const copiesOf = async (id: bigint): Promise<NoteCopies> => {
     const row = rows.get(id);
     if (row !== undefined && resolves(row) && !isNoted(row, 0))
@@ -49,17 +61,16 @@ export async function findNoteCopies(
     if (row === undefined || !isBanksTransfer(fieldsOf(row)))
       return { ids: [id], isArchived: false };
     const orderId = orderIdOf(fieldsOf(row)) ?? id;
-    const [head] = orderId === id ? [row] : await lookUp([orderId]);
+    const [head] = orderId === id ? [row] : await source.lookUp([orderId]);
     if (head === undefined || !mayBeginOrder(fieldsOf(head)))
       return { ids: [id], isArchived: false };
-    const members = await membersOf(gateway, head, left);
+    const members = await source.membersOf(head);
     if (orderId !== id && !members.ids.includes(id)) return { ids: [id], isArchived: false };
     return { ...members, ids: [...new Set([id, orderId, ...members.ids])] };
   };
   return Array.fromAsync(ids, copiesOf);
 }
 
-/** Gives the transfers with a note in the chain of this order. */
 async function membersOf(
   gateway: Gateway,
   head: Uint32Array,

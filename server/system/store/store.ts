@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../core/error.ts';
 
 /**
- * The place of a backup. Files are only ever added, so whoever makes backups needs no right to
+ * The place of a backup. Only erasures replace files, so whoever makes backups needs no right to
  * change or delete one. Paths have `/` between their parts. Failures are `store_failed`.
  */
 export interface Store {

@@ -23,8 +23,7 @@ import {
 import { Chain } from '../chain.ts';
 import { bytesOf64, Cut, fingerprintOf } from '../cut.ts';
 import { type CutPoint, isUpTo, type NamedCut } from '../cuts.ts';
-import { otherRecipients } from '../errors.ts';
-import { type Recipients, shortKey } from '../keys.ts';
+import type { Recipients } from '../keys.ts';
 import { lastCut } from '../last-cut.ts';
 import type { Place } from '../place.ts';
 import { buildUnits, inWorkFolder } from '../replay/threads.ts';
@@ -58,11 +57,7 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
   const { recipients, onProgress } = options;
   const { readers } = await lastCut(place.store, recipients?.keys ?? []);
   const { chain, cut, former, rules } = await startOf(place, options);
-  const left = (await place.readersOf(await place.folders.newest())).find(
-    (key) => !readers.includes(key),
-  );
-  if (left !== undefined)
-    throw otherRecipients(`${shortKey(left)} could not restore from this base`, 'give it too');
+  await place.assertAllRead(readers);
   const plan = await planOf(chain, former, rules, options.keepsIds);
   const erasures = await chain.erasures(options.onWarning);
   return inWorkFolder(async (folder) => {

@@ -1,0 +1,83 @@
+import { kindAt } from '../../../ledger/audit/log.ts';
+import {
+  AUDIT_RECORD_WORDS,
+  AuditRecordWord,
+  BODY_WORDS,
+  RECORD_KIND,
+} from '../../../ledger/audit-layout.ts';
+import { decodeBlock } from '../../../ledger/backup/block.ts';
+import { Leg, TransferWord } from '../../../ledger/layout.ts';
+import { isTransfer } from '../../../ledger/leg.ts';
+import { isNoted } from '../../../ledger/note.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
+import { readU64 } from '../../../ledger/words.ts';
+import { orderIdOf } from '../../../proto/bank/transfers.ts';
+import { CHAIN_NS, type CopySource, copiesIn } from '../../../server/api/services/note-copies.ts';
+import { CopyTable } from '../../../server/core/books/copy.ts';
+import { rowsOf } from '../../../server/core/codec/read-responses.ts';
+import { transferFieldsAt as fieldsOf } from '../../../server/core/gateway/bank-rights.ts';
+import { decodeChunks } from '../base.ts';
+import { changed } from '../errors.ts';
+import { filesIn, type Scope } from './files.ts';
+
+/**
+ * Gives these ids, and then those of the other transfers that store their notes. The cluster can't find
+ * these once it has archived their rows. Fails as `filesIn` does.
+ */
+export async function withCopies(scope: Scope, ids: readonly bigint[]): Promise<bigint[]> {
+  const own = await recordsNaming(scope, ids);
+  const orders = own
+    .flatMap((one) => orderIdOf(fieldsOf(one)) ?? [])
+    .filter((id) => !ids.includes(id));
+  const records = orders.length === 0 ? own : [...own, ...(await recordsNaming(scope, orders))];
+  const source: CopySource = {
+    lookUp: async (wanted) => records.filter((one) => wanted.includes(fieldsOf(one).id)),
+    membersOf: async (head) => {
+      const members = records.filter((one) => isNoted(one, 0) && isMemberOf(head, one));
+      return { ids: members.map((one) => fieldsOf(one).id), isArchived: false };
+    },
+  };
+  return [...new Set([...ids, ...(await copiesIn(source, ids)).flatMap((copies) => copies.ids)])];
+}
+
+function isMemberOf(head: Uint32Array, record: Uint32Array): boolean {
+  const [order, member] = [fieldsOf(head), fieldsOf(record)];
+  const ns = readU64(record, TransferWord.timestamp) - readU64(head, TransferWord.timestamp);
+  return (
+    orderIdOf(member) === order.id && member.ledger === order.ledger && ns >= 0n && ns <= CHAIN_NS
+  );
+}
+
+/** Gives the transfers that have one of these ids, or name it as their order. */
+async function recordsNaming(scope: Scope, ids: readonly bigint[]): Promise<Uint32Array[]> {
+  const isNamed = idTest(ids);
+  const found: Uint32Array[] = [];
+  for await (const { named, storedPath, words } of filesIn(scope, 'block')) {
+    for (const one of named.isBase ? transfersOfBase(words) : transfersOfBlock(storedPath, words)) {
+      const isMember = isNamed(one, TransferWord.userData128) && orderIdOf(fieldsOf(one)) !== null;
+      if (isMember || isNamed(one, TransferWord.id)) found.push(one.slice());
+    }
+  }
+  return found.filter((one) => scope.isAllowed(one[TransferWord.ledger]!));
+}
+
+/** Most ids fail by their lowest word, which spares making a bigint of each. */
+export function idTest(ids: readonly bigint[]): (words: Uint32Array, at: number) => boolean {
+  const [all, lows] = [new Set(ids), new Set(ids.map((id) => Number(BigInt.asUintN(32, id))))];
+  return (words, at) => lows.has(words[at]!) && all.has(toBigInt(words, at));
+}
+
+function transfersOfBase(words: Uint32Array): Uint32Array[] {
+  const chunks = decodeChunks(words).filter(({ table }) => table === CopyTable.keptTransfers);
+  return chunks.flatMap(({ rows }) => rowsOf(rows)).filter((row) => isTransfer(row));
+}
+
+function* transfersOfBlock(path: string, words: Uint32Array): Generator<Uint32Array> {
+  const { records } = decodeBlock(words) ?? {};
+  if (records === undefined) throw changed(`${path} is malformed`);
+  const { body, leg } = AuditRecordWord;
+  for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+    if (kindAt(records, at) === RECORD_KIND.transfer && (records[at + leg]! & 0xff) <= Leg.far)
+      yield records.subarray(at + body, at + body + BODY_WORDS);
+  }
+}
