@@ -47,7 +47,7 @@ function folderSources(folders: readonly string[]): Source[] {
 }
 
 /** A server counts if any answer names it, so that none is left out by keeping silent. */
-function membersOf(answers: readonly Answer[]): [server: number, address: string][] {
+export function membersOf(answers: readonly Answer[]): [server: number, address: string][] {
   const named = topologiesOf(answers).flatMap(({ servers }) => servers);
   const members = new Map(named.map(({ id, address }) => [id, address]));
   const errors: string[] = [];

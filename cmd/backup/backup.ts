@@ -11,6 +11,7 @@ import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { auditPieces, startingOver } from '../cluster/audit-pieces.ts';
 import { withConnection } from '../cluster/connect.ts';
+import { addAccessLogs } from './access-logs.ts';
 import {
   baseOf,
   onBackup,
@@ -28,6 +29,7 @@ const WAIT_SECONDS = 60;
 
 interface Flags extends BaseFlags {
   readonly maxRate?: string;
+  readonly accessLog?: true;
   readonly deep?: true;
   readonly list?: true;
   readonly verify?: true;
@@ -47,6 +49,12 @@ export function register(program: Command): void {
         'verify',
         'policy',
       ]),
+    )
+    .addOption(
+      new Option(
+        '--access-log',
+        "also store the servers' access logs, which then delete their old files",
+      ).conflicts(['list', 'verify', 'base', 'copyBase', 'forgetBefore']),
     )
     .option('--verify', 'only check every file of the backup against the signed hashes')
     .option('--deep', 'with --verify: also make each base anew, and compare')
@@ -116,11 +124,16 @@ async function add(place: string, flags: Flags): Promise<void> {
       `${shortKey(key)} can't decrypt all earlier cuts, so it can't restore this backup; begin one in a new place for it`,
     );
   }
-  if (flags.json)
-    console.log(toJson({ ok: true, clusterId, fromEpoch, epoch, time, records, bytes, encrypted }));
+  const accessLogFiles =
+    flags.accessLog &&
+    (await onBackup(place, 'storing the access logs', (work) =>
+      addAccessLogs(work, recipients, flags),
+    ));
+  const cut = { clusterId, fromEpoch, epoch, time, records, bytes, encrypted };
+  if (flags.json) console.log(toJson({ ok: true, ...cut, accessLogFiles }));
   else
     console.log(
-      `${place}: the cut of ${time}, epoch ${epoch}, has added ${records} records in ${bytes} bytes${encrypted ? ', encrypted' : ''}`,
+      `${place}: the cut of ${time}, epoch ${epoch}, has added ${records} records in ${bytes} bytes${accessLogFiles ? `, and ${accessLogFiles} files of access logs` : ''}${encrypted ? ', encrypted' : ''}`,
     );
 }
 
@@ -157,7 +170,7 @@ async function verify(place: string, flags: Flags): Promise<void> {
       return { chain, ...(await verifyBases(chain, flags.deep === true, onProgress)) };
     },
   );
-  const { last, length: cuts, records, isEncrypted: encrypted } = chain;
+  const { last, length: cuts, records, isEncrypted: encrypted, rewritten } = chain;
   const fromEpoch = chain.base?.epoch ?? 0;
   const { cluster: clusterId, epoch, time } = last.about;
   if (identities !== undefined && !encrypted)
@@ -177,6 +190,7 @@ async function verify(place: string, flags: Flags): Promise<void> {
         fromEpoch,
         bases,
         remade,
+        rewritten,
       }),
     );
   else {
@@ -185,6 +199,8 @@ async function verify(place: string, flags: Flags): Promise<void> {
       `${place}: ${records} records in ${cuts} cuts up to ${time} are whole, and signed by ${keys}`,
     );
     if (fromEpoch > 0) console.log(`They begin after the base of epoch ${fromEpoch}.`);
+    if (rewritten.length > 0)
+      console.log(`Notes were erased in ${rewritten.length} files, which --json lists.`);
     if (bases > 0)
       console.log(`${bases} bases agree with their seals, and ${remade} were made anew.`);
   }

@@ -9,7 +9,7 @@ import { wakeOn } from './clock.ts';
 import { type Acknowledged, LEDGER } from './customers.ts';
 import type { Life } from './life.ts';
 import { STORE } from './office.ts';
-import { BUCKET } from './servers.ts';
+import { BUCKET, isUpgraded } from './servers.ts';
 
 export const DAYS_MAX = 100;
 /** A horizon must be this far back. */
@@ -108,7 +108,8 @@ export async function backUp(life: Life): Promise<string> {
     `backup ${placeOf(life)} --policy policy.txt`,
     keysOf(life),
   ];
-  await office.type(`${backup} ${recipient}`, { as: 'backup' });
+  const logs = isUpgraded(life) ? '--access-log' : '';
+  await office.type(`${backup} ${recipient} ${logs}`, { as: 'backup' });
   cuts.push(model.day);
   await office.type(`${backup} --verify ${identity}`);
   // A later policy may lack the servers that have signed this cut.

@@ -26,7 +26,7 @@ import {
   TALLY_MS,
   WRITES_WAITING_MAX,
 } from './limits.ts';
-import { type Page, readPage } from './segments.ts';
+import { type FinishedFile, type Page, readPage } from './segments.ts';
 import { LogShares } from './shares.ts';
 import { leftOut, Tally } from './tally.ts';
 
@@ -51,6 +51,8 @@ interface Batch {
 
 /** The access log of one server: docs/operate/security.md. Its first line makes its folder. */
 export class AccessLog {
+  /** These names may trim the log, and are served while it is full. */
+  readonly archivers: readonly string[];
   readonly #folder: string;
   readonly #log: LogLine;
   readonly #disk = new DiskQueue();
@@ -67,7 +69,8 @@ export class AccessLog {
   #heads: Promise<Heads> | null = null;
   #isClosed = false;
 
-  constructor(dataFolder: string, log: LogLine) {
+  constructor(dataFolder: string, log: LogLine, archivers: readonly string[] = []) {
+    this.archivers = archivers;
     this.#folder = join(dataFolder, ACCESS_LOG_FOLDER);
     this.#log = log;
     void this.#measure();
@@ -85,8 +88,11 @@ export class AccessLog {
 
   /** Gives `access_log_failed` if the name has no room for a further call, or null. */
   refusalOf(name: string, isStaff: boolean): EvenkeelError | null {
+    if (isStaff && this.archivers.includes(name)) return null;
     const why = this.#shares.refusalOf(name, isStaff);
-    return why === null ? null : failed('written', new Error(`${why}: archive its oldest files`));
+    return why === null
+      ? null
+      : failed('written', new Error(`${why}: run 'evenkeel backup --access-log'`));
   }
 
   /**
@@ -149,6 +155,13 @@ export class AccessLog {
     } finally {
       this.#reads.giveBack(reader, read);
     }
+  }
+
+  /** Does what `Chain.trim` does to the calls. The room is there when it resolves. */
+  async trim(storedThrough: string): Promise<FinishedFile[]> {
+    const files = await this.#read(() => this.#chain('calls').trim(storedThrough));
+    await this.#measure();
+    return files;
   }
 
   /** Writes what is counted. Once it resolves, nothing touches the folder any more. */

@@ -47,6 +47,28 @@ it('drops nothing of a chain that can be full, and names what may be archived', 
   expect(await check()).toMatchObject({ firstLine: 5, lastLine: 9, findings: [] });
 });
 
+it('deletes only files that are stored, and none that a verifier needs', async () => {
+  const { chain, folder, check } = await chainOf(9, { ...SMALL, fullBytes: 9_000 });
+  const names = (await chain.trim('')).map(({ name }) => name);
+  expect(names.map((name) => Number.parseInt(name, 10))).toEqual([1, 3, 5, 7]);
+  const ofOtherLog = names[3]!.replace(/-\w+/, `-${'0'.repeat(16)}`);
+  for (const [name, left] of [
+    [ofOtherLog, [1, 3, 5, 7, 9]],
+    [names[0]!, [3, 5, 7, 9]],
+    [names[3]!, [5, 7, 9]],
+  ] as const) {
+    expect(await chain.trim(name)).toHaveLength(left.length - 1);
+    expect(await listSegments(folder)).toEqual(left);
+  }
+  expect((await check()).findings).toEqual([]);
+});
+
+it('does not call a file finished that it goes on with after a crash', async () => {
+  const { folder, open } = await chainOf(1);
+  appendFileSync(segmentPath(folder, 2), '{"line":2,');
+  expect(await open().trim('')).toEqual([]);
+});
+
 it.each([
   { lines: 1, segment: 1, lostBytes: 100 },
   { lines: 2, segment: 1, lostBytes: 1 },

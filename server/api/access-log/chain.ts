@@ -13,7 +13,14 @@ import {
   splitLines,
 } from './format.ts';
 import type { Retention } from './limits.ts';
-import { listSegments, segmentPath, unlessMissing, wholeLines } from './segments.ts';
+import {
+  type FinishedFile,
+  finishedFiles,
+  listSegments,
+  segmentPath,
+  unlessMissing,
+  wholeLines,
+} from './segments.ts';
 
 /** The place after the last durable line. */
 interface End {
@@ -68,6 +75,18 @@ export class Chain {
     return bytes;
   }
 
+  /** Deletes the files up to the one with this name, as far as they may go. Gives those that are left. */
+  async trim(storedThrough: string): Promise<FinishedFile[]> {
+    // Recovery may remove an empty last file, and then goes on with the one before.
+    await this.head();
+    await this.#cutTorn();
+    const files = await finishedFiles(this.#folder);
+    const stored = files.findIndex(({ name }) => name === storedThrough) + 1;
+    const gone = (await this.#spare()).slice(0, stored);
+    for (const path of gone) await rm(path, { force: true });
+    return files.slice(gone.length);
+  }
+
   async #recover(): Promise<End> {
     for (const segment of (await listSegments(this.#folder)).reverse()) {
       const path = segmentPath(this.#folder, segment);
@@ -108,17 +127,23 @@ export class Chain {
   }
 
   async #makeRoom(): Promise<void> {
-    const { keepBytes, fullBytes } = this.#retention;
+    const { fullBytes } = this.#retention;
+    const spare = await this.#spare();
+    if (fullBytes === undefined) for (const path of spare) await rm(path, { force: true });
+    else if ((await this.bytes()) >= fullBytes)
+      throw new Error(`it is full: move its files up to ${spare.at(-1)} to an archive`);
+  }
+
+  /** Gives the files that have `keepBytes` of newer lines, oldest first. */
+  async #spare(): Promise<string[]> {
     const spare: string[] = [];
     let bytes = 0;
     for (const segment of (await listSegments(this.#folder)).reverse()) {
       const path = segmentPath(this.#folder, segment);
-      if (bytes >= keepBytes) spare.unshift(path);
+      if (bytes >= this.#retention.keepBytes) spare.unshift(path);
       bytes += await sizeOf(path);
     }
-    if (fullBytes === undefined) for (const path of spare) await rm(path, { force: true });
-    else if (bytes >= fullBytes)
-      throw new Error(`it is full: move its files up to ${spare.at(-1)} to an archive`);
+    return spare;
   }
 
   /** Makes the names durable that lead from the data folder to a segment. */

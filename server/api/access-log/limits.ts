@@ -8,13 +8,15 @@ export interface Retention {
   readonly segmentBytes: number;
   /** A file may go only while this much of newer lines stays. Verifiers rely on it. */
   readonly keepBytes: number;
-  /** With this limit the server deletes nothing: a chain that has reached it takes no lines. */
+  /** With this limit only archived files are deleted: a chain that has reached it takes no lines. */
   readonly fullBytes?: number;
 }
 
 export const CALLS_BYTES_MAX = 1_024 * MIB;
 /** Lenders and writers leave this much of it to administration, or half while below SHARE_BYTES_MIN. */
 export const STAFF_RESERVE_BYTES = 128 * MIB;
+/** Archivers may write this much beyond it, since the calls that make room are logged too. */
+const ARCHIVERS_BYTES = 64 * MIB;
 /** A name that has written less than this is not over its share, however little is free. */
 export const SHARE_BYTES_MIN = MIB;
 /** Operators archive files while the server runs, so their size is looked at this often. */
@@ -22,7 +24,11 @@ export const MEASURE_MS = 60_000;
 
 export const RETENTION: Readonly<Record<ChainName, Retention>> = {
   // If old calls made room for new ones, an operator could wipe out a call by making many more.
-  calls: { segmentBytes: 4 * MIB, keepBytes: 256 * MIB, fullBytes: CALLS_BYTES_MAX },
+  calls: {
+    segmentBytes: 4 * MIB,
+    keepBytes: 256 * MIB,
+    fullBytes: CALLS_BYTES_MAX + ARCHIVERS_BYTES,
+  },
   refusals: { segmentBytes: 4 * MIB, keepBytes: 64 * MIB },
   'noted-calls': { segmentBytes: 4 * MIB, keepBytes: 64 * MIB },
   'noted-refusals': { segmentBytes: 4 * MIB, keepBytes: 16 * MIB },

@@ -1,12 +1,14 @@
 // A chain lies in a folder of segments: files that are named by the number of their first line.
 import { open, readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
-import { NEWLINE } from './format.ts';
+import { hashOf, NEWLINE } from './format.ts';
 import { PAGE_BYTES_MAX } from './limits.ts';
 
 /** The times of files are coarse, and clocks are put back now and then. */
 const FILE_TIME_SLACK_MS = 3_600_000;
+/** So much of a segment's beginning has the time of its first line and, as a rule, a hash. */
+const NAMING_BYTES = 4_096;
 
 export interface Page {
   readonly lines: Uint8Array;
@@ -25,6 +27,23 @@ export async function listSegments(folder: string): Promise<number[]> {
     .filter((name) => /^\d{15}\.jsonl$/.test(name))
     .map((name) => Number.parseInt(name, 10))
     .sort((a, b) => a - b);
+}
+
+/** A segment that is never written again, as `AccessLogFile` of access_log.proto describes it. */
+export interface FinishedFile {
+  readonly name: string;
+  readonly pageToken: string;
+  readonly sizeBytes: bigint;
+}
+
+/** A log that was deleted counts from 1 again, and its files must not pass for those archived before. */
+export async function finishedFiles(folder: string): Promise<FinishedFile[]> {
+  return Array.fromAsync((await listSegments(folder)).slice(0, -1), async (segment) => {
+    const path = segmentPath(folder, segment);
+    const mark = hashOf(await readAt(path, 0, NAMING_BYTES)).slice(0, 16);
+    const name = basename(path).replace('.', `-${mark}.`);
+    return { name, pageToken: `${segment}:0`, sizeBytes: BigInt((await stat(path)).size) };
+  });
 }
 
 /** Reads whole lines, and changes nothing. Segments from before `fromMs` are passed over. */

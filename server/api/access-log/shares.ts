@@ -16,6 +16,7 @@ export class LogShares {
 
   /** Says why the name may begin no further call, or gives null. */
   refusalOf(name: string, isStaff: boolean): string | null {
+    if (this.#usedBytes >= CALLS_BYTES_MAX) return 'it is full';
     const own = this.#byName.get(name) ?? 0;
     if (own >= this.#shareBytes) return `${name} has used its share of it`;
     // A runner writes a few lines a day, and must close its days whatever others have written.

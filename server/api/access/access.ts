@@ -45,7 +45,7 @@ export function openAccess(options: AccessOptions): Access {
   const { config, core, tls, issuers, calls, log } = options;
   const { administrators } = config.access;
   const authority = new Authority(core.registry, administrators, tls !== null);
-  const accessLog = new AccessLog(options.dataFolder, log);
+  const accessLog = new AccessLog(options.dataFolder, log, config.archive.logArchivers);
   const readiness = readinessOf(config);
   const others = () =>
     serversOf(config, core.registry.topology).filter(({ id }) => id !== config.server);

@@ -1,8 +1,9 @@
 import { AccessLog as AccessLogService } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { refusal } from '../access/refusals.ts';
 import type { AccessLog } from '../access-log/access-log.ts';
 import { type Head, RECORD_CHAINS, type RecordChain } from '../access-log/format.ts';
-import { methodHandler } from './method-handler.ts';
+import { asyncHandlers, methodHandler } from './method-handler.ts';
 import type { Report } from './unary.ts';
 
 export function accessLogHandlers(log: AccessLog, serverId: number, report: Report) {
@@ -18,6 +19,12 @@ export function accessLogHandlers(log: AccessLog, serverId: number, report: Repo
       const reading = log.page(`noted-${chainOf(request.chain)}`, request.pageToken, 0, name);
       reading.then((page) => reply(null, () => page), reply);
       return null;
+    }),
+    TrimAccessLog: asyncHandlers(report)(method.trimAccessLog, async (request, { name }) => {
+      // Any other auditor could wipe out a call by making many more, and then claiming to have them.
+      if (log.archivers.includes(name)) return { files: await log.trim(request.storedThrough) };
+      const text = `${name || 'this caller'} may not archive the access log: add it to archive.logArchivers of server ${serverId}`;
+      throw refusal('permission_denied', text);
     }),
     GetAccessLogHead: methodHandler(method.getAccessLogHead, report, (_request, reply) => {
       log.heads().then(({ calls, refusals }) => {

@@ -1,0 +1,58 @@
+import { AccessLog, type AccessLogFile } from '../../proto/evenkeel/v1/access_log_pb.ts';
+import { PAGE_MS_MAX } from '../../server/api/access-log/limits.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
+import type { Calls } from '../../server/system/net/server-calls.ts';
+import type { Store } from '../../server/system/store/store.ts';
+import { ENCRYPTED_ENDING } from './cut-index.ts';
+import type { Recipients } from './keys.ts';
+
+export interface LoggingServer {
+  readonly id: number;
+  readonly address: string;
+  readonly calls: Calls;
+  readonly signal?: AbortSignal;
+}
+
+/** A server must never reach a path outside of its folder. */
+const FILE_NAME = /^\d{15}-[0-9a-f]{16}\.jsonl$/;
+
+/**
+ * Stores the finished files of a server's calls that the place lacks, and only then lets the server delete
+ * old ones. Gives the number of new files. Throws `store_failed`, `access_log_failed`, and as calls do.
+ */
+export async function addAccessLog(
+  store: Store,
+  recipients: Recipients | undefined,
+  server: LoggingServer,
+): Promise<number> {
+  const { id, address, calls } = server;
+  const trim = (storedThrough: string) =>
+    calls.call(address, AccessLog.method.trimAccessLog, { storedThrough }, PAGE_MS_MAX);
+  const folder = `access-log/server-${id}`;
+  const ending = recipients === undefined ? '' : ENCRYPTED_ENDING;
+  const stored = new Set(await store.names(folder));
+  const { files } = await trim('');
+  const lacking = files.filter(({ name }) => !stored.has(`${name}${ending}`));
+  for (const file of lacking) {
+    server.signal?.throwIfAborted();
+    const bytes = await read(server, file);
+    await store.put(`${folder}/${file.name}${ending}`, (await recipients?.encrypt(bytes)) ?? bytes);
+  }
+  if (files.length > 0) await trim(files.at(-1)!.name);
+  return lacking.length;
+}
+
+async function read({ address, calls }: LoggingServer, file: AccessLogFile): Promise<Buffer> {
+  const pages: Uint8Array[] = [];
+  let [pageToken, leftBytes] = [file.pageToken, Number(file.sizeBytes)];
+  while (leftBytes > 0 && pageToken !== '') {
+    const request = { chain: 'calls', pageToken };
+    const page = await calls.call(address, AccessLog.method.readAccessLog, request, PAGE_MS_MAX);
+    pages.push(page.lines);
+    [pageToken, leftBytes] = [page.nextPageToken, leftBytes - page.lines.length];
+  }
+  if (leftBytes === 0 && FILE_NAME.test(file.name)) return Buffer.concat(pages);
+  const text =
+    "access_log_failed: a file is not as the server has listed it; run 'evenkeel access log --verify'";
+  throw new EvenkeelError('access_log_failed', text);
+}
