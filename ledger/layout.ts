@@ -163,6 +163,8 @@ export const RuleVersion = {
   linkedBundles: 26,
   /** The registry can reserve a ledger for the bank. No rule of the ledger changes. */
   reservedLedgers: 26,
+  /** A grant can name a group. No rule of the ledger changes. */
+  groupGrants: 26,
   /** Leaders report the results of a bundle as they come. No rule of the ledger changes. */
   partialResults: 26,
   /** Servers tell when their reserve of memory is spent. No rule of the ledger changes. */

@@ -19,10 +19,11 @@ export function identityText(
   { name, inForce, grants }: Identity,
   ledgers: readonly Ledger[],
 ): string {
+  const member = grants.some((one) => one.name !== name) ? `${name}, with its groups:\n` : '';
   const own =
     grants.length === 0
       ? `${name || 'a caller without a name'} has no role`
-      : grantTable(grants, ledgers);
+      : member + grantTable(grants, ledgers);
   return inForce ? own : `${own}\n${NOT_IN_FORCE}`;
 }
 

@@ -31,7 +31,7 @@ export function register(access: Command): void {
       .command(name)
       .argument(
         '<name>',
-        "as 'access whoami' shows it: cert:cards, uri:spiffe://…, token:ann, local",
+        "as 'access whoami' shows it: cert:cards, uri:spiffe://…, token:ann, group:tellers, local",
       )
       .argument('<role>', ROLES.join(', '))
       .option('--ledger <ledger>', 'only in this ledger, such as 978 or EUR; repeatable', addValue);

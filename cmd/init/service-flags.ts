@@ -20,6 +20,7 @@ export function withServices(command: Command): Command {
     .option('--token-keys-ca-file <file>', 'the CAs of that URL; copied for each machine')
     .option('--token-keys-file <file>', 'the JWK set, in place of a URL; copied for each machine')
     .option('--token-name-claim <claim>', "the claim that holds the caller's name (default: sub)")
+    .option('--token-groups-claim <claim>', 'the claim that lists its groups (default: groups)')
     .option('--token-type <typ>', 'the type that tokens must have, such as at+jwt')
     .option('--allow-id-tokens', 'for a provider whose access tokens look like ID tokens');
 }

@@ -17,6 +17,8 @@ export const BackupFormat = {
   overdrawer: 4,
   /** The cluster has ledgers that are reserved for the bank. */
   reserved: 5,
+  /** The cluster has grants to groups. */
+  groups: 5,
   last: 5,
 } as const;
 

@@ -176,6 +176,20 @@ it('reserves no ledger while a server could not apply that', () => {
   cluster.until('the reservation', () => all().every((one) => one?.[0] === 978));
 });
 
+it('grants nothing to a group while a server could not apply that', () => {
+  const cluster = new Cluster([3]);
+  const limits = { ledgers: [], codes: [], transfersPerSecond: 0, connections: 0 };
+  const change = { change: 'grant', name: 'group:tellers', role: 'reader', ...limits } as const;
+  const request = { id: '1', by: 'cert:ann', atMs: 0, change };
+  const ask = () => cluster.world.host(1).server!.changes.changeAccess(request, () => {});
+  expect(ask).toThrow(refused);
+  cluster.restartAs(3, RELEASE);
+  cluster.runFor(2);
+  ask();
+  const all = () => cluster.world.hosts.map(({ server }) => server!.registry.access.grants);
+  cluster.until('the grant', () => all().every((one) => one[0]?.name === change.name));
+});
+
 describe('units go over to newer rules', () => {
   it('once all servers know these, and not while one is old', () => {
     const cluster = new Cluster([2, 3]);

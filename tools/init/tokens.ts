@@ -21,6 +21,7 @@ const SETTINGS = [
   'tokenKeysCaFile',
   'tokenKeysFile',
   'tokenNameClaim',
+  'tokenGroupsClaim',
   'tokenType',
   'allowIdTokens',
 ] as const satisfies readonly (keyof TokenFlags)[];

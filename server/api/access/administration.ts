@@ -18,6 +18,7 @@ import type { Authority } from './authority.ts';
 import type { Caller } from './caller.ts';
 import { assertReady, type Readiness } from './readiness.ts';
 import { refusal } from './refusals.ts';
+import { Tries } from './tries.ts';
 
 export interface AdministrationDeps {
   readonly authority: Authority;
@@ -30,6 +31,7 @@ export interface AdministrationDeps {
 
 /** Changes rights, and holds back what needs a second person. */
 export class Administration {
+  readonly tries = new Tries();
   readonly #deps: AdministrationDeps;
 
   constructor(deps: AdministrationDeps) {

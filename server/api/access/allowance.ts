@@ -8,6 +8,8 @@ export class Allowances {
   readonly #authority: Pick<Authority, 'rightsOf'>;
   /** Only names that an administrator has given a limit get here. */
   readonly #byName = new Map<string, Allowance>();
+  /** The groups of the token that each of these names has shown last. */
+  readonly #groups = new Map<string, readonly string[]>();
 
   constructor(authority: Pick<Authority, 'rightsOf'>) {
     this.#authority = authority;
@@ -16,10 +18,12 @@ export class Allowances {
   /** Gives null for a caller without a limit. Throws if the caller is refused by now. */
   of(caller: Caller): Allowance | null {
     if (caller.rights().transfersPerSecond === 0) return null;
-    const { name } = caller;
+    const { name, groups } = caller;
+    this.#groups.set(name, groups);
     let allowance = this.#byName.get(name);
     if (allowance === undefined) {
-      allowance = new Allowance(name, () => this.#authority.rightsOf(name).transfersPerSecond);
+      const rights = () => this.#authority.rightsOf(name, this.#groups.get(name));
+      allowance = new Allowance(name, () => rights().transfersPerSecond);
       this.#byName.set(name, allowance);
     }
     return allowance;

@@ -19,6 +19,8 @@ export class Authority {
   #grants: readonly Grant[] | null = null;
   #reserved: AccessState['reserved'];
   #byName = new Map<string, Rights>();
+  /** Each token has its own list of groups, so an entry goes with its token. */
+  #byGroups = new WeakMap<readonly string[], Rights>();
 
   constructor(registry: Registry, administrators: readonly string[], hasTls: boolean) {
     this.administrators = administrators;
@@ -51,16 +53,22 @@ export class Authority {
     if (!isCurrent) throw rightsUnknown();
   }
 
-  /** Gives what is granted, whether or not rights are in force. */
-  rightsOf(name: string): Rights {
+  /** Gives what is granted, whether or not rights are in force. `groups` are those of the name's token. */
+  rightsOf(name: string, groups: readonly string[] = []): Rights {
     const { grants, reserved } = this.state;
     if (grants !== this.#grants || reserved !== this.#reserved) {
       [this.#grants, this.#reserved] = [grants, reserved];
       const ledgers = new Set(reserved);
       const byName = Map.groupBy([...grants, ...this.#configuredGrants()], (one) => one.name);
       this.#byName = new Map([...byName].map(([holder, own]) => [holder, rightsOf(own, ledgers)]));
+      this.#byGroups = new WeakMap();
     }
-    return this.#byName.get(name) ?? NO_RIGHTS;
+    if (groups.length === 0) return this.#byName.get(name) ?? NO_RIGHTS;
+    if (!this.#byGroups.has(groups)) {
+      const all = [name, ...groups].flatMap((one) => this.#byName.get(one)?.grants ?? []);
+      this.#byGroups.set(groups, rightsOf(all, new Set(reserved)));
+    }
+    return this.#byGroups.get(groups)!;
   }
 
   /** Lists the names that are administrators by a grant. */

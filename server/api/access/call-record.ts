@@ -1,5 +1,6 @@
 import { type DescMessage, fromBinary, toJsonString } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
+import { decodeRequest } from '../../core/codec/messages.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import { hostAndPort } from '../../system/net/host-and-port.ts';
 import type { AccessLog, AccessRecord } from '../access-log/access-log.ts';
@@ -89,7 +90,7 @@ export class CallRecord {
   /** Until rights are in force, everybody has all roles. */
   get #isStaff(): boolean {
     const { authority } = this.#deps;
-    const { roles } = authority.rightsOf(this.#caller.name);
+    const { roles } = authority.rightsOf(this.#caller.name, this.#caller.groups);
     return !authority.state.isInForce || STAFF_ROLES.some((role) => roles.has(role));
   }
 
@@ -97,7 +98,7 @@ export class CallRecord {
   get #isQuestionOfStaff(): boolean {
     const { who, isRepeat } = this.#caller.rule;
     if (isRepeat || !who.includes('named')) return false;
-    const { roles } = this.#deps.authority.rightsOf(this.#caller.name);
+    const { roles } = this.#deps.authority.rightsOf(this.#caller.name, this.#caller.groups);
     return ADMINISTRATIVE_ROLES.some((role) => roles.has(role));
   }
 
@@ -109,9 +110,12 @@ export class CallRecord {
 }
 
 const REFUSALS = [status.UNAUTHENTICATED, status.PERMISSION_DENIED];
+/** A larger request may have too many values to decode, so it is checked first. */
+const UNCHECKED_BYTES_MAX = 4 << 10;
 
 function textOf(schema: DescMessage, request: Buffer): string {
   try {
+    if (request.length > UNCHECKED_BYTES_MAX) decodeRequest(schema, request, request.length);
     return toJsonString(schema, fromBinary(schema, request, { readUnknownFields: false }));
   } catch {
     return `${request.length} malformed bytes`;

@@ -37,6 +37,8 @@ export class Caller {
   writeLine: (detail: string, outcome: string) => Promise<void> = () => Promise.resolve();
   /** A handler notes here when it has begun with the request, by `performance.now`. */
   begunMs: number | null = null;
+  /** The size of the request as it was sent, or of a stream's last message. A refusal costs so much. */
+  requestBytes = 0;
   /** A stream tells here how long each of its parts has taken. */
   timed: (part: TimedRequest) => void = () => {};
   readonly #deps: CallerDeps;
@@ -59,6 +61,10 @@ export class Caller {
   /** The name is empty if the caller has none. */
   get name(): string {
     return this.#name;
+  }
+
+  get groups(): readonly string[] {
+    return this.#token?.groups ?? [];
   }
 
   /** True if the call is one between servers. */
@@ -113,7 +119,7 @@ export class Caller {
   judge(): EvenkeelError | null {
     const { authority } = this.#deps;
     const { state } = authority;
-    const rights = state.isInForce ? authority.rightsOf(this.#name) : ALL_RIGHTS;
+    const rights = state.isInForce ? authority.rightsOf(this.#name, this.groups) : ALL_RIGHTS;
     if (rights !== this.#rights) this.#gateway = null;
     this.#rights = rights;
     this.#judgedBy = state;

@@ -17,3 +17,8 @@ export const ALLOWANCE_LOOK_MS = 10;
 
 /** The log names each loan or deposit of an import, whose calls may have so many. */
 export const IMPORT_LOANS_MAX = 512;
+
+/** The slow part of an administrative call goes on for this long after its caller has left. */
+export const RETRY_AWAITED_MS = 30_000;
+/** While more than so many are under way, one ends as soon as its caller leaves. */
+export const TRIES_KEPT_MAX = 16;

@@ -1,6 +1,7 @@
 // What the access log says of a lender's decisions. Draws, repayments and fees are payments, and are
 // left out like all others. No line has an amount or a note: its id leads to them in the books.
 import { type DescMethod, fromBinary, toJson } from '@bufbuild/protobuf';
+import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { RENEWALS } from '../../../bank/interest/deposit-term.ts';
 import { formatRate, parseRate } from '../../../bank/interest/rate.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
@@ -79,6 +80,7 @@ const WITH_DAY = new Map<number, string>([
 export function detailsOfBankCall(method: DescMethod, request: Buffer): string[] {
   const names = LOGGED_FIELDS.get(method);
   if (names === undefined) return [];
+  checkListLength(method, request);
   let fields: { readonly ledger?: number } & Partial<Record<'loans' | 'deposits', object[]>>;
   try {
     const message = fromBinary(method.input, request, { readUnknownFields: false });
@@ -89,15 +91,27 @@ export function detailsOfBankCall(method: DescMethod, request: Buffer): string[]
   const { ledger, loans, deposits, ...shared } = fields;
   const [list, items] = loans ? ['loans', loans] : ['deposits', deposits];
   if (items === undefined) return [JSON.stringify(shown(fields, names))];
-  if (items.length > IMPORT_LOANS_MAX)
-    throw invalid(
-      `${list}: ${items.length}, at most ${IMPORT_LOANS_MAX}; send them in several calls`,
-    );
   return Array.from({ length: Math.ceil(items.length / LOANS_PER_LINE) }, (_, i) => {
     const some = items.slice(i * LOANS_PER_LINE, (i + 1) * LOANS_PER_LINE);
     const listed = some.map((item) => shown(item, names));
     return JSON.stringify({ ledger, ...shown(shared, names), [list]: listed });
   });
+}
+
+/** Counts an import's items without the cost of decoding them. `ledgerOf` has checked the tags. */
+function checkListLength({ input }: DescMethod, request: Buffer): void {
+  const list = input.field.loans ?? input.field.deposits;
+  if (list === undefined) return;
+  let count = 0;
+  for (const reader = new BinaryReader(request); reader.pos < reader.len; ) {
+    const [number, type] = reader.tag();
+    reader.skip(type, number);
+    if (number === list.number) count += 1;
+  }
+  if (count > IMPORT_LOANS_MAX)
+    throw invalid(
+      `${list.name}: ${count}, at most ${IMPORT_LOANS_MAX}; send them in several calls`,
+    );
 }
 
 function shown(fields: object, names: readonly string[]): object {

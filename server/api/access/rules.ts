@@ -19,7 +19,7 @@ export interface Rule {
   readonly input?: DescMessage;
   /** Only an administrative call has this: its request goes into the access log. */
   readonly logged?: DescMessage;
-  /** The caller has made this call over this connection before, so only a refusal is logged. */
+  /** The caller has made this call a short while ago, so only a refusal is logged. */
   readonly isRepeat?: true;
 }
 

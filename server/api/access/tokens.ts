@@ -25,6 +25,8 @@ const ALGORITHMS = [
 export interface Token {
   readonly text: string;
   readonly name: string;
+  /** Grants know its groups by these names, such as `group:tellers`. */
+  readonly groups: readonly string[];
   /** The token counts until this time, in ms since 1970, with the allowance for clocks. */
   readonly untilMs: number;
   /** The token counts only with the certificate that has this thumbprint, if it is not null. */
@@ -131,7 +133,8 @@ export class Tokens {
     const { payload } = result;
     const untilMs = (payload.exp! + TOKEN_CLOCK_SECONDS) * 1_000;
     const name = this.#nameOf(payload);
-    const token = { text, name, untilMs, boundTo: bindingOf(payload), checkedBy };
+    const groups = this.#groupsOf(payload);
+    const token = { text, name, groups, untilMs, boundTo: bindingOf(payload), checkedBy };
     if (this.#good.size >= TOKENS_KEPT) this.#good.delete(this.#good.keys().next().value!);
     this.#good.set(text, token);
     return token;
@@ -151,6 +154,13 @@ export class Tokens {
     const problem = nameProblem(name);
     if (problem !== null) throw bad(`has a ${what} that can't be a name (${problem})`);
     return name;
+  }
+
+  /** Some providers give a single group as a text. A claim of any other form gives none. */
+  #groupsOf(claims: JWTPayload): string[] {
+    const listed = new Set([claims[this.#settings.tokenGroupsClaim ?? 'groups']].flat());
+    const prefix = tokenPrefix(this.#settings, 'group');
+    return [...listed].filter((one) => typeof one === 'string').map((one) => prefix + one);
   }
 
   #refusalOf(error: unknown): EvenkeelError {

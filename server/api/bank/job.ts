@@ -28,6 +28,9 @@ interface RunningJob {
   readonly failures: Map<unknown, number>;
 }
 
+/** An import of 512 loans with all their fields has half as many. */
+const VALUES_MAX = 512 * 48;
+
 const CALLS: Answerers = {
   ...CUSTOMER_CALLS,
   ...LOAN_CALLS,
@@ -64,7 +67,7 @@ export async function answerBank(job: BankJob, ask: RunningJob['ask']): Promise<
 function requestOf(schema: DescMessage, bytes: Uint8Array): object {
   try {
     const isFile = schema === Bank.method.openInstitution.input;
-    return decodeRequest(schema, bytes, isFile ? bytes.length : undefined);
+    return decodeRequest(schema, bytes, isFile ? bytes.length : undefined, VALUES_MAX);
   } catch (error) {
     // The reader numbers every message inside a request, as if it were one of a list.
     throw invalid((error as Error).message.replace(/^note\[0\]/, 'note'));

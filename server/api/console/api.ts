@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { status } from '@grpc/grpc-js';
 import type { Answer } from '../../system/net/http-port.ts';
@@ -5,7 +6,7 @@ import type { Line } from '../../system/net/line.ts';
 import type { Gate } from '../services/gate.ts';
 import { type CallStatus, HTTP_STATUSES } from '../services/status.ts';
 import type { ConsoleCall } from './calls.ts';
-import { REQUEST_BYTES_MAX } from './limits.ts';
+import { LOGGED_POLLS_KEPT, POLL_LOGGED_MS, REQUEST_BYTES_MAX } from './limits.ts';
 
 /** No form of another site can send this type, and no script without asking first. */
 const PROTOBUF = 'application/protobuf';
@@ -18,8 +19,8 @@ const CLOSING = [status.UNAUTHENTICATED, status.UNAVAILABLE, status.RESOURCE_EXH
 export class Api {
   readonly #gate: Gate;
   readonly #calls: ReadonlyMap<string, ConsoleCall>;
-  /** The access log has each of these polls of a line, made with this header `authorization`. */
-  readonly #logged = new WeakMap<Line, Map<ConsoleCall, string>>();
+  /** The access log has each of these polls from this time. The oldest comes first. */
+  readonly #loggedMs = new Map<string, number>();
 
   constructor(gate: Gate, calls: ReadonlyMap<string, ConsoleCall>) {
     this.#gate = gate;
@@ -41,8 +42,10 @@ export class Api {
     const chunks = await request.toArray().catch(() => null);
     if (chunks === null || socket.destroyed) return refusal(400, INVALID, 'the request broke off');
 
-    const logged = this.#logged.get(line) ?? new Map<ConsoleCall, string>();
-    const isRepeat = logged.get(call) === (authorization ?? '');
+    // A proxy sends the polls of all its viewers over any of its connections.
+    const from = authorization === undefined ? line.address : socket.remoteAddress;
+    const poll = hash('sha256', `${name} ${from} ${line.thumbprint} ${authorization}`);
+    const isRepeat = performance.now() - (this.#loggedMs.get(poll) ?? -Infinity) < POLL_LOGGED_MS;
     const rule = isRepeat ? { ...call.rule, isRepeat } : call.rule;
     const leaving = new AbortController();
     const leave = () => leaving.abort();
@@ -52,14 +55,22 @@ export class Api {
       rule,
       authorization,
       request: async () => Buffer.concat(chunks),
+      bytes: () => Number(length),
       left: leaving.signal,
     };
     const outcome = await this.#gate.serve(whole, call.handler);
     socket.off('close', leave);
     if (!Buffer.isBuffer(outcome)) return failure(outcome);
-    if (call.isPolled) this.#logged.set(line, logged.set(call, authorization ?? ''));
+    if (call.isPolled && !isRepeat) this.#noteLogged(poll);
     const headers = { 'content-type': call.isPolled ? JSON_TYPE : PROTOBUF };
     return { status: 200, body: outcome, headers };
+  }
+
+  #noteLogged(poll: string): void {
+    const all = this.#loggedMs;
+    all.delete(poll);
+    all.set(poll, performance.now());
+    if (all.size > LOGGED_POLLS_KEPT) all.delete(all.keys().next().value!);
   }
 }
 

@@ -121,14 +121,18 @@ class Site {
     if (proof.kind === 'refused' && !line.isEncrypted) return text(403, `${proof.why} (https://)`);
     if (path !== '/') return this.#file(path, request);
     await this.#directory.settled();
-    return pageAnswer(schemeOf(line), this.#directory.addresses);
+    // No browser asks for a page with a token by itself.
+    const isProxied = line.isEncrypted && /^bearer /i.test(request.headers.authorization ?? '');
+    return pageAnswer(schemeOf(line), this.#directory.addresses, isProxied);
   }
 
   /** A browser shows its certificate, or is `local`, for any site that makes it call. */
   async #call(name: string, request: IncomingMessage, line: Line): Promise<Answer> {
     const { origin, host } = request.headers;
     const scheme = schemeOf(line);
-    if (origin === undefined || origin === `${scheme}://${host}`) {
+    // A proxy may change the header `host`. The browser's own word holds then, which no page can set.
+    const isOwnPage = line.isEncrypted && request.headers['sec-fetch-site'] === 'same-origin';
+    if (isOwnPage || origin === undefined || origin === `${scheme}://${host}`) {
       return this.#api.answer(name, request, line);
     }
     const isKnown = () =>

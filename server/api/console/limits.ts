@@ -6,6 +6,9 @@ export const SILENCE_MS_MAX = 30_000;
 export const UNANSWERED_MAX = 2;
 /** The longest request of the page is a page token with a few conditions. */
 export const REQUEST_BYTES_MAX = 16 << 10;
+/** The access log gets a viewer's poll once in this time, while it is among so many newest ones. */
+export const POLL_LOGGED_MS = 3_600_000;
+export const LOGGED_POLLS_KEPT = 4_096;
 
 /** However many pages are open, a server takes its figures at most once in this time. */
 export const FIGURES_KEPT_MS = 200;

@@ -9,9 +9,14 @@ const ICON = encodeURIComponent(
 
 /**
  * Gives the document of the page. Its policy lets it call the consoles at these addresses, and
- * reach nothing else. The addresses must have passed `isPlainAddress`.
+ * reach nothing else. The addresses must have passed `isPlainAddress`. Behind a proxy that has
+ * signed its viewer in, the page calls them through that proxy.
  */
-export function pageAnswer(scheme: string, consoles: readonly string[]): Answer {
+export function pageAnswer(
+  scheme: string,
+  consoles: readonly string[],
+  isProxied: boolean,
+): Answer {
   // A policy has no way to name an IPv6 address.
   const named = consoles.filter((address) => !address.startsWith('['));
   const policy = [
@@ -36,7 +41,7 @@ export function pageAnswer(scheme: string, consoles: readonly string[]): Answer 
 <script type="importmap">${IMPORT_MAP}</script>
 <script type="module" src="${MAIN_PATH}"></script>
 </head>
-<body data-consoles="${named.join(' ')}"><noscript>The console needs JavaScript.</noscript></body>
+<body data-consoles="${named.join(' ')}"${isProxied ? ' data-proxied' : ''}><noscript>The console needs JavaScript.</noscript></body>
 </html>
 `;
   const headers = {

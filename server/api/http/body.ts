@@ -81,7 +81,7 @@ export function refused(code: string, message: string): EvenkeelError {
   return new EvenkeelError(code, message, { nothingDone: true });
 }
 
-function tooLarge(bytesMax: number): EvenkeelError {
+export function tooLarge(bytesMax: number): EvenkeelError {
   return refused(
     'message_too_large',
     `the body: more than ${bytesMax >> 20} MiB; split the request`,

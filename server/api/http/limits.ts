@@ -6,7 +6,7 @@ export const OPENING_BODY_BYTES_MAX = 12 << 20;
 export const BODY_MS_MAX = 30_000;
 /** The bodies that are arriving, or wait for their translation, take at most this much memory. */
 export const HELD_BYTES_MAX = 64 << 20;
-/** A body up to this size is always taken, so that large requests cannot lock out small ones. */
+/** A body up to this size is always taken, and never waits for the translation of a larger one. */
 export const SMALL_BODY_BYTES = 16 << 10;
 /**
  * The server discards this much of a refused request before it answers. Many clients read no answer

@@ -8,9 +8,11 @@ import { type Answer, serveHttp } from '../../system/net/http-port.ts';
 import type { Line, LineRules } from '../../system/net/line.ts';
 import { pathOf } from '../../system/net/server-calls.ts';
 import type { Caller } from '../access/caller.ts';
+import { refusal as denial } from '../access/refusals.ts';
 import { OPENAPI_RULE, type Rule, ruleOf } from '../access/rules.ts';
 import { isOwnHost } from '../console/addresses.ts';
 import { JobThread } from '../jobs/thread.ts';
+import { OPENING } from '../services/bank-agent.ts';
 import { judgeCluster, type Lineage } from '../services/cluster-check.ts';
 import { askerOf } from '../services/doors.ts';
 import type { Gate } from '../services/gate.ts';
@@ -18,9 +20,16 @@ import { CONNECTIONS_MAX } from '../services/limits.ts';
 import type { ServicesHandle } from '../services/register.ts';
 import { type CallStatus, codeOf, HTTP_STATUSES, withTrailer } from '../services/status.ts';
 import { type Report, toReportedStatus } from '../services/unary.ts';
-import { Bodies, discard, refused } from './body.ts';
+import { Bodies, discard, refused, tooLarge } from './body.ts';
 import { CALLS } from './calls.ts';
-import { OPENING_BODY_BYTES_MAX, RETRY_AFTER_S, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
+import {
+  BODY_BYTES_MAX,
+  OPENING_BODY_BYTES_MAX,
+  RETRY_AFTER_S,
+  SILENCE_MS_MAX,
+  SMALL_BODY_BYTES,
+  UNANSWERED_MAX,
+} from './limits.ts';
 import type { Translation } from './translate.ts';
 
 export interface JsonPortDeps {
@@ -40,6 +49,7 @@ export interface JsonPort {
 }
 
 type Headers = Record<string, string>;
+type Threads = Readonly<Record<'small' | 'large', JobThread>>;
 
 const OPENAPI_PATHS = ['/openapi.json', '/v1/openapi.json'];
 const JSON_TYPE = /^application\/json *(; *charset="?utf-8"? *)?$/i;
@@ -67,8 +77,9 @@ const NO_WORKER =
 
 /** Serves the unary calls as JSON, through the gate of the users' port. Throws `port_in_use`. */
 export async function serveJson(address: string, deps: JsonPortDeps): Promise<JsonPort> {
-  // In a thread of its own, no payment waits for a step of the service Bank.
-  const jobs = new JobThread(JOBS_WORKER, deps.onDefect);
+  // In a thread of its own, no payment waits for a step of the service Bank, nor for a large body.
+  const thread = () => new JobThread(JOBS_WORKER, deps.onDefect);
+  const jobs = { small: thread(), large: thread() };
   const api = new JsonApi(address, deps, jobs);
   const port = await serveHttp(address, {
     tls: deps.lineRules?.tls ?? null,
@@ -80,7 +91,7 @@ export async function serveJson(address: string, deps: JsonPortDeps): Promise<Js
   });
   const close = () => {
     port.close();
-    void jobs.close();
+    for (const one of Object.values(jobs)) void one.close();
   };
   return { drain: () => api.drain(), close };
 }
@@ -89,13 +100,13 @@ export async function serveJson(address: string, deps: JsonPortDeps): Promise<Js
 class JsonApi {
   readonly #address: string;
   readonly #deps: JsonPortDeps;
-  readonly #jobs: JobThread;
+  readonly #jobs: Threads;
   readonly #bodies = new Bodies();
   #document: Uint8Array | null = null;
   #unanswered = 0;
   #isDraining = false;
 
-  constructor(address: string, deps: JsonPortDeps, jobs: JobThread) {
+  constructor(address: string, deps: JsonPortDeps, jobs: Threads) {
     this.#jobs = jobs;
     this.#address = address;
     this.#deps = deps;
@@ -145,11 +156,13 @@ class JsonApi {
     let name = '';
     const read = async (caller: Caller) => {
       name = askerOf(caller).caller;
+      const bytesMax = bodyBytesMaxOf(caller);
+      if (Number(request.headers['content-length']) > bytesMax) throw tooLarge(bytesMax);
       const { buffer, byteOffset, byteLength } = await this.#bodies.read(
         name,
         request,
         (bytes) => this.#translate({ kind: 'request', path, bytes }, name),
-        method.name === 'OpenInstitution' ? OPENING_BODY_BYTES_MAX : undefined,
+        bytesMax,
       );
       return Buffer.from(buffer, byteOffset, byteLength);
     };
@@ -169,7 +182,8 @@ class JsonApi {
   #translate(job: Translation, caller = ''): Promise<Uint8Array> {
     // A view would take the whole of its buffer along.
     const input = 'bytes' in job ? { ...job, bytes: new Uint8Array(job.bytes) } : job;
-    return this.#jobs.run('http', input, { caller });
+    const isLarge = 'bytes' in job && job.bytes.length > SMALL_BODY_BYTES;
+    return this.#jobs[isLarge ? 'large' : 'small'].run('http', input, { caller });
   }
 
   /** A browser shows its certificate, or counts as `local`, for any site that makes it call. */
@@ -202,7 +216,7 @@ class JsonApi {
 
   /** The body is read only once the gate has let its caller in. */
   async #serve(
-    { socket, headers: { authorization, traceparent } }: IncomingMessage,
+    { socket, headers: { authorization, traceparent, 'content-length': length } }: IncomingMessage,
     line: Line,
     rule: Rule,
     read: (caller: Caller) => Promise<Buffer>,
@@ -212,7 +226,9 @@ class JsonApi {
     const leave = () => leaving.abort();
     const request = (caller: Caller) => read(caller).catch((error) => this.#statusOf(error));
     socket.once('close', leave);
-    const call = { line, rule, authorization, traceparent, request, left: leaving.signal };
+    const { bytesRead } = socket;
+    const bytes = () => Number(length ?? socket.bytesRead - bytesRead);
+    const call = { line, rule, authorization, traceparent, request, bytes, left: leaving.signal };
     const outcome = await this.#deps.gate.serve(call, handler);
     socket.off('close', leave);
     return outcome;
@@ -246,4 +262,12 @@ class JsonApi {
     }
     return { status: httpStatus, body: body ?? NO_WORKER, headers };
   }
+}
+
+/** The largest bodies are read only for those who may open an institution. */
+function bodyBytesMaxOf(caller: Caller): number {
+  if (caller.rule.call !== OPENING) return BODY_BYTES_MAX;
+  if (caller.rights().roles.has('operator')) return OPENING_BODY_BYTES_MAX;
+  const text = `${caller.name} may not call ${OPENING}: ask an administrator for the role operator`;
+  throw denial('permission_denied', text);
 }

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { DescEnum, DescField, DescMessage } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
+import { EVENTS_PER_REQUEST_MAX } from '../../../ledger/layout.ts';
 import { TransferSchema } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { endOfString } from '../../core/json-text.ts';
@@ -143,16 +144,23 @@ class Translation {
   #list(field: DescField, first: string): void {
     if (first !== '[') this.#fail('must be a JSON array');
     for (let i = 0, token = this.#next(); token !== ']'; i += 1, token = this.#next()) {
-      this.#path.push(i);
+      this.#enterItem(i);
       this.#value(field, token, this.#out, field.number, true);
       this.#path.pop();
     }
   }
 
+  /** No call takes a longer list, so the rest is not worth translating. */
+  #enterItem(index: number): void {
+    if (index === EVENTS_PER_REQUEST_MAX)
+      this.#fail(`more than ${EVENTS_PER_REQUEST_MAX} items; split the request`);
+    this.#path.push(index);
+  }
+
   #flags(names: DescEnum): number {
     let flags = 0;
     for (let i = 0, token = this.#next(); token !== ']'; i += 1, token = this.#next()) {
-      this.#path.push(i);
+      this.#enterItem(i);
       flags |= this.#enum(names, token);
       this.#path.pop();
     }
@@ -163,7 +171,7 @@ class Translation {
     if (first !== '{') this.#fail('must be a JSON object');
     const keys = new Set<string>();
     for (let token = this.#next(); token !== '}'; token = this.#next()) {
-      this.#path.push(keys.size);
+      this.#enterItem(keys.size);
       const key = this.#string(token);
       if (keys.has(key)) this.#fail('this key is given twice; give it once');
       keys.add(key);

@@ -17,12 +17,13 @@ import {
 } from '../../core/registry/access-change.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { Caller } from '../access/caller.ts';
-import { auditOf } from './audit.ts';
+import { checkHorizon } from './archive.ts';
+import { rotateKeys } from './audit.ts';
 import { changeCluster } from './cluster.ts';
 import { eraseApproved } from './erase-notes.ts';
 import { changeLayout } from './layout.ts';
 import { asyncHandlers } from './method-handler.ts';
-import { type ReadAllDeps, readAllFor } from './read-all.ts';
+import type { ReadAllDeps } from './read-all.ts';
 import type { ServiceDeps } from './register.ts';
 
 /** A UTF-16 unit takes at most three bytes of UTF-8. */
@@ -33,9 +34,9 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
   const { method } = Access;
   const answer = asyncHandlers(deps.onDefect, NAME_BYTES_MAX);
   return {
-    WhoAmI: answer(method.whoAmI, async (_, { name }) => {
+    WhoAmI: answer(method.whoAmI, async (_, { name, groups }) => {
       if (!authority.isKnown) await authority.catchUp();
-      const grants = authority.rightsOf(name).grants.map(grantMessage);
+      const grants = authority.rightsOf(name, groups).grants.map(grantMessage);
       return { name, inForce: authority.state.isInForce, grants };
     }),
     ListGrants: answer(method.listGrants, async () => {
@@ -108,11 +109,11 @@ async function carryOut(
   number: number,
   left: AbortSignal,
 ): Promise<unknown> {
-  if (operation.change === 'rotateKeys') return auditOf(deps).rotateKeys();
+  if (operation.change === 'rotateKeys') return rotateKeys(deps, caller, left);
   if (operation.change === 'eraseNotes') return eraseApproved(deps, caller, operation, left);
   if (operation.change === 'archive') {
     // The books may have changed since the request, and an older server may have taken it.
-    await deps.archiving.check(operation, readAllFor(deps, caller, left));
+    await checkHorizon(deps, caller, operation, left);
     return deps.archiving.store(operation, left);
   }
   if (isLayoutOperation(operation))

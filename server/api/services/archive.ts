@@ -2,8 +2,9 @@ import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { horizonSchema } from '../../audit/export/cut-about.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { FEED_NAME_CHARS_MAX, FEEDS_MAX, LEDGERS_MAX } from '../../core/limits.ts';
-import { describe } from '../../core/registry/access-change.ts';
+import { type ArchiveOperation, describe } from '../../core/registry/access-change.ts';
 import type { ClusterHorizon } from '../../core/registry/horizon.ts';
+import type { Caller } from '../access/caller.ts';
 import { asyncHandlers } from './method-handler.ts';
 import { type ReadAllDeps, readAllFor } from './read-all.ts';
 import type { ServiceDeps } from './register.ts';
@@ -27,8 +28,7 @@ export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
         ignoredFeeds,
         ...(ignoredLedgers.length > 0 && { ignoredLedgers }),
       } as const;
-      const read = readAllFor(deps, caller, left);
-      if (!(await archiving.check(operation, read)) || dryRun) return {};
+      if (!(await checkHorizon(deps, caller, operation, left)) || dryRun) return {};
       // The request's own line is cut within the horizon, so a request for approval needs this too.
       await caller.writeLine(describe(operation), 'begun');
       await deps.access.administration.assertMayDoAlone(caller, operation);
@@ -45,6 +45,18 @@ export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
       },
     ),
   };
+}
+
+/** The check is the same for every caller, and for a dry run. */
+export function checkHorizon(
+  deps: ServiceDeps & ReadAllDeps,
+  caller: Caller,
+  operation: ArchiveOperation,
+  left: AbortSignal,
+): Promise<boolean> {
+  return deps.access.administration.tries.join(operation, left, (ended) =>
+    deps.archiving.check(operation, readAllFor(deps, caller, ended)),
+  );
 }
 
 function parse(json: string): ClusterHorizon {

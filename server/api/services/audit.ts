@@ -2,6 +2,7 @@ import type { ServerWritableStream } from '@grpc/grpc-js';
 import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import type { Audit } from '../../audit/audit.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { Caller } from '../access/caller.ts';
 import { ExportStreams } from './audit-export.ts';
 import { callerOf } from './gate.ts';
 import { EXPORTED_UNITS_MAX, NOTE_BYTES_MAX } from './limits.ts';
@@ -30,10 +31,11 @@ export function auditHandlers(deps: ServiceDeps) {
       return { ...keys, logKeys: [...logKeys], otherCosignerKeys: [...otherKeys.keys] };
     }),
     Seal: answer(method.seal, async ({ epoch }) => ({ epoch: await auditOf(deps).seal(epoch) })),
-    RotateKeys: answer(method.rotateKeys, async (_, caller) => {
-      const audit = auditOf(deps);
+    RotateKeys: answer(method.rotateKeys, async (_, caller, left) => {
+      // Nobody is asked to approve what this server can't do.
+      auditOf(deps);
       await deps.access.administration.assertMayDoAlone(caller, { change: 'rotateKeys' });
-      return { generation: await audit.rotateKeys() };
+      return { generation: await rotateKeys(deps, caller, left) };
     }),
     Cosign: answer(method.cosign, async ({ heads }) => {
       const known = heads.map(({ log, size, root }) => ({
@@ -59,6 +61,15 @@ export function auditHandlers(deps: ServiceDeps) {
       return {};
     }),
   };
+}
+
+export function rotateKeys(
+  deps: ServiceDeps,
+  { name }: Caller,
+  left: AbortSignal,
+): Promise<number> {
+  const { tries } = deps.access.administration;
+  return tries.join(['rotateKeys', name], left, () => auditOf(deps).rotateKeys());
 }
 
 export function auditOf({ audit }: ServiceDeps): Audit {

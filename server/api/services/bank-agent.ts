@@ -49,6 +49,10 @@ export class BankAgent extends Caller {
     return this.#principal.name;
   }
 
+  override get groups(): readonly string[] {
+    return this.#principal.groups;
+  }
+
   override rights(): Rights {
     const own = this.#principal.rights();
     if (own === this.#checked) return this.#rights;

@@ -1,12 +1,16 @@
 import { status } from '@grpc/grpc-js';
+import { LOCAL } from '../../core/access/grant.ts';
+import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
+import { hostAndPort } from '../../system/net/host-and-port.ts';
 import type { ConnectionLimits, Places } from '../../system/net/places.ts';
 import type { CallRecord } from '../access/call-record.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Latency } from '../latency/latency.ts';
 import { firstIdIn } from './first-id.ts';
-import { CALLS_MAX } from './limits.ts';
+import { CALLS_MAX, REFUSAL_HELD_MS_MAX } from './limits.ts';
+import type { RefusedWork } from './refused-work.ts';
 import { type CallStatus, codeOf } from './status.ts';
 
 /** All calls of a server share these, whichever port they came by. */
@@ -14,7 +18,10 @@ export interface CallLimits {
   readonly calls: Places<CallGuard>;
   readonly connections: ConnectionLimits;
   readonly latency: Latency;
+  readonly refused: RefusedWork;
 }
+
+const OWN_FAULTS = [status.INVALID_ARGUMENT, status.PERMISSION_DENIED, status.UNAUTHENTICATED];
 
 /**
  * Authorizes one call and counts it against the limits. Each step calls `pass` if the call may go on,
@@ -26,6 +33,7 @@ export class CallGuard {
   readonly #limits: CallLimits;
   readonly #refuse: (error: unknown) => void;
   #hasEnded = false;
+  #isOverShare = false;
   /** A unary call has this from its request until its end. */
   #onEnd: ((outcome: string) => void) | null = null;
 
@@ -49,7 +57,7 @@ export class CallGuard {
   /** The headers have come. */
   enter(authorization: string | undefined, pass: () => void): void {
     const letIn = () => {
-      if (this.#admits() && this.#takesPlace()) pass();
+      if (this.#admits() && this.#mayBeRead() && this.#takesPlace()) pass();
     };
     if (authorization === undefined) letIn();
     else void this.caller.showToken(authorization).then(letIn);
@@ -73,7 +81,7 @@ export class CallGuard {
 
   /** The request is whole. It is null if the caller has ended its side without one. */
   begin(request: Buffer | null, pass: () => void): void {
-    if (!this.#admits()) return;
+    if (!this.#admits() || !this.#mayBeRead()) return;
     this.caller.begunMs = performance.now();
     if (request === null || !this.#record.isAdministrative) pass();
     else this.#record.begin(request).then(() => this.#admits() && pass(), this.#refuse);
@@ -88,14 +96,33 @@ export class CallGuard {
     );
   }
 
-  /** Only the first end counts. */
-  end(sent: CallStatus): void {
+  /** Only the first end counts. Gives the time for which the status must be held back. */
+  end(sent: CallStatus): number {
+    if (this.#hasEnded) return 0;
     const { code, details } = sent;
     this.#hasEnded = true;
     this.#onEnd?.(code === status.OK ? 'ok' : codeOf(sent));
     this.#onEnd = null;
     this.#limits.calls.giveBack(this.caller.name, this);
     this.#record.end(code, details);
+    // This costs nothing more, or the retries of good requests would keep their caller out for ever.
+    if (this.#isOverShare) return REFUSAL_HELD_MS_MAX;
+    if (!OWN_FAULTS.includes(code)) return 0;
+    return this.#limits.refused.charge(this.#payer, this.caller.requestBytes);
+  }
+
+  /** As `askerOf`, but also for a caller who is refused. A stranger gains nothing by a new connection. */
+  get #payer(): string {
+    const { name, line, lastRights } = this.caller;
+    if (lastRights === ALL_RIGHTS && (name === '' || name === LOCAL)) return line.address;
+    return name || hostAndPort(line.address).host;
+  }
+
+  #mayBeRead(): boolean {
+    this.#isOverShare = this.#limits.refused.isOverShare(this.#payer, this.caller.requestBytes);
+    if (this.#isOverShare)
+      this.#refuse(overloaded(`too many large requests of ${this.#payer} were invalid or denied`));
+    return !this.#hasEnded;
   }
 
   #takesPlace(): boolean {

@@ -27,7 +27,10 @@ export function eraseNotesHandler(deps: ServiceDeps) {
     const { complies } = caller.rights();
     const isAllowed = (ledger: number) => complies.touches(ledger);
     const isDryRun = authority.state.fourEyes;
-    const results = await erase(deps, caller, given, isAllowed, isDryRun, left);
+    const asked = ['eraseNotes', caller.name, given, [...complies.words], isDryRun];
+    const results = await administration.tries.join(asked, left, (ended) =>
+      erase(deps, caller, given, isAllowed, isDryRun, ended),
+    );
     const transfers = withNotes(given, results);
     if (isDryRun && results.some(({ status }) => status === ErasureStatus.erased)) {
       const ledgers = [...new Set(results.flatMap(({ ledgers }) => ledgers))].sort((a, b) => a - b);
@@ -48,7 +51,10 @@ export function eraseApproved(
   { transfers, ledgers }: NoteErasureOperation,
   left: AbortSignal,
 ): Promise<unknown> {
-  return erase(deps, caller, transfers, (ledger) => ledgers.includes(ledger), false, left);
+  const asked = ['eraseApproved', caller.name, transfers, ledgers];
+  return deps.access.administration.tries.join(asked, left, (ended) =>
+    erase(deps, caller, transfers, (ledger) => ledgers.includes(ledger), false, ended),
+  );
 }
 
 async function erase(

@@ -21,6 +21,7 @@ import { Latency } from '../latency/latency.ts';
 import { CallGuard, type CallLimits } from './call-guard.ts';
 import type { Front } from './front.ts';
 import { CALLS_MAX, CALLS_RESERVE } from './limits.ts';
+import { RefusedWork } from './refused-work.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
 /** An interceptor shares nothing with the handler of its call but the object of its headers. */
@@ -53,6 +54,8 @@ export interface WholeCall {
   readonly traceparent?: unknown;
   /** Gives the request, or why there is none. It is asked once the caller has been let in. */
   readonly request: (caller: Caller) => Promise<Buffer | CallStatus>;
+  /** Gives the size of the request as it is sent, as far as that is known yet. */
+  readonly bytes: () => number;
   /** The port aborts this when the caller waits no longer. */
   readonly left: AbortSignal;
 }
@@ -78,6 +81,7 @@ export class Gate {
       calls: new Places(CALLS_MAX, CALLS_MAX * CALLS_RESERVE),
       connections: new ConnectionLimits((line) => front.isOpen(line) || this.#otherLines.has(line)),
       latency,
+      refused: new RefusedWork(),
     };
   }
 
@@ -108,12 +112,14 @@ export class Gate {
     const getDeadline = () => Number.POSITIVE_INFINITY;
     const handled = Object.assign(new EventEmitter(), { metadata, getDeadline });
     const end = (outcome: Buffer | CallStatus) => {
-      guard.end(Buffer.isBuffer(outcome) ? { code: status.OK, details: '' } : outcome);
+      const sent = Buffer.isBuffer(outcome) ? { code: status.OK, details: '' } : outcome;
+      const heldMs = guard.end(sent);
       handled.emit('cancelled');
-      resolve(outcome);
+      after(heldMs, () => resolve(outcome));
     };
     const refuse = (error: unknown) => end(toCallStatus(error));
     const guard = this.#open(call.line, call.rule, refuse);
+    guard.caller.requestBytes = call.bytes();
     callers.set(metadata, guard.caller);
     call.left.addEventListener('abort', () => end(LEFT));
     const handle = (request: Buffer) =>
@@ -122,6 +128,7 @@ export class Gate {
         (error, response) => end((error as CallStatus | null) ?? response!),
       );
     const begin = (request: Buffer | CallStatus) => {
+      guard.caller.requestBytes = call.bytes();
       if (!Buffer.isBuffer(request)) return end(request);
       guard.time(request, call.traceparent);
       guard.begin(request, () => handle(request));
@@ -157,6 +164,8 @@ function gatedCall(
     const refusal = guard.judge();
     if (refusal === null) return;
     clearInterval(timer);
+    // The request was good, and its stream must end at once.
+    caller.requestBytes = 0;
     caller.onRefused(refusal);
   };
   const onReceiveMetadata = (headers: Metadata, pass: (headers: Metadata) => void) => {
@@ -170,6 +179,7 @@ function gatedCall(
   const oneRequest = {
     onReceiveMessage: (message: Buffer, pass: (message: Buffer) => void) => {
       request = message;
+      caller.requestBytes = message.length;
       if (!streams.responseStream) guard.time(message, traceparent);
       pass(message);
     },
@@ -177,7 +187,7 @@ function gatedCall(
   };
   const end = (sent: CallStatus) => {
     clearInterval(timer);
-    guard.end(sent);
+    return guard.end(sent);
   };
   const intercepting = new ServerInterceptingCall(call, {
     start: (begin) =>
@@ -187,10 +197,12 @@ function gatedCall(
         // grpc-js tells of every end of a call in this way, also after its status.
         onCancel: () => end(LEFT),
       }),
-    sendStatus: (sent, send) => {
-      end(sent as CallStatus);
-      send(sent);
-    },
+    sendStatus: (sent, send) => after(end(sent as CallStatus), () => send(sent)),
   });
   return intercepting;
+}
+
+function after(ms: number, act: () => void): void {
+  if (ms === 0) act();
+  else setTimeout(act, ms).unref();
 }

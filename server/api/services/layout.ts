@@ -109,8 +109,10 @@ export async function changeLayout(
   if (change.change === 'survive' && change.arbiter !== undefined) {
     const { arbiter } = change;
     await ask(deps, { id, change, isTrial: true }, left);
-    await assertFit(arbiter, deps.topology().servers, (address, probeId) =>
-      withReconnect(() => deps.probeArbiter(arbiter, probeId, address)),
+    await deps.access.administration.tries.join(change, left, () =>
+      assertFit(arbiter, deps.topology().servers, (address, probeId) =>
+        withReconnect(() => deps.probeArbiter(arbiter, probeId, address)),
+      ),
     );
   }
   return ask(deps, { id, change, isTrial: false }, left);

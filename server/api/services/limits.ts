@@ -96,3 +96,13 @@ export const BANK_REQUEST_BYTES_MAX = 64 << 10;
 export const IMPORT_REQUEST_BYTES_MAX = 256 << 10;
 /** OpenInstitution takes as large a file as commands read, beside its other fields. */
 export const OPENING_REQUEST_BYTES_MAX = (4 << 20) + 64;
+
+/** A caller's refused requests are answered at this rate, if they are larger than a payment. */
+export const REFUSED_BYTES_PER_SECOND = 256 << 10;
+export const REFUSED_BYTES_FREE = 2 << 10;
+/** Decoders give up after a number of values, so a larger request costs little more than this. */
+export const REFUSED_BYTES_COUNTED_MAX = 64 << 10;
+/** A caller saves up the rate of so long a time. */
+export const REFUSED_SAVED_MS = 8_000;
+/** A refusal waits at most this long. A caller that is further behind has no large request read. */
+export const REFUSAL_HELD_MS_MAX = 2_000;

@@ -135,6 +135,7 @@ export class SubmitStream {
 
   #receive(bytes: Buffer): void {
     if (this.#inputEnded || this.#closed) return;
+    this.#caller.requestBytes = bytes.length;
     try {
       this.#submit(bytes);
     } catch (error) {

@@ -3,6 +3,7 @@ import { Manifest } from '../../../ledger/audit/bundle/files.ts';
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { inclusionProof } from '../../../ledger/audit/tree.ts';
 import { BackupFormat, CutFile } from '../../../ledger/backup/cut.ts';
+import { isGroup } from '../../core/access/grant.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { ClusterLogs } from './bundle.ts';
 import type { CutAbout } from './cut-about.ts';
@@ -82,6 +83,7 @@ function formatOf(
   { registry }: CutTask,
 ): CutAbout['format'] {
   if (registry.reserved !== undefined) return BackupFormat.reserved;
+  if (registry.grants.some(({ name }) => isGroup(name))) return BackupFormat.groups;
   if (registry.grants.some(({ role }) => role === 'overdrawer')) return BackupFormat.overdrawer;
   if (registry.horizon !== undefined) return BackupFormat.horizon;
   const isNewer =

@@ -33,7 +33,7 @@ export const CODE_MAX = 0xffff;
 const U32_MAX = 0xffff_ffff;
 /** The label of an identity provider other than the first, as in `token.LABEL:NAME`. */
 export const ISSUER_LABEL = /^[a-z0-9-]{1,32}$/;
-const NAME = /^(?:cert|dn|uri|dns|token(?:\.[a-z0-9-]{1,32})?):(.+)$/su;
+const NAME = /^(?:cert|dn|uri|dns|(?:token|group)(?:\.[a-z0-9-]{1,32})?):(.+)$/su;
 
 /** The range includes both codes. */
 export interface CodeRange {
@@ -69,7 +69,7 @@ export function nameProblem(name: string): string | null {
   if (name === LOCAL) return null;
   const own = NAME.exec(name)?.[1];
   if (own === undefined) {
-    return `${JSON.stringify(name)} is not a valid name: write cert:COMMON-NAME, token:NAME, or another form that 'evenkeel access whoami' shows`;
+    return `${JSON.stringify(name)} is not a valid name: write cert:COMMON-NAME, token:NAME, group:NAME, or another form that 'evenkeel access whoami' shows`;
   }
   if (name.length > NAME_CHARS_MAX) return `a name has at most ${NAME_CHARS_MAX} characters`;
   if (name.startsWith('dns:') && own !== own.toLowerCase()) {
@@ -80,6 +80,14 @@ export function nameProblem(name: string): string | null {
     ? null
     : `${JSON.stringify(name)} has invisible characters, or spaces at an end: leave them out`;
 }
+
+/** No caller has such a name. Its grants count for everybody whose token lists the group. */
+export function isGroup(name: string): boolean {
+  return name.startsWith('group');
+}
+
+/** Four eyes and the rule of the last administrator count persons, and nobody here knows a group's. */
+export const NO_GROUP_ADMINISTERS = "a group can't be administrator: name each person";
 
 /** False for the names by which a CA for workloads or for staff calls its holders. */
 export function isOfFirstForms(name: string): boolean {
@@ -92,6 +100,7 @@ export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>)
   const problem = nameProblem(name);
   if (problem !== null) return `name: ${problem}`;
   if (!ROLES.includes(role)) return `role: must be one of ${ROLES.join(', ')}`;
+  if (role === 'administrator' && isGroup(name)) return `role: ${NO_GROUP_ADMINISTERS}`;
   if (ledgers.length > GRANTS_PER_NAME_MAX) {
     return `ledgers: at most ${GRANTS_PER_NAME_MAX}; name none for all`;
   }

@@ -14,7 +14,9 @@ export class Scope {
   readonly #everywhere: readonly number[];
 
   static of(grants: readonly Pick<Grant, 'ledger' | 'codes'>[]): Scope {
-    const words = grants.flatMap(({ ledger, codes }) =>
+    // A name and its groups may each have a grant for all ledgers, and `isAll` looks at the first.
+    const widestFirst = grants.toSorted((a, b) => a.codes.length - b.codes.length);
+    const words = widestFirst.flatMap(({ ledger, codes }) =>
       (codes.length === 0 ? ALL_CODES : codes).flatMap(({ first, last }) => [ledger, first, last]),
     );
     return new Scope(Uint32Array.from(words));

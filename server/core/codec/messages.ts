@@ -10,6 +10,9 @@ import {
 } from '@bufbuild/protobuf';
 import { Reader } from './reader.ts';
 
+/** A value may take two bytes to send and microseconds to decode. All ledgers and feeds fit in this. */
+const VALUES_MAX = 8_190;
+
 /** The Reader takes both lists by field number, to name fields in its refusals. */
 export interface Fields {
   readonly names: readonly string[];
@@ -36,18 +39,26 @@ export function decodeRequest<Schema extends DescMessage>(
   schema: Schema,
   bytes: Uint8Array,
   textBytesMax?: number,
+  valuesMax: number = VALUES_MAX,
 ): MessageShape<Schema> {
   const outer = fieldsOf(schema);
   const reader = new Reader(bytes, outer.names);
   let events = 0;
-  checkFields(reader, schema, outer, (field) => {
+  let values = 0;
+  const count = (): void => {
+    values += 1;
+    if (values > valuesMax) reader.fail(`the request has more than ${valuesMax} values; split it`);
+  };
+  checkFields(reader, schema, outer, count, (field) => {
     if (field.message === undefined) {
       checkValue(reader, field, textBytesMax);
       return;
     }
     const inner = fieldsOf(field.message);
     reader.enterEvent(field.name, field.fieldKind === 'list' ? events : 0, inner.names);
-    checkFields(reader, field.message, inner, (one) => checkValue(reader, one, textBytesMax));
+    checkFields(reader, field.message, inner, count, (one) =>
+      checkValue(reader, one, textBytesMax),
+    );
     reader.leaveEvent(outer.names);
     events += 1;
   });
@@ -69,17 +80,19 @@ function checkFields(
   reader: Reader,
   { fields }: DescMessage,
   { wireTypes }: Fields,
+  count: () => void,
   check: (field: DescField) => void,
 ): void {
   while (reader.pos < reader.end) {
     const tag = reader.tag();
+    count();
     const field = fields.find(({ number }) => number === tag >>> 3);
     const wireType = tag & 7;
     if (field !== undefined && wireType === wireTypeOf(field)) check(field);
     else if (field?.fieldKind === 'list' && wireType === 2) {
       // Protobuf writers may pack the numbers of a list into one field.
       const end = reader.length();
-      while (reader.pos < end) check(field);
+      for (; reader.pos < end; count()) check(field);
       if (reader.pos > end) reader.fail('a number passes the end');
     } else reader.skipUnknown(wireTypes);
   }

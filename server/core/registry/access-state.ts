@@ -2,6 +2,7 @@ import {
   ALL_LEDGERS,
   FIRST_ROLES,
   type Grant,
+  isGroup,
   LOCAL,
   ROLES,
   SECOND_ROLES,
@@ -186,9 +187,12 @@ function revoke(state: AccessState, change: RightsChange & { change: 'revoke' })
     const text = `${name} is the last administrator with a grant: grant the role to another first`;
     return refuse(state, 'last_administrator', text);
   }
-  // A request counts as one pair of eyes only while its asker has the role.
+  // A request counts as one pair of eyes only while its asker has the role. Whoever has no grant
+  // of their own may have had it from this group.
+  const hasLost = (asker: string): boolean =>
+    isGroup(name) ? !grants.some((one) => one.name === asker && one.role === role) : asker === name;
   const approvals = state.approvals.filter(
-    ({ askedBy, asked, isDone }) => isDone || askedBy !== name || roleFor(asked) !== role,
+    ({ askedBy, asked, isDone }) => isDone || roleFor(asked) !== role || !hasLost(askedBy),
   );
   return done({ ...state, grants, approvals }, true);
 }

@@ -1,4 +1,4 @@
-import { LOCAL, nameProblem } from '../../core/access/grant.ts';
+import { isGroup, LOCAL, NO_GROUP_ADMINISTERS, nameProblem } from '../../core/access/grant.ts';
 import { comparableName, ledgerProblem } from '../../core/registry/ledger-definition.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { LinkRule } from '../net/emulation.ts';
@@ -209,6 +209,7 @@ function accessProblems({ access, tls }: ConfigFields): string[] {
   }
   // An administrator who could never call this server would lock everybody out.
   const needOf = (name: string) => {
+    if (isGroup(name)) return NO_GROUP_ADMINISTERS;
     if (name === LOCAL)
       return tls?.plaintext === 'off' ? 'local needs tls.plaintext loopback' : null;
     if (name.startsWith('token') && !issuers.some((one) => name.startsWith(tokenPrefix(one)))) {

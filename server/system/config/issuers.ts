@@ -14,6 +14,6 @@ export function issuersOf(access: Access): IssuerSettings[] {
 }
 
 /** No prefix begins another, so no provider can give a name of another one. */
-export function tokenPrefix({ label }: IssuerSettings): string {
-  return label === undefined ? 'token:' : `token.${label}:`;
+export function tokenPrefix({ label }: IssuerSettings, kind: 'token' | 'group' = 'token'): string {
+  return label === undefined ? `${kind}:` : `${kind}.${label}:`;
 }

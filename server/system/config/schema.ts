@@ -273,6 +273,9 @@ const issuerFields = {
   tokenNameClaim: z.string().min(1).exactOptional().meta({
     description: "The claim that holds the caller's name. Defaults to `sub`.",
   }),
+  tokenGroupsClaim: z.string().min(1).exactOptional().meta({
+    description: "The claim that lists the caller's groups. Defaults to `groups`.",
+  }),
   tokenType: z.string().min(1).exactOptional().meta({
     description:
       "The `typ` that a token's header must have. By default `at+jwt`, `JWT`, `JOSE` and none are accepted.",

@@ -24,6 +24,7 @@ interface Settings {
   readonly administrators?: string[];
   readonly plaintext?: 'off' | 'loopback' | 'all';
   readonly metricsListen?: string;
+  readonly access?: NonNullable<ConfigInput['access']>;
   readonly httpListen?: string;
   /** Each server has a console at the port with its place in this list. */
   readonly consolePorts?: readonly number[];
@@ -75,7 +76,13 @@ export class GuardedCluster {
   }
 
   async start(id: number, settings: Settings = {}) {
-    const { administrators = [ROOT], plaintext = 'loopback', consolePorts, ...others } = settings;
+    const {
+      administrators = [ROOT],
+      plaintext = 'loopback',
+      consolePorts,
+      access,
+      ...others
+    } = settings;
     const tokens = {
       tokenKeysFile: this.path('keys.json'),
       tokenIssuer: ISSUER,
@@ -92,7 +99,7 @@ export class GuardedCluster {
       limits: { segmentBytes: 4 << 20 },
       audit: { secretFile: this.path('secret'), checkpointMs: 50 },
       tls: { ...this.pki.writeServer(id), plaintext },
-      access: { administrators, ...tokens },
+      access: { administrators, ...tokens, ...access },
       ...(consolePorts && { consoleListen: `127.0.0.1:${consolePorts[id - 1]}` }),
       ...others,
     };

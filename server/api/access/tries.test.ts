@@ -1,0 +1,46 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { RETRY_AWAITED_MS, TRIES_KEPT_MAX } from './limits.ts';
+import { Tries } from './tries.ts';
+
+let tries: Tries;
+let begun: (PromiseWithResolvers<string> & { ended: AbortSignal })[];
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  [tries, begun] = [new Tries(), []];
+});
+afterEach(() => void vi.useRealTimers());
+
+function ask(what: unknown) {
+  const leaving = new AbortController();
+  const answer = tries.join(what, leaving.signal, (ended) => {
+    begun.push({ ...Promise.withResolvers<string>(), ended });
+    return begun.at(-1)!.promise;
+  });
+  return { answer: answer.catch(String), leave: () => leaving.abort('left') };
+}
+
+it('finishes work that outlasts every single try, and keeps no result', async () => {
+  for (let i = 0; i < 5; i += 1) {
+    ask('a').leave();
+    vi.advanceTimersByTime(RETRY_AWAITED_MS - 1);
+  }
+  const [last, impatient] = [ask('a'), ask('a')];
+  impatient.leave();
+  vi.advanceTimersByTime(2 * RETRY_AWAITED_MS);
+  expect(begun.map(({ ended }) => ended.aborted)).toEqual([false]);
+  begun[0]!.resolve('done');
+  expect([await last.answer, await impatient.answer]).toEqual(['done', 'left']);
+  const later = ask('a');
+  begun[1]!.reject('refused');
+  expect(await later.answer).toBe('refused');
+});
+
+it('ends work that nobody comes back for, and at once if there is too much', () => {
+  for (let i = 0; i <= TRIES_KEPT_MAX; i += 1) ask(i).leave();
+  expect(begun.findIndex(({ ended }) => ended.aborted)).toBe(TRIES_KEPT_MAX);
+  vi.advanceTimersByTime(RETRY_AWAITED_MS);
+  expect(begun.every(({ ended }) => ended.aborted)).toBe(true);
+  ask(0);
+  expect(begun.at(-1)!.ended.aborted).toBe(false);
+});

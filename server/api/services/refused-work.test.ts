@@ -1,0 +1,92 @@
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { freePorts } from '../../../live/cluster/free-ports.ts';
+import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
+import { GuardedCluster, u128 } from '../access/testing/cluster.ts';
+import { JobThread } from '../jobs/thread.ts';
+import { RefusedWork } from './refused-work.ts';
+
+const MIB = 1 << 20;
+
+it('paces the large refusals of one caller, and nothing else', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const work = new RefusedWork();
+  const held = Array.from({ length: 500 }, () => work.charge('loud', MIB));
+  expect([...held.slice(31, 34), held.at(-1)]).toEqual([0, 250, 500, 2_000]);
+  expect(work.isOverShare('loud', MIB)).toBe(true);
+  expect([work.isOverShare('loud', 2_048), work.charge('loud', 2_048)]).toEqual([false, 0]);
+  expect([work.isOverShare('other', MIB), work.charge('other', MIB)]).toEqual([false, 0]);
+  vi.advanceTimersByTime(2_000);
+  expect(work.isOverShare('loud', MIB)).toBe(false);
+});
+
+describe('a server', () => {
+  let cluster: GuardedCluster;
+  let httpListen: string;
+  const many = <T>(item: T, length = 20_000): T[] => Array<T>(length).fill(item);
+  const post = async (call: string, body: object) => {
+    const how = { method: 'POST', headers: { 'content-type': 'application/json' } };
+    const answer = await fetch(`http://${httpListen}/v1/${call}`, {
+      ...how,
+      body: JSON.stringify(body),
+    });
+    return `${answer.status} ${await answer.text()}`;
+  };
+
+  beforeAll(async () => {
+    httpListen = `127.0.0.1:${(await freePorts(1))[0]}`;
+    cluster = await GuardedCluster.start(1, { httpListen });
+    for (const role of ['reader', 'writer'] as const) await cluster.grant('local', role);
+    await cluster.grant('cert:olga', 'operator');
+  });
+  afterEach(() => void vi.restoreAllMocks());
+  afterAll(() => cluster.remove());
+
+  it('stops reading at too many values, and counts the refusal on each port', async () => {
+    const { calls } = vi.spyOn(RefusedWork.prototype, 'charge').mock;
+    const [local, olga] = [await cluster.as('local'), await cluster.as('cert:olga')];
+    expect(await post('Ledger/LookupAccounts', { ids: many('1') })).toMatch(
+      /^400.*ids: more than 8190/,
+    );
+    await expect(
+      local.call(Ledger.method.getStatements, { accountIds: many(u128(1)) }),
+    ).rejects.toThrow('more than 8190 values');
+    await expect(
+      local.call(Ledger.method.submitTransfers, { transfers: many({}) }),
+    ).rejects.toThrow('at most 8190');
+    await expect(
+      local.call(Bank.method.importLoans, { ledger: 978, loans: many({}) }),
+    ).rejects.toThrow('loans: 20000, at most 512');
+    await expect(olga.call(Cluster.method.setKeepers, { serverIds: many(1) })).rejects.toThrow(
+      'more than 8190 values',
+    );
+    const charged = calls.filter(([, bytes]) => bytes >= 20_000).map(([name]) => name);
+    expect(charged).toEqual([...many('local', 4), 'cert:olga']);
+  });
+
+  it('translates no file for a caller who may not open an institution', async () => {
+    const { calls } = vi.spyOn(JobThread.prototype, 'run').mock;
+    expect(await post('Bank/OpenInstitution', many('1', MIB))).toMatch(/^403.*role operator/);
+    expect(calls.map(([, job]) => job)).toMatchObject([{ kind: 'problem' }]);
+  });
+
+  it('translates small requests in another thread than large ones', async () => {
+    const { contexts } = vi.spyOn(JobThread.prototype, 'run').mock;
+    expect(await post('Ledger/LookupAccounts', { ids: many('1', 8_190) })).toMatch(/^200/);
+    const [large] = contexts.splice(0);
+    expect(await post('Ledger/LookupAccounts', { ids: ['1'] })).toMatch(/^200/);
+    expect(contexts.map((thread) => thread === large)).toEqual([false, false]);
+  });
+
+  it('reads no large request of a caller that is over its share', async () => {
+    vi.spyOn(RefusedWork.prototype, 'isOverShare').mockImplementation((_, bytes) => bytes > 2_048);
+    const local = await cluster.as('local');
+    const answers = await Promise.all([
+      post('Ledger/LookupAccounts', { ids: many('1') }),
+      local.call(Ledger.method.lookupAccounts, { ids: many(u128(1)) }).catch(String),
+    ]);
+    expect(answers).toEqual(many(expect.stringContaining('overloaded: too many large'), 2));
+  });
+});
