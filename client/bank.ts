@@ -31,10 +31,16 @@ export function bankCalls(calls: Calls): BankCalls {
       const decode = (response: Buffer) => told(fromBinary(output, response));
       const isPatient = options?.timeoutMs === undefined;
       const time = LONG.test(name) && { workMs: LONG_MS_MAX, isPatient };
-      const call = { method: `Bank/${name}`, encode, decode, writes: !READ.test(name), ...time };
+      const writes = !READ.test(name) && !isDryRun(request);
+      const call = { method: `Bank/${name}`, encode, decode, writes, ...time };
       return calls.ask(call, options);
     };
   return Object.fromEntries(Bank.methods.map((one) => [one.localName, callOf(one)])) as never;
+}
+
+/** The server refuses an import whose loans differ in this. The request is not checked yet. */
+function isDryRun(request?: { dryRun?: unknown; loans?: { dryRun?: unknown }[] }): boolean {
+  return (request?.loans?.[0] ?? request)?.dryRun === true;
 }
 
 /** Refuses a field that the message lacks: left out, a misspelt `dryRun` would book. */

@@ -11,6 +11,10 @@ export type Relay = (method: string, request: Buffer) => Promise<Buffer>;
 /** `RelayedClient` gives its relay as an option with this key, which is no part of the public API. */
 export const RELAY = Symbol('relay');
 
+/** A server that answers pings gets this long for these calls, since another would begin anew. */
+const SLOW = ['Cluster/Archive', 'Access/Approve', 'Ledger/EraseNotes'];
+const SLOW_WORK_MS = 30_000;
+
 interface CallsOptions {
   readonly relay?: Relay | undefined;
   readonly servers: Servers;
@@ -75,7 +79,8 @@ export class Calls {
         if (signal !== undefined) forgetSignal = onAbort(signal, () => ending.abort(signal.reason));
         const path = `/evenkeel.v1.${method}`;
         const trace = traceOf(this.#options.traceparent);
-        const request = { ...call, path, message: encode(), onSent, trace };
+        const workMs = SLOW.includes(method) ? SLOW_WORK_MS : 0;
+        const request = { workMs, ...call, path, message: encode(), onSent, trace };
         return await unary(this.unaryOptions(call.writes, ending.signal, timeoutMs), request);
       } finally {
         forgetSignal();

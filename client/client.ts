@@ -574,6 +574,7 @@ export class EvenkeelClient {
     options: { readonly apply?: boolean; readonly copies?: 3 | 5 | undefined } & CallOptions = {},
   ): Promise<LayoutPlan> {
     const encode = () => encodeBalance(options.apply, options.copies);
+    if (!options?.apply) return this.#read('Cluster/BalanceUnits', encode, decodePlan, options);
     return this.#write('Cluster/BalanceUnits', encode, decodePlan, options);
   }
 
@@ -612,6 +613,7 @@ export class EvenkeelClient {
   ): Promise<void> {
     const encode = () =>
       encodeRequest(ArchiveRequestSchema, { ...options, horizon: JSON.stringify(horizon) });
+    if (options?.dryRun === true) return this.#read('Cluster/Archive', encode, () => {}, options);
     return this.#change('Archive', encode, options);
   }
 

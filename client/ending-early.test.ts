@@ -163,3 +163,27 @@ function aborting(): { signal: AbortSignal; abort: () => void } {
   const controller = new AbortController();
   return { signal: controller.signal, abort: () => controller.abort('enough') };
 }
+
+type Run = (client: EvenkeelClient, dryRun: boolean, options: CallOptions) => Promise<unknown>;
+const DRY_RUNS: Readonly<Record<string, Run>> = {
+  archive: (client, dryRun, options) => client.archive({}, { dryRun, ...options }),
+  balanceUnits: (client, dryRun, options) => client.balanceUnits({ apply: !dryRun, ...options }),
+  importLoan: ({ bank }, dryRun, options) =>
+    bank.importLoan({ ledger: 1, borrower: 1n, dryRun }, options),
+  importLoans: ({ bank }, dryRun, options) =>
+    bank.importLoans({ ledger: 1, loans: [{ ledger: 1, borrower: 1n, dryRun }] }, options),
+  importDeposits: ({ bank }, dryRun, options) =>
+    bank.importDeposits({ ledger: 1, dryRun }, options),
+};
+
+it.each(Object.entries(DRY_RUNS))('%s may be booked only if it is no dry run', async (_, run) => {
+  const { client } = await serve();
+  for (const [dryRun, code] of [
+    [true, 'aborted'],
+    [false, 'outcome_unknown'],
+  ] as const) {
+    const ending = new AbortController();
+    const options = { signal: ending.signal, onSent: () => queueMicrotask(() => ending.abort()) };
+    await expect(run(client, dryRun, options)).rejects.toMatchObject({ code });
+  }
+});

@@ -149,7 +149,7 @@ func (c *Client) Invoke(ctx context.Context, method string, request, response an
 		unary.tryTimeout = stallTimeout
 	}
 	if f := c.servers.run(ctx, unary); f != nil {
-		return f.toError(mayBeDone && !reads.MatchString(method), context.Cause(ctx))
+		return f.toError(mayBeDone && !reads.MatchString(method) && !isDryRun(request), context.Cause(ctx))
 	}
 	return nil
 }
@@ -195,4 +195,16 @@ func each[From, To any](all []From, convert func(From) To) (converted []To) {
 		converted = append(converted, convert(one))
 	}
 	return converted
+}
+
+func isDryRun(request any) bool {
+	switch r := request.(type) {
+	case *pb.BalanceUnitsRequest:
+		return !r.GetApply()
+	case *pb.ImportLoansRequest:
+		return len(r.GetLoans()) > 0 && r.GetLoans()[0].GetDryRun()
+	case interface{ GetDryRun() bool }:
+		return r.GetDryRun()
+	}
+	return false
 }

@@ -137,7 +137,8 @@ class AsyncClient:
         if call.answer is not None:
             return response.FromString(call.answer)
         failure = CLOSED if self._servers.closed.is_set() else call.last if has_turn else NO_TURN
-        raise failure.to_error(call.may_be_done and not _READS.search(method))
+        writes = not _READS.search(method) and not _is_dry_run(request)
+        raise failure.to_error(call.may_be_done and writes)
 
     async def close(self) -> None:
         """Ends the connections. Calls under way fail, so wait for them first."""
@@ -243,3 +244,9 @@ def _method_of(request: Message, response: type[Message]) -> str:
             if (method.input_type, method.output_type) == types and not is_stream:
                 return f"/{service.full_name}/{method.name}"
     raise invalid(f"no call answers {request.DESCRIPTOR.name} with one {response.__name__}")
+
+
+def _is_dry_run(request: Message) -> bool:
+    """The loans of an import all say the same, and `BalanceUnits` only plans without `apply`."""
+    first = next(iter(getattr(request, "loans", ())), request)
+    return bool(getattr(first, "dry_run", False)) or not getattr(request, "apply", True)

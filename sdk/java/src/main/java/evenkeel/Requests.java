@@ -34,7 +34,7 @@ final class Requests {
   }
 
   <Q, R> CompletableFuture<R> call(MethodDescriptor<Q, R> method, Q request, long timeoutMs) {
-    Waiter<R> waiter = new Waiter<>(servers, timeoutMs, Unary.writes(method));
+    Waiter<R> waiter = new Waiter<>(servers, timeoutMs, Unary.writes(method, request));
     Runnable begin = () -> servers.enter(new Unary<>(servers, method, request, waiter));
     return submit(waiter, timeoutMs, begin);
   }

@@ -1,5 +1,10 @@
 package evenkeel;
 
+import evenkeel.v1.ArchiveRequest;
+import evenkeel.v1.BalanceUnitsRequest;
+import evenkeel.v1.ImportDepositsRequest;
+import evenkeel.v1.ImportLoanRequest;
+import evenkeel.v1.ImportLoansRequest;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import java.util.regex.Pattern;
@@ -29,8 +34,18 @@ final class Unary<Q, R> extends Call<Q, R> {
     waiter.onGaveUp = this::stop;
   }
 
-  static boolean writes(MethodDescriptor<?, ?> method) {
-    return !READS.matcher(method.getFullMethodName()).find();
+  static boolean writes(MethodDescriptor<?, ?> method, Object request) {
+    return !READS.matcher(method.getFullMethodName()).find() && !isDryRun(request);
+  }
+
+  private static boolean isDryRun(Object request) {
+    if (request instanceof ImportLoansRequest all) {
+      return all.getLoansCount() > 0 && all.getLoans(0).getDryRun();
+    }
+    return (request instanceof ImportLoanRequest loan && loan.getDryRun())
+        || (request instanceof ImportDepositsRequest deposits && deposits.getDryRun())
+        || (request instanceof ArchiveRequest archive && archive.getDryRun())
+        || (request instanceof BalanceUnitsRequest balance && !balance.getApply());
   }
 
   @Override
