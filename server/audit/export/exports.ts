@@ -43,7 +43,7 @@ export class Exports {
   readonly #options: ExportsOptions;
   /** An export has been promised this epoch, so each holder must have reached it. */
   #sealed = 0;
-  #isAskingHeads = false;
+  #asking: { readonly epoch: number; readonly all: Promise<Answers['head'][]> } | null = null;
   /** A seal never changes, and the same horizon is checked several times. */
   #heads: { readonly epoch: number; readonly all: Answers['head'][] } | null = null;
   readonly #spares = new Map<ExportThread, NodeJS.Timeout>();
@@ -115,9 +115,13 @@ export class Exports {
    */
   async heads(epoch: number): Promise<Answers['head'][]> {
     if (this.#heads?.epoch === epoch) return this.#heads.all;
-    if (this.#isAskingHeads) throw overloaded('this server is checking another horizon');
+    this.#asking ??= { epoch, all: this.#askHeads(epoch).finally(() => (this.#asking = null)) };
+    if (this.#asking.epoch !== epoch) throw overloaded('this server is checking another horizon');
+    return this.#asking.all;
+  }
+
+  async #askHeads(epoch: number): Promise<Answers['head'][]> {
     const pieces = this.#begin({ ...this.#own, headsAt: epoch });
-    this.#isAskingHeads = true;
     try {
       // The heads of the most units fit into one piece.
       const all: Answers['head'][] = JSON.parse(
@@ -126,7 +130,6 @@ export class Exports {
       this.#heads = { epoch, all };
       return all;
     } finally {
-      this.#isAskingHeads = false;
       pieces.close();
     }
   }
