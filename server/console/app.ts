@@ -12,18 +12,22 @@ import { isLive, newestEpochOf, type Route, routeOf, TABS, viewOf } from './rout
 import type { Format } from './text/format.ts';
 import { emptyBanner, outageBanner } from './views/banner.ts';
 import { NameView } from './views/name.ts';
+import { useNewSignIn } from './views/sign-in.ts';
 
 interface Props {
   readonly format: Format;
   /** The page's policy lets it call the consoles at these addresses. */
   readonly addresses: readonly string[];
+  readonly isProxied: boolean;
 }
 
-export function App({ format, addresses }: Props): Markup {
+export function App({ format, addresses, isProxied }: Props): Markup {
   const route = useRoute();
-  const consolesWith = (token: string) => new Consoles(location.origin, addresses, token);
+  const consolesWith = (token: string) =>
+    new Consoles(location.origin, addresses, token, isProxied);
   const [consoles, setConsoles] = useState(() => consolesWith(''));
   const sight = useSight(consoles);
+  useNewSignIn(sight, isProxied);
   const { viewer } = sight;
   // Nothing that was read with other rights stays on the page.
   const rights = JSON.stringify(viewer);
@@ -47,7 +51,7 @@ export function App({ format, addresses }: Props): Markup {
   const content = () => {
     if (route.view === 'drill') return drill;
     if (sight.wantsName !== null || (route.view === 'name' && viewer !== null))
-      return h(NameView, { sight, hasToken: consoles.hasToken, giveToken });
+      return h(NameView, { sight, isProxied, hasToken: consoles.hasToken, giveToken });
     if (view !== null) return html`<div class="stack" key=${rights}>${view}</div>`;
     return [heading('Evenkeel'), html`<p class="quiet" role="status">Asking the servers…</p>`];
   };

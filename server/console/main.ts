@@ -4,4 +4,5 @@ import { Format } from './text/format.ts';
 
 const addresses = (document.body.dataset.consoles ?? '').split(' ').filter(Boolean);
 const root = document.body.appendChild(document.createElement('div'));
-render(h(App, { format: new Format(navigator.languages), addresses }), root);
+const isProxied = 'proxied' in document.body.dataset;
+render(h(App, { format: new Format(navigator.languages), addresses, isProxied }), root);

@@ -34,14 +34,18 @@ const PAUSE_MS = 250;
 export class Consoles {
   /** The page's own server comes first. */
   readonly origins: readonly string[];
+  /** A proxy has signed the viewer in. It adds their token, and has a path for each console. */
+  readonly isProxied: boolean;
   /** The token is kept nowhere but here, so it goes with the page. */
   readonly #token: string;
   /** A console's controller is aborted while it is found silent, which ends its open calls. */
   readonly #answering = new Map<string, AbortController>();
 
-  constructor(home: string, addresses: readonly string[], token: string) {
+  constructor(home: string, addresses: readonly string[], token: string, isProxied: boolean) {
+    this.isProxied = isProxied;
     this.#token = token;
-    this.origins = [...new Set([home, ...addresses.map((address) => originAt(home, address))])];
+    const others = addresses.map((address) => (isProxied ? pathAt : originAt)(home, address));
+    this.origins = [...new Set([home, ...others])];
     for (const origin of this.origins) this.#answering.set(origin, new AbortController());
   }
 
@@ -121,11 +125,17 @@ export class Consoles {
     };
     try {
       // Without credentials a browser would not show its certificate to the other servers.
-      const how = { method: 'POST', credentials: 'include', redirect: 'error' } as const;
+      const how = { method: 'POST', credentials: 'include', redirect: 'manual' } as const;
       const response = await fetch(`${origin}/api/${name}`, { ...how, headers, body, signal });
       if (response.ok) return new Uint8Array(await response.arrayBuffer());
-      const { code, message } = (await response.json()) as CallError;
-      throw new CallError(code, message);
+      const { code, message } = (await response.json().catch(() => ({}))) as Partial<CallError>;
+      if (code !== undefined && message !== undefined) throw new CallError(code, message);
+      // This is no answer of a server.
+      const isTurnedAway =
+        response.type === 'opaqueredirect' || [401, 403].includes(response.status);
+      if (this.isProxied && isTurnedAway)
+        throw new CallError('unauthenticated', 'Your sign-in has ended.');
+      throw new Error(response.statusText);
     } catch (error) {
       throw error instanceof CallError
         ? error
@@ -137,4 +147,9 @@ export class Consoles {
 /** All servers are called as the page's own was, so that a token never leaves in plaintext. */
 export function originAt(home: string, address: string): string {
   return new URL(`${new URL(home).protocol}//${address}`).origin;
+}
+
+/** deploy/oauth2-proxy/ passes calls under this path on to the console at the address. */
+export function pathAt(proxy: string, address: string): string {
+  return `${proxy}/servers/${address}`;
 }

@@ -13,6 +13,8 @@ const MANY_UNITS = 64;
 const ANSWER_MS_MAX = 3_000;
 /** Each refusal costs the server a handshake, so one that refuses is asked only this often. */
 const AFTER_REFUSAL_MS = 2_000;
+/** A proxy may have renewed a refused token after this time. */
+const AFTER_PROXY_TOKEN_MS = 30_000;
 
 /** All that the page knows of the cluster at one moment. */
 export interface Sight {
@@ -94,14 +96,15 @@ export class Watch {
       .catch((error: unknown) =>
         error instanceof CallError ? error : new CallError('unreachable', String(error)),
       );
-    if (this.#isStopped) return;
+    if (this.#isStopped || !this.#lines.includes(line)) return;
     line.outcome = outcome instanceof CallError ? outcome : this.#take(line, outcome);
     this.#consoles.noteAnswering(line.origin, !(line.outcome instanceof CallError));
     if (!(line.outcome instanceof CallError)) await this.#askForHistory(line, line.outcome);
     line.isAsked = false;
     if (!(outcome instanceof CallError) || outcome.code === 'unreachable') return;
     // Asking again with this credential would only fill the access log with refusals.
-    const waitMs = outcome.code === 'unauthenticated' ? Number.POSITIVE_INFINITY : AFTER_REFUSAL_MS;
+    const renewedMs = this.#consoles.isProxied ? AFTER_PROXY_TOKEN_MS : Number.POSITIVE_INFINITY;
+    const waitMs = outcome.code === 'unauthenticated' ? renewedMs : AFTER_REFUSAL_MS;
     line.notBeforeMs = Date.now() + waitMs;
   }
 
@@ -124,7 +127,12 @@ export class Watch {
     this.#reports.set(serverId, reportOf(answer.figures, this.#reports.get(serverId)));
     // The page's own server may be listed under another name as well.
     const own = members.find(({ id }) => id === serverId)?.consoleAddress;
-    if (line === this.#lines[0] && own) {
+    const home = this.#consoles.origins[0]!;
+    if (this.#consoles.isProxied && line.origin !== home) {
+      // The proxy has its paths, and its root may lead to another server each time.
+      this.#lines = this.#lines.filter(({ origin }) => origin !== home);
+      this.#consoles.noteAnswering(home, false);
+    } else if (line.origin === home && own) {
       const alias = originAt(line.origin, own);
       this.#lines = this.#lines.filter((other) => other === line || other.origin !== alias);
     }

@@ -1,4 +1,4 @@
-import { originAt } from '../cluster/consoles.ts';
+import { originAt, pathAt } from '../cluster/consoles.ts';
 import { isAway, type Picture, type ServerPicture } from '../cluster/picture.ts';
 import type { Format } from '../text/format.ts';
 
@@ -38,7 +38,7 @@ export function alertsOf(
 function unseenText({ id, consoleAddress }: ServerPicture, origins: readonly string[]): string {
   const lacks = `No figures from server ${id}`;
   if (consoleAddress === null) return `${lacks}, which has no console.`;
-  return origins.includes(originAt(origins[0]!, consoleAddress))
+  return [originAt, pathAt].some((at) => origins.includes(at(origins[0]!, consoleAddress)))
     ? `${lacks}: its console at ${consoleAddress} does not answer this browser.`
     : `${lacks}: reload the page to reach its console at ${consoleAddress}.`;
 }

@@ -2,9 +2,11 @@ import { useState } from 'preact/hooks';
 import type { Sight } from '../cluster/watch.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { facts, heading, problem, section } from '../parts/pieces.ts';
+import { signInLinks } from './sign-in.ts';
 
 interface Props {
   readonly sight: Sight;
+  readonly isProxied: boolean;
   readonly hasToken: boolean;
   /** Begins anew with this token, or with none if it is empty. */
   readonly giveToken: (token: string) => void;
@@ -14,7 +16,7 @@ interface Props {
 const TOKEN = /^[\w.~+/=-]+$/;
 
 /** Shows who the servers take the viewer for, and asks for a name. */
-export function NameView({ sight, hasToken, giveToken }: Props): Markup {
+export function NameView({ sight, isProxied, hasToken, giveToken }: Props): Markup {
   const { viewer, picture, wantsName } = sight;
   const [isMalformed, setMalformed] = useState(false);
   const isSecure = location.protocol === 'https:';
@@ -36,7 +38,7 @@ export function NameView({ sight, hasToken, giveToken }: Props): Markup {
   const overTls = html`<p>
     ${'Certificates and tokens work only over TLS. If this server has TLS, open '}<a href=${secureUrl}>${secureUrl}</a>.
   </p>`;
-  return [
+  const known = [
     heading(viewer === null ? 'Who are you?' : 'Your name'),
     wantsName !== null &&
       problem(`The servers show nothing without a name. They say: ${wantsName}`),
@@ -55,6 +57,10 @@ export function NameView({ sight, hasToken, giveToken }: Props): Markup {
         hasToken &&
           html`<p><button type="button" onClick=${() => giveToken('')}>Forget the token</button></p>`,
       ),
+  ];
+  if (isProxied) return [known, signInLinks()];
+  return [
+    known,
     isSecure
       ? [
           section(
