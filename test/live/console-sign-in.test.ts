@@ -126,7 +126,7 @@ test('a teller follows a link, is led back to it whenever the sign-in ends, and 
   await shows(page, '4711');
 
   // Now the token expires, while the proxy's session lasts.
-  const { check } = Tokens.prototype;
+  const check = Reflect.get(Tokens.prototype, 'check');
   const expiry = vi.spyOn(Tokens.prototype, 'check');
   onTestFinished(() => expiry.mockRestore());
   expiry.mockImplementation(async function (this: Tokens, ...given) {

@@ -71,7 +71,7 @@ it('rotates the keys once', async () => {
 });
 
 it('erases once', async () => {
-  const { eraseNotes } = UnitGateway.prototype;
+  const eraseNotes = Reflect.get(UnitGateway.prototype, 'eraseNotes');
   const erase = vi.spyOn(UnitGateway.prototype, 'eraseNotes').mockReturnValue({ cancel: () => {} });
   await retry(Ledger.method.eraseNotes, { ids: [u128(1)] }, async () => {
     await until(() => erase.mock.calls.length > 0);

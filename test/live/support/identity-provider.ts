@@ -40,7 +40,7 @@ export class IdentityProvider {
       case 'POST auth': {
         const code = randomUUID();
         this.#codes.set(code, new URLSearchParams([...query, ...form]));
-        const back = new URLSearchParams({ code, state: query.get('state')! });
+        const back = new URLSearchParams({ code, state: query.get('state')! }).toString();
         return response.writeHead(303, { location: `${query.get('redirect_uri')}?${back}` }).end();
       }
       case 'POST token': {
