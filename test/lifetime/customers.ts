@@ -99,17 +99,17 @@ export class Customers {
   }
 
   async open(): Promise<void> {
-    for (const party of [...this.payers, ...BORROWERS]) await this.#open(party);
+    for (const party of [...this.payers, ...BORROWERS]) await this.#open(party, 'a salary');
   }
 
   /** Opens one more payer. No order may be under way. */
   async welcome(party: bigint): Promise<void> {
-    await this.#open(party);
+    await this.#open(party, 'a first payment');
     this.payers.push(party);
   }
 
   /** Each customer gets a credit line, with it a current account, and money. */
-  async #open(party: bigint): Promise<void> {
+  async #open(party: bigint, what: string): Promise<void> {
     const dueDate = 1 + (this.accounts.size % 28);
     const line = { party, product: CREDIT, margin: 0, dueDate, limit: WEALTH };
     const send = async () => {
@@ -121,7 +121,7 @@ export class Customers {
     if (status !== 'created') throw new Error(`customer ${party} was refused with ${status}`);
     this.#model.lines.push({ party, principal: 0n, interest: 0n });
     const salary = this.#transfer(this.institution.own('cash'), this.accounts.get(party)!, WEALTH);
-    await this.#place(this.#plain('a salary', salary, () => this.#model.payIn(party, WEALTH)));
+    await this.#place(this.#plain(what, salary, () => this.#model.payIn(party, WEALTH)));
   }
 
   start(onFailure: (error: unknown) => void): void {
