@@ -13,7 +13,7 @@ export const RELAY = Symbol('relay');
 
 /** A server that answers pings gets this long for these calls, since another would begin anew. */
 const SLOW = ['Cluster/Archive', 'Access/Approve', 'Ledger/EraseNotes'];
-const SLOW_WORK_MS = 30_000;
+const SLOW_WORK_MS = 300_000;
 
 interface CallsOptions {
   readonly relay?: Relay | undefined;

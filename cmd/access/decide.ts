@@ -9,12 +9,16 @@ import { followKeepers, movesLeft } from '../cluster/unit-moves.ts';
 import { watchCluster } from '../cluster/watch-cluster.ts';
 import { U32_MAX } from './grant-flags.ts';
 
+/** An approval may check a horizon or take a seal. */
+const WAIT_SECONDS = 60;
+
 /** Adds the commands of the second person under four eyes. */
 export function register(access: Command): void {
   withChange(
     access.command('approve <number>'),
     'a change of servers or units has finished',
     COPY_TIMEOUT_SECONDS,
+    WAIT_SECONDS,
   ).action(approve);
   withConnection(access.command('reject <number>')).action(reject);
 }

@@ -70,16 +70,21 @@ export class Administration {
   async approve(
     caller: Caller,
     number: number,
-    carryOut: (operation: Operation) => Promise<unknown>,
+    left: AbortSignal,
+    carryOut: (operation: Operation, left: AbortSignal) => Promise<unknown>,
   ): Promise<RightsChange | Operation> {
     const asked = await this.#toDecide(caller, number);
     const outcome = await this.#send(caller, { change: 'approve', number });
     if (outcome.outcome === 'approved') {
       this.#assertOwnCertName(outcome.operation);
-      await carryOut(outcome.operation);
-      // The registry sees for itself when servers or the layout have changed.
-      if (['rotateKeys', 'eraseNotes'].includes(outcome.operation.change))
-        await this.#send(caller, { change: 'close', number });
+      // The registry sees for itself when servers or the layout have changed. It must hear of
+      // other work, also if the approver has left by its end.
+      if (['rotateKeys', 'eraseNotes'].includes(outcome.operation.change)) {
+        await this.tries.join(['approve', number], left, async (ended) => {
+          await carryOut(outcome.operation, ended);
+          await this.#send(caller, { change: 'close', number });
+        });
+      } else await carryOut(outcome.operation, left);
       // The approver is told the units' new goals, from this server's replica.
       if (isLayoutOperation(outcome.operation)) await this.#deps.authority.catchUp();
     }

@@ -18,7 +18,7 @@ import {
 import type { Topology } from '../../core/topology.ts';
 import type { Caller } from '../access/caller.ts';
 import { checkHorizon } from './archive.ts';
-import { rotateKeys } from './audit.ts';
+import { auditOf } from './audit.ts';
 import { changeCluster } from './cluster.ts';
 import { eraseApproved } from './erase-notes.ts';
 import { changeLayout } from './layout.ts';
@@ -90,8 +90,8 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
       ),
     })),
     Approve: answer(method.approve, async ({ number }, caller, left) => {
-      const asked = await administration.approve(caller, number, (operation) =>
-        carryOut(deps, caller, operation, number, left),
+      const asked = await administration.approve(caller, number, left, (operation, ended) =>
+        carryOut(deps, caller, operation, number, ended),
       );
       return { text: describe(asked), ...changeMessage(asked, authority.topology) };
     }),
@@ -109,7 +109,7 @@ async function carryOut(
   number: number,
   left: AbortSignal,
 ): Promise<unknown> {
-  if (operation.change === 'rotateKeys') return rotateKeys(deps, caller, left);
+  if (operation.change === 'rotateKeys') return auditOf(deps).rotateKeys();
   if (operation.change === 'eraseNotes') return eraseApproved(deps, caller, operation, left);
   if (operation.change === 'archive') {
     // The books may have changed since the request, and an older server may have taken it.

@@ -2,7 +2,6 @@ import type { ServerWritableStream } from '@grpc/grpc-js';
 import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import type { Audit } from '../../audit/audit.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { Caller } from '../access/caller.ts';
 import { ExportStreams } from './audit-export.ts';
 import { callerOf } from './gate.ts';
 import { EXPORTED_UNITS_MAX, NOTE_BYTES_MAX } from './limits.ts';
@@ -32,10 +31,10 @@ export function auditHandlers(deps: ServiceDeps) {
     }),
     Seal: answer(method.seal, async ({ epoch }) => ({ epoch: await auditOf(deps).seal(epoch) })),
     RotateKeys: answer(method.rotateKeys, async (_, caller, left) => {
-      // Nobody is asked to approve what this server can't do.
-      auditOf(deps);
-      await deps.access.administration.assertMayDoAlone(caller, { change: 'rotateKeys' });
-      return { generation: await rotateKeys(deps, caller, left) };
+      const [audit, { administration }] = [auditOf(deps), deps.access];
+      await administration.assertMayDoAlone(caller, { change: 'rotateKeys' });
+      const asked = ['rotateKeys', caller.name];
+      return { generation: await administration.tries.join(asked, left, () => audit.rotateKeys()) };
     }),
     Cosign: answer(method.cosign, async ({ heads }) => {
       const known = heads.map(({ log, size, root }) => ({
@@ -61,15 +60,6 @@ export function auditHandlers(deps: ServiceDeps) {
       return {};
     }),
   };
-}
-
-export function rotateKeys(
-  deps: ServiceDeps,
-  { name }: Caller,
-  left: AbortSignal,
-): Promise<number> {
-  const { tries } = deps.access.administration;
-  return tries.join(['rotateKeys', name], left, () => auditOf(deps).rotateKeys());
 }
 
 export function auditOf({ audit }: ServiceDeps): Audit {

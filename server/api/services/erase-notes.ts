@@ -27,10 +27,13 @@ export function eraseNotesHandler(deps: ServiceDeps) {
     const { complies } = caller.rights();
     const isAllowed = (ledger: number) => complies.touches(ledger);
     const isDryRun = authority.state.fourEyes;
-    const asked = ['eraseNotes', caller.name, given, [...complies.words], isDryRun];
-    const results = await administration.tries.join(asked, left, (ended) =>
-      erase(deps, caller, given, isAllowed, isDryRun, ended),
-    );
+    const joined = (some: typeof given, onlyLooks: boolean) =>
+      administration.tries.join(
+        ['eraseNotes', caller.name, some, [...complies.words], onlyLooks],
+        left,
+        (ended) => erase(deps, caller, some, isAllowed, onlyLooks, ended),
+      );
+    const results = await joined(given, isDryRun);
     const transfers = withNotes(given, results);
     if (isDryRun && results.some(({ status }) => status === ErasureStatus.erased)) {
       const ledgers = [...new Set(results.flatMap(({ ledgers }) => ledgers))].sort((a, b) => a - b);
@@ -39,7 +42,7 @@ export function eraseNotesHandler(deps: ServiceDeps) {
     }
     // A repeat only cleans the logs, and so needs no second person. The backup's erasure follows on one.
     const repeats = given.filter((_, i) => results[i]!.status === ErasureStatus.alreadyErased);
-    if (isDryRun && repeats.length > 0) await erase(deps, caller, repeats, isAllowed, false, left);
+    if (isDryRun && repeats.length > 0) await joined(repeats, false);
     return { results: results.map(({ status }) => ({ status })) };
   });
 }
@@ -51,10 +54,7 @@ export function eraseApproved(
   { transfers, ledgers }: NoteErasureOperation,
   left: AbortSignal,
 ): Promise<unknown> {
-  const asked = ['eraseApproved', caller.name, transfers, ledgers];
-  return deps.access.administration.tries.join(asked, left, (ended) =>
-    erase(deps, caller, transfers, (ledger) => ledgers.includes(ledger), false, ended),
-  );
+  return erase(deps, caller, transfers, (ledger) => ledgers.includes(ledger), false, left);
 }
 
 async function erase(

@@ -1,5 +1,6 @@
 import type { DescMethodUnary } from '@bufbuild/protobuf';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
@@ -87,4 +88,29 @@ it('speaks of another horizon only if it is one', async () => {
   const [first, second] = [exports.heads(epoch), exports.heads(epoch)];
   await expect(exports.heads(epoch + 1)).rejects.toThrow('another horizon');
   expect(await second).toBe(await first);
+});
+
+it('closes a request whose approver has left before its work was done', async () => {
+  await cluster.grant('cert:ann', 'administrator');
+  await cluster.grant('cert:ann', 'operator');
+  await cluster.grant(ROOT, 'operator');
+  await root.call(Access.method.enableRights, { fourEyes: true });
+  const ann = await cluster.as('cert:ann');
+  await expect(root.call(AuditService.method.rotateKeys, {})).rejects.toThrow('approval_needed');
+  const waiting = async () => (await root.call(Access.method.listGrants, {})).waiting;
+  const { number } = (await waiting())[0]!;
+  const { promise, resolve } = Promise.withResolvers<number>();
+  const rotate = vi.spyOn(Audit.prototype, 'rotateKeys').mockReturnValue(promise);
+  const { calls } = vi.spyOn(Tries.prototype, 'join').mock;
+  for (const index of [0, 1]) {
+    const approval = ann.open(Access.method.approve);
+    approval.send({ number });
+    approval.call.end();
+    await until(() => calls.length > index);
+    approval.call.cancel();
+    await until(() => calls[index]![1].aborted);
+  }
+  resolve(2);
+  await expect.poll(waiting, { timeout: 20_000 }).toEqual([]);
+  expect(rotate).toHaveBeenCalledOnce();
 });
