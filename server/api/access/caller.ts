@@ -39,6 +39,8 @@ export class Caller {
   begunMs: number | null = null;
   /** The size of the request as it was sent, or of a stream's last message. A refusal costs so much. */
   requestBytes = 0;
+  /** Notes the size of a body or message, and throws `overloaded` if it must be refused unread. */
+  willRead: (bytes: number) => void = () => {};
   /** A stream tells here how long each of its parts has taken. */
   timed: (part: TimedRequest) => void = () => {};
   readonly #deps: CallerDeps;

@@ -55,7 +55,7 @@ export class Api {
       rule,
       authorization,
       request: async () => Buffer.concat(chunks),
-      bytes: () => Number(length),
+      bytes: Number(length),
       left: leaving.signal,
     };
     const outcome = await this.#gate.serve(whole, call.handler);

@@ -12,6 +12,7 @@ import {
 /** Reads the bodies of requests, and bounds the memory that they take together and for each caller. */
 export class Bodies {
   readonly #byCaller = new Map<string, number>();
+  readonly #lastUses = new Map<string, Promise<unknown>>();
   #heldBytes = 0;
 
   /** A body counts as held until `use` has settled. A caller may hold as much as is left free. */
@@ -33,10 +34,20 @@ export class Bodies {
         if (bytes > bytesMax) return tooLarge(bytesMax);
         return held > SMALL_BODY_BYTES && own > HELD_BYTES_MAX - this.#heldBytes ? tooMany() : null;
       });
-      return await use(Buffer.concat(chunks.splice(0)));
+      const useAll = (): Promise<T> => use(Buffer.concat(chunks.splice(0)));
+      return await (bytes > SMALL_BODY_BYTES ? this.#inTurn(caller, useAll) : useAll());
     } finally {
       this.#hold(caller, -held);
     }
+  }
+
+  /** A caller's large bodies are used one by one, so that each refusal counts against the next. */
+  #inTurn<T>(caller: string, use: () => Promise<T>): Promise<T> {
+    const used = (this.#lastUses.get(caller) ?? Promise.resolve()).then(use, use);
+    this.#lastUses.set(caller, used);
+    return used.finally(() => {
+      if (this.#lastUses.get(caller) === used) this.#lastUses.delete(caller);
+    });
   }
 
   /** Gives what the caller holds afterwards. */

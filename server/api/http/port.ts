@@ -8,11 +8,10 @@ import { type Answer, serveHttp } from '../../system/net/http-port.ts';
 import type { Line, LineRules } from '../../system/net/line.ts';
 import { pathOf } from '../../system/net/server-calls.ts';
 import type { Caller } from '../access/caller.ts';
-import { refusal as denial } from '../access/refusals.ts';
 import { OPENAPI_RULE, type Rule, ruleOf } from '../access/rules.ts';
 import { isOwnHost } from '../console/addresses.ts';
 import { JobThread } from '../jobs/thread.ts';
-import { OPENING } from '../services/bank-agent.ts';
+import { assertMayOpen, OPENING } from '../services/bank-agent.ts';
 import { judgeCluster, type Lineage } from '../services/cluster-check.ts';
 import { askerOf } from '../services/doors.ts';
 import type { Gate } from '../services/gate.ts';
@@ -161,7 +160,11 @@ class JsonApi {
       const { buffer, byteOffset, byteLength } = await this.#bodies.read(
         name,
         request,
-        (bytes) => this.#translate({ kind: 'request', path, bytes }, name),
+        (bytes) => {
+          caller.willRead(bytes.length);
+          if (method.name === 'CreateTransfers') services.allowances.of(caller)?.check();
+          return this.#translate({ kind: 'request', path, bytes }, name);
+        },
         bytesMax,
       );
       return Buffer.from(buffer, byteOffset, byteLength);
@@ -226,8 +229,7 @@ class JsonApi {
     const leave = () => leaving.abort();
     const request = (caller: Caller) => read(caller).catch((error) => this.#statusOf(error));
     socket.once('close', leave);
-    const { bytesRead } = socket;
-    const bytes = () => Number(length ?? socket.bytesRead - bytesRead);
+    const bytes = Number(length ?? 0);
     const call = { line, rule, authorization, traceparent, request, bytes, left: leaving.signal };
     const outcome = await this.#deps.gate.serve(call, handler);
     socket.off('close', leave);
@@ -264,10 +266,8 @@ class JsonApi {
   }
 }
 
-/** The largest bodies are read only for those who may open an institution. */
 function bodyBytesMaxOf(caller: Caller): number {
   if (caller.rule.call !== OPENING) return BODY_BYTES_MAX;
-  if (caller.rights().roles.has('operator')) return OPENING_BODY_BYTES_MAX;
-  const text = `${caller.name} may not call ${OPENING}: ask an administrator for the role operator`;
-  throw denial('permission_denied', text);
+  assertMayOpen(caller);
+  return OPENING_BODY_BYTES_MAX;
 }

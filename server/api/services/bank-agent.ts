@@ -104,3 +104,10 @@ function mayUse(rights: Rights, ledger: number, rule: Rule): boolean {
   if (holds('lender') || (rule.who.includes('compliance') && holds('compliance'))) return true;
   return holds('reader') && (!isWrite(rule) || (holds('writer') && !isBarred(rights, ledger)));
 }
+
+/** The largest requests are read only for those who may open an institution. */
+export function assertMayOpen(caller: Caller): void {
+  if (caller.rights().roles.has('operator')) return;
+  const text = `${caller.name} may not call ${OPENING}: ask an administrator for the role operator`;
+  throw refusal('permission_denied', text);
+}

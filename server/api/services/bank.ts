@@ -21,7 +21,7 @@ import type { Caller, CallerDeps } from '../access/caller.ts';
 import { detailsOfBankCall } from '../access/loan-log.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
-import { BankAgent, isWrite, OPENING, RelayedAgent } from './bank-agent.ts';
+import { assertMayOpen, BankAgent, isWrite, OPENING, RelayedAgent } from './bank-agent.ts';
 import { askerOf } from './doors.ts';
 import { callerOf, headersFor } from './gate.ts';
 import {
@@ -83,6 +83,8 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
   const places = new Places<Call>(BANK_CALLS_MAX, BANK_CALLS_MAX * CALLS_RESERVE);
   const answer = async (method: DescMethod, call: Call, left: AbortSignal) => {
     const caller = callerOf(call);
+    if (method === Bank.method.openInstitution && call.request.length > BANK_REQUEST_BYTES_MAX)
+      assertMayOpen(caller);
     const agent = new BankAgent(deps.access, caller, ledgerOf(method, call.request));
     if (isWrite(caller.rule)) deps.allowances.of(caller)?.check();
     const name = askerOf(caller).caller;

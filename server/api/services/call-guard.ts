@@ -52,6 +52,11 @@ export class CallGuard {
     caller.onRefused = this.#refuse;
     caller.writeLine = (detail, outcome) => record.writeLine(detail, outcome);
     caller.timed = (part) => limits.latency.ended(caller.rule.call, caller.name, part);
+    caller.willRead = (bytes) => {
+      caller.requestBytes = bytes;
+      const refusal = this.#overShare();
+      if (refusal !== null) throw refusal;
+    };
   }
 
   /** The headers have come. */
@@ -96,17 +101,21 @@ export class CallGuard {
     );
   }
 
-  /** Only the first end counts. Gives the time for which the status must be held back. */
+  /** Only the first end is recorded. Gives the time for which the status must be held back. */
   end(sent: CallStatus): number {
-    if (this.#hasEnded) return 0;
     const { code, details } = sent;
+    // A caller who has hung up still pays for the reading of its request.
+    if (this.#hasEnded) return this.#charge(code);
     this.#hasEnded = true;
     this.#onEnd?.(code === status.OK ? 'ok' : codeOf(sent));
     this.#onEnd = null;
     this.#limits.calls.giveBack(this.caller.name, this);
     this.#record.end(code, details);
     // This costs nothing more, or the retries of good requests would keep their caller out for ever.
-    if (this.#isOverShare) return REFUSAL_HELD_MS_MAX;
+    return this.#isOverShare ? REFUSAL_HELD_MS_MAX : this.#charge(code);
+  }
+
+  #charge(code: status): number {
     if (!OWN_FAULTS.includes(code)) return 0;
     return this.#limits.refused.charge(this.#payer, this.caller.requestBytes);
   }
@@ -118,10 +127,15 @@ export class CallGuard {
     return name || hostAndPort(line.address).host;
   }
 
-  #mayBeRead(): boolean {
+  #overShare(): EvenkeelError | null {
     this.#isOverShare = this.#limits.refused.isOverShare(this.#payer, this.caller.requestBytes);
-    if (this.#isOverShare)
-      this.#refuse(overloaded(`too many large requests of ${this.#payer} were invalid or denied`));
+    if (!this.#isOverShare) return null;
+    return overloaded(`too many large requests of ${this.#payer} were invalid or denied`);
+  }
+
+  #mayBeRead(): boolean {
+    const refusal = this.#overShare();
+    if (refusal !== null) this.#refuse(refusal);
     return !this.#hasEnded;
   }
 

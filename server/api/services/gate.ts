@@ -54,8 +54,8 @@ export interface WholeCall {
   readonly traceparent?: unknown;
   /** Gives the request, or why there is none. It is asked once the caller has been let in. */
   readonly request: (caller: Caller) => Promise<Buffer | CallStatus>;
-  /** Gives the size of the request as it is sent, as far as that is known yet. */
-  readonly bytes: () => number;
+  /** The size of the request as it was announced, or 0. */
+  readonly bytes: number;
   /** The port aborts this when the caller waits no longer. */
   readonly left: AbortSignal;
 }
@@ -119,7 +119,7 @@ export class Gate {
     };
     const refuse = (error: unknown) => end(toCallStatus(error));
     const guard = this.#open(call.line, call.rule, refuse);
-    guard.caller.requestBytes = call.bytes();
+    guard.caller.requestBytes = call.bytes;
     callers.set(metadata, guard.caller);
     call.left.addEventListener('abort', () => end(LEFT));
     const handle = (request: Buffer) =>
@@ -128,7 +128,6 @@ export class Gate {
         (error, response) => end((error as CallStatus | null) ?? response!),
       );
     const begin = (request: Buffer | CallStatus) => {
-      guard.caller.requestBytes = call.bytes();
       if (!Buffer.isBuffer(request)) return end(request);
       guard.time(request, call.traceparent);
       guard.begin(request, () => handle(request));

@@ -86,7 +86,36 @@ describe('a server', () => {
     const answers = await Promise.all([
       post('Ledger/LookupAccounts', { ids: many('1') }),
       local.call(Ledger.method.lookupAccounts, { ids: many(u128(1)) }).catch(String),
+      local.call(Ledger.method.submitTransfers, { transfers: many({}) }).catch(String),
     ]);
-    expect(answers).toEqual(many(expect.stringContaining('overloaded: too many large'), 2));
+    expect(answers).toEqual(many(expect.stringContaining('overloaded: too many large'), 3));
+  });
+
+  it('translates only a share of many invalid bodies that come at once, without their length', async () => {
+    const nowMs = performance.now();
+    for (const name of ['charge', 'isOverShare'] as const) {
+      const real = Reflect.get(RefusedWork.prototype, name);
+      // No time passes for the share, however slow this machine is.
+      vi.spyOn(RefusedWork.prototype, name).mockImplementation(function (
+        this: RefusedWork,
+        ...given
+      ) {
+        const clock = vi.spyOn(performance, 'now').mockReturnValue(nowMs + 60_000);
+        const result = Reflect.apply(real, this, given);
+        clock.mockRestore();
+        return result;
+      });
+    }
+    const text = JSON.stringify({ ids: many('1') });
+    const statuses = await Promise.all(
+      many(text, 60).map(async (one) => {
+        const how = { method: 'POST', headers: { 'content-type': 'application/json' } };
+        const chunked = { ...how, body: new Blob([one]).stream(), duplex: 'half' } as const;
+        return (await fetch(`http://${httpListen}/v1/Ledger/LookupAccounts`, chunked)).status;
+      }),
+    );
+    // The share has 32 in store and lends 8. Two more are read before the last of these is counted.
+    expect(statuses.filter((status) => status === 400).length).toBeOneOf([41, 42]);
+    expect(new Set(statuses)).toEqual(new Set([400, 429]));
   });
 });

@@ -110,6 +110,7 @@ export interface ServiceDeps {
 export interface ServicesHandle {
   /** Must be closed when the server stops. */
   readonly jobs: JobThread;
+  readonly allowances: Allowances;
   /** Sets what health checks say of "", Ledger and Bank. They begin as not serving. */
   setServing(serving: boolean): void;
   /** Gives the handler of a unary method, for calls that come by another port than gRPC's. */
@@ -174,6 +175,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   let isServing = false;
   return {
     jobs,
+    allowances,
     handlerOf,
     setServing(serving) {
       // The health service tells its watchers of each setStatus, changed or not.

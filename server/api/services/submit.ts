@@ -135,8 +135,8 @@ export class SubmitStream {
 
   #receive(bytes: Buffer): void {
     if (this.#inputEnded || this.#closed) return;
-    this.#caller.requestBytes = bytes.length;
     try {
+      this.#caller.willRead(bytes.length);
       this.#submit(bytes);
     } catch (error) {
       if (isRefusal(error)) this.#refuse(error);
