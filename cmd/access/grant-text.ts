@@ -27,6 +27,15 @@ export function identityText(
   return inForce ? own : `${own}\n${NOT_IN_FORCE}`;
 }
 
+/** Only the provider knows who is in a group, so this names all that could add to a name's roles. */
+export function groupsText(grants: readonly Grant[], name: string): string {
+  const prefix = /^token[^:]*:/.exec(name)?.[0].replace('token', 'group');
+  const held = grants.filter((one) => prefix !== undefined && one.name.startsWith(prefix));
+  const groups = new Set(held.map((one) => `${one.name} (${one.role})`));
+  if (groups.size === 0) return '';
+  return `\nbut it has the roles of these groups while its token lists them: ${[...groups].join(', ')}`;
+}
+
 export function grantsText(all: Grants, ledgers: readonly Ledger[]): string {
   const waiting = all.waiting.map(({ number, askedBy, expiresTimestamp, text }) => {
     const until = timeText(Number(expiresTimestamp / 1_000_000n));

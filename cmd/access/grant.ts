@@ -8,7 +8,7 @@ import { addValue } from '../../tools/terminal/parse.ts';
 import { report } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { type GrantFlags, holderOf, ledgersOf, limitsOf } from './grant-flags.ts';
-import { identityIn, identityText } from './grant-text.ts';
+import { groupsText, identityIn, identityText } from './grant-text.ts';
 
 type Flags = ConnectionFlags & GrantFlags;
 
@@ -76,7 +76,8 @@ function revoke(name: string, role: string, flags: Flags): Promise<void> {
     const known = await client.ledgers();
     const ledgers = ledgersOf(flags, known);
     // The answer alone can't tell: a try whose answer was lost may have taken the grant.
-    const had = (await client.grants()).grants.some(
+    const { grants } = await client.grants();
+    const had = grants.some(
       (one) => one.name === name && one.role === role && (ledgers?.includes(one.ledger) ?? true),
     );
     const { changed } = await client.revoke({ ...holder, ledgers });
@@ -86,7 +87,7 @@ function revoke(name: string, role: string, flags: Flags): Promise<void> {
       `${name} does not have the role ${role}${where}, so nothing was revoked`,
       {
         code: 'grant_not_found',
-        hint: "names are compared exactly: 'evenkeel access list' shows them",
+        hint: `names are compared exactly: 'evenkeel access list' shows them${groupsText(grants, name)}`,
       },
     );
   });
@@ -101,8 +102,9 @@ async function reportRights(
 ): Promise<void> {
   // Administrators who have just given up the role may read only their own grants.
   const own = await client.whoami();
-  const identity = own.name === name ? own : identityIn(await client.grants(), name);
-  const text = `${changed ? 'from now on' : 'as before'}:\n${identityText(identity, ledgers)}`;
+  const all = own.name === name ? null : await client.grants();
+  const identity = all === null ? own : identityIn(all, name);
+  const text = `${changed ? 'from now on' : 'as before'}:\n${identityText(identity, ledgers)}${groupsText(all?.grants ?? [], name)}`;
   report(flags, { ...identity, changed, ok: true }, text);
 }
 

@@ -113,7 +113,15 @@ export class Archiving {
   reportFeed(caller: string, feed: string, beforeMs: number, left: AbortSignal): Promise<void> {
     const prefix = feedPrefix(caller);
     const name = `${prefix}${feed}`;
-    if (feedOwners(this.#core.registry.access.grants)(name).length > prefix.length)
+    const { grants, isInForce } = this.#core.registry.access;
+    const owner = feedOwners(grants)(name);
+    // Without a grant to show where this name ends, a shorter one could move the feed's mark.
+    if (isInForce && owner.length < prefix.length)
+      throw denial(
+        'permission_denied',
+        `${caller} has a slash, so its feeds need a grant to that name, and not only to a group`,
+      );
+    if (owner.length > prefix.length)
       throw denial('permission_denied', `'${name}' names a feed of another caller: rename yours`);
     const atMs = wallMs();
     return this.#report({ name, beforeMs: Math.min(beforeMs, atMs), atMs }, left);
