@@ -155,6 +155,14 @@ test('a token that the servers refuse gets their reason, and one without the gro
   await shows(page, 'token:eve lacks the role reader');
 });
 
+test('a renewed token brings new groups without a new sign-in', async () => {
+  const eager = await startProxy((text) => text.replace('"2m"', '"1s"'));
+  const page = await signIn('tom', `${eager}/#/account/1`);
+  await shows(page, '4711');
+  provider.claims = { groups: ['choir'] };
+  await shows(page, 'token:tom lacks the role reader');
+});
+
 test('a proxy may change the host, redirect calls, and know one server only', async () => {
   const other = await startProxy((text) =>
     text

@@ -44,6 +44,8 @@ export class IdentityProvider {
         return response.writeHead(303, { location: `${query.get('redirect_uri')}?${back}` }).end();
       }
       case 'POST token': {
+        const renewed = this.#codes.get(form.get('refresh_token') ?? '');
+        if (renewed !== undefined) return json(await this.#tokens(renewed));
         const asked = this.#codes.get(form.get('code') ?? '');
         const challenge = hash('sha256', form.get('code_verifier') ?? '', 'base64url');
         if (asked?.get('code_challenge') !== challenge) return response.writeHead(400).end();
@@ -60,7 +62,10 @@ export class IdentityProvider {
   async #tokens(asked: URLSearchParams): Promise<object> {
     const { user, nonce, client_id: aud } = Object.fromEntries(asked);
     const both = { iss: this.#issuer, email: `${user}@bank.example` };
+    const refresh = randomUUID();
+    this.#codes.set(refresh, asked);
     return {
+      refresh_token: refresh,
       token_type: 'Bearer',
       expires_in: 3_600,
       id_token: await this.#signer.sign(user, { ...both, aud, nonce, typ: 'ID' }),
