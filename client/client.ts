@@ -601,7 +601,7 @@ export class EvenkeelClient {
   /**
    * Makes all servers delete the rows up to the `horizon` that `evenkeel archive --dry-run --json` has
    * printed. That command verifies the backup's files. The server refuses a horizon whose records no
-   * backup has fetched.
+   * backup has stored.
    */
   archive(
     horizon: object,

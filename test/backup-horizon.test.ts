@@ -32,7 +32,7 @@ async function newHorizon(exports: Exports): Promise<ClusterHorizon> {
   };
 }
 
-it('archives only what a backup job has fetched whole', async () => {
+it('archives only what a backup job has stored, or an older one has fetched whole', async () => {
   const cluster = await GuardedCluster.start(1, SETTINGS);
   const [client, calls] = [new EvenkeelClient({ addresses: cluster.addresses }), new AuditCalls()];
   onTestFinished(async () => {
@@ -41,12 +41,12 @@ it('archives only what a backup job has fetched whole', async () => {
     calls.close();
     await cluster.remove();
   });
-  // The jobs of all releases make this one call, and send no receipt.
-  const backUp = () =>
+  // The jobs up to 0.4.0 make this one call, and send no receipt.
+  const backUp = (willConfirm = false) =>
     Array.fromAsync(
       calls.backup(
         cluster.addresses[0]!,
-        { clusterId: '', fromEpoch: 0 },
+        { clusterId: '', fromEpoch: 0, willConfirm },
         new AbortController().signal,
       ),
     );
@@ -74,7 +74,16 @@ it('archives only what a backup job has fetched whole', async () => {
   upgrading.mockRestore();
   await expect(client.archive(first)).rejects.toThrow(REFUSAL);
 
+  // This job gets all of its cut, and dies before it has stored the last file.
+  await backUp(true);
+  await expect(client.archive(first)).rejects.toThrow(REFUSAL);
+  await calls.confirmBackup(cluster.addresses[0]!, '2999-01-01');
+  await client.archive(first, { dryRun: true });
+  const second = await newHorizon(exports);
+  await expect(client.archive(second)).rejects.toThrow(REFUSAL);
+
   await backUp();
+  await client.archive(second, { dryRun: true });
   const later = await newHorizon(exports);
   await cluster.stop(1);
   await cluster.start(1, SETTINGS);

@@ -22,6 +22,7 @@ import {
   withTo,
 } from './backup-flags.ts';
 import { addBase, addCopy, type BaseFlags, forget, withBases } from './bases.ts';
+import { confirmCut } from './confirm.ts';
 import { identitiesIn, identityOption, recipientOptions, recipientsIn } from './key-flags.ts';
 
 /** All that was answered until now is sealed and signed first, which takes a while after a rush. */
@@ -56,7 +57,7 @@ export function register(program: Command): void {
         "also store the servers' access logs, which then delete their old files",
       ).conflicts(['list', 'verify', 'base', 'copyBase', 'forgetBefore']),
     )
-    .option('--verify', 'only check every file of the backup against the signed hashes')
+    .option('--verify', 'only check every file of the cuts and bases against the signed hashes')
     .option('--deep', 'with --verify: also make each base anew, and compare')
     .addOption(identityOption())
     .addHelpText('after', PLACE_HELP);
@@ -110,6 +111,7 @@ async function add(place: string, flags: Flags): Promise<void> {
       ),
   );
   const { cluster: clusterId, fromEpoch, epoch, time } = about;
+  await confirmCut(flags, time);
   const encrypted = recipients !== undefined;
   const kind = encrypted ? 'encrypted' : 'unencrypted';
   if (fromEpoch === 0) {

@@ -28,6 +28,8 @@ export interface BackupRequest {
   readonly fromEpoch: number;
   /** Asks for the file `settings`. Servers up to 0.2.0 send none. */
   readonly withSettings?: boolean;
+  /** The cluster takes the cut for stored only once it is told so. */
+  readonly willConfirm?: boolean;
 }
 
 /** The files of a cut, but for its blocks. A server sends them in this order, the blocks between. */

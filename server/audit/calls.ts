@@ -100,6 +100,10 @@ export class AuditCalls {
     return (await this.#calls.call(address, method.seal, { epoch }, withinMs)).epoch;
   }
 
+  async confirmBackup(address: string, time: string): Promise<void> {
+    await this.#calls.call(address, method.confirmBackup, { timeMs: BigInt(Date.parse(time)) });
+  }
+
   /** Gives the generation of the new keys. */
   async rotateKeys(address: string, withinMs: number): Promise<number> {
     return (await this.#calls.call(address, method.rotateKeys, {}, withinMs)).generation;

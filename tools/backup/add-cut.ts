@@ -56,7 +56,12 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   const { store, ask, policy, recipients, onProgress } = options;
   const { before, readers } = await lastCut(store, recipients?.keys ?? []);
   const files = wholeFiles(
-    ask({ clusterId: before?.cluster ?? '', fromEpoch: before?.epoch ?? 0, withSettings: true }),
+    ask({
+      clusterId: before?.cluster ?? '',
+      fromEpoch: before?.epoch ?? 0,
+      withSettings: true,
+      willConfirm: true,
+    }),
   );
   const next = async (path: string) => {
     const { value } = await files.next();

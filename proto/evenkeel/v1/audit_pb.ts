@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file evenkeel/v1/audit.proto.
  */
 export const file_evenkeel_v1_audit: GenFile = /*@__PURE__*/
-  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QipQEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNIr0CCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCBIsCghhcmNoaXZlZBgMIAMoCzIaLmV2ZW5rZWVsLnYxLkFyY2hpdmVkRW50cnlCBwoFc2NvcGUiSAoNQXJjaGl2ZWRFbnRyeRIMCgR1bml0GAEgASgNEgwKBGxlYWYYAiABKAQSDQoFZW50cnkYAyABKAwSDAoEdGlsZRgEIAEoDCI8CgtFeHBvcnRQb2ludBIPCgVlcG9jaBgBIAEoDUgAEhMKCXRpbWVzdGFtcBgCIAEoBkgAQgcKBXBvaW50Ii8KDkV4cG9ydFJlc3BvbnNlEgwKBHBhdGgYASABKAkSDwoHY29udGVudBgCIAEoDCJPCg1CYWNrdXBSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSEgoKZnJvbV9lcG9jaBgCIAEoDRIWCg13aXRoX3NldHRpbmdzGOkHIAEoCCIzChFFeHBvcnRVbml0UmVxdWVzdBIMCgR1bml0GAEgASgNEhAKCHF1ZXN0aW9uGAIgASgMIhMKEVJvdGF0ZUtleXNSZXF1ZXN0IigKElJvdGF0ZUtleXNSZXNwb25zZRISCgpnZW5lcmF0aW9uGAEgASgNIjIKB0xvZ0hlYWQSCwoDbG9nGAEgASgNEgwKBHNpemUYAiABKAQSDAoEcm9vdBgDIAEoDCI0Cg1Db3NpZ25SZXF1ZXN0EiMKBWhlYWRzGAEgAygLMhQuZXZlbmtlZWwudjEuTG9nSGVhZCJACg5Db3NpZ25SZXNwb25zZRIuCgxjb3NpZ25hdHVyZXMYASADKAsyGC5ldmVua2VlbC52MS5Db3NpZ25hdHVyZSJOCgtDb3NpZ25hdHVyZRIMCgRsaW5lGAEgASgJEg8KB2RpZmZlcnMYAiABKAgSCwoDa2V5GAMgASgJEhMKC3NpZ25lZF9zaXplGAQgASgEIiUKE0dldFNlYWxIZWFkc1JlcXVlc3QSDgoGZXBvY2hzGAEgAygNIk4KFEdldFNlYWxIZWFkc1Jlc3BvbnNlEg8KB2VudHJpZXMYASADKAwSEwoLZ2VuZXJhdGlvbnMYAiADKA0SEAoIaGFzX25ld3MYAyABKAgiJwoWS2VlcENoZWNrcG9pbnRzUmVxdWVzdBINCgVub3RlcxgBIAMoCSIZChdLZWVwQ2hlY2twb2ludHNSZXNwb25zZTKNBgoFQXVkaXQSVgoNR2V0Q2hlY2twb2ludBIhLmV2ZW5rZWVsLnYxLkdldENoZWNrcG9pbnRSZXF1ZXN0GiIuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlc3BvbnNlElMKDEdldEF1ZGl0S2V5cxIgLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRBdWRpdEtleXNSZXNwb25zZRI7CgRTZWFsEhguZXZlbmtlZWwudjEuU2VhbFJlcXVlc3QaGS5ldmVua2VlbC52MS5TZWFsUmVzcG9uc2USQwoGRXhwb3J0EhouZXZlbmtlZWwudjEuRXhwb3J0UmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESQwoGQmFja3VwEhouZXZlbmtlZWwudjEuQmFja3VwUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkV4cG9ydFJlc3BvbnNlMAESSwoKRXhwb3J0VW5pdBIeLmV2ZW5rZWVsLnYxLkV4cG9ydFVuaXRSZXF1ZXN0GhsuZXZlbmtlZWwudjEuRXhwb3J0UmVzcG9uc2UwARJNCgpSb3RhdGVLZXlzEh4uZXZlbmtlZWwudjEuUm90YXRlS2V5c1JlcXVlc3QaHy5ldmVua2VlbC52MS5Sb3RhdGVLZXlzUmVzcG9uc2USQQoGQ29zaWduEhouZXZlbmtlZWwudjEuQ29zaWduUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkNvc2lnblJlc3BvbnNlElMKDEdldFNlYWxIZWFkcxIgLmV2ZW5rZWVsLnYxLkdldFNlYWxIZWFkc1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRTZWFsSGVhZHNSZXNwb25zZRJcCg9LZWVwQ2hlY2twb2ludHMSIy5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVzcG9uc2VCMwoLZXZlbmtlZWwudjFCCkF1ZGl0UHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
+  fileDesc("ChdldmVua2VlbC92MS9hdWRpdC5wcm90bxILZXZlbmtlZWwudjEiIwoUR2V0Q2hlY2twb2ludFJlcXVlc3QSCwoDbG9nGAEgASgNIiUKFUdldENoZWNrcG9pbnRSZXNwb25zZRIMCgRub3RlGAEgASgJIhUKE0dldEF1ZGl0S2V5c1JlcXVlc3QipQEKFEdldEF1ZGl0S2V5c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEgwKBHpvbmUYAyABKAkSFAoMY29zaWduZXJfa2V5GAQgASgJEhAKCGxvZ19rZXlzGAUgAygJEhMKC2dlbmVyYXRpb25zGAYgASgNEhsKE290aGVyX2Nvc2lnbmVyX2tleXMYByADKAkiHAoLU2VhbFJlcXVlc3QSDQoFZXBvY2gYASABKA0iHQoMU2VhbFJlc3BvbnNlEg0KBWVwb2NoGAEgASgNIr0CCg1FeHBvcnRSZXF1ZXN0Eg0KA2FsbBgBIAEoCEgAEhAKBmxlZGdlchgCIAEoDUgAEhEKB2FjY291bnQYAyABKAxIABIRCgdiYWxhbmNlGAQgASgMSAASFwoNdHJpYWxfYmFsYW5jZRgFIAEoCEgAEhIKCHRyYW5zZmVyGAYgASgMSAASFQoLY29uc2lzdGVuY3kYByABKAhIABImCgRmcm9tGAggASgLMhguZXZlbmtlZWwudjEuRXhwb3J0UG9pbnQSJAoCdG8YCSABKAsyGC5ldmVua2VlbC52MS5FeHBvcnRQb2ludBINCgVzaW5jZRgKIAMoCRINCgVub3RlcxgLIAEoCBIsCghhcmNoaXZlZBgMIAMoCzIaLmV2ZW5rZWVsLnYxLkFyY2hpdmVkRW50cnlCBwoFc2NvcGUiSAoNQXJjaGl2ZWRFbnRyeRIMCgR1bml0GAEgASgNEgwKBGxlYWYYAiABKAQSDQoFZW50cnkYAyABKAwSDAoEdGlsZRgEIAEoDCI8CgtFeHBvcnRQb2ludBIPCgVlcG9jaBgBIAEoDUgAEhMKCXRpbWVzdGFtcBgCIAEoBkgAQgcKBXBvaW50Ii8KDkV4cG9ydFJlc3BvbnNlEgwKBHBhdGgYASABKAkSDwoHY29udGVudBgCIAEoDCJmCg1CYWNrdXBSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSEgoKZnJvbV9lcG9jaBgCIAEoDRIWCg13aXRoX3NldHRpbmdzGOkHIAEoCBIVCgx3aWxsX2NvbmZpcm0Y6gcgASgIIicKFENvbmZpcm1CYWNrdXBSZXF1ZXN0Eg8KB3RpbWVfbXMYASABKAQiFwoVQ29uZmlybUJhY2t1cFJlc3BvbnNlIjMKEUV4cG9ydFVuaXRSZXF1ZXN0EgwKBHVuaXQYASABKA0SEAoIcXVlc3Rpb24YAiABKAwiEwoRUm90YXRlS2V5c1JlcXVlc3QiKAoSUm90YXRlS2V5c1Jlc3BvbnNlEhIKCmdlbmVyYXRpb24YASABKA0iMgoHTG9nSGVhZBILCgNsb2cYASABKA0SDAoEc2l6ZRgCIAEoBBIMCgRyb290GAMgASgMIjQKDUNvc2lnblJlcXVlc3QSIwoFaGVhZHMYASADKAsyFC5ldmVua2VlbC52MS5Mb2dIZWFkIkAKDkNvc2lnblJlc3BvbnNlEi4KDGNvc2lnbmF0dXJlcxgBIAMoCzIYLmV2ZW5rZWVsLnYxLkNvc2lnbmF0dXJlIk4KC0Nvc2lnbmF0dXJlEgwKBGxpbmUYASABKAkSDwoHZGlmZmVycxgCIAEoCBILCgNrZXkYAyABKAkSEwoLc2lnbmVkX3NpemUYBCABKAQiJQoTR2V0U2VhbEhlYWRzUmVxdWVzdBIOCgZlcG9jaHMYASADKA0iTgoUR2V0U2VhbEhlYWRzUmVzcG9uc2USDwoHZW50cmllcxgBIAMoDBITCgtnZW5lcmF0aW9ucxgCIAMoDRIQCghoYXNfbmV3cxgDIAEoCCInChZLZWVwQ2hlY2twb2ludHNSZXF1ZXN0Eg0KBW5vdGVzGAEgAygJIhkKF0tlZXBDaGVja3BvaW50c1Jlc3BvbnNlMuUGCgVBdWRpdBJWCg1HZXRDaGVja3BvaW50EiEuZXZlbmtlZWwudjEuR2V0Q2hlY2twb2ludFJlcXVlc3QaIi5ldmVua2VlbC52MS5HZXRDaGVja3BvaW50UmVzcG9uc2USUwoMR2V0QXVkaXRLZXlzEiAuZXZlbmtlZWwudjEuR2V0QXVkaXRLZXlzUmVxdWVzdBohLmV2ZW5rZWVsLnYxLkdldEF1ZGl0S2V5c1Jlc3BvbnNlEjsKBFNlYWwSGC5ldmVua2VlbC52MS5TZWFsUmVxdWVzdBoZLmV2ZW5rZWVsLnYxLlNlYWxSZXNwb25zZRJDCgZFeHBvcnQSGi5ldmVua2VlbC52MS5FeHBvcnRSZXF1ZXN0GhsuZXZlbmtlZWwudjEuRXhwb3J0UmVzcG9uc2UwARJDCgZCYWNrdXASGi5ldmVua2VlbC52MS5CYWNrdXBSZXF1ZXN0GhsuZXZlbmtlZWwudjEuRXhwb3J0UmVzcG9uc2UwARJWCg1Db25maXJtQmFja3VwEiEuZXZlbmtlZWwudjEuQ29uZmlybUJhY2t1cFJlcXVlc3QaIi5ldmVua2VlbC52MS5Db25maXJtQmFja3VwUmVzcG9uc2USSwoKRXhwb3J0VW5pdBIeLmV2ZW5rZWVsLnYxLkV4cG9ydFVuaXRSZXF1ZXN0GhsuZXZlbmtlZWwudjEuRXhwb3J0UmVzcG9uc2UwARJNCgpSb3RhdGVLZXlzEh4uZXZlbmtlZWwudjEuUm90YXRlS2V5c1JlcXVlc3QaHy5ldmVua2VlbC52MS5Sb3RhdGVLZXlzUmVzcG9uc2USQQoGQ29zaWduEhouZXZlbmtlZWwudjEuQ29zaWduUmVxdWVzdBobLmV2ZW5rZWVsLnYxLkNvc2lnblJlc3BvbnNlElMKDEdldFNlYWxIZWFkcxIgLmV2ZW5rZWVsLnYxLkdldFNlYWxIZWFkc1JlcXVlc3QaIS5ldmVua2VlbC52MS5HZXRTZWFsSGVhZHNSZXNwb25zZRJcCg9LZWVwQ2hlY2twb2ludHMSIy5ldmVua2VlbC52MS5LZWVwQ2hlY2twb2ludHNSZXF1ZXN0GiQuZXZlbmtlZWwudjEuS2VlcENoZWNrcG9pbnRzUmVzcG9uc2VCMwoLZXZlbmtlZWwudjFCCkF1ZGl0UHJvdG9QAVoWZXZlbmtlZWwvdjE7ZXZlbmtlZWx2MWIGcHJvdG8z");
 
 /**
  * @generated from message evenkeel.v1.GetCheckpointRequest
@@ -387,6 +387,14 @@ export type BackupRequest = Message<"evenkeel.v1.BackupRequest"> & {
    * @generated from field: bool with_settings = 1001;
    */
   withSettings: boolean;
+
+  /**
+   * A hint: the cut counts as stored only after ConfirmBackup. Without it, as for callers up to 0.4.0, it
+   * counts once it is sent.
+   *
+   * @generated from field: bool will_confirm = 1002;
+   */
+  willConfirm: boolean;
 };
 
 /**
@@ -395,6 +403,38 @@ export type BackupRequest = Message<"evenkeel.v1.BackupRequest"> & {
  */
 export const BackupRequestSchema: GenMessage<BackupRequest> = /*@__PURE__*/
   messageDesc(file_evenkeel_v1_audit, 10);
+
+/**
+ * @generated from message evenkeel.v1.ConfirmBackupRequest
+ */
+export type ConfirmBackupRequest = Message<"evenkeel.v1.ConfirmBackupRequest"> & {
+  /**
+   * The `time` in the cut's cut.json, in milliseconds since 1970.
+   *
+   * @generated from field: uint64 time_ms = 1;
+   */
+  timeMs: bigint;
+};
+
+/**
+ * Describes the message evenkeel.v1.ConfirmBackupRequest.
+ * Use `create(ConfirmBackupRequestSchema)` to create a new message.
+ */
+export const ConfirmBackupRequestSchema: GenMessage<ConfirmBackupRequest> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_audit, 11);
+
+/**
+ * @generated from message evenkeel.v1.ConfirmBackupResponse
+ */
+export type ConfirmBackupResponse = Message<"evenkeel.v1.ConfirmBackupResponse"> & {
+};
+
+/**
+ * Describes the message evenkeel.v1.ConfirmBackupResponse.
+ * Use `create(ConfirmBackupResponseSchema)` to create a new message.
+ */
+export const ConfirmBackupResponseSchema: GenMessage<ConfirmBackupResponse> = /*@__PURE__*/
+  messageDesc(file_evenkeel_v1_audit, 12);
 
 /**
  * @generated from message evenkeel.v1.ExportUnitRequest
@@ -418,7 +458,7 @@ export type ExportUnitRequest = Message<"evenkeel.v1.ExportUnitRequest"> & {
  * Use `create(ExportUnitRequestSchema)` to create a new message.
  */
 export const ExportUnitRequestSchema: GenMessage<ExportUnitRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 11);
+  messageDesc(file_evenkeel_v1_audit, 13);
 
 /**
  * @generated from message evenkeel.v1.RotateKeysRequest
@@ -431,7 +471,7 @@ export type RotateKeysRequest = Message<"evenkeel.v1.RotateKeysRequest"> & {
  * Use `create(RotateKeysRequestSchema)` to create a new message.
  */
 export const RotateKeysRequestSchema: GenMessage<RotateKeysRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 12);
+  messageDesc(file_evenkeel_v1_audit, 14);
 
 /**
  * @generated from message evenkeel.v1.RotateKeysResponse
@@ -450,7 +490,7 @@ export type RotateKeysResponse = Message<"evenkeel.v1.RotateKeysResponse"> & {
  * Use `create(RotateKeysResponseSchema)` to create a new message.
  */
 export const RotateKeysResponseSchema: GenMessage<RotateKeysResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 13);
+  messageDesc(file_evenkeel_v1_audit, 15);
 
 /**
  * The Merkle root over the first `size` leaves of a log.
@@ -479,7 +519,7 @@ export type LogHead = Message<"evenkeel.v1.LogHead"> & {
  * Use `create(LogHeadSchema)` to create a new message.
  */
 export const LogHeadSchema: GenMessage<LogHead> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 14);
+  messageDesc(file_evenkeel_v1_audit, 16);
 
 /**
  * @generated from message evenkeel.v1.CosignRequest
@@ -496,7 +536,7 @@ export type CosignRequest = Message<"evenkeel.v1.CosignRequest"> & {
  * Use `create(CosignRequestSchema)` to create a new message.
  */
 export const CosignRequestSchema: GenMessage<CosignRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 15);
+  messageDesc(file_evenkeel_v1_audit, 17);
 
 /**
  * @generated from message evenkeel.v1.CosignResponse
@@ -515,7 +555,7 @@ export type CosignResponse = Message<"evenkeel.v1.CosignResponse"> & {
  * Use `create(CosignResponseSchema)` to create a new message.
  */
 export const CosignResponseSchema: GenMessage<CosignResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 16);
+  messageDesc(file_evenkeel_v1_audit, 18);
 
 /**
  * @generated from message evenkeel.v1.Cosignature
@@ -557,7 +597,7 @@ export type Cosignature = Message<"evenkeel.v1.Cosignature"> & {
  * Use `create(CosignatureSchema)` to create a new message.
  */
 export const CosignatureSchema: GenMessage<Cosignature> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 17);
+  messageDesc(file_evenkeel_v1_audit, 19);
 
 /**
  * @generated from message evenkeel.v1.GetSealHeadsRequest
@@ -576,7 +616,7 @@ export type GetSealHeadsRequest = Message<"evenkeel.v1.GetSealHeadsRequest"> & {
  * Use `create(GetSealHeadsRequestSchema)` to create a new message.
  */
 export const GetSealHeadsRequestSchema: GenMessage<GetSealHeadsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 18);
+  messageDesc(file_evenkeel_v1_audit, 20);
 
 /**
  * @generated from message evenkeel.v1.GetSealHeadsResponse
@@ -609,7 +649,7 @@ export type GetSealHeadsResponse = Message<"evenkeel.v1.GetSealHeadsResponse"> &
  * Use `create(GetSealHeadsResponseSchema)` to create a new message.
  */
 export const GetSealHeadsResponseSchema: GenMessage<GetSealHeadsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 19);
+  messageDesc(file_evenkeel_v1_audit, 21);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsRequest
@@ -626,7 +666,7 @@ export type KeepCheckpointsRequest = Message<"evenkeel.v1.KeepCheckpointsRequest
  * Use `create(KeepCheckpointsRequestSchema)` to create a new message.
  */
 export const KeepCheckpointsRequestSchema: GenMessage<KeepCheckpointsRequest> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 20);
+  messageDesc(file_evenkeel_v1_audit, 22);
 
 /**
  * @generated from message evenkeel.v1.KeepCheckpointsResponse
@@ -639,7 +679,7 @@ export type KeepCheckpointsResponse = Message<"evenkeel.v1.KeepCheckpointsRespon
  * Use `create(KeepCheckpointsResponseSchema)` to create a new message.
  */
 export const KeepCheckpointsResponseSchema: GenMessage<KeepCheckpointsResponse> = /*@__PURE__*/
-  messageDesc(file_evenkeel_v1_audit, 21);
+  messageDesc(file_evenkeel_v1_audit, 23);
 
 /**
  * Serves the audit logs, with which auditors can check the books without trusting the servers.
@@ -711,6 +751,16 @@ export const Audit: GenService<{
     methodKind: "server_streaming";
     input: typeof BackupRequestSchema;
     output: typeof ExportResponseSchema;
+  },
+  /**
+   * Tells the cluster that a cut is stored whole, so that its rows may be archived.
+   *
+   * @generated from rpc evenkeel.v1.Audit.ConfirmBackup
+   */
+  confirmBackup: {
+    methodKind: "unary";
+    input: typeof ConfirmBackupRequestSchema;
+    output: typeof ConfirmBackupResponseSchema;
   },
   /**
    * Streams what another server needs of one unit for Export or Backup. Fails with UNAVAILABLE if this server has

@@ -2981,8 +2981,8 @@ export const Cluster: GenService<{
     output: typeof GetTrialBalanceResponseSchema;
   },
   /**
-   * Sets the horizon, after which all servers delete the rows up to it. The cluster must have sent these
-   * rows to a backup job; `evenkeel archive` also verifies the backup's files. The call returns once the
+   * Sets the horizon, after which all servers delete the rows up to it. A backup job must have
+   * confirmed them; `evenkeel archive` also verifies the backup's files. The call returns once the
    * change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
    * `horizon_too_near`, `horizon_beyond_backup`, `base_differs`, `day_open`, `feed_behind`, `audit_off`,
    * `release_too_old` or `server_silent`.

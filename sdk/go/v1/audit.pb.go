@@ -768,7 +768,10 @@ type BackupRequest struct {
 	// The backup so far ends with this epoch, and only later records are sent.
 	FromEpoch uint32 `protobuf:"varint,2,opt,name=from_epoch,json=fromEpoch,proto3" json:"from_epoch,omitempty"`
 	// A hint: send settings.json too. Callers up to 0.2.0 would refuse that file.
-	WithSettings  bool `protobuf:"varint,1001,opt,name=with_settings,json=withSettings,proto3" json:"with_settings,omitempty"`
+	WithSettings bool `protobuf:"varint,1001,opt,name=with_settings,json=withSettings,proto3" json:"with_settings,omitempty"`
+	// A hint: the cut counts as stored only after ConfirmBackup. Without it, as for callers up to 0.4.0, it
+	// counts once it is sent.
+	WillConfirm   bool `protobuf:"varint,1002,opt,name=will_confirm,json=willConfirm,proto3" json:"will_confirm,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -824,6 +827,94 @@ func (x *BackupRequest) GetWithSettings() bool {
 	return false
 }
 
+func (x *BackupRequest) GetWillConfirm() bool {
+	if x != nil {
+		return x.WillConfirm
+	}
+	return false
+}
+
+type ConfirmBackupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The `time` in the cut's cut.json, in milliseconds since 1970.
+	TimeMs        uint64 `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmBackupRequest) Reset() {
+	*x = ConfirmBackupRequest{}
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmBackupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmBackupRequest) ProtoMessage() {}
+
+func (x *ConfirmBackupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmBackupRequest.ProtoReflect.Descriptor instead.
+func (*ConfirmBackupRequest) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ConfirmBackupRequest) GetTimeMs() uint64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+type ConfirmBackupResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmBackupResponse) Reset() {
+	*x = ConfirmBackupResponse{}
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmBackupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmBackupResponse) ProtoMessage() {}
+
+func (x *ConfirmBackupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmBackupResponse.ProtoReflect.Descriptor instead.
+func (*ConfirmBackupResponse) Descriptor() ([]byte, []int) {
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{12}
+}
+
 type ExportUnitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Unit  uint32                 `protobuf:"varint,1,opt,name=unit,proto3" json:"unit,omitempty"`
@@ -835,7 +926,7 @@ type ExportUnitRequest struct {
 
 func (x *ExportUnitRequest) Reset() {
 	*x = ExportUnitRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -847,7 +938,7 @@ func (x *ExportUnitRequest) String() string {
 func (*ExportUnitRequest) ProtoMessage() {}
 
 func (x *ExportUnitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[11]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -860,7 +951,7 @@ func (x *ExportUnitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportUnitRequest.ProtoReflect.Descriptor instead.
 func (*ExportUnitRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{11}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExportUnitRequest) GetUnit() uint32 {
@@ -885,7 +976,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +988,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[12]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +1001,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{12}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{14}
 }
 
 type RotateKeysResponse struct {
@@ -923,7 +1014,7 @@ type RotateKeysResponse struct {
 
 func (x *RotateKeysResponse) Reset() {
 	*x = RotateKeysResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -935,7 +1026,7 @@ func (x *RotateKeysResponse) String() string {
 func (*RotateKeysResponse) ProtoMessage() {}
 
 func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[13]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -948,7 +1039,7 @@ func (x *RotateKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysResponse.ProtoReflect.Descriptor instead.
 func (*RotateKeysResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{13}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RotateKeysResponse) GetGeneration() uint32 {
@@ -970,7 +1061,7 @@ type LogHead struct {
 
 func (x *LogHead) Reset() {
 	*x = LogHead{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -982,7 +1073,7 @@ func (x *LogHead) String() string {
 func (*LogHead) ProtoMessage() {}
 
 func (x *LogHead) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[14]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -995,7 +1086,7 @@ func (x *LogHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogHead.ProtoReflect.Descriptor instead.
 func (*LogHead) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{14}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LogHead) GetLog() uint32 {
@@ -1028,7 +1119,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1131,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[15]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1144,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{15}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CosignRequest) GetHeads() []*LogHead {
@@ -1073,7 +1164,7 @@ type CosignResponse struct {
 
 func (x *CosignResponse) Reset() {
 	*x = CosignResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1176,7 @@ func (x *CosignResponse) String() string {
 func (*CosignResponse) ProtoMessage() {}
 
 func (x *CosignResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[16]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1189,7 @@ func (x *CosignResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignResponse.ProtoReflect.Descriptor instead.
 func (*CosignResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{16}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CosignResponse) GetCosignatures() []*Cosignature {
@@ -1126,7 +1217,7 @@ type Cosignature struct {
 
 func (x *Cosignature) Reset() {
 	*x = Cosignature{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1138,7 +1229,7 @@ func (x *Cosignature) String() string {
 func (*Cosignature) ProtoMessage() {}
 
 func (x *Cosignature) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[17]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1151,7 +1242,7 @@ func (x *Cosignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cosignature.ProtoReflect.Descriptor instead.
 func (*Cosignature) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{17}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Cosignature) GetLine() string {
@@ -1192,7 +1283,7 @@ type GetSealHeadsRequest struct {
 
 func (x *GetSealHeadsRequest) Reset() {
 	*x = GetSealHeadsRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1204,7 +1295,7 @@ func (x *GetSealHeadsRequest) String() string {
 func (*GetSealHeadsRequest) ProtoMessage() {}
 
 func (x *GetSealHeadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[18]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1217,7 +1308,7 @@ func (x *GetSealHeadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSealHeadsRequest.ProtoReflect.Descriptor instead.
 func (*GetSealHeadsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{18}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GetSealHeadsRequest) GetEpochs() []uint32 {
@@ -1241,7 +1332,7 @@ type GetSealHeadsResponse struct {
 
 func (x *GetSealHeadsResponse) Reset() {
 	*x = GetSealHeadsResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1344,7 @@ func (x *GetSealHeadsResponse) String() string {
 func (*GetSealHeadsResponse) ProtoMessage() {}
 
 func (x *GetSealHeadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[19]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +1357,7 @@ func (x *GetSealHeadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSealHeadsResponse.ProtoReflect.Descriptor instead.
 func (*GetSealHeadsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{19}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GetSealHeadsResponse) GetEntries() [][]byte {
@@ -1299,7 +1390,7 @@ type KeepCheckpointsRequest struct {
 
 func (x *KeepCheckpointsRequest) Reset() {
 	*x = KeepCheckpointsRequest{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1311,7 +1402,7 @@ func (x *KeepCheckpointsRequest) String() string {
 func (*KeepCheckpointsRequest) ProtoMessage() {}
 
 func (x *KeepCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[20]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1324,7 +1415,7 @@ func (x *KeepCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*KeepCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{20}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *KeepCheckpointsRequest) GetNotes() []string {
@@ -1342,7 +1433,7 @@ type KeepCheckpointsResponse struct {
 
 func (x *KeepCheckpointsResponse) Reset() {
 	*x = KeepCheckpointsResponse{}
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1445,7 @@ func (x *KeepCheckpointsResponse) String() string {
 func (*KeepCheckpointsResponse) ProtoMessage() {}
 
 func (x *KeepCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_evenkeel_v1_audit_proto_msgTypes[21]
+	mi := &file_evenkeel_v1_audit_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1458,7 @@ func (x *KeepCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*KeepCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{21}
+	return file_evenkeel_v1_audit_proto_rawDescGZIP(), []int{23}
 }
 
 var File_evenkeel_v1_audit_proto protoreflect.FileDescriptor
@@ -1419,13 +1510,17 @@ const file_evenkeel_v1_audit_proto_rawDesc = "" +
 	"\x05point\">\n" +
 	"\x0eExportResponse\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x18\n" +
-	"\acontent\x18\x02 \x01(\fR\acontent\"s\n" +
+	"\acontent\x18\x02 \x01(\fR\acontent\"\x97\x01\n" +
 	"\rBackupRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1d\n" +
 	"\n" +
 	"from_epoch\x18\x02 \x01(\rR\tfromEpoch\x12$\n" +
-	"\rwith_settings\x18\xe9\a \x01(\bR\fwithSettings\"C\n" +
+	"\rwith_settings\x18\xe9\a \x01(\bR\fwithSettings\x12\"\n" +
+	"\fwill_confirm\x18\xea\a \x01(\bR\vwillConfirm\"/\n" +
+	"\x14ConfirmBackupRequest\x12\x17\n" +
+	"\atime_ms\x18\x01 \x01(\x04R\x06timeMs\"\x17\n" +
+	"\x15ConfirmBackupResponse\"C\n" +
 	"\x11ExportUnitRequest\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\rR\x04unit\x12\x1a\n" +
 	"\bquestion\x18\x02 \x01(\fR\bquestion\"\x13\n" +
@@ -1456,13 +1551,14 @@ const file_evenkeel_v1_audit_proto_rawDesc = "" +
 	"\bhas_news\x18\x03 \x01(\bR\ahasNews\".\n" +
 	"\x16KeepCheckpointsRequest\x12\x14\n" +
 	"\x05notes\x18\x01 \x03(\tR\x05notes\"\x19\n" +
-	"\x17KeepCheckpointsResponse2\x8d\x06\n" +
+	"\x17KeepCheckpointsResponse2\xe5\x06\n" +
 	"\x05Audit\x12V\n" +
 	"\rGetCheckpoint\x12!.evenkeel.v1.GetCheckpointRequest\x1a\".evenkeel.v1.GetCheckpointResponse\x12S\n" +
 	"\fGetAuditKeys\x12 .evenkeel.v1.GetAuditKeysRequest\x1a!.evenkeel.v1.GetAuditKeysResponse\x12;\n" +
 	"\x04Seal\x12\x18.evenkeel.v1.SealRequest\x1a\x19.evenkeel.v1.SealResponse\x12C\n" +
 	"\x06Export\x12\x1a.evenkeel.v1.ExportRequest\x1a\x1b.evenkeel.v1.ExportResponse0\x01\x12C\n" +
-	"\x06Backup\x12\x1a.evenkeel.v1.BackupRequest\x1a\x1b.evenkeel.v1.ExportResponse0\x01\x12K\n" +
+	"\x06Backup\x12\x1a.evenkeel.v1.BackupRequest\x1a\x1b.evenkeel.v1.ExportResponse0\x01\x12V\n" +
+	"\rConfirmBackup\x12!.evenkeel.v1.ConfirmBackupRequest\x1a\".evenkeel.v1.ConfirmBackupResponse\x12K\n" +
 	"\n" +
 	"ExportUnit\x12\x1e.evenkeel.v1.ExportUnitRequest\x1a\x1b.evenkeel.v1.ExportResponse0\x01\x12M\n" +
 	"\n" +
@@ -1485,7 +1581,7 @@ func file_evenkeel_v1_audit_proto_rawDescGZIP() []byte {
 	return file_evenkeel_v1_audit_proto_rawDescData
 }
 
-var file_evenkeel_v1_audit_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_evenkeel_v1_audit_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_evenkeel_v1_audit_proto_goTypes = []any{
 	(*GetCheckpointRequest)(nil),    // 0: evenkeel.v1.GetCheckpointRequest
 	(*GetCheckpointResponse)(nil),   // 1: evenkeel.v1.GetCheckpointResponse
@@ -1498,46 +1594,50 @@ var file_evenkeel_v1_audit_proto_goTypes = []any{
 	(*ExportPoint)(nil),             // 8: evenkeel.v1.ExportPoint
 	(*ExportResponse)(nil),          // 9: evenkeel.v1.ExportResponse
 	(*BackupRequest)(nil),           // 10: evenkeel.v1.BackupRequest
-	(*ExportUnitRequest)(nil),       // 11: evenkeel.v1.ExportUnitRequest
-	(*RotateKeysRequest)(nil),       // 12: evenkeel.v1.RotateKeysRequest
-	(*RotateKeysResponse)(nil),      // 13: evenkeel.v1.RotateKeysResponse
-	(*LogHead)(nil),                 // 14: evenkeel.v1.LogHead
-	(*CosignRequest)(nil),           // 15: evenkeel.v1.CosignRequest
-	(*CosignResponse)(nil),          // 16: evenkeel.v1.CosignResponse
-	(*Cosignature)(nil),             // 17: evenkeel.v1.Cosignature
-	(*GetSealHeadsRequest)(nil),     // 18: evenkeel.v1.GetSealHeadsRequest
-	(*GetSealHeadsResponse)(nil),    // 19: evenkeel.v1.GetSealHeadsResponse
-	(*KeepCheckpointsRequest)(nil),  // 20: evenkeel.v1.KeepCheckpointsRequest
-	(*KeepCheckpointsResponse)(nil), // 21: evenkeel.v1.KeepCheckpointsResponse
+	(*ConfirmBackupRequest)(nil),    // 11: evenkeel.v1.ConfirmBackupRequest
+	(*ConfirmBackupResponse)(nil),   // 12: evenkeel.v1.ConfirmBackupResponse
+	(*ExportUnitRequest)(nil),       // 13: evenkeel.v1.ExportUnitRequest
+	(*RotateKeysRequest)(nil),       // 14: evenkeel.v1.RotateKeysRequest
+	(*RotateKeysResponse)(nil),      // 15: evenkeel.v1.RotateKeysResponse
+	(*LogHead)(nil),                 // 16: evenkeel.v1.LogHead
+	(*CosignRequest)(nil),           // 17: evenkeel.v1.CosignRequest
+	(*CosignResponse)(nil),          // 18: evenkeel.v1.CosignResponse
+	(*Cosignature)(nil),             // 19: evenkeel.v1.Cosignature
+	(*GetSealHeadsRequest)(nil),     // 20: evenkeel.v1.GetSealHeadsRequest
+	(*GetSealHeadsResponse)(nil),    // 21: evenkeel.v1.GetSealHeadsResponse
+	(*KeepCheckpointsRequest)(nil),  // 22: evenkeel.v1.KeepCheckpointsRequest
+	(*KeepCheckpointsResponse)(nil), // 23: evenkeel.v1.KeepCheckpointsResponse
 }
 var file_evenkeel_v1_audit_proto_depIdxs = []int32{
 	8,  // 0: evenkeel.v1.ExportRequest.from:type_name -> evenkeel.v1.ExportPoint
 	8,  // 1: evenkeel.v1.ExportRequest.to:type_name -> evenkeel.v1.ExportPoint
 	7,  // 2: evenkeel.v1.ExportRequest.archived:type_name -> evenkeel.v1.ArchivedEntry
-	14, // 3: evenkeel.v1.CosignRequest.heads:type_name -> evenkeel.v1.LogHead
-	17, // 4: evenkeel.v1.CosignResponse.cosignatures:type_name -> evenkeel.v1.Cosignature
+	16, // 3: evenkeel.v1.CosignRequest.heads:type_name -> evenkeel.v1.LogHead
+	19, // 4: evenkeel.v1.CosignResponse.cosignatures:type_name -> evenkeel.v1.Cosignature
 	0,  // 5: evenkeel.v1.Audit.GetCheckpoint:input_type -> evenkeel.v1.GetCheckpointRequest
 	2,  // 6: evenkeel.v1.Audit.GetAuditKeys:input_type -> evenkeel.v1.GetAuditKeysRequest
 	4,  // 7: evenkeel.v1.Audit.Seal:input_type -> evenkeel.v1.SealRequest
 	6,  // 8: evenkeel.v1.Audit.Export:input_type -> evenkeel.v1.ExportRequest
 	10, // 9: evenkeel.v1.Audit.Backup:input_type -> evenkeel.v1.BackupRequest
-	11, // 10: evenkeel.v1.Audit.ExportUnit:input_type -> evenkeel.v1.ExportUnitRequest
-	12, // 11: evenkeel.v1.Audit.RotateKeys:input_type -> evenkeel.v1.RotateKeysRequest
-	15, // 12: evenkeel.v1.Audit.Cosign:input_type -> evenkeel.v1.CosignRequest
-	18, // 13: evenkeel.v1.Audit.GetSealHeads:input_type -> evenkeel.v1.GetSealHeadsRequest
-	20, // 14: evenkeel.v1.Audit.KeepCheckpoints:input_type -> evenkeel.v1.KeepCheckpointsRequest
-	1,  // 15: evenkeel.v1.Audit.GetCheckpoint:output_type -> evenkeel.v1.GetCheckpointResponse
-	3,  // 16: evenkeel.v1.Audit.GetAuditKeys:output_type -> evenkeel.v1.GetAuditKeysResponse
-	5,  // 17: evenkeel.v1.Audit.Seal:output_type -> evenkeel.v1.SealResponse
-	9,  // 18: evenkeel.v1.Audit.Export:output_type -> evenkeel.v1.ExportResponse
-	9,  // 19: evenkeel.v1.Audit.Backup:output_type -> evenkeel.v1.ExportResponse
-	9,  // 20: evenkeel.v1.Audit.ExportUnit:output_type -> evenkeel.v1.ExportResponse
-	13, // 21: evenkeel.v1.Audit.RotateKeys:output_type -> evenkeel.v1.RotateKeysResponse
-	16, // 22: evenkeel.v1.Audit.Cosign:output_type -> evenkeel.v1.CosignResponse
-	19, // 23: evenkeel.v1.Audit.GetSealHeads:output_type -> evenkeel.v1.GetSealHeadsResponse
-	21, // 24: evenkeel.v1.Audit.KeepCheckpoints:output_type -> evenkeel.v1.KeepCheckpointsResponse
-	15, // [15:25] is the sub-list for method output_type
-	5,  // [5:15] is the sub-list for method input_type
+	11, // 10: evenkeel.v1.Audit.ConfirmBackup:input_type -> evenkeel.v1.ConfirmBackupRequest
+	13, // 11: evenkeel.v1.Audit.ExportUnit:input_type -> evenkeel.v1.ExportUnitRequest
+	14, // 12: evenkeel.v1.Audit.RotateKeys:input_type -> evenkeel.v1.RotateKeysRequest
+	17, // 13: evenkeel.v1.Audit.Cosign:input_type -> evenkeel.v1.CosignRequest
+	20, // 14: evenkeel.v1.Audit.GetSealHeads:input_type -> evenkeel.v1.GetSealHeadsRequest
+	22, // 15: evenkeel.v1.Audit.KeepCheckpoints:input_type -> evenkeel.v1.KeepCheckpointsRequest
+	1,  // 16: evenkeel.v1.Audit.GetCheckpoint:output_type -> evenkeel.v1.GetCheckpointResponse
+	3,  // 17: evenkeel.v1.Audit.GetAuditKeys:output_type -> evenkeel.v1.GetAuditKeysResponse
+	5,  // 18: evenkeel.v1.Audit.Seal:output_type -> evenkeel.v1.SealResponse
+	9,  // 19: evenkeel.v1.Audit.Export:output_type -> evenkeel.v1.ExportResponse
+	9,  // 20: evenkeel.v1.Audit.Backup:output_type -> evenkeel.v1.ExportResponse
+	12, // 21: evenkeel.v1.Audit.ConfirmBackup:output_type -> evenkeel.v1.ConfirmBackupResponse
+	9,  // 22: evenkeel.v1.Audit.ExportUnit:output_type -> evenkeel.v1.ExportResponse
+	15, // 23: evenkeel.v1.Audit.RotateKeys:output_type -> evenkeel.v1.RotateKeysResponse
+	18, // 24: evenkeel.v1.Audit.Cosign:output_type -> evenkeel.v1.CosignResponse
+	21, // 25: evenkeel.v1.Audit.GetSealHeads:output_type -> evenkeel.v1.GetSealHeadsResponse
+	23, // 26: evenkeel.v1.Audit.KeepCheckpoints:output_type -> evenkeel.v1.KeepCheckpointsResponse
+	16, // [16:27] is the sub-list for method output_type
+	5,  // [5:16] is the sub-list for method input_type
 	5,  // [5:5] is the sub-list for extension type_name
 	5,  // [5:5] is the sub-list for extension extendee
 	0,  // [0:5] is the sub-list for field type_name
@@ -1567,7 +1667,7 @@ func file_evenkeel_v1_audit_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_evenkeel_v1_audit_proto_rawDesc), len(file_evenkeel_v1_audit_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -24,6 +24,7 @@ const (
 	Audit_Seal_FullMethodName            = "/evenkeel.v1.Audit/Seal"
 	Audit_Export_FullMethodName          = "/evenkeel.v1.Audit/Export"
 	Audit_Backup_FullMethodName          = "/evenkeel.v1.Audit/Backup"
+	Audit_ConfirmBackup_FullMethodName   = "/evenkeel.v1.Audit/ConfirmBackup"
 	Audit_ExportUnit_FullMethodName      = "/evenkeel.v1.Audit/ExportUnit"
 	Audit_RotateKeys_FullMethodName      = "/evenkeel.v1.Audit/RotateKeys"
 	Audit_Cosign_FullMethodName          = "/evenkeel.v1.Audit/Cosign"
@@ -62,6 +63,8 @@ type AuditClient interface {
 	// Fails as Export does, and with INVALID_ARGUMENT (`backup_foreign`) if the existing backup belongs to
 	// another cluster.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportResponse], error)
+	// Tells the cluster that a cut is stored whole, so that its rows may be archived.
+	ConfirmBackup(ctx context.Context, in *ConfirmBackupRequest, opts ...grpc.CallOption) (*ConfirmBackupResponse, error)
 	// Streams what another server needs of one unit for Export or Backup. Fails with UNAVAILABLE if this server has
 	// no replica of the unit.
 	ExportUnit(ctx context.Context, in *ExportUnitRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportResponse], error)
@@ -154,6 +157,16 @@ func (c *auditClient) Backup(ctx context.Context, in *BackupRequest, opts ...grp
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Audit_BackupClient = grpc.ServerStreamingClient[ExportResponse]
 
+func (c *auditClient) ConfirmBackup(ctx context.Context, in *ConfirmBackupRequest, opts ...grpc.CallOption) (*ConfirmBackupResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ConfirmBackupResponse)
+	err := c.cc.Invoke(ctx, Audit_ConfirmBackup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *auditClient) ExportUnit(ctx context.Context, in *ExportUnitRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Audit_ServiceDesc.Streams[2], Audit_ExportUnit_FullMethodName, cOpts...)
@@ -244,6 +257,8 @@ type AuditServer interface {
 	// Fails as Export does, and with INVALID_ARGUMENT (`backup_foreign`) if the existing backup belongs to
 	// another cluster.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[ExportResponse]) error
+	// Tells the cluster that a cut is stored whole, so that its rows may be archived.
+	ConfirmBackup(context.Context, *ConfirmBackupRequest) (*ConfirmBackupResponse, error)
 	// Streams what another server needs of one unit for Export or Backup. Fails with UNAVAILABLE if this server has
 	// no replica of the unit.
 	ExportUnit(*ExportUnitRequest, grpc.ServerStreamingServer[ExportResponse]) error
@@ -282,6 +297,9 @@ func (UnimplementedAuditServer) Export(*ExportRequest, grpc.ServerStreamingServe
 }
 func (UnimplementedAuditServer) Backup(*BackupRequest, grpc.ServerStreamingServer[ExportResponse]) error {
 	return status.Error(codes.Unimplemented, "method Backup not implemented")
+}
+func (UnimplementedAuditServer) ConfirmBackup(context.Context, *ConfirmBackupRequest) (*ConfirmBackupResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ConfirmBackup not implemented")
 }
 func (UnimplementedAuditServer) ExportUnit(*ExportUnitRequest, grpc.ServerStreamingServer[ExportResponse]) error {
 	return status.Error(codes.Unimplemented, "method ExportUnit not implemented")
@@ -395,6 +413,24 @@ func _Audit_Backup_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Audit_BackupServer = grpc.ServerStreamingServer[ExportResponse]
 
+func _Audit_ConfirmBackup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ConfirmBackupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AuditServer).ConfirmBackup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Audit_ConfirmBackup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AuditServer).ConfirmBackup(ctx, req.(*ConfirmBackupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Audit_ExportUnit_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(ExportUnitRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -496,6 +532,10 @@ var Audit_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Seal",
 			Handler:    _Audit_Seal_Handler,
+		},
+		{
+			MethodName: "ConfirmBackup",
+			Handler:    _Audit_ConfirmBackup_Handler,
 		},
 		{
 			MethodName: "RotateKeys",

@@ -129,8 +129,8 @@ type ClusterClient interface {
 	// Fails with UNAVAILABLE if any unit does not answer, INVALID_ARGUMENT if the epoch does not exist yet, and
 	// NOT_FOUND (`epoch_gone`) if it has been discarded.
 	GetTrialBalance(ctx context.Context, in *GetTrialBalanceRequest, opts ...grpc.CallOption) (*GetTrialBalanceResponse, error)
-	// Sets the horizon, after which all servers delete the rows up to it. The cluster must have sent these
-	// rows to a backup job; `evenkeel archive` also verifies the backup's files. The call returns once the
+	// Sets the horizon, after which all servers delete the rows up to it. A backup job must have
+	// confirmed them; `evenkeel archive` also verifies the backup's files. The call returns once the
 	// change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
 	// `horizon_too_near`, `horizon_beyond_backup`, `base_differs`, `day_open`, `feed_behind`, `audit_off`,
 	// `release_too_old` or `server_silent`.
@@ -446,8 +446,8 @@ type ClusterServer interface {
 	// Fails with UNAVAILABLE if any unit does not answer, INVALID_ARGUMENT if the epoch does not exist yet, and
 	// NOT_FOUND (`epoch_gone`) if it has been discarded.
 	GetTrialBalance(context.Context, *GetTrialBalanceRequest) (*GetTrialBalanceResponse, error)
-	// Sets the horizon, after which all servers delete the rows up to it. The cluster must have sent these
-	// rows to a backup job; `evenkeel archive` also verifies the backup's files. The call returns once the
+	// Sets the horizon, after which all servers delete the rows up to it. A backup job must have
+	// confirmed them; `evenkeel archive` also verifies the backup's files. The call returns once the
 	// change is decided, and is safe to retry. Fails with FAILED_PRECONDITION: `horizon_goes_back`,
 	// `horizon_too_near`, `horizon_beyond_backup`, `base_differs`, `day_open`, `feed_behind`, `audit_off`,
 	// `release_too_old` or `server_silent`.

@@ -117,6 +117,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     seal: ['auditor'],
     export: ['auditor'],
     backup: ['auditor'],
+    confirmBackup: ['auditor'],
     exportUnit: ['server'],
     rotateKeys: ['administrator'],
     cosign: ['server'],

@@ -46,20 +46,22 @@ const readExport: Reading = (bytes) => {
   };
 };
 
-/** Takes the time of a cut whose last piece has left. The stream ends only afterwards. */
+/** Takes the time of a cut whose last piece has left for a job that confirms none. */
 type OnCutSent = (timeMs: number) => Promise<void>;
 
 function readBackup(bytes: Buffer, onSent: OnCutSent): ReturnType<Reading> {
   const request = decodeRequest(BackupRequestSchema, bytes, NOTE_BYTES_MAX);
   return async (audit, left) => {
     const pieces = await audit.backup(request);
+    if (request.willConfirm) return withFirst(pieces, left);
     const about: Buffer[] = [];
     let lastPath: string | undefined;
     const next = async (): Promise<BundlePart | null> => {
       const piece = await pieces.next();
       if (piece?.path === CutFile.about) about.push(Buffer.from(piece.bytes));
       if (piece === null && lastPath === CutFile.manifest)
-        await onSent(Date.parse(JSON.parse(Buffer.concat(about).toString()).time));
+        // The cut is worth more than its mark, for which the next run makes up.
+        await onSent(Date.parse(JSON.parse(Buffer.concat(about).toString()).time)).catch(() => {});
       lastPath = piece?.path;
       return piece;
     };

@@ -19,6 +19,12 @@ export function auditHandlers(deps: ServiceDeps) {
     Export: (call: ServerWritableStream<Buffer, Buffer>) => exports.open(call, callerOf(call)),
     Backup: (call: ServerWritableStream<Buffer, Buffer>) =>
       exports.openBackup(call, callerOf(call), (timeMs) => deps.archiving.reportBackup(timeMs)),
+    ConfirmBackup: answer(method.confirmBackup, async ({ timeMs }) => {
+      // A mark never goes back, so one in the future would vouch for rows that are not booked yet.
+      const nowMs = deps.topology().timeMs;
+      await deps.archiving.reportBackup(Number(timeMs < nowMs ? timeMs : nowMs));
+      return {};
+    }),
     GetCheckpoint: answer(method.getCheckpoint, async ({ log }) => {
       const note = await auditOf(deps).checkpoint(log);
       if (note !== null) return { note };

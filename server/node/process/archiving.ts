@@ -33,7 +33,7 @@ import { assertBooksAllow } from './horizon-books.ts';
 const DAY_MS = 86_400_000;
 /** A refusal names at most so many feeds. */
 const NAMED_FEEDS_MAX = 8;
-/** The end of a cut waits this long for the registry. */
+/** The mark of a backup waits this long for the registry. */
 const REPORT_BACKUP_MS = 10_000;
 
 type Done = (error: EvenkeelError | null) => void;
@@ -127,16 +127,14 @@ export class Archiving {
     return this.#report({ name, beforeMs: Math.min(beforeMs, atMs), atMs }, left);
   }
 
-  /**
-   * Records that a backup job has got the whole cut of this time. It never rejects: the cut is worth
-   * more than its mark, for which the next run makes up.
-   */
+  /** Records that a backup has the whole cut of this time. Rejects with `unavailable`. */
   async reportBackup(timeMs: number): Promise<void> {
     if (!this.#core.version.supports(RuleVersion.backupMarks)) return;
     const late = AbortSignal.timeout(REPORT_BACKUP_MS);
     // With the cut's own time as that of the report, a slow run never moves the mark back.
     const mark = { name: BACKUP_FEED, beforeMs: timeMs + 1, atMs: timeMs };
-    await Promise.race([this.#report(mark, late).catch(() => {}), once(late, 'abort')]);
+    await Promise.race([this.#report(mark, late), once(late, 'abort')]);
+    if (late.aborted) throw new EvenkeelError('unavailable', 'the registry does not answer');
   }
 
   /** The registry knows a feed's place to within a day, which is a 35th of the nearest horizon. */

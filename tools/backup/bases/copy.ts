@@ -97,7 +97,7 @@ async function erasuresAfter(
   ask: AskForCut,
 ): Promise<Uint32Array[][]> {
   const lists = about.units.map((): Uint32Array[] => []);
-  const pieces = ask({ clusterId, fromEpoch: about.epoch, withSettings: false });
+  const pieces = ask({ clusterId, fromEpoch: about.epoch, withSettings: false, willConfirm: true });
   for await (const { path, bytes } of wholeFiles(pieces)) {
     if (path === CutFile.manifest) return lists;
     if (path === CutFile.about && !continues(parseAbout('the new cut', bytes), about)) {

@@ -1,0 +1,25 @@
+import { GrpcStatus } from '../../client/connection/call-end.ts';
+import { AuditCalls } from '../../server/audit/calls.ts';
+import { type CallError, UserCalls } from '../../tools/cluster/user-calls.ts';
+import type { ServersFlags } from '../cluster/connect.ts';
+import { credentialsOf } from '../cluster/credentials.ts';
+import { addressesOf } from '../cluster/servers.ts';
+
+/** Tells the cluster that the cut of this time is stored. Asks each server once, and warns if none listens. */
+export async function confirmCut(flags: ServersFlags, time: string): Promise<void> {
+  const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));
+  let failure: CallError | undefined;
+  for (const address of addressesOf(flags)) {
+    failure = await calls.confirmBackup(address, time).then(
+      () => undefined,
+      // A cluster with a server of 0.4.0 keeps no record of backups.
+      (error: CallError) => (error.code === GrpcStatus.unimplemented ? undefined : error),
+    );
+    if (failure === undefined) break;
+  }
+  calls.close();
+  if (failure !== undefined)
+    console.error(
+      `the cut is stored, but can't be archived before the next run, since the cluster was not told: ${failure.message}`,
+    );
+}
