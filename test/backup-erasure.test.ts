@@ -1,4 +1,12 @@
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  cpSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { zstdDecompressSync } from 'node:zlib';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
@@ -179,6 +187,38 @@ it('erases all copies, also in bases and in what killed runs have left', async (
     /Notes were erased in \d files.*1 were made anew/s,
   );
   await evenkeel(`audit prove transfer ${rent.id} ${cluster.path('proof')} --backup ${plain}`);
+});
+
+it('does not call a text gone while a backup may yet store it', async () => {
+  const place = cluster.path('busy');
+  cpSync(plain, place, { recursive: true });
+  const { folder } = await (await scopeOf(place)).place.folders.newest();
+  rmSync(join(place, folder, 'MANIFEST'));
+  expect(await evenkeel(`note erase ${rent.id} --backup ${place}`, 1)).toContain('is unfinished');
+});
+
+it("erases a former cluster's notes that its successor never had, and keeps the files' owner", async () => {
+  const successor = await GuardedCluster.start(1, { administrators: [] });
+  const other = new EvenkeelClient({ addresses: successor.addresses });
+  onTestFinished(async () => {
+    other.close();
+    await successor.remove();
+  });
+  const { clusterId, clusterVersion } = await client.topology();
+  await until(
+    'its version',
+    60_000,
+    async () => (await other.topology()).clusterVersion === clusterVersion,
+  );
+  const place = cluster.path('former');
+  cpSync(plain, place, { recursive: true });
+  const files = (await new FolderStore(place).list()).map((path) => join(place, path));
+  const owner = process.getuid!() || 4_711;
+  for (const file of files) chownSync(file, owner, process.getgid!());
+  const erase = `note erase ${drawing} --backup ${place} --former-cluster ${clusterId}`;
+  await evenkeel(erase, 0, { EVENKEEL_SERVERS: successor.addresses[0] });
+  expect(await namesIn(place)).toEqual(['Konrad']);
+  expect(files.filter((file) => statSync(file).uid !== owner)).toEqual([]);
 });
 
 it('waits for a second person, and needs the keys of an encrypted backup', async () => {

@@ -110,7 +110,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'note erase': [
     'erase notes for good',
-    'Erase the notes of up to 256 transfers, except for their value days. The id of a loan order erases its note from all its transfers. The transfers and all audit proofs stay valid. This needs the role compliance, and under four eyes a second person. Exits with 1 if a transfer is not found, or if it is archived and --backup is missing.',
+    'Erase the notes of up to 256 transfers, except for their value days. The id of a loan order erases its note from all its transfers. The transfers and all audit proofs stay valid. This needs the role compliance, and under four eyes a second person for notes that the servers have. Exits with 1 if a transfer is not found, or if it is archived and --backup is missing.',
     'note erase 100 101',
     'note erase 100 --backup /backups/retail',
   ],

@@ -1,10 +1,12 @@
 import type { EraseNoteResult, EvenkeelClient } from '../../client/index.ts';
+import { RuleVersion } from '../../ledger/layout.ts';
 import { ALL_LEDGERS } from '../../server/core/access/grant.ts';
 import { ERASED_IDS_MAX } from '../../server/core/limits.ts';
-import { withCopies } from '../../tools/backup/erase/copies.ts';
+import { idsIn, withCopies } from '../../tools/backup/erase/copies.ts';
 import { eraseInBackup } from '../../tools/backup/erase/erase.ts';
 import type { Scope } from '../../tools/backup/erase/files.ts';
 import { Place } from '../../tools/backup/place.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
 import { onBackup } from '../backup/backup-flags.ts';
 import {
   type IdentityFlags,
@@ -30,7 +32,15 @@ export async function eraseWithBackup(
   flags: EraseFlags,
 ): Promise<Erased[]> {
   const [identities, recipients] = [await identitiesIn(flags), await recipientsIn(flags)];
-  const [{ clusterId }, { inForce, grants }] = [await client.topology(), await client.whoami()];
+  const [{ clusterId, clusterVersion = 0 }, { inForce, grants }] = [
+    await client.topology(),
+    await client.whoami(),
+  ];
+  if (clusterVersion < RuleVersion.backupMarks) {
+    const text =
+      "--backup: release 0.4.0 can't read a backup with erased notes; upgrade all servers first";
+    throw new FailedError(text, { code: 'release_too_old' });
+  }
   const ledgers = grants.filter(({ role }) => role === 'compliance').map(({ ledger }) => ledger);
   return onBackup(backup, `searching ${backup}`, async ({ store, progress }) => {
     const scope: Scope = {
@@ -51,8 +61,34 @@ export async function eraseWithBackup(
       progress.note(`nothing is erased in ${backup} until you repeat this command`);
       throw error;
     }
-    const known = results.filter(({ status }) => status !== 'not_found').map(({ id }) => id);
-    const erased = await eraseInBackup(scope, store, recipients, known);
-    return results.map((result) => ({ ...result, erasedInBackup: erased.has(result.id) }));
+    // The search took a while, in which a backup job may have stored the texts.
+    const now = { ...scope, place: await Place.open(store, null, identities) };
+    const running = await unfinishedRun(now.place);
+    const unknown = results.filter(({ status }) => status === 'not_found').map(({ id }) => id);
+    // A restore or a promotion may have left transfers that only the backup has.
+    const left = await idsIn(now, unknown);
+    const known = results.map(({ id }) => id).filter((id) => !unknown.includes(id));
+    const erased = await eraseInBackup(now, store, recipients, [...known, ...left]);
+    if (running !== undefined) {
+      const text = `${running} is unfinished, and its run may yet store the texts; repeat this command after a run has ended, or delete that folder if its run is dead`;
+      throw new FailedError(text, { code: 'unavailable' });
+    }
+    return results.map(({ id, status }) => ({
+      id,
+      status: left.includes(id) ? 'archived' : status,
+      erasedInBackup: erased.has(id),
+    }));
   });
+}
+
+/** Gives a cut or base that may still be written: it is unfinished, and none has taken its place. */
+async function unfinishedRun({ folders }: Place): Promise<string | undefined> {
+  for (const isBase of [false, true]) {
+    const own = folders.all.filter((one) => one.isBase === isBase);
+    const epoch = own.reduce((most, one) => Math.max(most, one.epoch), 0);
+    const newest = own.filter((one) => one.epoch === epoch);
+    const finished = await Promise.all(newest.map((one) => folders.isFinished(one)));
+    if (newest.length > 0 && !finished.includes(true)) return newest[0]!.folder;
+  }
+  return undefined;
 }

@@ -75,6 +75,9 @@ async function erase(
     );
     for (const [i, id] of part.entries()) results.set(id, answers[i]!);
     await record(caller, withNotes(part.map(hexOf), answers), isDryRun);
+    // The caller may go on to erase these in the backup.
+    const archived = part.filter((_, i) => answers[i]!.status === ErasureStatus.archived);
+    await record(caller, archived.map(hexOf), true);
   }
   return copies.map((one) => resultOf(one, results));
 }

@@ -40,6 +40,12 @@ export async function withCopies(scope: Scope, ids: readonly bigint[]): Promise<
   return [...new Set([...ids, ...(await copiesIn(source, ids)).flatMap((copies) => copies.ids)])];
 }
 
+/** Gives those of the ids that the backup has in the allowed ledgers. */
+export async function idsIn(scope: Scope, ids: readonly bigint[]): Promise<bigint[]> {
+  const records = ids.length === 0 ? [] : await recordsNaming(scope, ids);
+  return ids.filter((id) => records.some((one) => fieldsOf(one).id === id));
+}
+
 function isMemberOf(head: Uint32Array, record: Uint32Array): boolean {
   const [order, member] = [fieldsOf(head), fieldsOf(record)];
   const ns = readU64(record, TransferWord.timestamp) - readU64(head, TransferWord.timestamp);

@@ -1,5 +1,15 @@
 import { randomUUID } from 'node:crypto';
-import { link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import {
+  chown,
+  link,
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { syncPath, syncPathInBackground } from '../../../server/system/files/sync-path.ts';
 import { type SharedStore, storeFailed, tooLarge } from '../../../server/system/store/store.ts';
@@ -70,7 +80,12 @@ export class FolderStore implements SharedStore {
   }
 
   put(path: string, bytes: Uint8Array): Promise<void> {
-    return this.#write(path, bytes, rename);
+    return this.#write(path, bytes, async (draft, file) => {
+      // A file that root replaces must stay readable for its owner.
+      const old = process.getuid?.() === 0 ? await stat(file).catch(() => null) : null;
+      if (old !== null) await chown(draft, old.uid, old.gid);
+      await rename(draft, file);
+    });
   }
 
   async create(path: string, bytes: Uint8Array): Promise<boolean> {
