@@ -46,7 +46,7 @@ it.each([0, DAY_MS])('counts the sleep of a machine whose clock is %i ms ahead',
 it('follows a jump once the cluster is ahead too', () => {
   const { errorAt, guard, trueMs } = machine();
   errorAt(DAY_MS);
-  guard.compareWith(trueMs() + 500);
+  guard.compareWith(trueMs() + DAY_MS / 2);
   expect(errorAt(DAY_MS)).toBe(0);
   guard.compareWith(trueMs() + DAY_MS);
   expect([DAY_MS, 2 * DAY_MS].map(errorAt)).toEqual([DAY_MS, DAY_MS]);

@@ -34,9 +34,9 @@ export class JumpGuard {
     return machineMs - this.ignoredMs;
   }
 
-  /** A jump was a correction if the cluster's time is well ahead of the one that was kept. */
+  /** A jump was a correction if the cluster's time is at least close to the new one. */
   compareWith(clusterMs: number): void {
-    if (clusterMs - this.nowMs() > this.#limitMs / 2) this.#follow();
+    if (clusterMs > this.nowMs() + this.ignoredMs - this.#limitMs / 2) this.#follow();
   }
 
   #judge(offsetMs: number): void {

@@ -52,11 +52,13 @@ test.each([1, 3] as const)(
     ({ cluster, client } = await start());
     expect(await daysAhead()).toBe(10);
 
-    // Machines start with clocks that are behind their books, and are corrected later.
+    // Machines start with clocks that are behind their books, and may then jump as far as those.
     await cluster.stop();
     setClocks(0);
     ({ cluster, client } = await start());
     setClocks(20);
-    await expect.poll(daysAhead, SOON).toBe(20);
+    expect(await daysAhead()).toBe(10);
+    setClocks(9);
+    await expect.poll(async () => (await client.topology()).clockJumpMs, SOON).toBe(0);
   },
 );

@@ -47,6 +47,8 @@ export function cutSettingsOf(
       .reduce<unknown>((group, name) => (group as Record<string, unknown>)?.[name], config);
     const isDefault =
       value === undefined || isDeepStrictEqual(value, schema.safeParse(undefined).data);
+    // Only tests and `up` follow every jump, and a restore for production must not.
+    if (path === 'limits.clockJumpSeconds' && value === 0) return [];
     return isDefault || LEFT_OUT.includes(path) ? [] : [[path, value]];
   });
   return {
