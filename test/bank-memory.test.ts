@@ -12,6 +12,8 @@ it("does the day's work and a write-off while memory is full", async () => {
   const { loan } = await openInstalmentLoan(institution, { ...asked, step: 'days' });
   await draw(loan, { id: id(), amount });
   await pay(loan.account('current'), institution.own('cash'), amount);
+  // An institution with credit lines only gets two accounts of its own at its first write-off.
+  const line = await (await newBank()).lend(100n);
   const account = () => ({ id: accountId(), ledger: institution.ledger.number, code: 7 });
   for (let isFull = false; !isFull; ) {
     const results = await client.createAccounts(Array.from({ length: 8 }, account));
@@ -22,5 +24,6 @@ it("does the day's work and a write-off while memory is full", async () => {
   expect(await client.lookupAccounts([loan.account('overdue')])).toHaveLength(1);
   await writeOff(loan, { id: id() });
   expect(await standingOf(loan)).toMatchObject({ owed: 0n });
+  await writeOff(line, { id: id() });
   await expect(lend(1n)).rejects.toThrow('memory_full');
 });

@@ -51,7 +51,9 @@ const RESERVED_ENDS: ReadonlySet<number> = new Set([
   IdEnd.retained,
 ]);
 
-const LATER_ENDS: ReadonlySet<number> = new Set(Object.values(LaterBorrowerCode));
+const LATER_ENDS: ReadonlySet<number> = new Set(
+  Object.values({ ...LaterBorrowerCode, ...LaterOwnCode }),
+);
 
 /** An account's id is `party << 64 | ledger << 32 | MARK << 16 | code`. */
 function lowHalf(ledger: number, code: number): bigint {
