@@ -137,7 +137,7 @@ groups:
         expr: evenkeel_access_log_used_ratio > 0.75
         labels: { severity: ticket }
         annotations:
-          summary: "The access log of {{ $labels.instance }} is filling up: archive its old files"
+          summary: "The access log of {{ $labels.instance }} is filling up: run the backup with --access-log"
       - alert: EvenkeelServerAiling
         expr: evenkeel_ailing == 1
         for: 1m

@@ -32,7 +32,7 @@ export function withCredentials(command: Command): Command {
 export function credentialsOf(
   flags: CredentialFlags,
   { EVENKEEL_CLIENT: path = '' }: Readonly<Record<string, string | undefined>> = process.env,
-): UserCredentials & { readonly clusterId?: string } {
+): UserCredentials {
   const file: Partial<ClientFile> = path === '' ? {} : readClientFile(path);
   const cluster = file.clusterId === undefined ? {} : { clusterId: file.clusterId };
   const given = { certFile: flags.tlsCert, keyFile: flags.tlsKey, tokenFile: flags.tokenFile };

@@ -22,6 +22,8 @@ import {
 export interface UserCredentials {
   readonly tls?: TlsOptions | undefined;
   readonly token?: (() => string) | undefined;
+  /** Servers of any other cluster refuse the calls. */
+  readonly clusterId?: string;
 }
 
 /** A server is lost if it leaves a ping unanswered for this long. A long export is then in vain. */
@@ -59,11 +61,18 @@ export class UserCalls implements Calls {
   readonly #stallMs: number | null;
 
   /** A call fails if its reader waits `stallMs` for a message, even though the server answers pings. */
-  constructor({ tls, token }: UserCredentials, stallMs: number | null = null) {
+  constructor({ tls, token, clusterId }: UserCredentials, stallMs: number | null = null) {
     this.#stallMs = stallMs === null ? null : Math.min(stallMs, TIMER_MS_MAX);
     const timeouts = { silenceTimeoutMs: SILENCE_MS, stallTimeoutMs: SILENCE_MS };
     // Each call names its server, so the list is never used.
-    this.#servers = new Servers({ addresses: [''], ...timeouts, onEvent: () => {}, tls, token });
+    this.#servers = new Servers({
+      addresses: [''],
+      ...timeouts,
+      onEvent: () => {},
+      tls,
+      token,
+      clusterId,
+    });
   }
 
   async call<Input extends DescMessage, Output extends DescMessage>(

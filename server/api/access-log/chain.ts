@@ -131,7 +131,9 @@ export class Chain {
     const spare = await this.#spare();
     if (fullBytes === undefined) for (const path of spare) await rm(path, { force: true });
     else if ((await this.bytes()) >= fullBytes)
-      throw new Error(`it is full: move its files up to ${spare.at(-1)} to an archive`);
+      throw new Error(
+        `it is full: run 'evenkeel backup --access-log', or move its files up to ${spare.at(-1)} to an archive`,
+      );
   }
 
   /** Gives the files that have `keepBytes` of newer lines, oldest first. */
