@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
 import type { Drill } from '../../sim/drills/drill.ts';
 import { DRILLS, drillsWith } from '../../sim/drills/index.ts';
-import { rolesOf } from '../../sim/drills/roles.ts';
+import { needsMajorityInOneCity, rolesOf } from '../../sim/drills/roles.ts';
 import { zoneLoss } from '../../sim/drills/zone-loss.ts';
 import { hasOlderRelease, type Plan } from '../../sim/plan/plan.ts';
+import { clusterFacts } from '../../sim/report/cluster-text.ts';
 import { FIVE_ROOMS } from '../../sim/world/topologies.ts';
 import type { PlanResult } from '../../tools/swarm/plan-child.ts';
 import { runPlans } from '../../tools/swarm/plan-pool.ts';
@@ -36,6 +37,7 @@ async function all(flags: Flags, signal: AbortSignal): Promise<void> {
     own === null
       ? { plans: DRILLS.map((drill) => usualPlan(drill, flags)), skipped: [] }
       : plansFor(own, flags);
+  if (own !== null) for (const fact of clusterFacts(plans[0]!)) console.error(fact.join(': '));
   for (const { drill, why } of skipped) console.error(`SKIP ${drill}: ${why}`);
   let done = 0;
   const failed: { drill: string; check: string }[] = [];
@@ -77,13 +79,14 @@ function usualPlan(drill: Drill, flags: PlanFlags): Plan {
 }
 
 export function plansFor(own: OwnCluster, flags: PlanFlags): { plans: Plan[]; skipped: Skipped[] } {
-  const { zones, cities, leading } = rolesOf(planOf(zoneLoss, flags, own));
+  const roles = rolesOf(planOf(zoneLoss, flags, own));
+  const { zones, cities, leading } = roles;
   const plans: Plan[] = [];
   const skipped: Skipped[] = [];
   for (const drill of drillsWith(zones.filter((zone) => zone !== leading))) {
     try {
       // Nobody expects it of two cities. Whoever runs such a drill by name sees it fail.
-      if (drill.topology === FIVE_ROOMS && cities.length === 2)
+      if (drill.topology === FIVE_ROOMS && cities.length === 2 && !needsMajorityInOneCity(roles))
         throw new UnfitError(drill.name, 'with two cities the loss of one takes a promotion');
       plans.push(planOf(drill, { ...flags, ...rateOf(drill) }, own));
     } catch (error) {
@@ -95,7 +98,8 @@ export function plansFor(own: OwnCluster, flags: PlanFlags): { plans: Plan[]; sk
 }
 
 function linesOf({ plan, failed, advice }: PlanResult, flags: Flags): string[] {
-  if (failed.length === 0) return [`PASS ${plan.drill}`];
+  const assumed = plan.arbiter && flags.config ? ', if you have an arbiter' : '';
+  if (failed.length === 0) return [`PASS ${plan.drill}${assumed}`];
   const checks = failed.map(({ check, text }) => `  ${check}: ${text}`);
   if (advice) checks.push(`  What to change: ${advice}`);
   return [`FAIL ${plan.drill}`, ...checks, `  again: ${commandOf(plan, flags)}`];

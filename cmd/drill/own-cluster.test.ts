@@ -111,7 +111,26 @@ it('keeps a placement that operators have made, and aims at its leaders', async 
     unitsHit: [1, 2],
   });
   expect(notLive(report.record.plan)).toEqual([expect.stringContaining('topology.layout')]);
+  expect(planOf(drillOf('zone-loss'), { units: '1' }, own).topology).not.toHaveProperty('layout');
   expect(notLive(await plan('zone-loss', FIVE))).toEqual([]);
+});
+
+it('assumes no arbiter unasked, and no election where none is due', async () => {
+  await expect(plan('arbiter-first-city-lost', ONE_UNIT)).rejects.toThrow('names no arbiter');
+  const assumed = await plan('arbiter-first-city-lost', ONE_UNIT, { survive: 'city' });
+  expect(assumed.hypothesis).toContain('The arbiter is assumed.');
+  for (const name of ['flap', 'remote-brownout', 'zone-loss-mil'])
+    expect((await plan(name, CITIES)).bounds!.longestGapMs).toBe(800);
+  expect((await plan('zone-loss', CITIES)).hypothesis).toMatch(/2 s.*too light or short/);
+});
+
+it('names the city that has the majority without leading', async () => {
+  const config = configOf('oslo/a bergen/b bergen/c');
+  const { plans, skipped } = plansFor((await ownClusterOf({ config }))!, { config });
+  expect(plans.map(({ drill }) => drill)).toContain('city-loss');
+  expect(skipped.find(({ drill }) => drill === 'promotion')!.why).toContain(
+    'bergen has the majority',
+  );
 });
 
 it('promotes the server of the far city, whatever its name', async () => {

@@ -5,7 +5,7 @@ import type { Drill } from '../../sim/drills/drill.ts';
 import { claimOf } from '../../sim/drills/drill.ts';
 import { DRILLS, drillsWith } from '../../sim/drills/index.ts';
 import { rolesOf } from '../../sim/drills/roles.ts';
-import { ruleProblem } from '../../sim/plan/cluster.ts';
+import { ruleProblem, unplaced } from '../../sim/plan/cluster.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlan } from '../../sim/plan/parse.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
@@ -79,16 +79,19 @@ export function planOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null = 
     load,
     faults: [],
   });
-  // A configuration does not tell whether there is an arbiter, so the drills about one assume it.
-  const isAssumed = drill.arbiter && flags.config !== undefined;
+  // A configuration does not tell whether there is an arbiter, so the user must ask for one.
+  const isAssumed = drill.arbiter && flags.config !== undefined && flags.survive === 'city';
   const plan: Plan = {
     ...withSeedAndRate(calm, flags),
     ...((own === null ? drill.arbiter : arbiter) && { arbiter: true }),
-    ...(isAssumed && { survives: 'city', arbiter: true }),
+    ...(isAssumed && { arbiter: true }),
   };
   const roles = rolesOf(plan);
   if (own !== null) {
-    const lack = drill.arbiter && !plan.arbiter ? 'it has no arbiter' : null;
+    const none = flags.config
+      ? 'a configuration names no arbiter; --survive city assumes one here'
+      : 'it has no arbiter';
+    const lack = drill.arbiter && !plan.arbiter ? none : null;
     const why = drill.unfit?.(roles) ?? lack ?? ruleProblem(plan);
     if (why !== null) throw new UnfitError(drill.name, why);
   } else if (drill.spareUnits !== undefined && plan.units - 1 !== plan.spareUnits) {
@@ -96,7 +99,9 @@ export function planOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null = 
       `${drill.name} needs one busy unit and spare ones: give --spare-units without --units`,
     );
   }
-  return checked({ ...plan, ...claimOf(drill, plan), faults: drill.faults(durationMs, roles) });
+  const { hypothesis: claim, bounds } = claimOf(drill, plan);
+  const hypothesis = isAssumed ? `${claim} The arbiter is assumed.` : claim;
+  return checked({ ...plan, hypothesis, bounds, faults: drill.faults(durationMs, roles) });
 }
 
 export function withSeedAndRate(plan: Plan, { seed, rate }: PlanFlags): Plan {
@@ -117,9 +122,12 @@ function stageOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null) {
   if (own !== null && (flags.topology ?? flags.weights) !== undefined)
     throw new MisuseError('your cluster has its own zones: leave out --topology and --weights');
   const { topology = drill.topology, weights = drill.weights } = flags;
+  const counts = unitsOf(own ?? drill, flags);
+  // A placement says nothing about another number of units.
+  const cluster = own && (counts.units === own.units ? own.topology : unplaced(own.topology));
   return {
-    ...(own === null ? { topology, weights } : { topology: own.topology, copies: own.copies }),
-    ...unitsOf(own ?? drill, flags),
+    ...(own === null ? { topology, weights } : { topology: cluster, copies: own.copies }),
+    ...counts,
     ...(survives === 'city' && { survives, arbiter: own?.arbiter }),
   };
 }

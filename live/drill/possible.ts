@@ -1,5 +1,5 @@
 import { holdersOf, preferredLeader, type Topology } from '../../server/core/topology.ts';
-import { restingOf, unitsUpTo } from '../../sim/plan/cluster.ts';
+import { restingOf, unitsUpTo, unplaced } from '../../sim/plan/cluster.ts';
 import { type Fault, type FaultKind, isOrder, type Order } from '../../sim/plan/faults.ts';
 import type { Plan } from '../../sim/plan/plan.ts';
 
@@ -79,8 +79,7 @@ export function notLive(plan: Plan): string[] {
 }
 
 function isPlacedAsNew(plan: Plan): boolean {
-  if (typeof plan.topology === 'string') return true;
-  const { layout: _, ...topology } = plan.topology;
+  const topology = unplaced(plan.topology);
   const [own, fresh] = [restingOf(plan), restingOf({ ...plan, topology })];
   const place = (of: Topology, unit: number): string =>
     `${preferredLeader(of, unit)} of ${holdersOf(of, unit)

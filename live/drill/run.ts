@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology } from '../../client/index.ts';
+import { EvenkeelError } from '../../server/core/error.ts';
 import {
   acknowledgedProof,
   CHECKERS_OF_BOOKS,
@@ -12,7 +13,7 @@ import {
 import { lossOf } from '../../sim/check/loss.ts';
 import { SteadyArrivals } from '../../sim/load/arrivals.ts';
 import { mixOf } from '../../sim/load/mix.ts';
-import { clusterOf, restingOf } from '../../sim/plan/cluster.ts';
+import { clusterOf, restingOf, unplaced } from '../../sim/plan/cluster.ts';
 import { isAboutCities, type Plan } from '../../sim/plan/plan.ts';
 import type { CitiesSeen, RunRecord } from '../../sim/run/record.ts';
 import { Random } from '../../sim/world/random.ts';
@@ -25,6 +26,7 @@ import { type Engine, type EngineOptions, NO_SERVER_BREAKS, withEngine } from '.
 import { readLogs, recorded, type Said } from './logs.ts';
 import { settle, unitsAway } from './settle.ts';
 
+const HOME_MS_MAX = 600_000;
 const POLL_MS = 50;
 /** Each server is asked so often how it stands. */
 const LOOK_MS = 100;
@@ -52,9 +54,11 @@ export interface LiveOptions extends Omit<EngineOptions, 'onWait'> {
 
 /** Does what a plan says to real processes on this machine, and gives all that was seen. */
 export function runLive(
-  plan: Plan,
+  given: Plan,
   { progress, arbiter, ...options }: LiveOptions,
 ): Promise<RunRecord> {
+  // Three new servers hold their units as if they had placed them, but never do so.
+  const plan = { ...given, topology: unplaced(given.topology) };
   progress.step(`${plan.drill}: starting ${clusterOf(plan).servers.length} servers`);
   const onWait = (text: string) => progress.update(text);
   return withEngine({ ...plan, viewing: IMPATIENT }, { ...options, onWait }, (engine) =>
@@ -171,11 +175,9 @@ class LiveRun {
     return { promotedMs, refusal, lost, rpoMs, sentAgain, refusedAgain, twoBanksMs, unfenced };
   }
 
-  /**
-   * Waits for all leaders to be home, however long that takes, for a slow machine is no finding.
-   */
+  /** Waits for all leaders to be home. Throws `unavailable`, for a slow start is no finding. */
   async #home(resting = this.#engine.resting): Promise<void> {
-    for (;;) {
+    for (const startMs = performance.now(); performance.now() < startMs + HOME_MS_MAX; ) {
       const away = unitsAway(resting, this.#engine.views);
       if (away.length === 0) return;
       this.#healing.signal.throwIfAborted();
@@ -184,6 +186,10 @@ class LiveRun {
       this.#progress.update(text);
       await sleep(POLL_MS);
     }
+    throw new EvenkeelError(
+      'unavailable',
+      `not all leaders were in their zones after ${HOME_MS_MAX / 60_000} minutes, before any fault; the timeouts in consensus must be well above the round trips`,
+    );
   }
 
   async #underLoad(): Promise<void> {

@@ -7,7 +7,7 @@ import {
   USUAL_LOAD,
   ZONE_SILENT_MS,
 } from './parts.ts';
-import { needsTwoCities } from './roles.ts';
+import { needsFarMinority } from './roles.ts';
 
 export const cityPartition: Drill = {
   name: 'city-partition',
@@ -22,7 +22,8 @@ export const cityPartition: Drill = {
     cityLines(roles, roles.farCity).map((line) =>
       between(durationMs, 1 / 3, 2 / 3, { kind: 'cut', ...line }),
     ),
-  unfit: needsTwoCities,
+  unfit: needsFarMinority,
   bounds: { availability: AVAILABILITY, longestGapMs: ZONE_SILENT_MS },
+  needsNoElection: true,
   notLive: null,
 };

@@ -25,6 +25,8 @@ export interface Drill {
   faults(durationMs: number, roles: Roles): readonly TimedFault[];
   /** Says why the drill does not apply to somebody's own cluster. Null means that it does. */
   readonly unfit?: (roles: Roles) => string | null;
+  /** No leader must be lost, so the bounds don't allow for a remote election. */
+  readonly needsNoElection?: true;
   /** Bounds are set before the run. */
   readonly bounds: Bounds;
   /** The text says why real processes can't have this drill. Null means that they can. */
@@ -45,26 +47,28 @@ export function claimOf(drill: Drill, plan: Plan): Required<Pick<Plan, 'hypothes
   const roles = rolesOf(plan);
   // The bounds of drills about cities allow for the distance already.
   const isAboutZones = drill.survives === undefined && drill.bounds.banks === undefined;
-  const slower = roles.failsOverFar && isAboutZones ? FAR_TIMES : 1;
+  const hasFailover = !roles.following.includes(drill.zone ?? roles.leading);
+  const elects = hasFailover && !drill.needsNoElection;
+  const slower = elects && roles.failsOverFar && isAboutZones ? FAR_TIMES : 1;
   const shorter = Math.max(1, drill.durationMs / plan.durationMs);
-  const wider = Math.max(1, 2 * roles.leadingShare);
+  const wider = hasFailover ? Math.max(1, 2 * roles.leadingShare) : 1;
   const scaled = (share: number, times: number): number =>
     Math.max(0, Number((1 - (1 - share) * times).toFixed(6)));
   const { availability, rtoMs, ...others } = drill.bounds;
   const { answeredWithin2s, longestGapMs } = others;
-  const hasWindows = plan.load.perSecond / plan.units >= WINDOWS_PER_SECOND_MIN;
-  const hasFailover = !roles.following.includes(drill.zone ?? roles.leading);
+  const hasWindows =
+    plan.load.perSecond / (plan.units - (plan.spareUnits ?? 0)) >= WINDOWS_PER_SECOND_MIN;
+  const least = availability && hasWindows ? scaled(availability, shorter * wider * slower) : 0;
   const bounds: Bounds = {
-    ...(availability &&
-      hasWindows && { availability: scaled(availability, shorter * wider * slower) }),
+    ...(least > 0 && { availability: least }),
     ...others,
     ...(answeredWithin2s && { answeredWithin2s: scaled(answeredWithin2s, shorter) }),
     ...(rtoMs && hasFailover && { rtoMs: rtoMs * slower }),
     ...(longestGapMs && { longestGapMs: longestGapMs * slower }),
   };
   const { hypothesis } = drill;
-  return {
-    hypothesis: typeof hypothesis === 'string' ? hypothesis : hypothesis(roles, bounds),
-    bounds,
-  };
+  const claim = typeof hypothesis === 'string' ? hypothesis : hypothesis(roles, bounds);
+  const rest =
+    availability && least === 0 ? ' This run is too light or short to judge availability.' : '';
+  return { hypothesis: claim + rest, bounds };
 }

@@ -34,5 +34,6 @@ export const flap: Drill = {
   // Half of the units are cut for 0.2 of each second of a third of the run, and begin anew each
   // time.
   bounds: { availability: 0.9, answeredWithin2s: ANSWERED_WITHIN_2S, longestGapMs: ZONE_SILENT_MS },
+  needsNoElection: true,
   notLive: null,
 };

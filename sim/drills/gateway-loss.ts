@@ -19,5 +19,6 @@ export const gatewayLoss: Drill = {
   unfit: ({ following }) =>
     following.length > 0 ? null : 'every zone leads a unit; run zone-loss',
   bounds: { availability: AVAILABILITY, answeredWithin2s: ANSWERED_WITHIN_2S, failed: 0 },
+  needsNoElection: true,
   notLive: null,
 };

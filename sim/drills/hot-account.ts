@@ -1,3 +1,6 @@
+import { preferredLeader, zoneOfServer } from '../../server/core/topology.ts';
+import { Accounts } from '../load/accounts.ts';
+import { HOT_ACCOUNT } from '../load/popularity.ts';
 import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
@@ -17,9 +20,16 @@ export const hotAccount: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   load: { ...USUAL_LOAD, popularity: 'one hot' },
-  faults: (durationMs, { leading: zone }) => [
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: { zone } }),
-  ],
+  faults: (durationMs, { topology }) => {
+    const { unitOf } = new Accounts(
+      USUAL_LOAD.accounts,
+      topology.units,
+      false,
+      topology.spareUnits,
+    );
+    const { name } = zoneOfServer(topology, preferredLeader(topology, unitOf[HOT_ACCOUNT]!))!;
+    return [between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: { zone: name } })];
+  },
   bounds: {
     availability: AVAILABILITY,
     answeredWithin2s: ANSWERED_WITHIN_2S,

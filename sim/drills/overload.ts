@@ -3,7 +3,7 @@ import { MINUTE_MS, USUAL_LOAD } from './parts.ts';
 import { needsThreeServers } from './roles.ts';
 
 /** With the costs in costs.json, three servers answer some 32,000 requests a second on one core. */
-const SURGE_PER_SECOND = 50_000;
+const SURGE_PER_SECOND = 96_000;
 /**
  * Whoever pays at a counter waits no longer. What had no turn by then is not sent any more, and
  * nobody knows what became of the rest.
@@ -13,7 +13,7 @@ const PATIENCE_MS = 4_000;
 export const overload: Drill = {
   name: 'overload',
   hypothesis:
-    'Servers that are offered one and a half times their capacity keep working at about that capacity, still serve small clients, and recover soon afterwards.',
+    'Servers that are offered three times their capacity keep working at about that capacity, still serve small clients, and recover soon afterwards.',
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,

@@ -32,5 +32,6 @@ export const remoteBrownout: Drill = {
     longestGapMs: ZONE_SILENT_MS,
     failed: 0,
   },
+  needsNoElection: true,
   notLive: null,
 };

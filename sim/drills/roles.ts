@@ -109,15 +109,22 @@ export function needsFollowingCity(roles: Roles): string | null {
 }
 
 export function needsMajorityInOneCity(roles: Roles): string | null {
-  const { topology, mainCity } = roles;
+  const { mainCity } = roles;
+  const why = `units keep a majority without ${mainCity}; run city-loss`;
+  return needsFarMinority(roles) ?? (goesOnWithout(roles, mainCity) ? why : null);
+}
+
+export function needsFarMinority(roles: Roles): string | null {
+  const { farCity } = roles;
+  const why = `${farCity} has the majority, so its loss stops all units; let it lead, with 'evenkeel zone set'`;
+  return needsTwoCities(roles) ?? (goesOnWithout(roles, farCity) ? null : why);
+}
+
+function goesOnWithout({ topology }: Roles, city: string): boolean {
   const siteOf = sitesOf(topology);
-  const isLeft = (id: ServerId): boolean => siteOf(id)!.city !== mainCity;
-  const goesOn = unitsUpTo(topology.units).some((unit) =>
+  const isLeft = (id: ServerId): boolean => siteOf(id)!.city !== city;
+  return unitsUpTo(topology.units).some((unit) =>
     canCommit(votersOf(topology, unit), isLeft, siteOf, 'zone'),
-  );
-  return (
-    needsTwoCities(roles) ??
-    (goesOn ? `units keep a majority without ${mainCity}; run city-loss` : null)
   );
 }
 

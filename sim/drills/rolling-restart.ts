@@ -33,5 +33,6 @@ export const rollingRestart: Drill = {
     longestGapMs: ZONE_SILENT_MS,
     failed: 0,
   },
+  needsNoElection: true,
   notLive: null,
 };

@@ -96,6 +96,13 @@ export function restingOf(stage: Stage): Topology {
   return revised(topology, { placements });
 }
 
+/** Gives a topology whose units lie where a new cluster puts them. */
+export function unplaced(topology: Stage['topology']): Stage['topology'] {
+  if (typeof topology === 'string') return topology;
+  const { layout: _, ...others } = topology;
+  return others;
+}
+
 export function isLaidOut(layout: Cluster['layout']): layout is NonNullable<Cluster['layout']> {
   return layout !== undefined && layout.keepers.length + layout.placements.length > 0;
 }
