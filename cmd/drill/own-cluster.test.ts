@@ -209,8 +209,11 @@ describe("a plan of one's own", () => {
   });
 
   it('has not recovered if only the end of the run brought its city back', async () => {
-    const report = run({ ...(await plan('city-loss', ONE_UNIT)), bounds: { rtoMs: 60_000 } });
-    expect(failed(report)).toEqual(['recovery time']);
+    const report = run({
+      ...(await plan('city-loss', ONE_UNIT)),
+      bounds: { rtoMs: 60_000, longestGapMs: 60_000 },
+    });
+    expect(failed(report)).toEqual(['recovery time', 'longest gap']);
     expect(reportText(report)).not.toContain('latency did not rise');
   });
 

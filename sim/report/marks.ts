@@ -59,10 +59,10 @@ export function marksOf({ record, outages }: Seen): RunMarks {
         : at(Math.max(...interruptions.map(({ toMs }) => toMs)), 'a unit did not recover');
     // Clients may wait for long before they see an error.
     const untilNext = { ...incident, spanEndsMs: incidents[i + 1]?.atMs ?? record.endedMs };
-    // Errors and slow answers may come after the load, where no second is looked at.
+    // Errors and slow answers may come so late that no whole second of load follows.
     const erred = firstError(record.requests, untilNext);
     const unlessLate = ({ atMs }: Mark, why: string): string =>
-      (atMs ?? 0) < record.loadEndedMs ? why : NOT_UNDER_LOAD;
+      atMs === null || atMs < record.loadEndedMs - 1_000 ? why : NOT_UNDER_LOAD;
     const marks: Marks = {
       T0: at(incident.atMs),
       T1: erred,

@@ -71,10 +71,11 @@ export function lookAt(record: RunRecord): Seen {
   const { requests, plan } = record;
   const byUnit = rowsByUnit(requests, plan.units);
   // Leaders may go on answering reads while commits wait, which would hide the outage.
-  const watched = byUnit.map((rows) => rows.filter((row) => requests.transfers[row]! > 0));
+  const isWatched = (row: number): boolean => requests.transfers[row]! > 0 || plan.load.reads === 1;
+  const watched = byUnit.map((rows) => rows.filter(isWatched));
   return {
     record,
-    pairs: pairsOf(requests, byUnit, record.loadEndedMs, !plan.spareUnits),
+    pairs: pairsOf(requests, watched, record.loadEndedMs, !plan.spareUnits),
     outages: outagesOf(record, watched, incidentsOf(record)),
   };
 }

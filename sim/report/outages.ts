@@ -1,5 +1,7 @@
 import type { RequestLog } from '../load/request-log.ts';
+import { clusterOf } from '../plan/cluster.ts';
 import type { LeaderChange, RunRecord } from '../run/record.ts';
+import { USUAL_TIMEOUTS } from '../world/topologies.ts';
 import { type Incident, incidentsOf } from './incidents.ts';
 import { Leaders } from './leaders.ts';
 import { isServed, servedMs } from './requests.ts';
@@ -43,6 +45,8 @@ export function outagesOf(
 ): UnitOutages[] {
   const leaders = new Leaders(record);
   const askedMs = askedTimes(record, leaders);
+  const { stallMs, candidacyRemoteMs } = clusterOf(record.plan).consensus ?? USUAL_TIMEOUTS;
+  const noticedMs = stallMs + candidacyRemoteMs.max;
   return byUnit.slice(1).map((rows, i) => {
     const unit = i + 1;
     const changesMs = leaders.of(unit).map(({ atMs }) => atMs);
@@ -59,7 +63,7 @@ export function outagesOf(
       if (lengthMs(gap) > WINDOW_MS || leaderChanged) kept.push({ ...gap, isSure });
     });
     const interruptions = incidents.map((incident) => {
-      const election = electionOf(incident, leaders.of(unit), ends.successes);
+      const election = electionOf(incident, leaders.of(unit), ends.successes, noticedMs);
       for (const gap of election) longest = longer(longest, gap);
       // A leader that no fault has met may still lose its majority.
       const isHandover = election.every((gap) => lengthMs(gap) <= WINDOW_MS);
@@ -76,7 +80,7 @@ export function outagesOf(
 
 /**
  * A request waits for its unit from its due time, unless its client was still leaving a silent server
- * while later requests were served. Under a light load that wait would pass for the unit's.
+ * while later writes were served. Under a light load that wait would pass for the unit's.
  */
 function askedTimes({ requests: log, faults }: RunRecord, leaders: Leaders): Float64Array {
   // A paused gateway may resume before its client has left it. The text begins with the kind.
@@ -96,26 +100,28 @@ function askedTimes({ requests: log, faults }: RunRecord, leaders: Leaders): Flo
       log.retries[row]! > 0 ? log.sentAgainMs[row]! : Math.max(log.sentMs[row]!, resumedMs(row));
     const isDetour = overtakenMs < sentMs && sentMs - log.dueMs[row]! <= DETOUR_MS_MAX;
     if (isDetour && sentMs < log.answeredMs[row]!) askedMs[row] = sentMs;
-    overtakenMs = Math.min(overtakenMs, servedMs(log, row));
+    if (log.transfers[row]! > 0) overtakenMs = Math.min(overtakenMs, servedMs(log, row));
   }
   return askedMs;
 }
 
 /**
  * A unit that loses its leader is down until it has another, whether or not anybody asks. That counts
- * from a fault that met the leader, unless it was seen to serve afterwards.
+ * from a fault that met the leader, unless it was seen to serve afterwards, or has outlasted all timeouts.
  */
 function electionOf(
   { atMs, spanEndsMs, unitsHit }: Incident,
   changes: readonly LeaderChange[],
   successes: Float64Array,
+  noticedMs: number,
 ): Stop[] {
   const later = changes.filter(
     (change) => change.atMs >= atMs && (change.atMs > 0 || change.server === 0),
   );
   const lostMs = later[0]?.atMs ?? spanEndsMs;
   if (lostMs >= spanEndsMs) return [];
-  const hasServed = successes.some((ms) => ms > atMs + WINDOW_MS && ms < lostMs);
+  const hasServed =
+    lostMs > atMs + noticedMs || successes.some((ms) => ms > atMs + WINDOW_MS && ms < lostMs);
   const toMs = later.find(({ server }) => server !== 0)?.atMs ?? Number.POSITIVE_INFINITY;
   return [
     { fromMs: hasServed || !unitsHit.includes(later[0]!.unit) ? lostMs : atMs, toMs, isSure: true },

@@ -31,7 +31,11 @@ export interface Report extends Judged {
 }
 
 export function judgedBy({ hypothesis, bounds = {} }: Plan, again: string): Judged {
-  return { hypothesis: hypothesis ?? 'Whatever fails, the books stay safe.', bounds, again };
+  const usual =
+    Object.keys(bounds).length > 0
+      ? 'The cluster keeps the bounds of this plan.'
+      : 'Whatever fails, the books stay safe.';
+  return { hypothesis: hypothesis ?? usual, bounds, again };
 }
 
 /** A run without bounds gets this in place of a pass. */

@@ -85,10 +85,15 @@ function boundChecks(record: RunRecord, metrics: Metrics, marks: Marks, bounds: 
   // A fault that is meant for good ends with the load, which is no recovery however soon it comes.
   const isForGood =
     bounds.promoted !== true && record.plan.faults.some(({ forMs }) => forMs === null);
-  if (isForGood && (marks.T4.atMs ?? 0) > record.loadEndedMs)
-    within('recovery time', bounds.rtoMs, null, 'not before the run ended the fault');
-  else within('recovery time', bounds.rtoMs, rtoMs, 'a unit did not recover');
-  within('longest gap', bounds.longestGapMs, longestGapMs, '');
+  const isCutShort = isForGood && (marks.T4.atMs ?? 0) > record.loadEndedMs;
+  const never = isCutShort ? 'not before the run ended the fault' : 'a unit did not recover';
+  within('recovery time', bounds.rtoMs, isCutShort ? null : rtoMs, never);
+  within(
+    'longest gap',
+    bounds.longestGapMs,
+    isCutShort ? null : longestGapMs,
+    'until the run ended the fault',
+  );
   within('p99 latency', bounds.p99Ms, latencyMs.p99, 'over 1 % were never served');
   within('leaders home after the end of faults', bounds.failBackMs, ...failBack(marks));
   if (bounds.failed !== undefined) {

@@ -29,7 +29,7 @@ export function pairsOf(
   const failed = new Uint16Array(windows);
   const weighted = new Float64Array(windows);
   // Index 0 stands for no unit.
-  const rowsEach = log.count / (byUnit.length - 1);
+  const rowsEach = byUnit.reduce((sum, rows) => sum + rows.length, 0) / (byUnit.length - 1);
   const asked = new Uint8Array(windows);
   const answered = new Uint8Array(windows);
   // Requests that wait too long begin and cease to wait in these windows.
