@@ -37,7 +37,7 @@ export interface JsonPortDeps {
   readonly lineRules: LineRules | null;
   readonly gate: Gate;
   readonly lineage: Lineage;
-  readonly services: Pick<ServicesHandle, 'handlerOf'>;
+  readonly services: Pick<ServicesHandle, 'handlerOf' | 'allowances'>;
   readonly onDefect: Report;
 }
 
