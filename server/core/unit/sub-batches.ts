@@ -1,6 +1,10 @@
-import { mayAddAccounts } from '../../../ledger/entry.ts';
+import { kindOfItem, mayAddAccounts } from '../../../ledger/entry.ts';
 import {
   AccountWord,
+  CrossingKind,
+  DECIDE_HEADER_WORDS,
+  DECIDE_ITEM_WORDS,
+  DecideItemWord,
   RECORD_WORDS,
   SUB_BATCH_HEADER_WORDS,
   SubBatchFlag,
@@ -32,10 +36,19 @@ export function refusingAccounts(subBatch: Uint32Array): Uint32Array {
 
 /** True if the sub-batch creates only accounts that running loans need. */
 export function mayUseReserve(subBatch: Uint32Array): boolean {
-  if ((subBatch[SubBatchWord.kindAndFlags]! & 0xffff) !== SubBatchKind.createAccounts) return false;
+  const kind = subBatch[SubBatchWord.kindAndFlags]! & 0xffff;
+  const isLater = (at: number): boolean => isLaterWord(subBatch[at + AccountWord.id]!);
   for (let i = 0; i < subBatch[SubBatchWord.count]!; i += 1) {
-    const at = SUB_BATCH_HEADER_WORDS + i * RECORD_WORDS;
-    if (!isLaterWord(subBatch[at + AccountWord.id]!)) return false;
+    if (kind === SubBatchKind.decide) {
+      // A chain of accounts over several units reaches the others so.
+      const at = SUB_BATCH_HEADER_WORDS + DECIDE_HEADER_WORDS + i * DECIDE_ITEM_WORDS;
+      const isAccount = kindOfItem(subBatch, at) === CrossingKind.account;
+      if (isAccount && !isLater(at + DecideItemWord.record)) return false;
+    } else if (
+      kind !== SubBatchKind.createAccounts ||
+      !isLater(SUB_BATCH_HEADER_WORDS + i * RECORD_WORDS)
+    )
+      return false;
   }
   return true;
 }
