@@ -92,6 +92,7 @@ const TABLE = `
   Audit/Seal                   .      .     .      .      .        x       .             .      .      .
   Audit/Export                 .      .     .      .      .        x       .             .      .      .
   Audit/Backup                 .      .     .      .      .        x       .             .      .      .
+  Audit/ConfirmBackup          .      .     .      .      .        x       .             .      .      .
   Audit/ExportUnit             .      .     .      .      .        .       .             x      .      .
   Audit/RotateKeys             .      .     .      .      .        .       x             .      .      .
   Audit/Cosign                 .      .     .      .      .        .       .             x      .      .
