@@ -254,7 +254,9 @@ it("keeps the commands for a cluster of 'up' from production", async () => {
   const env = { EVENKEEL_CLIENT: /EVENKEEL_CLIENT='(.*)'/.exec(up.stdout)![1]! };
   const create = 'account create 5 --ledger EUR --code 1';
   expect(await evenkeel(`${create} --wait 2`, 1, env)).toContain('other_cluster');
-  expect(await evenkeel(`backup ${cluster.path('stray')} --wait 2`, 1, env)).toContain('cluster');
+  expect(await evenkeel(`backup ${cluster.path('stray')} --wait 2`, 1, env)).toContain(
+    'other_cluster',
+  );
   await evenkeel(create, 0, { ...env, EVENKEEL_SERVERS: '' });
   expect(await client.lookupAccounts([5n])).toEqual([]);
 });

@@ -41,8 +41,8 @@ async function* piecesOf(
 ): AsyncGenerator<BundlePart> {
   const addresses = addressesOf(flags);
   const credentials = credentialsOf(flags);
-  // The client tells at once, and with advice, if no server is trusted or takes the credentials.
-  if (credentials.tls !== undefined) {
+  // The client tells at once, and with advice, if no server is trusted, is of the cluster or takes the credentials.
+  if (credentials.tls !== undefined || credentials.clusterId !== undefined) {
     await withClient(flags, async (client) => {
       await client.topology({ signal: interrupt }).finally(() => interrupt.throwIfAborted());
     });
