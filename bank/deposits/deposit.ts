@@ -2,7 +2,7 @@
  * This folder keeps savings and term deposits. A deposit is a credit line with its sides swapped: the
  * day's work accrues its interest in one total for each product (days/totals.ts), and a posting takes
  * the deposit's share out of that again, once for each period (posting.ts). Customers pay in and out by
- * ordinary transfers. docs/develop/deposits.md states the rules for users.
+ * ordinary transfers. docs/reference/deposits.md states the rules for users.
  */
 import {
   type Account,

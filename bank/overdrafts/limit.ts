@@ -3,7 +3,7 @@
  * `limitAccountId(account)`, the lender, so the ledger keeps it with no rule of its own, and what the
  * ledger finds available is what the customer can spend. The customer's own money is the ledger's
  * balance less the limit. A limit that docs/recipes/overdraft.ts has made is stored in the same way.
- * docs/develop/overdrafts.md states the rules for users.
+ * docs/reference/deposits.md states the rules for users.
  */
 import {
   type Account,

@@ -2,7 +2,7 @@
  * This folder works out instalment loans, without I/O. No schedule is stored: a `Course` is given the
  * agreement, the rates, and then the payout, fees, payments and new terms in the order of their days,
  * and tells what is owed and due. So what is backdated or reversed needs no rules of its own. The loan
- * is simply worked out again. docs/develop/loans.md states the rules for users.
+ * is simply worked out again. docs/reference/loans.md states the rules for users.
  *
  * What a course says of a day rests only on the rates of earlier days. These are closed, so a booking
  * never stops agreeing with it.

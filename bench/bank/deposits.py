@@ -1,4 +1,4 @@
-"""Works out the deposits of `evenkeel bank demo` by fractions, as docs/develop/deposits.md states them.
+"""Works out the deposits of `evenkeel bank demo` by fractions, as docs/reference/deposits.md states them.
 
 A line is `posting,CUSTOMER,LAST DAY THAT IT COVERS,GROSS,TAX`, `payout,CUSTOMER,DAY,AMOUNT`, or
 `savings,CUSTOMER,BALANCE` for a deposit that is still open.

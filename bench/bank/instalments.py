@@ -1,6 +1,6 @@
 """Works out the instalment loans of `evenkeel bank demo` day by day, for interest.py.
 
-This follows loans.md and servicing.md of docs/develop with exact fractions. It is told what the
+This follows docs/reference/loans.md and its guides with exact fractions. It is told what the
 borrowers did and which money came in, and decides every collection, late charge and refusal by
 itself. It prints these lines:
 
