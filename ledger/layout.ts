@@ -114,7 +114,7 @@ export const EntryWord = {
  * Rules say what entries may hold, and what comes of it. A unit's rule version is that of its last
  * entry: it never falls, and rises once all servers can apply the next rules. So servers of two
  * releases agree, and an older one can be told that it is too old. Versions by which no code
- * branches any more have no name here; docs/operate/upgrade.md lists all.
+ * branches any more have no name here; docs/reference/compatibility.md lists all.
  */
 export const RuleVersion = {
   /**

@@ -91,7 +91,7 @@ function describe(facts: ReturnType<typeof factsOf>): string {
     subject: facts.subject,
     names: facts.names.join(', ') || 'none',
     'good for':
-      facts.goodFor.join(', ') || 'nothing here: docs/operate/security.md says what it needs',
+      facts.goodFor.join(', ') || 'nothing here: docs/reference/access.md says what it needs',
     ...(facts.caller !== null && { 'as a client': facts.caller }),
     issuer: facts.issuer,
     valid: `${facts.validFrom} to ${facts.validUntil}`,

@@ -262,7 +262,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'loan import': [
     'bring running loans from another system',
-    'Read instalment loans from a CSV file with the columns borrower, principal, next_due, rate, and count or instalment. docs/operate/migrate.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
+    'Read instalment loans from a CSV file with the columns borrower, principal, next_due, rate, and count or instalment. docs/reference/imports.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
     'loan import loans.csv --against 2990 --product 1 --dry-run',
   ],
   'loan cost': [
@@ -291,7 +291,7 @@ export const BOOKS: Readonly<Record<string, HelpText>> = {
   ],
   'deposit import': [
     'bring running deposits from another system',
-    'Read savings and term deposits from a CSV file with the columns customer, amount and start, and for a term until and rate. docs/operate/migrate.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
+    'Read savings and term deposits from a CSV file with the columns customer, amount and start, and for a term until and rate. docs/reference/imports.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
     'deposit import deposits.csv --against 2990 --product 10 --dry-run',
   ],
   'deposit list': [

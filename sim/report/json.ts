@@ -2,7 +2,7 @@ import { topologyText } from '../plan/cluster.ts';
 import type { Report } from './report.ts';
 import type { Check } from './verdict.ts';
 
-/** Machines read a run as one line. Null is a time that never came, see docs/operate/drills.md. */
+/** Machines read a run as one line. Null is a time that never came, see docs/reference/drills.md. */
 export interface JsonReport {
   readonly drill: string;
   readonly seed: number;

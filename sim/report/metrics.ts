@@ -7,7 +7,7 @@ import { rowsByUnit, servedMs } from './requests.ts';
 import { msUp, perSecond, shareDown } from './round.ts';
 import { type Pairs, pairsOf } from './windows.ts';
 
-/** Clients have seen these figures, which are rounded once for all. docs/operate/drills.md defines each. */
+/** Clients have seen these figures, which are rounded once for all. docs/reference/drills.md defines each. */
 export interface Metrics {
   readonly requests: RequestCounts;
   readonly offeredPerSecond: number;

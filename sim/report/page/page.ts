@@ -115,6 +115,6 @@ function againSection(report: Report, again: string): string {
     `<pre><code>${escaped(again)}</code></pre>`,
     '<details><summary>The result as <code>--json</code> prints it</summary>',
     `<pre id="json"><code>${escaped(jsonLine(report))}</code></pre></details>`,
-    '<footer>docs/operate/drills.md defines the figures.</footer>',
+    '<footer>docs/reference/drills.md defines the figures.</footer>',
   );
 }
