@@ -30,6 +30,7 @@ import {
   repriceLoans,
   reverseRepayment,
   standingOf,
+  TransferCode,
   undoOrder,
   waive,
   writeOff,
@@ -218,6 +219,23 @@ describe('a backdated rate of a product', () => {
       expect((await backdate(bank.file, HALF, false)).addedTerms).toBe(0);
     },
   );
+
+  it("erases a correction's note on the interest that it refunds too", async () => {
+    const bank = await lent();
+    const line = await bank.lend(1_000_00n);
+    await bank.liveThrough(5);
+    await backdate(bank.file, HALF);
+    await bank.liveThrough(6);
+    const order = { id: id(), day: FIRST + 1, amount: 500_00n, note: { text: 'Paula' } };
+    await correct(line, { ...order, kind: 'draw' });
+    const noted = async () => {
+      const { rows } = await client.transferPage({ userData128: order.id, notes: true });
+      return rows.filter(({ note }) => note?.text === 'Paula').map(({ code }) => code);
+    };
+    expect(await noted()).toContain(TransferCode.refund);
+    await client.eraseNotes([order.id]);
+    expect(await noted()).toEqual([]);
+  });
 
   it('reaches a loan that gets its days only afterwards', async () => {
     const [bank, fixed, timely] = [await lent(), await lent({}, { fixedRate: 1 }), await lent()];

@@ -84,6 +84,7 @@ const OPEN_FORMS = new Map<number, readonly Form[]>([
 const MEMBER_CODES: readonly number[] = [
   TransferCode.draw,
   TransferCode.payment,
+  TransferCode.refund,
   TransferCode.correction,
   TransferCode.returned,
   TransferCode.paidIn,
