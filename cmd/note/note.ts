@@ -13,7 +13,7 @@ const TEXTS: Readonly<Record<EraseNoteResult['status'], string>> = {
   already_erased: 'note was erased before',
   no_note: 'has no note',
   not_found: 'not found',
-  archived: 'archived: the servers keep no note of it',
+  archived: 'archived: the servers keep no note of it, and feeds are not told',
 };
 
 interface Flags extends ConnectionFlags, EraseFlags {
