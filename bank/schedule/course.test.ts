@@ -13,6 +13,38 @@ import { figuresOf, NOT_HERE, publishedLoans, scheduleIn } from './testing/publi
 const day = (text: string) => parseDay('day', text);
 const sum = (amounts: bigint[]) => amounts.reduce((a, b) => a + b, 0n);
 
+// The figures are from Apache Fineract (Apache License 2.0), EMICalculation-Part1.feature.
+it.each([
+  ['C3155', '2024-01-01', 100_00n, 'MONTH/12', '1634+79 1647+66 1660+53 1673+40 1686+27 1700+13'],
+  [
+    'C3153',
+    '2023-12-12',
+    10_000_00n,
+    'ACT/ACT-END',
+    '163267+8045 164592+6720 166262+5050 167249+4063 168680+2632 169950+1365',
+  ],
+] as const)("plans the six instalments of Fineract's test %s", (_, start, lent, dayCount, rows) => {
+  const agreement: Agreement = {
+    ...scheduleOf({ count: 6, every: 1, step: 'months' }, day(start)),
+    dayCount,
+    rounding: 'even',
+    repayment: ['fees', 'interest', 'principal'],
+    early: 'next',
+  };
+  const course = new Course(
+    agreement,
+    [{ from: 0, rate: parseRate('rate', '9.4822%') }],
+    day(start),
+    lent,
+  );
+  expect(
+    course
+      .finish()
+      .map(({ principal, interest }) => `${principal}+${interest}`)
+      .join(' '),
+  ).toBe(rows);
+});
+
 describe('published loans', () => {
   const loans = publishedLoans();
   if (loans.length === 0) it.skip(NOT_HERE, () => {});

@@ -38,11 +38,27 @@ const cases: Cases = present
   : { inclusion: [], consistency: [] };
 const bytes = (base64: string | null) => Buffer.from(base64 ?? '', 'base64');
 
+// The hashes are from transparency-dev/merkle (Apache License 2.0): inclusion/2 and consistency/2, "happy path".
+test('a published tree of eight leaves has its sixth leaf, and extends its first six', () => {
+  const head = { size: 8, root: bytes('XcnaeacGWamtVZy3Ad7ZoqudgjqtL0lgz+Nw7/RgQyg=') };
+  const upper = [
+    bytes('yoVOoSjtBQtBs1/8G4e46yveRh6eO1WW7Oa51ZdaCuA='),
+    bytes('037kGJdt2VdTwcc4Yrk5j6Kiz5tP8P3+izDNlSCWFLc='),
+  ];
+  const leaf = bytes('QnGia+DYqE8L1UyMMC58s6O10fpngKQLzOKHNHfatlg=');
+  const path = [bytes('vBoGQ7EuTS18d5GPROD095qDi2z57FtcKD4fTYhZnms='), ...upper];
+  expect([5, 4].map((index) => provesInclusion(head, index, leaf, path))).toEqual([true, false]);
+  const root = bytes('duZ9rbzfHhDht03cYIq9L5jfsW+851J3tSMqEn8gh+8=');
+  const proof = [bytes('DrxdNDf74tsVi58Sah0RjjCBgQMdCpSfje3t68VY72o='), ...upper];
+  expect([6, 5].map((size) => provesConsistency({ size, root }, head, proof))).toEqual([
+    true,
+    false,
+  ]);
+});
+
 describe('cases published by transparency-dev/merkle', () => {
   if (!present) {
-    console.warn(
-      `no published proofs at ${PUBLISHED}: tree.test.ts tests against definitions alone`,
-    );
+    console.warn(`no published proofs at ${PUBLISHED}: only two of them are tested`);
     test.skip('are not here: they are no part of the repository');
     return;
   }
