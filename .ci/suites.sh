@@ -87,7 +87,8 @@ suite() {
   echo "=== $name: $command"
   exec 3> >(tee "$outputs/$name")
   local tee=$!
-  timeout --kill-after=10 $SUITE_SECONDS_MAX bash -c "$command" </dev/null >&3 2>&1 3>&- &
+  # No trap runs if this script gets SIGKILL, so the kernel ends the suite then.
+  setpriv --pdeathsig TERM timeout --kill-after=10 $SUITE_SECONDS_MAX bash -c "$command" </dev/null >&3 2>&1 3>&- &
   running=$!
   exec 3>&-
   wait $running

@@ -1,5 +1,5 @@
-import { execSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execSync, spawn, spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -30,7 +30,7 @@ function checkout() {
     });
     return { status, stdout, ranWith: /ran with (\d+)/.exec(stdout)?.[1] };
   };
-  return { commit, resume };
+  return { cwd, env, commit, resume };
 }
 
 test('a suite that has passed runs again only at another commit', () => {
@@ -84,4 +84,19 @@ test('a pass during which the checkout has changed says that it is not recorded'
   expect(resume(1, 'touch changed').stdout).toMatch(/PASS book .*not recorded/);
   resume(2, 'rm changed');
   expect(resume(3, 'true').ranWith).toBe('3');
+});
+
+test('a suite ends with a run that is killed', async () => {
+  const { cwd, env } = checkout();
+  const THEN = 'eval trap "touch ended; exit" TERM; touch begun; sleep 100 & wait';
+  const long = spawn('bash', ['.ci/long', 'book'], {
+    cwd,
+    env: { ...env, THEN, TMPDIR: cwd },
+    stdio: 'ignore',
+  });
+  const appears = (name: string) =>
+    expect.poll(() => existsSync(join(cwd, name)), { timeout: 30_000 }).toBe(true);
+  await appears('begun');
+  long.kill('SIGKILL');
+  await appears('ended');
 });
