@@ -33,7 +33,6 @@ export class Contender {
   readonly #openRuns: OpenRun[] = [];
   readonly #idleCores: number[] = [];
   #session: Session | null = null;
-  #turns = 0;
   #accepted = 0;
   #emptyBytes = 0;
   #memoryMib = 0;
@@ -67,7 +66,6 @@ export class Contender {
   async takeTurn(): Promise<void> {
     const [first] = this.#workloads;
     if (first === undefined) return;
-    this.#turns += 1;
     await this.#awake(async (session) => {
       // The first answer may wait for an election, which would use up the time to wake up.
       await session.sums(this.#payments.treasuryIds);
@@ -84,8 +82,11 @@ export class Contender {
         this.#idleCores.push(await this.#watchIdle(seconds));
         await checkSample(session, this.#payments, this.#accepted);
       }
-      if (this.#turns === this.#plan.turns) await checkAll(session, this.#payments);
     });
+  }
+
+  async checkBooks(): Promise<void> {
+    if (this.#runs.length > 0) await this.#awake((session) => checkAll(session, this.#payments));
   }
 
   get measured(): Measured {

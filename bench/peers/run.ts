@@ -14,6 +14,7 @@ import {
   replicasText,
   unitsText,
 } from './report.ts';
+import { watchSpace } from './space.ts';
 import { type EvenkeelOptions, startEvenkeel } from './systems/evenkeel.ts';
 import { findPostgres } from './systems/postgres.ts';
 import { startSqlite } from './systems/sqlite.ts';
@@ -23,6 +24,8 @@ import { type Layout, type Payments, paymentsOn } from './workload.ts';
 
 export interface TurnsOptions extends Pick<OnClusterOptions, 'dataDir' | 'signal' | 'progress'> {
   readonly plan: Plan;
+  /** With this the rounds end before the disk is full, and it gets their number. */
+  readonly onRounds?: (rounds: number) => void;
 }
 
 export interface PeersOptions extends TurnsOptions, Pick<OnClusterOptions, 'command'> {
@@ -53,9 +56,13 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
     return { ...layout, name, command: options.command, bundles: true };
   });
   const contests: Contest[] = [];
+  let { turns } = plan;
+  const onRounds = (rounds: number): void => {
+    turns = Math.min(turns, rounds);
+  };
   for (const replicas of plan.replicas) {
     const peers = options.sqlite && replicas === 1 ? [...servers, startSqlite] : servers;
-    const measured = await measureInTurns(options, replicas, clusters, peers);
+    const measured = await measureInTurns({ ...options, onRounds }, replicas, clusters, peers);
     const ofPeers = measured.slice(clusters.length).filter(({ runs }) => runs.length > 0);
     for (const [i, layout] of clusters.entries()) {
       contests.push(contestOf(replicas, layout, [measured[i]!, ...ofPeers]));
@@ -63,7 +70,7 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   }
   const memoryGib = Math.round(totalmem() / 2 ** 30);
   const machine = `${availableParallelism()} cores of ${cpus()[0]?.model}, ${memoryGib} GiB, Node ${process.versions.node}`;
-  return { machine, plan, contests };
+  return { machine, plan: { ...plan, turns }, contests };
 }
 
 function otherCheckout(main: string, units: number): Start {
@@ -103,10 +110,13 @@ export function measureInTurns(
       await enter(await start(site), site, loads[0]!());
     }
     const cases = contenders.map((one) => [one.system.name, () => one.takeTurn()] as const);
-    await inTurns(
-      { rounds: plan.turns, alternates: true, progress: tell },
+    const space = options.onRounds && { goesOn: watchSpace(options.dataDir) };
+    const taken = await inTurns(
+      { rounds: plan.turns, alternates: true, progress: tell, ...space },
       Object.fromEntries(cases),
     );
+    options.onRounds?.(Object.values(taken)[0]!.length);
+    for (const contender of contenders) await contender.checkBooks();
     return contenders.map((contender) => contender.measured);
   });
 }

@@ -12,7 +12,7 @@ import {
   type Workload,
 } from '../../bench/peers/workload.ts';
 import { COMMAND } from '../../package/command.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import {
   asGiven,
@@ -117,6 +117,12 @@ export const peers = preset({
   },
   describe: (report, { markdown }) => (markdown ? reportMarkdown(report) : reportText(report)),
   after: (report, values) => {
+    if (report.plan.turns < values.turns) {
+      console.error(
+        `the disk had space for only ${report.plan.turns} of ${values.turns} rounds: lower --seconds, or give --data on a larger disk`,
+      );
+      process.exitCode = EXIT_FAILED;
+    }
     if (values.page === null) return;
     const again = [
       `${COMMAND} bench peers`,

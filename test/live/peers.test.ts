@@ -127,3 +127,23 @@ test.for([
   expect(stderr).toContain(`${flag}: `);
   expect(stderr).toContain(why);
 });
+
+test(
+  'the rounds end before the disk is full, and are reported',
+  async () => {
+    const folder = tempFolder(onTestFinished);
+    // Only the bench sees a disk that loses 2 of 8 GiB with each look.
+    const filling = `import fs from 'node:fs'; let gib = 10;
+    if (process.argv.includes('peers')) { const real = fs.statfsSync;
+      fs.statfsSync = (path) => ({ ...real(path), bsize: 2 ** 30, get bavail() { return gib -= 2; } }); }`;
+    const { code, stdout, stderr } = await run(
+      onTestFinished,
+      `bench peers ${SHORT} --turns 5 --rates none --sqlite --json --data=${folder}`.split(' '),
+      { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(filling)}` },
+    );
+    expect([code, stderr]).toEqual([1, expect.stringContaining('only 2 of 5 rounds')]);
+    const { plan, contests } = JSON.parse(stdout) as PeersReport;
+    expect([plan.turns, ...contests[0]!.systems.map(({ runs }) => runs.length)]).toEqual([2, 2, 2]);
+  },
+  BUDGET_MS,
+);
