@@ -70,6 +70,8 @@ describe.each([
     const report = run(await plan('zone-loss', config));
     expect(failed(report)).toEqual([]);
     expect(report.metrics.rtoMs).toBeGreaterThan(250);
+    for (const text of [pageOf(report), reportText(report)])
+      expect(text).toContain('Availability had no bound.');
     expect(report.hypothesis).toContain(`When ${leading} stops`);
     expect(pageOf(report) + reportText(report)).not.toMatch(/\b(hz|sh)\d?\b/);
   });
@@ -121,7 +123,7 @@ it('assumes no arbiter unasked, and no election where none is due', async () => 
   expect(assumed.hypothesis).toContain('The arbiter is assumed.');
   for (const name of ['flap', 'remote-brownout', 'zone-loss-mil'])
     expect((await plan(name, CITIES)).bounds!.longestGapMs).toBe(800);
-  expect((await plan('zone-loss', CITIES)).hypothesis).toMatch(/2 s.*too light or short/);
+  expect((await plan('zone-loss', CITIES)).hypothesis).toMatch(/within 2 s/);
 });
 
 it('names the city that has the majority without leading', async () => {
@@ -215,6 +217,16 @@ describe("a plan of one's own", () => {
     });
     expect(failed(report)).toEqual(['recovery time', 'longest gap']);
     expect(reportText(report)).not.toContain('latency did not rise');
+  });
+
+  it('does not pass if it pauses a server that is dead', async () => {
+    const crash = await plan('zone-loss', CITIES);
+    const at = { zone: 'fra' };
+    const faults = [
+      { atMs: 500, forMs: 3_000, what: { kind: 'crash', at } },
+      { atMs: 1_500, forMs: 1_000, what: { kind: 'pause', at } },
+    ] as const;
+    expect(failed(run({ ...crash, faults }))).toEqual(['faults that took effect']);
   });
 
   it('does not pass a bound on recovery if its fault spares the leader', async () => {

@@ -52,7 +52,7 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
   if (file === undefined) return runAndTell(plan, judgedBy(plan, again), flags, signal);
   if ((flags.report ?? flags.record) !== undefined)
     throw new MisuseError('--plan runs nothing: leave out --report and --record');
-  const next = `${COMMAND} drill replay ${file}`;
+  const next = `${COMMAND} drill run ${isPlanFile(file) ? '' : './'}${file}`;
   misuseOnError(`--plan writes a new file, which '${next}' runs`, () =>
     writeFileSync(file, `${JSON.stringify(plan, null, 2)}\n`, { flag: 'wx' }),
   );

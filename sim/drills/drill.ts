@@ -67,8 +67,8 @@ export function claimOf(drill: Drill, plan: Plan): Required<Pick<Plan, 'hypothes
     ...(longestGapMs && { longestGapMs: longestGapMs * slower }),
   };
   const { hypothesis } = drill;
-  const claim = typeof hypothesis === 'string' ? hypothesis : hypothesis(roles, bounds);
-  const rest =
-    availability && least === 0 ? ' This run is too light or short to judge availability.' : '';
-  return { hypothesis: claim + rest, bounds };
+  return {
+    hypothesis: typeof hypothesis === 'string' ? hypothesis : hypothesis(roles, bounds),
+    bounds,
+  };
 }

@@ -43,6 +43,11 @@ export function safeText({ metrics }: Report): string {
   return `The books were safe. Availability was not judged, because the plan has no bounds. The longest outage lasted ${timeText(metrics.longestGapMs)}.`;
 }
 
+/** A pass must not be taken for one of availability, which a light or short run can't judge. */
+export function unboundedText({ bounds }: Report): string {
+  return bounds.availability === undefined ? ' Availability had no bound.' : '';
+}
+
 export function reportOf(record: RunRecord, judged: Judged): Report {
   const seen = lookAt(record);
   const metrics = metricsOf(seen);

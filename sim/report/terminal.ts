@@ -3,7 +3,7 @@ import { clusterFacts } from './cluster-text.ts';
 import { count, msText, percent, timeText } from './html/figure-text.ts';
 import { MARK_NAMES, type MarkId } from './marks.ts';
 import type { Report } from './report.ts';
-import { safeText } from './report.ts';
+import { safeText, unboundedText } from './report.ts';
 
 export function reportText(report: Report): string {
   const { record, metrics, marks, checks, verdict, advice, again } = report;
@@ -28,7 +28,7 @@ export function reportText(report: Report): string {
   ];
   return [
     `${plan.drill}: ${isOnlySafe ? 'SAFE' : verdict.toUpperCase()}`,
-    `  ${isOnlySafe ? safeText(report) : report.hypothesis}`,
+    `  ${isOnlySafe ? safeText(report) : report.hypothesis + unboundedText(report)}`,
     ...(advice === null ? [] : [`  What to change: ${advice}`]),
     ...rows,
     '',

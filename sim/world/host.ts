@@ -693,7 +693,8 @@ export class Host {
       return;
     }
     const process = this.#process;
-    this.counts.held += 1;
+    // A pause does nothing to a process that is dead.
+    if (this.server !== null) this.counts.held += 1;
     this.#held.push(() => {
       if (process === this.#process) run();
     });

@@ -4,7 +4,7 @@ import { clusterFacts } from '../cluster-text.ts';
 import { count, msText, percent, timeText } from '../html/figure-text.ts';
 import { escaped, section } from '../html/html.ts';
 import type { Report } from '../report.ts';
-import { safeText } from '../report.ts';
+import { safeText, unboundedText } from '../report.ts';
 
 /** The verdict's line names at most this many failed checks. */
 const FAILED_NAMED_MAX = 3;
@@ -25,7 +25,7 @@ function verdictLine(report: Report): string {
   if (verdict === 'pass' && report.isSafetyOnly)
     return `<p class="verdict">${safeText(report)}</p>`;
   if (verdict === 'pass') {
-    return `<p class="verdict ok">✓ <b data-field="verdict">pass</b>: all ${checks.length} checks passed. The longest outage lasted ${timeText(metrics.longestGapMs)}.</p>`;
+    return `<p class="verdict ok">✓ <b data-field="verdict">pass</b>: all ${checks.length} checks passed. The longest outage lasted ${timeText(metrics.longestGapMs)}.${unboundedText(report)}</p>`;
   }
   const failed = checks.filter(({ pass }) => !pass).map(({ check }) => check);
   const names = failed.slice(0, FAILED_NAMED_MAX);
