@@ -21,6 +21,7 @@ export class Bodies {
     request: IncomingMessage,
     use: (body: Buffer) => Promise<T>,
     bytesMax: number = BODY_BYTES_MAX,
+    onBytes: (soFar: number) => void = () => {},
   ): Promise<T> {
     const chunks: Buffer[] = [];
     let bytes = 0;
@@ -29,6 +30,7 @@ export class Bodies {
       await each(request, (chunk) => {
         chunks.push(chunk);
         bytes += chunk.length;
+        onBytes(bytes);
         held += chunk.length + PIECE_BYTES;
         const own = this.#hold(caller, chunk.length + PIECE_BYTES);
         if (bytes > bytesMax) return tooLarge(bytesMax);

@@ -166,6 +166,9 @@ class JsonApi {
           return this.#translate({ kind: 'request', path, bytes }, name);
         },
         bytesMax,
+        (soFar) => {
+          caller.requestBytes = soFar;
+        },
       );
       return Buffer.from(buffer, byteOffset, byteLength);
     };

@@ -66,6 +66,17 @@ describe('a server', () => {
     expect(charged).toEqual([...many('local', 4), 'cert:olga']);
   });
 
+  it('counts a body that turns out too large as it comes', async () => {
+    const { calls } = vi.spyOn(RefusedWork.prototype, 'charge').mock;
+    const { status } = await fetch(`http://${httpListen}/v1/Ledger/LookupAccounts`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: new Blob([' '.repeat(2 * MIB)]).stream(),
+      duplex: 'half',
+    });
+    expect([status, calls.map(([, bytes]) => bytes > MIB)]).toEqual([413, [true]]);
+  });
+
   it('translates no file for a caller who may not open an institution', async () => {
     const { calls } = vi.spyOn(JobThread.prototype, 'run').mock;
     expect(await post('Bank/OpenInstitution', many('1', MIB))).toMatch(/^403.*role operator/);
