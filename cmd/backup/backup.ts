@@ -135,7 +135,7 @@ async function add(place: string, flags: Flags): Promise<void> {
   if (flags.json) console.log(toJson({ ok: true, ...cut, accessLogFiles }));
   else
     console.log(
-      `${place}: the cut of ${time}, epoch ${epoch}, has added ${records} records in ${bytes} bytes${accessLogFiles ? `, and ${accessLogFiles} files of access logs` : ''}${encrypted ? ', encrypted' : ''}`,
+      `${place}: the cut of ${time}, epoch ${epoch}, has added ${records} records in ${bytes} bytes${flags.accessLog ? `, and ${accessLogFiles} finished files of access logs` : ''}${encrypted ? ', encrypted' : ''}`,
     );
 }
 

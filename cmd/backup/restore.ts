@@ -93,7 +93,7 @@ async function run(place: string, flags: Flags): Promise<void> {
   const { clusterId, facts, nextSteps, survives } = founding;
   if (chain.rewritten.length > 0)
     warnings.push(
-      `the texts of notes that were erased in ${chain.rewritten.length} files of the backup`,
+      `notes that were erased in ${chain.rewritten.length} files of the backup stay erased`,
     );
   const dropped = [
     ...founding.dropped,

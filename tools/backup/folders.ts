@@ -147,6 +147,6 @@ export function noCut(store: Store, first: NamedCut | undefined): EvenkeelError 
   const text =
     first === undefined
       ? `${store.name} holds no backup; 'evenkeel backup' makes one`
-      : `${store.name} has no such cut; its first is of ${first.time}, and 'evenkeel backup --list' shows all`;
+      : `${store.name} has no such cut; its first run is of ${first.time}, and 'evenkeel backup --list' shows all`;
   return new EvenkeelError('no_cut', `no_cut: ${text}`);
 }

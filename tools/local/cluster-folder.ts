@@ -50,10 +50,16 @@ export function clusterIn(
     };
   }
   if (found.units !== units) {
-    throw foreign(`${root} was made with ${found.units} units, not ${units}`);
+    throw foreign(
+      `${root} was made with ${found.units} units, not ${units}`,
+      `give --units ${found.units}`,
+    );
   }
   if ((found.spareUnits ?? 0) !== spareUnits) {
-    throw foreign(`${root} was made with ${found.spareUnits ?? 0} spare units, not ${spareUnits}`);
+    throw foreign(
+      `${root} was made with ${found.spareUnits ?? 0} spare units, not ${spareUnits}`,
+      `give --units ${found.units} --spare-units ${found.spareUnits ?? 0}`,
+    );
   }
   if (found.zones.join() !== zones.join()) {
     const [was, wanted] = [found.zones.join(', '), zones.join(', ')];
@@ -137,7 +143,7 @@ function readCluster(root: string): ClusterFile | null {
   return parsed.data;
 }
 
-function foreign(what: string): EvenkeelError {
-  const message = `data_folder_foreign: ${what}; nothing was changed: use another folder`;
+function foreign(what: string, todo = 'use another folder'): EvenkeelError {
+  const message = `data_folder_foreign: ${what}; nothing was changed: ${todo}`;
   return new EvenkeelError('data_folder_foreign', message);
 }

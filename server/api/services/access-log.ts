@@ -1,4 +1,5 @@
 import { AccessLog as AccessLogService } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { refusal } from '../access/refusals.ts';
 import type { AccessLog } from '../access-log/access-log.ts';
@@ -20,9 +21,11 @@ export function accessLogHandlers(log: AccessLog, serverId: number, report: Repo
       reading.then((page) => reply(null, () => page), reply);
       return null;
     }),
-    TrimAccessLog: asyncHandlers(report)(method.trimAccessLog, async (request, { name }) => {
+    TrimAccessLog: asyncHandlers(report)(method.trimAccessLog, async (request, caller) => {
+      const { name } = caller;
       // Any other auditor could wipe out a call by making many more, and then claiming to have them.
-      if (log.archivers.includes(name)) return { files: await log.trim(request.storedThrough) };
+      if (log.archivers.includes(name) || caller.rights() === ALL_RIGHTS)
+        return { files: await log.trim(request.storedThrough) };
       const text = `${name || 'this caller'} may not archive the access log: add it to archive.logArchivers of server ${serverId}`;
       throw refusal('permission_denied', text);
     }),
