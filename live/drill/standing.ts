@@ -21,7 +21,8 @@ export function standingOf(topology: Places, views: Views): Standing {
 
 /** Shows to `watch` what a server says of itself, so that it sees what may never happen. */
 export function watchView(watch: Watch, { serverId, units }: Topology, process: number): void {
-  for (const { id: unit, role, term, commitIndex: commit } of units) {
+  for (const { id: unit, role, term, commitIndex: commit, hasCopy } of units) {
+    if (!hasCopy) continue;
     watch.promises(serverId, unit, { process, term, commit });
     if (role === 'leader') watch.leads(unit, term, serverId);
   }
