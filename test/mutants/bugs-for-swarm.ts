@@ -63,7 +63,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'nextPlacedMembers',
       find: '&& without(view.voters, voters).every(view.isCaughtUp)',
       replace: '',
-      firstSeed: 408,
+      firstSeed: 3_787,
       quick: true,
     },
     {
@@ -92,7 +92,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'MembershipReconciler.#nextRule',
       find: 'voters, isCaughtUp, this.#known.siteOf',
       replace: 'voters, () => true, this.#known.siteOf',
-      firstSeed: 603,
+      firstSeed: 23_910,
       quick: true,
     },
   ],
@@ -458,7 +458,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       in: 'AgreedTransferLookup.#ask',
       find: 'sides.find((side) => isAheadOfHome(side, sides))?.row',
       replace: 'sides.find(() => false)?.row',
-      firstSeed: 26,
+      firstSeed: 94,
     },
     {
       name: 'last-answer-wins',
