@@ -60,10 +60,12 @@ import { inMemory } from '../server/audit/testing/small-bank.ts';
 import { readState } from '../server/books/copy/reader.ts';
 import { CheckedFile } from '../server/books/file/checked-file.ts';
 import { booksFile } from '../server/books/file/connection.ts';
+import { AuditReader } from '../server/books/read/audit-reader.ts';
 import { BooksReader } from '../server/books/read/reader.ts';
 import { unlimitedGrant } from '../server/core/access/grant.ts';
 import { partsIn } from '../server/core/books/base.ts';
 import { type BooksChunk, CopyTable } from '../server/core/books/copy.ts';
+import { EvenkeelError } from '../server/core/error.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
 import { ServerProcess } from '../server/node/process/server-process.ts';
 import { checkConfig } from '../server/system/config/config.ts';
@@ -299,6 +301,15 @@ describe(`a restored cluster (seed ${seed})`, () => {
       const question = { kind: 'blocks', fromEpoch: 0, epoch, blockBytes: 8 << 20 } as const;
       const assertWanted = vi.fn();
       const own = { assertWanted, found: () => {}, pause: () => {}, crossings: () => undefined };
+      // The replica takes a base between two reads of one answer.
+      const bases = vi.spyOn(AuditReader.prototype, 'base');
+      const reads = vi.spyOn(AuditReader.prototype, 'read').mockImplementationOnce(() => {
+        bases.mockReturnValueOnce({ epoch } as never);
+        throw new EvenkeelError('archived', 'archived: the records are in the backup');
+      });
+      const survey = answerOfOwn(place, 1, { kind: 'survey', epoch }, own);
+      expect(() => survey.next()).toThrow(expect.objectContaining({ code: 'unavailable' }));
+      for (const spy of [bases, reads]) spy.mockRestore();
       const head = answerOfOwn(place, 1, { kind: 'head', epoch }, own).next().value;
       const batches = Math.ceil((head as { size: number }).size / RECORDS_AT_ONCE);
       assertWanted.mockReset().mockImplementation(() => {

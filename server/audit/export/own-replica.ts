@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { booksFile } from '../../books/file/connection.ts';
+import type { EvenkeelError } from '../../core/error.ts';
 import type { BooksSource } from '../log/base.ts';
 import { blameOf, type Finding } from '../log/damage.ts';
 import { storeFile } from '../log/store.ts';
@@ -23,7 +24,7 @@ interface OwnServer extends Pick<Holders, 'pause'> {
 
 /**
  * Answers from the replica of a running server. Throws `unavailable` if there is none, if it lags or
- * is corrupt, or if it is removed or replaced before the answer is complete.
+ * is corrupt, or if it is removed, replaced or archived before the answer is complete.
  */
 export function* answerOfOwn(
   place: LogsPlace,
@@ -40,8 +41,10 @@ export function* answerOfOwn(
   };
   for (let looks = 0; looks < LOOKS_MAX; looks += 1, server.pause(LOOK_MS)) {
     let logged: ReturnType<typeof openUnit> | undefined;
+    let horizon: number | undefined;
     try {
       logged = openUnit(place, unit);
+      horizon = logged.source.base()?.epoch;
       if (coveredEpoch(logged.store) < question.epoch) continue;
       const books = logged.source;
       const source: BooksSource = {
@@ -57,6 +60,8 @@ export function* answerOfOwn(
     } catch (error) {
       assertKept();
       server.assertWanted();
+      if ((error as EvenkeelError).code === 'archived' && logged?.source.base()?.epoch !== horizon)
+        throw unavailable(`it has archived records of unit ${unit} meanwhile`);
       const told = reported(error as Error, unit, server);
       // The files of a new replica can't be opened at first.
       throw logged === undefined ? unavailable(told.message) : told;
