@@ -77,7 +77,7 @@ it('keeps a loan through business days by command', { timeout: 240_000 }, async 
   ]);
 
   const [cost] = await ok('loan cost 7 --core-hour 0.04 --gb-month 0.08 --years 10');
-  expect(cost).toMatchObject({ closedDays: 3, accounts: 5, transfers: 20, clusterLoans: 1 });
+  expect(cost).toMatchObject({ closedDays: 3, accounts: 5, transfers: 21, clusterLoans: 1 });
   for (const figure of Object.values(cost!.measured as object)) expect(figure).toBeGreaterThan(0);
 
   const repayment = 'loan repay 7 50 --pay-in --id 98 --reference R-1';
