@@ -11,12 +11,11 @@ const FAILED_NAMED_MAX = 3;
 
 /** The head is short, so that the timeline is on the first screen. */
 export function headOf(report: Report): string {
-  const { record, hypothesis, advice } = report;
-  const change = advice === null ? '' : `<p><b>What to change.</b> ${escaped(advice)}</p>`;
+  const { record, hypothesis } = report;
   return `<header><p class="brand">Evenkeel · failure drill, <span data-field="mode">${record.mode}</span></p>
 <h1 data-field="drill">${escaped(record.plan.drill)}</h1>
 <blockquote>${escaped(hypothesis)}</blockquote>
-${verdictLine(report)}${change}${recoveryLine(report)}
+${verdictLine(report)}${recoveryLine(report)}
 </header>`;
 }
 

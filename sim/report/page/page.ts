@@ -48,7 +48,8 @@ export function pageOf(report: Report): string {
 }
 
 function timelineSection(report: Report): string {
-  const { record, marks } = report;
+  const { record, marks, advice } = report;
+  const change = advice === null ? '' : `<p><b>What to change.</b> ${escaped(advice)}</p>`;
   const whole = figure(report, {
     id: 'whole',
     title: 'The whole run',
@@ -57,14 +58,14 @@ function timelineSection(report: Report): string {
     marks: marks.run,
   });
   const worst = worstIncident(report);
-  if (worst === null) return section('Timeline', whole);
+  if (worst === null) return section('Timeline', whole, change);
   const [fromMs, toMs] = closeUp(worst.incident, worst.marks, record.endedMs);
   const title =
     marks.incidents.length === 1
       ? 'Close-up of the fault'
       : `Close-up of the longest interruption, at ${timeText(worst.incident.atMs)}`;
   const close = figure(report, { id: 'close', title, fromMs, toMs, marks: worst.marks });
-  return section('Timeline', whole, `<h3>${title}</h3>`, close);
+  return section('Timeline', whole, change, `<h3>${title}</h3>`, close);
 }
 
 /** The console finds the series by the text `<figure data-series="`: see server/console/drill/. */
