@@ -135,6 +135,11 @@ it('names the city that has the majority without leading', async () => {
   );
 });
 
+it('answers a gateway that no longer hears the leading city within 2 s', async () => {
+  const cut = await plan('partial-cut', CITIES, { duration: '15s', rate: '30' });
+  expect(failed(run({ ...cut, bounds: { longestAnswerMs: 2_000 } }))).toEqual([]);
+});
+
 it('promotes the server of the far city, whatever its name', async () => {
   expect(failed(run(await plan('promotion', ONE_UNIT)))).toEqual([]);
 });

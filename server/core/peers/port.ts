@@ -79,6 +79,7 @@ export class PeerPort {
     if (relay.to !== self) {
       if (relay.from === sender) send(relay.to, relay);
     } else if (cluster.peers.includes(relay.from)) {
+      if (relay.message.type === 'request') this.#relay.requestCame(relay.from);
       this.#deliver(relay.from, relay.message, handlers);
     }
   }

@@ -26,6 +26,9 @@ export class Relay {
   readonly #silentSinceMs = new Map<ServerId, number>();
   /** Peers whose line counted as cut in the last step, ascending. */
   #cutOff: readonly ServerId[] = [];
+  /** A request of each of these peers last came through a third server at this time. */
+  readonly #relayedMs = new Map<ServerId, number>();
+  #nowMs = 0;
   #timesAsked = 0;
 
   constructor(options: RelayOptions) {
@@ -38,6 +41,7 @@ export class Relay {
    */
   step(nowMs: number): readonly ServerId[] {
     const { cluster, isInTouch } = this.#options;
+    this.#nowMs = nowMs;
     for (const peer of cluster.peers) {
       if (isInTouch(peer)) this.#silentSinceMs.delete(peer);
       else if (!this.#silentSinceMs.has(peer)) this.#silentSinceMs.set(peer, nowMs);
@@ -50,8 +54,15 @@ export class Relay {
     return this.#cutOff.filter((peer) => !before.includes(peer) && this.#via(peer) !== undefined);
   }
 
+  /** The peer has noticed a cut first. A direct reply would be lost, and its next try is seconds away. */
+  requestCame(from: ServerId): void {
+    this.#relayedMs.set(from, this.#nowMs);
+  }
+
   send(to: ServerId, message: RequestMessage | ReplyMessage): void {
-    const by = this.#cutOff.includes(to) ? this.#via(to) : undefined;
+    const relayedMs = message.type === 'reply' ? this.#relayedMs.get(to) : undefined;
+    const isWayBack = relayedMs !== undefined && this.#nowMs < relayedMs + RELAY_AFTER_MS;
+    const by = isWayBack || this.#cutOff.includes(to) ? this.#via(to) : undefined;
     if (by === undefined) this.#options.send(to, message);
     else this.#options.send(by, { type: 'relay', from: this.#options.self, to, message });
   }
