@@ -1,7 +1,7 @@
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EventRowWord } from '../../../ledger/layout.ts';
 import { fitsHash, isErased, NOTE_BODY_WORDS, noteEnd } from '../../../ledger/note.ts';
-import { sequenceOfNote } from '../../core/books/notes.ts';
+import { hasAskedErasure, sequenceOfNote } from '../../core/books/notes.ts';
 import { joinWords, safeIntegerAt } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import {
@@ -15,6 +15,7 @@ import { blocksBetween, NoteFinder } from '../notes/rows.ts';
 import { differ, mustEqual } from './difference.ts';
 
 const TABLE = 'note_row';
+const ERASED_INDEX = 'SELECT log_index FROM note_erasure WHERE id = 1';
 const TIMESTAMP = 'SELECT timestamp FROM note_row WHERE sequence = ?';
 
 /**
@@ -27,6 +28,7 @@ export class NoteCheck {
   /** These are the sequences of erased notes whose erasure has not come yet. */
   readonly #owed = new Set<number>();
   readonly #after: number;
+  #hasErased = false;
 
   /** Notes up to the event `after` lie behind the base, and only their index is checked. */
   constructor(file: CheckedFile, after: number) {
@@ -42,7 +44,7 @@ export class NoteCheck {
     const sequence = safeIntegerAt(event, EventRowWord.sequence);
     const body = event.subarray(EventRowWord.body);
     if (kind === RECORD_KIND.note) this.#checkNote(sequence, body);
-    else this.#checkErasure(sequence, body);
+    else if (this.#checkErasure(sequence, body)) this.#hasErased ||= hasAskedErasure(event);
   }
 
   finish(): void {
@@ -51,6 +53,9 @@ export class NoteCheck {
       differ(TABLE, `row ${sequence}`, 'its content or an erasure', 'neither');
     }
     const { database } = this.#file;
+    // Without this row a server would not clear its log of the erased texts.
+    if (this.#hasErased && database.prepare(ERASED_INDEX).get() === undefined)
+      differ('note_erasure', 'row 1', 'the index of the last erasure', 'none');
     const all = `SELECT DISTINCT sequence / ${PART_SEQUENCES} FROM note_row ORDER BY 1`;
     const numbers = database.prepare(all).pluck().all().slice(0, -1);
     const read = database.prepare('SELECT * FROM note_part ORDER BY number').raw().safeIntegers();
@@ -90,13 +95,16 @@ export class NoteCheck {
     else if (!fitsHash(note, 0)) differ(TABLE, row, 'the content of its hash', 'another');
   }
 
-  #checkErasure(sequence: number, body: Uint32Array): void {
+  /** Gives true if the erasure is that of a note in these books. */
+  #checkErasure(sequence: number, body: Uint32Array): boolean {
+    const owed = this.#owed.size;
     for (const [{ words }, at] of new NoteFinder(this.#file.database).find(body, 0)) {
       const hit = sequenceOfNote(words, at);
       if (hit > sequence) continue;
       if (!isErased(words, at)) differ(TABLE, `row ${hit}`, 'an erased note', 'its content');
       this.#owed.delete(hit);
     }
+    return this.#owed.size < owed;
   }
 }
 
