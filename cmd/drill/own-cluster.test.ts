@@ -70,8 +70,9 @@ describe.each([
     const report = run(await plan('zone-loss', config));
     expect(failed(report)).toEqual([]);
     expect(report.metrics.rtoMs).toBeGreaterThan(250);
+    const hasFourBusyUnits = [REGION, CITIES, FIVE].includes(config);
     for (const text of [pageOf(report), reportText(report)])
-      expect(text).toContain('Availability had no bound.');
+      expect(text.includes('Availability had no bound.')).toBe(hasFourBusyUnits);
     expect(report.hypothesis).toContain(`When ${leading} stops`);
     expect(pageOf(report) + reportText(report)).not.toMatch(/\b(hz|sh)\d?\b/);
   });
