@@ -6,10 +6,12 @@ import { formatDay } from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
 import { filesWith } from '../live/support/erased.ts';
 import { wakeOn } from './clock.ts';
-import { type Acknowledged, LEDGER } from './customers.ts';
+import type { Acknowledged } from './customers.ts';
 import type { Life } from './life.ts';
 import { STORE } from './office.ts';
+import { LEDGER } from './orders.ts';
 import { BUCKET, isUpgraded } from './servers.ts';
+import { coverInterest } from './spenders.ts';
 
 export const DAYS_MAX = 100;
 /** A horizon must be this far back. */
@@ -28,6 +30,8 @@ export async function closeDays(life: Life): Promise<string> {
     for (let i = 0; i < jump; i += 1) model.closeDay();
     await wakeOn(model.day);
     await office.type('day close', { as: 'core' });
+    await customers.finish(coverInterest(customers));
+    customers.start(onFailure);
   }
   customers.paysOnly = false;
   await office.type('day check', { as: 'core' });

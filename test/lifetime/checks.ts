@@ -9,15 +9,18 @@ import {
   Deposit,
   depositStandingOf,
   Loan,
+  overdraftOf,
   profitAndLoss,
   standingOf,
 } from '../../bank/index.ts';
-import { TransferFlag } from '../../client/index.ts';
+import { AccountFlag, TransferFlag } from '../../client/index.ts';
 import { ERASED_MS_MAX, filesWith } from '../live/support/erased.ts';
 import { keysOf, unarchived } from './books.ts';
-import { type Customers, LEDGER } from './customers.ts';
+import type { Customers } from './customers.ts';
 import type { Life } from './life.ts';
+import { LEDGER } from './orders.ts';
 import { isUpgraded } from './servers.ts';
+import { cosign, engageWitness } from './witness.ts';
 
 const RETRIES = 12;
 const DAY_NS = 86_400_000_000_000n;
@@ -27,7 +30,12 @@ export async function checkAll(life: Life): Promise<void> {
   await checkTransfers(life);
   await checkRetries(life);
   await checkReservation(life);
-  await Promise.all([checkBalances(life), checkDebts(life), checkReport(life)]);
+  await Promise.all([
+    checkBalances(life),
+    checkDebts(life),
+    checkSpenders(life),
+    checkReport(life),
+  ]);
   await Promise.all([checkFeed(life), checkAudit(life)]);
   await Promise.all([checkArchived(life), checkErased(life)]);
 }
@@ -91,6 +99,15 @@ async function checkDebts({ customers: { institution }, model }: Life): Promise<
     const { party } = savings;
     const standing = await depositStandingOf((await Deposit.find(institution, party, 1))!);
     deepStrictEqual({ party, principal: standing.balance, interest: standing.accrued }, savings);
+  }
+}
+
+async function checkSpenders({ customers: { client, institution }, model }: Life): Promise<void> {
+  for (const spender of model.spenders) {
+    const { limit, balance, interest } = await overdraftOf(institution, spender.party);
+    const [account] = await client.lookupAccounts([spender.account]);
+    const isClosed = (account!.flags & AccountFlag.closed) !== 0;
+    deepStrictEqual({ ...spender, limit, balance, interest, isClosed }, spender);
   }
 }
 
@@ -183,7 +200,11 @@ async function checkAudit(life: Life): Promise<void> {
   await savePolicy(life);
   const before = () => rmSync(office.path('bundle'), { recursive: true, force: true });
   await office.type(`audit export bundle ${since}`, { as: 'backup', before });
-  await office.once(`audit verify bundle --policy policy.txt ${since} ${former}`);
+  // A witness can't vouch for the succession of a cluster that it has never seen.
+  if (life.witness === null && isUpgraded(life) && !life.hasSucceeded) await engageWitness(life);
+  if (life.witness !== null) await cosign(life, '--bundle bundle -o seen.json');
+  const witnessed = life.witness === null ? '' : '--witnesses witnesses.txt --witnessed seen.json';
+  await office.once(`audit verify bundle --policy policy.txt ${since} ${former} ${witnessed}`);
   copyFileSync(office.path('bundle/epochs/checkpoint'), office.path('checkpoint'));
   copyFileSync(office.path('policy.txt'), office.path('audited-policy.txt'));
   life.hasSucceeded = false;

@@ -26,12 +26,11 @@ import {
 import type { Random } from '../../tools/migrate/generate/random.ts';
 import { type Debt, INSTALMENTS, type Model, PERIOD_DAYS, ROUND } from './model.ts';
 import type { Office } from './office.ts';
+import { bankOrder, LEDGER, type Order, payment } from './orders.ts';
 
-export const LEDGER = 7_001;
 export const [CREDIT, SAVINGS] = [1, 2];
-const BORROWERS = [7n, 8n, 9n, 10n];
+export const BORROWERS = [7n, 8n, 9n, 10n];
 const WEALTH = 10_000_000_00n;
-const PAYMENT = 100;
 const PAUSE_MS = 150;
 const LOANS_MAX = 8;
 const UNANSWERED_MS_MAX = 240_000;
@@ -39,19 +38,6 @@ const BOOKED = ['created', 'exists', 'exists_archived', 'archived', 'id_too_old'
 const UNKNOWN = ['disk_full', 'overloaded', 'unavailable', 'outcome_unknown', 'aborted'];
 const STOPPED =
   /^(debit_account_blocked|account_blocked|exceeds_credits|insufficient_funds|id_already_failed|id_used|id_refused)$/;
-
-export interface Order {
-  readonly what: string;
-  /** The id of its first transfer, unless the bank makes that up. */
-  readonly id?: bigint;
-  /** A block of this customer may refuse it. */
-  readonly payer?: bigint;
-  readonly text?: string | undefined;
-  /** Gives the status. */
-  readonly send: () => Promise<string>;
-  /** Tells the model. */
-  readonly book: () => void;
-}
 
 export interface Acknowledged extends Order {
   readonly day: Day;
@@ -68,26 +54,31 @@ export class Customers {
   readonly blocked = new Set<bigint>();
   /** While days are open that have ended, nothing is booked that bears interest. */
   paysOnly = false;
+  /** Draws the orders that came with the upgrade. */
+  laterKinds: readonly (() => Order | null)[] = [];
   client!: EvenkeelClient;
+  /** The client of the careless writer. */
+  cards!: EvenkeelClient;
   institution!: Institution;
   readonly #office: Office;
-  readonly #model: Model;
-  readonly #random: Random;
+  readonly model: Model;
+  readonly random: Random;
   readonly #holds: { transfer: NewTransfer; from: bigint; to: bigint }[] = [];
   #unanswered: Order | null = null;
   #isRunning = false;
   #loop = Promise.resolve();
 
   constructor(office: Office, model: Model, random: Random) {
-    [this.#office, this.#model, this.#random] = [office, model, random];
+    [this.#office, this.model, this.random] = [office, model, random];
   }
 
   /** Starts the program, or restarts it for other servers. */
   async connect(): Promise<void> {
     this.client?.close();
-    const { addresses } = this.#office;
-    const tls = this.#office.tlsOf('core');
-    this.client = new EvenkeelClient({ addresses, tls, retryWindowMs: 10_000 });
+    this.cards?.close();
+    const options = { addresses: this.#office.addresses, retryWindowMs: 10_000 };
+    this.client = new EvenkeelClient({ ...options, tls: this.#office.tlsOf('core') });
+    this.cards = new EvenkeelClient({ ...options, tls: this.#office.tlsOf('cards') });
     await this.#untilAnswered({
       what: 'the institution',
       send: async () => {
@@ -119,9 +110,9 @@ export class Customers {
     };
     const status = await this.#untilAnswered({ what: 'a credit line', send });
     if (status !== 'created') throw new Error(`customer ${party} was refused with ${status}`);
-    this.#model.lines.push({ party, principal: 0n, interest: 0n });
-    const salary = this.#transfer(this.institution.own('cash'), this.accounts.get(party)!, WEALTH);
-    await this.#place(this.#plain(what, salary, () => this.#model.payIn(party, WEALTH)));
+    this.model.lines.push({ party, principal: 0n, interest: 0n });
+    const salary = payment(this.institution.own('cash'), this.accounts.get(party)!, WEALTH);
+    await this.#place(this.plain(what, salary, () => this.model.payIn(party, WEALTH)));
   }
 
   start(onFailure: (error: unknown) => void): void {
@@ -138,10 +129,11 @@ export class Customers {
     await this.#loop;
   }
 
-  /** Afterwards every order has its answer. */
-  async finish(): Promise<void> {
+  /** Afterwards every order has its answer, and so have these last ones. */
+  async finish(last: readonly Order[] = []): Promise<void> {
     await this.halt();
     if (this.#unanswered !== null) await this.#place(this.#unanswered);
+    for (const order of last) await this.#place(order);
   }
 
   /** Sends acknowledged orders again. Each is booked now, or was before. */
@@ -161,9 +153,12 @@ export class Customers {
     const status = await this.#untilAnswered(order, goesOn);
     if (status === null) return;
     this.#unanswered = null;
-    if (status === 'created' || status === 'exists') {
+    if (order.refusal !== undefined) {
+      if (status !== order.refusal && status !== 'id_already_failed')
+        throw new Error(`${order.what} got ${status} in place of ${order.refusal}`);
+    } else if (status === 'created' || status === 'exists') {
       order.book();
-      this.acknowledged.push({ ...order, day: this.#model.day, answeredMs: Date.now() });
+      this.acknowledged.push({ ...order, day: this.model.day, answeredMs: Date.now() });
     } else if (!STOPPED.test(status) || !(wasBlocked || this.blocked.has(order.payer!)))
       throw new Error(`${order.what} was refused with ${status}`);
   }
@@ -192,55 +187,55 @@ export class Customers {
     const save = () => this.#save();
     const payments = [pay, pay, () => this.#hold(), () => this.#endHold()];
     const credit = [() => this.#borrow(), () => this.#repay(), () => this.#takeLoan()];
-    const others = [save, save, () => this.#payFee()];
+    const others = [save, save, () => this.#payFee(), ...this.laterKinds];
     const kinds = this.paysOnly ? payments : [...payments, ...credit, ...others];
-    return this.#random.pick(kinds)() ?? pay();
+    return this.random.pick(kinds)() ?? pay();
   }
 
   #pay(): Order {
-    const { from, to, transfer } = this.#payment();
-    const text = this.#random.chance(0.5) ? `Private ${transfer.id.toString(36)}` : undefined;
+    const { from, to, transfer } = this.drawPayment();
+    const text = this.random.chance(0.5) ? `Private ${transfer.id.toString(36)}` : undefined;
     const noted = { ...transfer, ...(text && { note: { text } }) };
-    const book = () => this.#move(from, to, transfer.amount);
-    return { ...this.#plain('a payment', noted, book), payer: from, text };
+    const book = () => this.model.move(from, to, transfer.amount);
+    return { ...this.plain('a payment', noted, book), payer: from, text };
   }
 
   #hold(): Order {
-    const { from, to, transfer: plain } = this.#payment();
+    const { from, to, transfer: plain } = this.drawPayment();
     const transfer = pending(plain);
     const book = () => {
-      this.#model.credit(from, 0n, transfer.amount);
+      this.model.credit(from, 0n, transfer.amount);
       this.#holds.push({ transfer, from, to });
     };
-    return { ...this.#plain('a hold', transfer, book), payer: from };
+    return { ...this.plain('a hold', transfer, book), payer: from };
   }
 
   /** Some holds last for months. */
   #endHold(): Order | null {
     if (this.#holds.length < 10) return null;
-    const hold = this.#random.pick(this.#holds);
+    const hold = this.random.pick(this.#holds);
     const { transfer, from, to } = hold;
-    const amount = this.#random.pick([0n, transfer.amount / 2n, transfer.amount]);
+    const amount = this.random.pick([0n, transfer.amount / 2n, transfer.amount]);
     const end =
       amount === 0n ? voidOf(transfer, { id: id() }) : post(transfer, { id: id(), amount });
-    return this.#plain('the end of a hold', end, () => {
+    return this.plain('the end of a hold', end, () => {
       this.#holds.splice(this.#holds.indexOf(hold), 1);
-      this.#model.credit(from, 0n, -transfer.amount);
-      this.#move(from, to, amount);
+      this.model.credit(from, 0n, -transfer.amount);
+      this.model.move(from, to, amount);
     });
   }
 
   #payFee(): Order {
-    const { from, to, transfer } = this.#payment();
+    const { from, to, transfer } = this.drawPayment();
     const forced = { ...transfer, flags: TransferFlag.overdrawing };
-    const book = () => this.#move(from, to, transfer.amount);
-    return { ...this.#plain('an overdrawing payment', forced, book), payer: from };
+    const book = () => this.model.move(from, to, transfer.amount);
+    return { ...this.plain('an overdrawing payment', forced, book), payer: from };
   }
 
   #borrow(): Order {
     const [line, order] = [this.#payersLine(), this.#roundOrder()];
     const send = () => this.#loanOf(line.party, 0).then((loan) => bookDraw(loan, order));
-    return this.#ofBank('a draw', order.id, send, () => this.#lend(line, order.amount));
+    return bankOrder('a draw', order.id, send, () => this.#lend(line, order.amount));
   }
 
   #repay(): Order | null {
@@ -249,17 +244,17 @@ export class Customers {
     const order = { id: id(), amount: principal + line.interest };
     const send = () => this.#loanOf(line.party, 0).then((loan) => bookRepayment(loan, order));
     const book = () => {
-      this.#model.credit(line.party, -line.interest);
+      this.model.credit(line.party, -line.interest);
       line.interest = 0n;
       this.#lend(line, -principal);
     };
-    return { ...this.#ofBank('a repayment', order.id, send, book), payer: line.party };
+    return { ...bankOrder('a repayment', order.id, send, book), payer: line.party };
   }
 
   #takeLoan(): Order | null {
-    const { loans, day } = this.#model;
+    const { loans, day } = this.model;
     if (loans.filter(({ principal }) => principal > 0n).length >= LOANS_MAX) return null;
-    const [party, part] = [this.#random.pick(BORROWERS), this.#roundOrder().amount];
+    const [party, part] = [this.random.pick(BORROWERS), this.#roundOrder().amount];
     const order = { id: id(), amount: part * BigInt(INSTALMENTS) };
     const number = loans.length + 1;
     const send = async () => {
@@ -269,89 +264,65 @@ export class Customers {
       });
       return bookDraw(loan, order);
     };
-    return this.#ofBank('an instalment loan', order.id, send, () => {
+    return bankOrder('an instalment loan', order.id, send, () => {
       loans.push({ party, number, paidOut: day, part, principal: 0n, interest: 0n });
       this.#lend(loans.at(-1)!, order.amount);
     });
   }
 
   #save(): Order {
-    const [party, { id, amount }] = [this.#random.pick(this.payers), this.#roundOrder()];
-    const known = this.#model.savings.find((one) => one.party === party);
+    const [party, { id, amount }] = [this.random.pick(this.payers), this.#roundOrder()];
+    const known = this.model.savings.find((one) => one.party === party);
     if (known === undefined) {
       const send = () => openDeposit(this.institution, { party, number: 1, product: SAVINGS });
-      const book = () => void this.#model.savings.push({ party, principal: 0n, interest: 0n });
-      return this.#ofBank('new savings', undefined, send, book);
+      const book = () => void this.model.savings.push({ party, principal: 0n, interest: 0n });
+      return bankOrder('new savings', undefined, send, book);
     }
-    const saved = amount <= known.principal && this.#random.chance(0.4) ? -amount : amount;
+    const saved = amount <= known.principal && this.random.chance(0.4) ? -amount : amount;
     const send = async () => {
       const deposit = (await Deposit.find(this.institution, party, 1))!;
       const way = [deposit.account('current'), deposit.account('principal')];
       const [debit, credit] = saved > 0n ? way : way.reverse();
-      return (await this.client.transfer({ ...this.#transfer(debit!, credit!, amount), id }))
-        .status;
+      return (await this.client.transfer({ ...payment(debit!, credit!, amount), id })).status;
     };
     const book = () => {
       known.principal += saved;
-      this.#model.credit(party, -saved);
+      this.model.credit(party, -saved);
     };
     return { what: `a transfer of savings, ${id}`, id, payer: party, send, book };
   }
 
-  #payment(): { from: bigint; to: bigint; transfer: NewTransfer } {
-    const from = this.#random.pick(this.payers);
-    const to = this.#random.pick([...this.payers, ...BORROWERS].filter((party) => party !== from));
-    const amount = BigInt(this.#random.integer(2, 500_00));
+  drawPayment(): { from: bigint; to: bigint; transfer: NewTransfer } {
+    const from = this.random.pick(this.payers);
+    const to = this.random.pick([...this.payers, ...BORROWERS].filter((party) => party !== from));
+    const amount = BigInt(this.random.integer(2, 500_00));
     return {
       from,
       to,
-      transfer: this.#transfer(this.accounts.get(from)!, this.accounts.get(to)!, amount),
+      transfer: payment(this.accounts.get(from)!, this.accounts.get(to)!, amount),
     };
   }
 
   /** Unpaid interest on a credit line is arrears, for which an instalment loan would be refused. */
   #payersLine(): Debt {
-    return this.#random.pick(this.#model.lines.filter(({ party }) => this.payers.includes(party)));
+    return this.random.pick(this.model.lines.filter(({ party }) => this.payers.includes(party)));
   }
 
   #roundOrder(): { id: bigint; amount: bigint } {
-    return { id: id(), amount: ROUND * BigInt(this.#random.integer(1, 99)) };
+    return { id: id(), amount: ROUND * BigInt(this.random.integer(1, 99)) };
   }
 
-  #transfer(debitAccountId: bigint, creditAccountId: bigint, amount: bigint): NewTransfer {
-    return { id: id(), debitAccountId, creditAccountId, amount, ledger: LEDGER, code: PAYMENT };
-  }
-
-  #plain(what: string, transfer: NewTransfer, book: () => void): Order {
+  plain(what: string, transfer: NewTransfer, book: () => void): Order {
     const send = async () => (await this.client.transfer(transfer)).status;
     return { what: `${what}, ${transfer.id}`, id: transfer.id, send, book };
-  }
-
-  #ofBank(
-    what: string,
-    id: bigint | undefined,
-    send: () => Promise<{ readonly isNew: boolean }>,
-    book: () => void,
-  ): Order {
-    return {
-      what: `${what}, ${id}`,
-      ...(id && { id }),
-      send: () => send().then(({ isNew }) => (isNew ? 'created' : 'exists')),
-      book,
-    };
   }
 
   #loanOf(party: bigint, number: number): Promise<Loan> {
     return Loan.load(this.institution, party, number);
   }
 
-  #move(from: bigint, to: bigint, amount: bigint): void {
-    this.#model.credit(from, -amount);
-    this.#model.credit(to, amount);
-  }
-
   #lend(debt: Debt, amount: bigint): void {
     debt.principal += amount;
-    this.#model.credit(debt.party, amount);
+    this.model.credit(debt.party, amount);
   }
 }

@@ -4,7 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clockEnvironment } from './clock.ts';
 
-const PROGRAMS = ['ip', 'age', 'weed', 'setpriv', 'unshare'];
+const PROGRAMS = [
+  'ip',
+  'age',
+  'weed',
+  'setpriv',
+  'unshare',
+  'litewitness',
+  'witnessctl',
+  'ssh-agent',
+];
 const NAMESPACES = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
 // libfaketime names its shared memory by process ids, which are the same in every life. The shell
 // stays as the first process, and reaps those that lose their parents.

@@ -1,5 +1,6 @@
 import type { Day } from '../../bank/index.ts';
 import type { Random } from '../../tools/migrate/generate/random.ts';
+import type { Litewitness } from '../live/support/litewitness.ts';
 import type { Customers } from './customers.ts';
 import type { Model } from './model.ts';
 import type { Office } from './office.ts';
@@ -44,4 +45,6 @@ export interface Life {
   feed: { readonly folder: string; readonly from: number; readonly flags: string };
   /** The auditor's checkpoint is of a cluster before this one. */
   hasSucceeded: boolean;
+  /** The previous release has no witnesses. */
+  witness: Litewitness | null;
 }

@@ -99,8 +99,9 @@ async function live(root: string): Promise<void> {
     await checkAll(life);
   }
   const lived = life.model.day - life.firstDay;
+  const closed = life.model.spenders.filter(({ isClosed }) => isClosed).length;
   console.log(
-    `${clockText()} seed ${seed} passed: ${lived} days, ${life.customers.acknowledged.length} orders`,
+    `${clockText()} seed ${seed} passed: ${lived} days, ${life.customers.acknowledged.length} orders, ${closed} accounts closed`,
   );
 }
 
@@ -120,7 +121,7 @@ async function begin(root: string, setting: Setting, random: Random): Promise<Li
     // The number of orders depends on the timing, so they draw from a source of their own.
     customers: new Customers(office, model, new Random(seed + 1)),
     ...{ machines: 0, clusters: 1, certifiedOn: firstDay, cuts: [], horizon: null },
-    ...{ blocks: new Map(), erased: new Set(), hasSucceeded: false, archived: null },
+    ...{ blocks: new Map(), erased: new Set(), hasSucceeded: false, archived: null, witness: null },
     feed: { folder: 'lake-1', from: 0, flags: '' },
   };
   await found(life);

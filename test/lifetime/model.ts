@@ -20,17 +20,31 @@ export interface InstalmentDebt extends Debt {
   readonly part: bigint;
 }
 
+/** A current account that may have an overdraft. */
+export interface Spender {
+  readonly party: bigint;
+  readonly account: bigint;
+  /** The customer's own money, before what is `taken`. */
+  balance: bigint;
+  limit: bigint;
+  /** The interest of this month, and that of earlier ones which the customer has yet to pay in. */
+  interest: bigint;
+  taken: bigint;
+  isClosed: boolean;
+}
+
 export class Model {
   /** The customers' current accounts, by party. */
   readonly currents = new Map<bigint, { balance: bigint; held: bigint }>();
   readonly lines: Debt[] = [];
   readonly loans: InstalmentDebt[] = [];
   readonly savings: Debt[] = [];
+  readonly spenders: Spender[] = [];
   income = 0n;
   expenses = 0n;
   /** The balance sheet of the last closed day. */
   sheet = { assets: 0n, liabilities: 0n };
-  #cash = 0n;
+  cash = 0n;
   /** This day is open. */
   day: Day;
 
@@ -43,8 +57,13 @@ export class Model {
     this.currents.set(party, { balance: was.balance + amount, held: was.held + held });
   }
 
+  move(from: bigint, to: bigint, amount: bigint): void {
+    this.credit(from, -amount);
+    this.credit(to, amount);
+  }
+
   payIn(party: bigint, amount: bigint): void {
-    this.#cash += amount;
+    this.cash += amount;
     this.credit(party, amount);
   }
 
@@ -58,9 +77,16 @@ export class Model {
     this.expenses += earn(this.savings);
     const balances = [...this.currents.values()].reduce((sum, { balance }) => sum + balance, 0n);
     this.sheet = {
-      assets: this.#cash + totalOf(this.lines) + totalOf(this.loans),
+      assets: this.cash + totalOf(this.lines) + totalOf(this.loans),
       liabilities: balances + totalOf(this.savings),
     };
+    for (const spender of this.spenders) {
+      const used = spender.balance < 0n ? -spender.balance : 0n;
+      spender.interest += used / ROUND;
+      this.income += used / ROUND;
+      this.sheet.assets += used + spender.interest + spender.taken;
+      this.sheet.liabilities += spender.balance + used;
+    }
     this.day += 1;
     for (const loan of this.loans) {
       if (loan.principal === 0n || (this.day - loan.paidOut) % PERIOD_DAYS !== 0) continue;
@@ -72,6 +98,10 @@ export class Model {
     for (const savings of this.savings) {
       this.credit(savings.party, savings.interest);
       savings.interest = 0n;
+    }
+    for (const spender of this.spenders) {
+      spender.taken += spender.interest;
+      spender.interest = 0n;
     }
   }
 }

@@ -14,6 +14,7 @@ export const ROLES = {
   ann: ['operator', 'compliance'],
   bob: [],
   core: ['reader', 'writer', 'overdrawer'],
+  cards: ['reader', 'writer'],
   backup: ['auditor'],
   reports: ['reader'],
   rescue: ['reader', 'writer', 'operator', 'compliance', 'overdrawer'],

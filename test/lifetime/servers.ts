@@ -16,11 +16,14 @@ import { partyFor } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
 import { unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { EVENKEEL } from '../live/support/command.ts';
+import { carelessPayment, trespass } from './careless.ts';
 import { today } from './clock.ts';
-import { CREDIT, LEDGER, SAVINGS } from './customers.ts';
+import { CREDIT, SAVINGS } from './customers.ts';
 import { type Life, UNITS } from './life.ts';
 import { Machine } from './machine.ts';
 import { type Name, ROLES } from './office.ts';
+import { LEDGER } from './orders.ts';
+import { spendersOrder } from './spenders.ts';
 
 export const BUCKET = 'bank';
 /** A try that was killed may have added the zone or the server. */
@@ -119,10 +122,16 @@ export async function followServers(life: Life): Promise<void> {
   await reserveLedger(life);
 }
 
-/** The programs that book for the bank get their role first. */
-async function reserveLedger({ office }: Life): Promise<void> {
+/** The programs that book for the bank get their role first. Overdrafts and other programs come after it. */
+async function reserveLedger({ office, customers, setting }: Life): Promise<void> {
   for (const name of BANKERS) await office.type(`access grant cert:${name} lender`, { as: 'ann' });
   await office.type('ledger reserve minibank', { as: 'ann' });
+  const spending = () => spendersOrder(customers);
+  customers.laterKinds = [
+    ...[spending, spending, spending],
+    () => carelessPayment(customers),
+    () => (setting.rights === 'off' ? null : trespass(customers)),
+  ];
 }
 
 async function openBank(life: Life): Promise<void> {

@@ -20,6 +20,7 @@ import {
   rotateAuditKeys,
   upgrade,
 } from './servers.ts';
+import { cosign } from './witness.ts';
 
 export interface Step {
   readonly name: string;
@@ -50,6 +51,7 @@ function losing(name: string, salvages: boolean): Step {
 }
 
 const DAMAGING = rare('damage a disk', damageDisk, 25);
+const COSIGNING = rare('cosign', cosign, 2);
 const GROWING = rare('grow', grow, 15);
 
 const STEPS: readonly Step[] = [
@@ -72,6 +74,7 @@ const STEPS: readonly Step[] = [
   rare('move a unit', moveUnit, 15),
   { ...GROWING, weight: (life, taken) => life.setting.spareUnits * GROWING.weight(life, taken) },
   rare('rotate audit keys', rotateAuditKeys, 3),
+  { ...COSIGNING, weight: (life, taken) => (life.witness ? COSIGNING.weight(life, taken) : 0) },
   losing('lose a city', false),
   losing('lose a city and salvage', true),
   rare('restore', restore, 30),
