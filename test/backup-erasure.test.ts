@@ -17,10 +17,12 @@ import { until } from '../live/until.ts';
 import { Access } from '../proto/evenkeel/v1/access_pb.ts';
 import { GuardedCluster, ROOT } from '../server/api/access/testing/cluster.ts';
 import { asWords } from '../server/core/words.ts';
+import { makeBase } from '../tools/backup/bases/make.ts';
 import { Chain } from '../tools/backup/chain.ts';
 import { withCopies } from '../tools/backup/erase/copies.ts';
 import { eraseInBackup } from '../tools/backup/erase/erase.ts';
 import type { Scope } from '../tools/backup/erase/files.ts';
+import { baseSince } from '../tools/backup/erase/runs.ts';
 import { identitiesOf } from '../tools/backup/keys.ts';
 import { Place } from '../tools/backup/place.ts';
 import { encodeRewritten } from '../tools/backup/rewritten.ts';
@@ -195,6 +197,24 @@ it('does not call a text gone while a backup may yet store it', async () => {
   const { folder } = await (await scopeOf(place)).place.folders.newest();
   rmSync(join(place, folder, 'MANIFEST'));
   expect(await evenkeel(`note erase ${rent.id} --backup ${place}`, 1)).toContain('is unfinished');
+});
+
+it('nor while a base is made, from the moment that it reads', async () => {
+  const path = cluster.path('basing');
+  cpSync(plain, path, { recursive: true });
+  const { place } = await scopeOf(path);
+  const halt = () => {
+    throw new Error('halted');
+  };
+  const options = { before: null, from: null, rules: [], keepsIds: true };
+  await expect(makeBase(place, { ...options, onProgress: halt, onWarning: halt })).rejects.toThrow(
+    'halted',
+  );
+  expect(baseSince(place, (await scopeOf(path)).place)).toContain('-base-');
+  const erase = `note erase ${rent.id} --backup ${path}`;
+  expect(await evenkeel(erase, 1)).toContain('is unfinished');
+  await evenkeel(`backup ${path} --base`);
+  await evenkeel(erase);
 });
 
 it("erases a former cluster's notes that its successor never had, and keeps the files' owner", async () => {

@@ -5,6 +5,7 @@ import { ERASED_IDS_MAX } from '../../server/core/limits.ts';
 import { idsIn, withCopies } from '../../tools/backup/erase/copies.ts';
 import { eraseInBackup } from '../../tools/backup/erase/erase.ts';
 import type { Scope } from '../../tools/backup/erase/files.ts';
+import { baseSince, unfinishedRun } from '../../tools/backup/erase/runs.ts';
 import { Place } from '../../tools/backup/place.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { onBackup } from '../backup/backup-flags.ts';
@@ -63,12 +64,13 @@ export async function eraseWithBackup(
     }
     // The search took a while, in which a backup job may have stored the texts.
     const now = { ...scope, place: await Place.open(store, null, identities) };
-    const running = await unfinishedRun(now.place);
+    const unfinished = await unfinishedRun(now.place);
     const unknown = results.filter(({ status }) => status === 'not_found').map(({ id }) => id);
     // A restore or a promotion may have left transfers that only the backup has.
     const left = await idsIn(now, unknown);
     const known = results.map(({ id }) => id).filter((id) => !unknown.includes(id));
     const erased = await eraseInBackup(now, store, recipients, [...known, ...left]);
+    const running = unfinished ?? baseSince(now.place, await Place.open(store, null, identities));
     if (running !== undefined) {
       const text = `${running} is unfinished, and its run may yet store the texts; repeat this command after a run has ended, or delete that folder if its run is dead`;
       throw new FailedError(text, { code: 'unavailable' });
@@ -79,16 +81,4 @@ export async function eraseWithBackup(
       erasedInBackup: erased.has(id),
     }));
   });
-}
-
-/** Gives a cut or base that may still be written: it is unfinished, and none has taken its place. */
-async function unfinishedRun({ folders }: Place): Promise<string | undefined> {
-  for (const isBase of [false, true]) {
-    const own = folders.all.filter((one) => one.isBase === isBase);
-    const epoch = own.reduce((most, one) => Math.max(most, one.epoch), 0);
-    const newest = own.filter((one) => one.epoch === epoch);
-    const finished = await Promise.all(newest.map((one) => folders.isFinished(one)));
-    if (newest.length > 0 && !finished.includes(true)) return newest[0]!.folder;
-  }
-  return undefined;
 }

@@ -43,6 +43,7 @@ export async function copyBase(
   const lists = await chain.erasures(onWarning);
   const later = (await hasTexts(base)) ? await laterErasures(base, chain.last, options) : [];
   const writer = new BaseWriter(store, base.cut, recipients);
+  await writer.begin();
   let done = 0;
   for (const [i, { size }] of base.cut.about.units.entries()) {
     const erasures = new Erasures(size, [...lists[i]!, ...(later[i] ?? [])]);

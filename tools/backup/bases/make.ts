@@ -59,11 +59,12 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
   const { chain, cut, former, rules } = await startOf(place, options);
   await place.assertAllRead(readers);
   const plan = await planOf(chain, former, rules, options.keepsIds);
+  const writer = new BaseWriter(place.store, chain.last, recipients);
+  await writer.begin();
   const erasures = await chain.erasures(options.onWarning);
   return inWorkFolder(async (folder) => {
     const built = await buildUnits(chain, { folder, erasures, onProgress }, () => ({ plan }));
     if (!options.keepsIds) assertTimedIds(built);
-    const writer = new BaseWriter(place.store, chain.last, recipients);
     const counts = new Map<number, number>();
     const units: BaseAbout['units'] = [];
     for (const { unit, file } of built) {

@@ -23,6 +23,11 @@ export class BaseWriter {
     this.#recipients = recipients;
   }
 
+  /** Makes the folder, by which an erasure in the backup knows of this run. */
+  begin(): Promise<void> {
+    return this.#put(CutFile.manifest, this.#cut.texts.manifest);
+  }
+
   putChunks(unit: number, number: number, chunks: readonly BooksChunk[]): Promise<void> {
     return this.#put(chunksFile(unit, number), zstdCompressSync(encodeChunks(chunks)));
   }
@@ -33,7 +38,6 @@ export class BaseWriter {
     for (const path of cut.files.keys()) {
       if (!/-\d+\.zst$/.test(path)) await this.#put(path, await cut.get(files, path));
     }
-    await this.#put(CutFile.manifest, cut.texts.manifest);
     await this.#put(BASE_FILE, manifest);
     if (this.#recipients === undefined) return;
     await this.#store.put(`${this.folder}/${INDEX_FILE}`, encodeIndex(cut, readers, this.#paths));
