@@ -99,7 +99,8 @@ export function plansFor(own: OwnCluster, flags: PlanFlags): { plans: Plan[]; sk
 
 function linesOf({ plan, failed, advice }: PlanResult, flags: Flags): string[] {
   const assumed = plan.arbiter && flags.config ? ', if you have an arbiter' : '';
-  if (failed.length === 0) return [`PASS ${plan.drill}${assumed}`];
+  const unjudged = plan.bounds?.availability === undefined ? ' (no bound on availability)' : '';
+  if (failed.length === 0) return [`PASS ${plan.drill}${assumed}${unjudged}`];
   const checks = failed.map(({ check, text }) => `  ${check}: ${text}`);
   if (advice) checks.push(`  What to change: ${advice}`);
   return [`FAIL ${plan.drill}`, ...checks, `  again: ${commandOf(plan, flags)}`];

@@ -134,6 +134,9 @@ it('names the city that has the majority without leading', async () => {
   expect(skipped.find(({ drill }) => drill === 'promotion')!.why).toContain(
     'bergen has the majority',
   );
+  const report = run(await plan('city-loss', config));
+  expect(failed(report)).toContain('longest gap');
+  expect(reportText(report)).toContain('bergen has the majority');
 });
 
 it('answers a gateway that no longer hears the leading city within 2 s', async () => {

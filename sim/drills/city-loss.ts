@@ -2,7 +2,7 @@ import type { TimedFault } from '../plan/plan.ts';
 import { FIVE_ROOMS } from '../world/topologies.ts';
 import type { Drill } from './drill.ts';
 import { loseMainCity, MINUTE_MS, USUAL_LOAD } from './parts.ts';
-import { needsTwoCities, type Roles } from './roles.ts';
+import { goesOnWithout, needsTwoCities, type Roles } from './roles.ts';
 
 export const cityLoss = drillOf('city-loss', 'its processes die', 500, ({ mainCity }, atMs) => [
   { atMs, forMs: null, what: { kind: 'crash', at: { city: mainCity } } },
@@ -20,17 +20,23 @@ function drillOf(
 ): Drill {
   return {
     name,
-    hypothesis: ({ mainCity }) =>
-      `The leading city, ${mainCity}, is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
+    hypothesis: (roles) =>
+      `The ${victimOf(roles) === roles.mainCity ? 'leading city' : 'city with the majority'}, ${victimOf(roles)}, is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
     topology: FIVE_ROOMS,
     weights: '1:1:0',
     survives: 'city',
     units: 4,
     durationMs: MINUTE_MS,
     load: USUAL_LOAD,
-    faults: (durationMs, roles) => lose(roles, Math.round(durationMs / 3)),
+    faults: (durationMs, roles) =>
+      lose({ ...roles, mainCity: victimOf(roles) }, Math.round(durationMs / 3)),
     unfit: needsTwoCities,
     bounds: { rtoMs: withinMs, longestGapMs: withinMs, failed: 0 },
     notLive: null,
   };
+}
+
+/** A city that holds the majority is the worse loss, even if it does not lead. */
+function victimOf(roles: Roles): string {
+  return roles.cities.find((city) => !goesOnWithout(roles, city)) ?? roles.mainCity;
 }

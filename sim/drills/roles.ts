@@ -120,7 +120,7 @@ export function needsFarMinority(roles: Roles): string | null {
   return needsTwoCities(roles) ?? (goesOnWithout(roles, farCity) ? null : why);
 }
 
-function goesOnWithout({ topology }: Roles, city: string): boolean {
+export function goesOnWithout({ topology }: Roles, city: string): boolean {
   const siteOf = sitesOf(topology);
   const isLeft = (id: ServerId): boolean => siteOf(id)!.city !== city;
   return unitsUpTo(topology.units).some((unit) =>

@@ -1,7 +1,7 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { canCommit } from '../../server/core/placement/risk.ts';
 import { isRemote, sitesOf, zoneOfServer } from '../../server/core/topology.ts';
-import { type Roles, rolesOf, votersOf } from '../drills/roles.ts';
+import { goesOnWithout, type Roles, rolesOf, votersOf } from '../drills/roles.ts';
 import { clusterOf, unitsUpTo } from '../plan/cluster.ts';
 import type { Plan } from '../plan/plan.ts';
 import { linksOf, serversOf, standingAtRest } from '../plan/targets.ts';
@@ -70,11 +70,8 @@ function quorumAdvice(plan: Plan, roles: Roles, nowMs: number): string | null {
 }
 
 /** `city` is the one that all faults meet, if there is one. */
-function remedy(
-  { survives, arbiter }: Plan,
-  { zones, cities, mainCity }: Roles,
-  city?: string,
-): string {
+function remedy({ survives, arbiter }: Plan, roles: Roles, city?: string): string {
+  const { zones, cities, mainCity } = roles;
   if (zones.length < 3)
     return "Put servers into three zones, with 'evenkeel zone add' and 'evenkeel member add'.";
   if (city === undefined || cities.length === 1)
@@ -83,6 +80,8 @@ function remedy(
     return survives === undefined
       ? "Run 'evenkeel survive city', which leaves no majority in one city. --survive city tries that in a drill."
       : `Add servers outside ${city}, so that it holds no majority.`;
+  if (city !== mainCity && !goesOnWithout(roles, city))
+    return `${city} has the majority. Let it lead, with 'evenkeel zone set', or add a zone in a third city.`;
   if (city === mainCity || survives === undefined)
     return `Add a zone in a third city, and run 'evenkeel survive city'. With two cities, the loss of ${city} takes a promotion.`;
   return arbiter
