@@ -86,6 +86,8 @@ export class CallGuard {
 
   /** The request is whole. It is null if the caller has ended its side without one. */
   begin(request: Buffer | null, pass: () => void): void {
+    // Its caller has hung up while it was read, so that work was wasted like a refusal's.
+    if (this.#hasEnded) this.#limits.refused.charge(this.#payer, this.caller.requestBytes);
     if (!this.#admits() || !this.#mayBeRead()) return;
     this.caller.begunMs = performance.now();
     if (request === null || !this.#record.isAdministrative) pass();

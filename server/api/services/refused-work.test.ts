@@ -5,6 +5,7 @@ import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { GuardedCluster, u128 } from '../access/testing/cluster.ts';
 import { JobThread } from '../jobs/thread.ts';
+import { CallGuard } from './call-guard.ts';
 import { RefusedWork } from './refused-work.ts';
 
 const MIB = 1 << 20;
@@ -75,6 +76,23 @@ describe('a server', () => {
       duplex: 'half',
     });
     expect([status, calls.map(([, bytes]) => bytes > MIB)]).toEqual([413, [true]]);
+  });
+
+  it('counts a valid body whose caller hangs up while it is translated', async () => {
+    const { calls } = vi.spyOn(RefusedWork.prototype, 'charge').mock;
+    const ended = vi.spyOn(CallGuard.prototype, 'end');
+    const leaving = new AbortController();
+    vi.spyOn(JobThread.prototype, 'run').mockImplementationOnce(async () => {
+      leaving.abort();
+      await vi.waitFor(() => expect(ended).toHaveBeenCalled(), 30_000);
+      return new Uint8Array();
+    });
+    const body = JSON.stringify({ ids: many('1', 8_000) });
+    const how = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
+    await expect(
+      fetch(`http://${httpListen}/v1/Ledger/LookupAccounts`, { ...how, signal: leaving.signal }),
+    ).rejects.toThrow('aborted');
+    await vi.waitFor(() => expect(calls).toEqual([['local', body.length]]), 30_000);
   });
 
   it('translates no file for a caller who may not open an institution', async () => {
