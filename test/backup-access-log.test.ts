@@ -15,6 +15,14 @@ import { run } from './live/support/command.ts';
 
 const MIB = 2 ** 20;
 
+it('an empty list of archivers holds before rights are in force', async () => {
+  const settings = { administrators: [], archive: { logArchivers: [] } };
+  const cluster = await GuardedCluster.start(1, settings);
+  onTestFinished(() => cluster.remove());
+  const trim = (await cluster.as('local')).call(AccessLog.method.trimAccessLog, {});
+  await expect(trim).rejects.toThrow('archive.logArchivers');
+});
+
 it('a backup makes room in a full access log, and only once it has the files', async () => {
   const settings = { administrators: [ROOT], archive: { logArchivers: ['local'] } };
   const cluster = await GuardedCluster.start(1, settings);

@@ -24,7 +24,8 @@ export function accessLogHandlers(log: AccessLog, serverId: number, report: Repo
     TrimAccessLog: asyncHandlers(report)(method.trimAccessLog, async (request, caller) => {
       const { name } = caller;
       // Any other auditor could wipe out a call by making many more, and then claiming to have them.
-      if (log.archivers.includes(name) || caller.rights() === ALL_RIGHTS)
+      const mayAnybody = caller.rights() === ALL_RIGHTS && log.archivers.length > 0;
+      if (log.archivers.includes(name) || mayAnybody)
         return { files: await log.trim(request.storedThrough) };
       const text = `${name || 'this caller'} may not archive the access log: add it to archive.logArchivers of server ${serverId}`;
       throw refusal('permission_denied', text);

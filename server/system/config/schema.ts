@@ -325,7 +325,7 @@ const auditSchema = z.strictObject({
 const archiveSchema = z.strictObject({
   logArchivers: z.array(z.string()).max(64).default(['cert:backup']).meta({
     description:
-      'Auditors that may [move old files of the access log](../operate/security.md#archiving) from this server into a backup.',
+      'Auditors that may [move old files of the access log](../operate/security.md#archiving) from this server into a backup. Until rights are in force every caller may, unless this is empty.',
   }),
   minimumDays: z.number().min(0).max(36_500).default(HORIZON_DAYS_MIN).meta({
     description:
