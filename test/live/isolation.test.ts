@@ -189,9 +189,10 @@ test('a transfer that waits for a unit that is down ends as unavailable, and its
   const left = cluster.servers.filter(({ id }) => !lost.includes(id));
   const client = connect(onTestFinished, [left[0]!.address]);
   await openBank(client);
-  const { a, b } = await openPlaced(client, {
+  const { a, b, c } = await openPlaced(client, {
     a: { unit: home, flags: NO_OVERDRAFT, balance: 100n },
     b: { unit: home },
+    c: { unit: home },
   });
   const [mistyped, waiting] = [payment(a, await idIn(client, 1), 60n), payment(a, b, 60n)];
 
@@ -206,6 +207,25 @@ test('a transfer that waits for a unit that is down ends as unavailable, and its
   const wire = new Wire(onTestFinished, left[0]!.address);
   const end = await wire.unary('CreateTransfers', encodeTransfers([waiting], false));
   expect(end).toMatchObject({ code: GrpcStatus.unavailable, responses: [] });
+
+  // A program that keeps sending to the dead unit holds up no other.
+  const stubborn = connect(onTestFinished, [left[0]!.address]);
+  const dead = mistyped.creditAccountId;
+  const payments = (length: number) =>
+    Array.from({ length }, (_, i) => (i % 2 ? payment(c, dead, 1n) : payment(dead, c, 1n)));
+  const stuck = Promise.allSettled([
+    ...payments(20_000).map((one) => stubborn.transfer(one)),
+    ...Array.from({ length: 40 }, () => stubborn.createTransfers(payments(2_000))),
+  ]);
+  await until('its crossings to be open', 60_000, async () => {
+    return (await client.openCrossings({ unit: home })).crossings.length > 10;
+  });
+  for (let i = 0; i < 50; i += 1) {
+    expectAllOk([await client.transfer(payment(c, b, 1n))]);
+    expectAllOk(await client.createTransfers([payment(b, c, 1n)]));
+  }
+  stubborn.close();
+  await stuck;
 
   await Promise.all(lost.map((server) => cluster.restart(server)));
   expect((await undecided).ok).toBe(false);
