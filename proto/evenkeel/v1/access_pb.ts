@@ -704,7 +704,7 @@ export const AccessRoleSchema: GenEnum<AccessRole> = /*@__PURE__*/
  *
  * A caller's name is `token:` followed by the subject of the JWT in its header `authorization: Bearer ...`.
  * Without a token it is `cert:` followed by the common name of its certificate, and for plaintext on loopback
- * it is `local`. docs/operate/security.md has the forms for other certificates and further identity
+ * it is `local`. docs/reference/access.md has the forms for other certificates and further identity
  * providers.
  *
  * ## Refused callers
