@@ -370,6 +370,26 @@ describe.skipIf(BIN === undefined)(`the feed into PostgreSQL${NEEDS}`, () => {
       await expect(open(source)).rejects.toThrow(/run the feed with --notes/);
     });
 
+    it("keeps an erased text neither in the planner's statistics nor after VACUUM FULL", async () => {
+      const source = { clusterId: 'first', feedName: 'wiped', after: 0n, notes: true };
+      const target = await postgresTarget(addressOf(), { password: () => password })(source);
+      await target.write([{ unit: 1, events: [notedAt(1, 5n, 1n), notedAt(1, 6n, 2n)] }]);
+      // Autovacuum does this by itself.
+      await query('analyze wiped.notes');
+      await target.write([{ unit: 1, events: [erasureAt(1, 7n, 1n), erasureAt(1, 8n, 2n)] }]);
+      await target.close();
+      const isInFile = async (): Promise<boolean> => {
+        await query('checkpoint');
+        const rows = await query("select pg_read_binary_file(pg_relation_filepath('wiped.notes'))");
+        return rows[0].pg_read_binary_file.includes(NOTE.text);
+      };
+      expect(await isInFile()).toBe(true);
+      await query('vacuum full wiped.notes');
+      expect(await isInFile()).toBe(false);
+      const sampled = await query("select * from pg_stats where schemaname = 'wiped'");
+      expect(JSON.stringify(sampled)).not.toMatch(/<script>|=1\+1|o'1/);
+    });
+
     it("leaves somebody else's table of the same name alone", async () => {
       await query('create schema shop; create table shop.events (name text)');
       await expect(open('shop')).rejects.toThrow('shop.events has no column unit');

@@ -120,6 +120,11 @@ export async function ensureNotes(client: Client, name: string, hadNotes: boolea
     await client.query(
       `create table ${schema}.notes (${listOf(NOTES)}, primary key (id, "timestamp"))`,
     );
+    // ANALYZE would copy texts to pg_statistic, where no erasure reaches them.
+    const unsampled = NOTES.filter(([, type]) => type === 'text' || type === 'jsonb').map(
+      ([column]) => `alter "${column}" set statistics 0`,
+    );
+    await client.query(`alter table ${schema}.notes ${unsampled.join(', ')}`);
   } else {
     const problem = problemOf(NOTES, found);
     if (problem !== null) throw otherForm(`${name}.notes ${problem}`);
