@@ -1,6 +1,10 @@
 // Installs Evenkeel as README.md and docs/operate/deploy.md say, and uses it. EVENKEEL_SEED draws one Node
 // and one source. With EVENKEEL_EXHAUSTIVE=1 all are tried, and no command is shortened.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { madeUpLogs } from '../../server/audit/testing/made-up-logs.ts';
+import { filesOf, SCOPES, smallBank } from '../../server/audit/testing/small-bank.ts';
 import { forFile, tempFolder } from '../live/support/defer.ts';
 import { seededRandom } from '../live/support/seed.ts';
 import {
@@ -101,6 +105,25 @@ test("the README's commands work as they are written", async () => {
   await user.gets({ node: '24' });
   const drill = await user.runs(`cd && evenkeel drill run zone-loss ${SHORT_DRILL}`);
   expect(drill).toMatch(/(?<!npx) evenkeel drill run zone-loss --seed/);
+});
+
+test('an auditor verifies each kind of bundle on Node 18.4, the oldest that will do', async () => {
+  const user = new User();
+  await user.gets({ node: '18.4' });
+  const logs = madeUpLogs(smallBank(), 2);
+  const kept = filesOf(madeUpLogs(smallBank(), 1), {});
+  for (const path of ['policy', 'verify.mjs']) user.writes(path, kept.get(path)!.toString());
+  const checkpoint = kept.get('epochs/checkpoint')!.toString();
+  user.writes('kept', checkpoint);
+  for (const scope of SCOPES) {
+    for (const [path, bytes] of filesOf(logs, { scope, since: [checkpoint] })) {
+      const file = join(user.folder, scope.kind, path);
+      mkdirSync(dirname(file), { recursive: true });
+      writeFileSync(file, bytes);
+    }
+    const verify = `node verify.mjs ${scope.kind} --policy policy --since kept`;
+    expect(await user.runs(verify)).toMatch(/^VERIFIED$/m);
+  }
 });
 
 test.each(drawn(TOOLS))('npm $npm installs globally from git', async (tools) => {

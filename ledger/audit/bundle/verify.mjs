@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Checks an Evenkeel audit bundle offline: node verify.mjs [FOLDER] --policy FILE [OPTIONS], as OPTIONS lists them below.
-// Needs nothing but Node 18 or later, or a browser (see verifyBundle). What the bytes mean: docs/reference/audit-format.md.
+// Needs nothing but Node 18.4 or later, or a browser (see verifyBundle). What the bytes mean: docs/reference/audit-format.md.
 //
 // Exit 0: VERIFIED, by keys from outside the bundle. 3: SELF-CONSISTENT, but only by keys that the bundle names itself.
 // 1: FAILED, each failure with a reason code. 2: the arguments make no sense.
