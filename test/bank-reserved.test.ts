@@ -113,6 +113,21 @@ describe('in a reserved ledger', () => {
     for (const one of [hold, voided]) expect((await cards.transfer(one)).status).toBe('created');
   });
 
+  it('a writer neither posts nor voids its own hold on a loan from before the reservation', async () => {
+    const { institution, lend, payment, ledger } = await reservedBank();
+    const principal = (await lend(100_00n)).account('principal');
+    await root.reserveLedger({ ledger, undo: true });
+    const hold = payment(institution.own('cash'), principal, { flags: pending });
+    expect((await cards.transfer(hold)).status).toBe('created');
+    await root.reserveLedger({ ledger });
+    for (const flags of [voidPendingTransfer, TransferFlag.postPendingTransfer])
+      for (const named of [hold, {}]) {
+        const one = { ...named, id: id(), pendingId: hold.id, amount: 1n, flags };
+        expect(await refusal(cards.transfer(one as NewTransfer))).toBe(DENIED);
+      }
+    expect((await runner.transfer(voidOf(hold, { id: id() }))).status).toBe('created');
+  });
+
   it('a writer reopens no deposit by having used the id of its closing in another unit', async () => {
     const { institution, customer, payment } = await reservedBank();
     const [{ party }, other] = [await customer(100_00n, 1), await customer(100_00n, 2)];

@@ -29,3 +29,17 @@ it('warns before a name is refused, and gives room back once files are archived'
   shares.measured(256 * MIB);
   expect(flood(shares, 'a')).toBe(256);
 });
+
+it('gives a name a new share at each start, but the end of the log only if it is staff', () => {
+  const afterStarts = (isStaff: boolean): LogShares => {
+    let shares = new LogShares();
+    for (let starts = 0, used = 0; starts < 11; starts += 1) {
+      used += flood(shares, 'a', isStaff) * MIB;
+      shares = new LogShares();
+      shares.measured(used);
+    }
+    return shares;
+  };
+  expect(afterStarts(false).refusalOf('day-close', false)).toBeNull();
+  expect(afterStarts(true).refusalOf('administrator', true)).toBe('it is full');
+});

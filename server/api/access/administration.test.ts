@@ -1,5 +1,5 @@
 import { rmSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Access, AccessRole } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
@@ -212,4 +212,44 @@ describe('a cluster that began without rights', () => {
     rmSync(folder);
     expect((await add()).existed).toBe(false);
   });
+});
+
+it('keeps one of two administrators who revoke each other at once, on two servers', async () => {
+  const cluster = await GuardedCluster.start(3);
+  onTestFinished(() => cluster.remove());
+  const names = ['cert:ann', BOB];
+  const root = await cluster.as(ROOT);
+  const role = AccessRole.ADMINISTRATOR;
+  for (const name of names) await cluster.grant(name, 'administrator');
+  const users = await Promise.all(names.map((name, i) => cluster.as(name, i + 2)));
+  for (const user of users)
+    await expect.poll(() => user.call(method.listGrants, {}), { timeout: 60_000 }).toBeDefined();
+  const ends = await Promise.allSettled(
+    users.map((user, i) => user.call(method.revokeRole, { name: names[1 - i]!, role })),
+  );
+  const winners = names.filter((_, i) => ends[i]!.status === 'fulfilled');
+  expect(winners).toHaveLength(1);
+  const { grants } = await root.call(method.listGrants, {});
+  expect(names.filter((name) => grants.some((one) => one.name === name))).toEqual(winners);
+});
+
+it("drops a revoked administrator's request, and keeps that of one who has left the setting", async () => {
+  const cluster = await GuardedCluster.start(1, { administrators: [ROOT, BOB, 'cert:set'] });
+  onTestFinished(() => cluster.remove());
+  for (const name of [BOB, 'cert:ann', 'cert:granted']) await cluster.grant(name, 'administrator');
+  await (await cluster.as(ROOT)).call(method.enableRights, { fourEyes: true });
+  for (const name of ['cert:set', 'cert:granted']) {
+    const asked = (await cluster.as(name)).call(method.grantRole, {
+      name,
+      role: AccessRole.READER,
+    });
+    await expect(asked).rejects.toThrow('approval_needed');
+  }
+  await expect(cluster.revoke('cert:granted', 'administrator')).rejects.toThrow('request 3');
+  await (await cluster.as(BOB)).call(method.approve, { number: 3 });
+  await cluster.stop(1);
+  await cluster.start(1, { administrators: [ROOT, BOB] });
+  await cluster.ready();
+  const { waiting } = await (await cluster.as(BOB)).call(method.listGrants, {});
+  expect(waiting).toMatchObject([{ askedBy: 'cert:set' }]);
 });

@@ -1,12 +1,15 @@
+import { once } from 'node:events';
 import { create, toBinary } from '@bufbuild/protobuf';
-import { status } from '@grpc/grpc-js';
+import { type StatusObject, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
+import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { until } from '../../../proto/testing/clock.ts';
 import { Trailer } from '../../../proto/trailers.ts';
+import { Exports } from '../../audit/export/exports.ts';
 import { UnitGateway } from '../../core/gateway/gateway.ts';
 import { Use } from '../../system/tls/certificate.ts';
 import { issue, issueClient, type Subject, validFor } from '../../system/tls/issue.ts';
@@ -45,6 +48,23 @@ async function watching(user: TestUser) {
   return watches.find(({ answers }) => answers.length > 0)!;
 }
 
+/** Begins an export whose second piece takes until the export is closed. */
+async function exporting(name: string): Promise<{ readonly ended: Promise<StatusObject> }> {
+  await cluster.grant(name, 'auditor');
+  const pieces = [{ path: 'bundle.json', bytes: Uint8Array.of(1) }];
+  const closed = Promise.withResolvers<null>();
+  const slow = vi.spyOn(Exports.prototype, 'export').mockReturnValue({
+    next: async () => pieces.pop() ?? (await closed.promise),
+    close: () => closed.resolve(null),
+  });
+  onTestFinished(() => slow.mockRestore());
+  const stream = (await cluster.as(name)).open(Audit.method.export);
+  stream.send({ scope: { case: 'all', value: true } });
+  stream.call.end();
+  await once(stream.call, 'data');
+  return stream;
+}
+
 beforeAll(async () => {
   cluster = await GuardedCluster.start(1);
   for (const role of ['reader', 'writer', 'auditor'] as const)
@@ -63,6 +83,12 @@ it('ends a stream of events that was opened before a revoke', async () => {
   await bank.call(method.createTransfers, { transfers: [payment(1), payment(2, 3)] });
   expect((await watch.ended).code).toBe(status.PERMISSION_DENIED);
   expect(watch.answers).toHaveLength(before);
+});
+
+it('ends an export that was begun before a revoke', async () => {
+  const { ended } = await exporting('cert:ida');
+  await cluster.revoke('cert:ida', 'auditor');
+  expect((await ended).code).toBe(status.PERMISSION_DENIED);
 });
 
 it('answers all that a stream had begun before a revoke, and books nothing else', async () => {
@@ -243,6 +269,7 @@ it('reads the access log from a time on', async () => {
 it('ends a stream with its token, and says that a new one will do', async () => {
   await cluster.grant('token:feed', 'reader');
   const watch = await watching(await cluster.as('token:feed'));
+  const bundle = await exporting('token:feed');
   const { now } = Date;
   const later = vi.spyOn(Date, 'now').mockImplementation(() => now() + 3_661_000);
   onTestFinished(() => later.mockRestore());
@@ -251,13 +278,16 @@ it('ends a stream with its token, and says that a new one will do', async () => 
     status.UNAUTHENTICATED,
     ['token_expired'],
   ]);
+  expect((await bundle.ended).code).toBe(status.UNAUTHENTICATED);
 });
 
 // No token counts after this, so it comes last.
 it("ends a stream when its token's key is withdrawn", async () => {
   await cluster.grant('token:old', 'reader');
   const watch = await watching(await cluster.as('token:old'));
+  const bundle = await exporting('token:old');
   writeKeys(cluster.path('keys.json'), new TestProvider());
   const { code, metadata } = await watch.ended;
   expect([code, metadata.get(Trailer.keyUnknown)]).toEqual([status.UNAUTHENTICATED, ['1']]);
+  expect((await bundle.ended).code).toBe(status.UNAUTHENTICATED);
 });
