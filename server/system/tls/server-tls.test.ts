@@ -69,6 +69,21 @@ it.each<[string, () => unknown, RegExp]>([
   expect(tls.state.serialNumber).not.toBe(state.serialNumber);
 });
 
+it('takes no chain that is cut off between two certificates', async () => {
+  const tls = await ServerTls.open(options);
+  const { credentials } = tls;
+  const middle = issue({ commonNames: ['middle'], hosts: [], uses: 'ca' }, pki.ca, validFor(1));
+  pki.writeServer(1, middle);
+  const whole = readFileSync(options.certFile, 'utf8');
+  truncateSync(options.certFile, whole.indexOf('-----BEGIN', 1));
+  await tls.reload();
+  expect(tls.credentials).toBe(credentials);
+  expect(tls.state.filesProblem).toContain('not signed by');
+  writeFileSync(options.certFile, whole);
+  await tls.reload();
+  expect(tls.credentials).not.toBe(credentials);
+});
+
 it('takes a pair only while it is valid', async () => {
   const tls = await ServerTls.open(options);
   const { credentials } = tls;

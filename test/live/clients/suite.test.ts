@@ -16,6 +16,7 @@ import {
   writeKeys,
 } from '../../../server/api/access/testing/provider.ts';
 import { TOLERANT } from '../../../server/system/config/testing/stalls.ts';
+import { TestPki } from '../../../server/system/tls/testing/test-pki.ts';
 import { configFileOf } from '../../../tools/local/cluster-folder.ts';
 import { promote } from '../../../tools/promote/promote.ts';
 import { connect, UNITS } from '../support/cluster.ts';
@@ -551,6 +552,46 @@ scene(
       seen.push([user, { ...own, token, denied }] as const);
     }
     return seen;
+  },
+);
+
+scene(
+  'a client whose TLS fails books nothing, although the servers take plaintext',
+  { hasFailed: true, debits: 0 },
+  async (defer) => {
+    const { cluster, judge } = await start(defer);
+    const pki = new TestPki();
+    defer(() => pki.remove());
+    const options = { addresses: cluster.addresses, ca: pki.caFile, timeoutMs: 5_000 };
+    return each(await usersOf(defer, judge, options), async (user) => ({
+      hasFailed: (await user.pay()).startsWith('error'),
+      debits: await user.debits(),
+    }));
+  },
+);
+
+scene(
+  'a new certificate is shown on the next connection',
+  ['error permission_denied', 'true created'],
+  async (defer) => {
+    const { root, evenkeel, servers, judge, cards } = await startGuarded(defer);
+    await evenkeel(`cert client former --dir ${root}/bank/certs`);
+    const [cert, key] = [`${root}/bank/certs/former.crt`, `${root}/bank/certs/former.key`];
+    const addresses = cards.addresses.slice(0, 1);
+    const users = await usersOf(defer, judge, { ...cards, addresses, cert, key });
+    const before = new Map(await each(users, async (user) => brief(await user.pay())));
+    writeFileSync(cert, readFileSync(cards.cert));
+    writeFileSync(key, readFileSync(cards.key));
+    servers[0]!.signal('SIGKILL');
+    await servers[0]!.ended;
+    const again = new Command(
+      defer,
+      ['server', '--config', 'config.json'],
+      {},
+      `${root}/bank/z1-1`,
+    );
+    await again.says('stdout', /"ready":true/, WAIT_MS);
+    return each(users, async (user) => [before.get(user), brief(await user.pay())]);
   },
 );
 
