@@ -1,13 +1,15 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadCount, openLoad } from '../../bench/runner/load.ts';
+import { id } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
 import { storeFile } from '../../server/audit/log/store.ts';
-import { connect, startCluster } from './support/cluster.ts';
+import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
+import { expectAllOk, openPlaced, payment } from './support/placed-accounts.ts';
 
 const WAIT_MS = 60_000;
 
@@ -78,3 +80,58 @@ test('another replica signs for a leader whose audit log has stopped', async () 
   const checkpoint = readFileSync(join(folder, `bundle/unit-${unit}/checkpoint`), 'utf8');
   expect(checkpoint.match(/server-\d/g)!.sort()).toEqual(['server-2', 'server-3']);
 });
+
+test('all servers lose their audit logs after archiving, and continue the same logs', async () => {
+  const root = tempFolder(onTestFinished);
+  const cluster = await startCluster(onTestFinished, join(root, 'bank'), {
+    archive: { minimumDays: 0 },
+  });
+  const client = connect(onTestFinished, cluster.addresses);
+  const evenkeel = async (line: string): Promise<string> => {
+    const env = { EVENKEEL_SERVERS: cluster.addresses.join() };
+    const end = await run(onTestFinished, line.split(' '), env);
+    expect(end.code, `${line}\n${end.stderr}${end.stdout}`).toBe(0);
+    return end.stdout;
+  };
+  const { a, b } = await openPlaced(client, { a: { unit: 1 }, b: { unit: 2 } });
+  const book = async (): Promise<bigint> => {
+    const payments = Array.from({ length: 600 }, () => payment(a, b, 1n));
+    expectAllOk(await client.createTransfers(payments));
+    return payments[0]!.id;
+  };
+  const old = await book();
+  await evenkeel(`audit export ${root}/before`);
+  await book();
+  // This id is from a clock that is a year fast, so no horizon retires it yet.
+  const early = { ...payment(a, b, 1n), id: id() + ((365n * 86_400_000n) << 80n) };
+  expectAllOk([await client.transfer(early)]);
+  await evenkeel(`backup ${root}/backup`);
+  await client.archive(JSON.parse(await evenkeel(`backup ${root}/backup --base --json`)).horizon);
+  for (const address of cluster.addresses) {
+    const lone = connect(onTestFinished, [address]);
+    await until('the end of deleting', WAIT_MS, async () => {
+      const { archive } = await lone.topology();
+      return archive?.adoptedUnitIds.length === UNITS && archive.deletingUnitIds.length === 0;
+    });
+  }
+  await book();
+
+  for (const server of cluster.servers) cluster.kill(server.id, 'SIGKILL', { hold: true });
+  await until('the servers to end', WAIT_MS, () => cluster.servers.every(({ pid }) => !pid));
+  for (const { folder } of cluster.servers) {
+    const files = globSync(join(folder, 'data/audit/*.sqlite*'));
+    expect(files.length).toBeGreaterThan(UNITS);
+    for (const file of files) rmSync(file);
+  }
+  await Promise.all(cluster.servers.map((server) => cluster.restart(server.id)));
+
+  expect((await client.transfer(early)).status).toBe('exists_archived');
+  const since = `--since ${root}/before/epochs/checkpoint`;
+  const policy = `--policy ${root}/bank/policy.txt`;
+  await evenkeel(`audit export ${root}/after ${since}`);
+  await evenkeel(`audit verify ${root}/after ${policy} ${since} --strict`);
+  await evenkeel(`audit prove transfer ${old} ${root}/proof --backup ${root}/backup`);
+  await evenkeel(`audit verify ${root}/proof ${policy}`);
+  await evenkeel(`backup ${root}/backup`);
+  await evenkeel(`backup ${root}/backup --verify ${policy}`);
+}, 240_000);

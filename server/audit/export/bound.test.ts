@@ -20,7 +20,7 @@ import { Leg } from '../../../ledger/layout.ts';
 import { type Claimed, ForgedLog, forge, POLICY } from '../testing/forger.ts';
 import { clearingId, MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
-import { type Files, signedAgain } from '../testing/tampering.ts';
+import { type Files, signedAgain, withFile } from '../testing/tampering.ts';
 import { History, type Payment } from '../testing/two-histories.ts';
 
 const PAID: Payment = {
@@ -194,6 +194,47 @@ it.each([
   far.transfer({ ...sent, id, leg: Leg.far, otherUnit: 1 });
   for (const unit of [home, far]) unit.seal(1);
   expect(await outcome(filesOf(madeUpLogs([home, far], 1), {}))).toBe(expected);
+});
+
+it.each(['account', 'balance'] as const)('a spread %s needs each of its parts', async (kind) => {
+  const account = 2n ** 128n - 2n ** 65n + 5n;
+  const units = [1n, 9n].map((debit, i) => {
+    const unit = new MadeUpUnit(i + 1, slotsOf(9n));
+    for (const one of [debit, account]) unit.account(one);
+    unit.transfer({ id: debit, debit, credit: account, amount: 7n, moves: [0n, 7n] });
+    unit.seal(1);
+    return unit;
+  });
+  const logs = madeUpLogs(units, 1);
+  const files = filesOf(logs, { scope: { kind, account } });
+  const listing = (...places: number[]): Promise<string> => {
+    const changed = withFile(files, 'bundle.json', (bytes) => {
+      const info = JSON.parse(bytes.toString());
+      info.units = places.map((place) => info.units[place]);
+      return Buffer.from(`${JSON.stringify(info, null, 2)}\n`);
+    });
+    return outcome(signedAgain(changed, logs));
+  };
+  expect(await listing(0, 1)).toBe('VERIFIED');
+  expect(await listing(0)).toBe('unit_missing');
+  expect(await listing(0, 0)).toBe('bundle_form');
+});
+
+it("a statement has nothing of a counterparty's balance or other transfers", () => {
+  const unit = new MadeUpUnit(1, slotsOf());
+  for (const account of [1n, 2n, 3n]) unit.account(account);
+  const amount = 0x5a_4b_3c_2d_1en;
+  unit.transfer({ id: 10n, debit: 3n, credit: 2n, amount, moves: [0n, amount] });
+  unit.transfer({ id: 11n, debit: 2n, credit: 1n, amount: 1n, moves: [0n, 1n] });
+  unit.seal(1);
+  const logs = madeUpLogs([unit], 1);
+  // Sums with the amount have these bytes too.
+  const showing = (account: bigint): string[] =>
+    [...filesOf(logs, { scope: { kind: 'account', account } })]
+      .filter(([, bytes]) => bytes.includes('2d3c4b5a', 0, 'hex'))
+      .map(([path]) => path);
+  expect(showing(2n)).not.toEqual([]);
+  expect(showing(1n)).toEqual([]);
 });
 
 it('the proof of an id tells two transfers from two legs', async () => {
