@@ -6,6 +6,7 @@ import {
   bookDraw,
   bookFee,
   bookRepayment,
+  chargeFee,
   draw,
   Institution,
   Loan,
@@ -15,11 +16,15 @@ import {
   openLoan,
   parseCharter,
   type Receipt,
+  refundFee,
   repay,
   reverseRepayment,
   setLimit,
   standingOf,
   TransferCode,
+  undoOrder,
+  waive,
+  writeOff,
 } from '../bank/index.ts';
 import { Calls } from '../client/calls.ts';
 import { block, blockAccount, ClientError, id, liftOf } from '../client/index.ts';
@@ -280,6 +285,42 @@ describe('a note', () => {
     expect([copies.length > 1, await erase(copies.at(-1)!.id)]).toEqual([true, 'erased']);
     expect(await texts()).toEqual([]);
   });
+
+  it.each(['a credit line', 'an instalment loan'])(
+    'of servicing %s is erased too',
+    async (kind) => {
+      const { institution, liveThrough } = await newBank();
+      const contract = { party: await client.partyIn(2), number: 1, product: 1 };
+      const plan = { principal: 900_00n, count: 3, every: 2, step: 'days' } as const;
+      const { loan } = await (kind === 'a credit line'
+        ? openLoan(institution, { ...contract, margin: 0, dueDate: 6, limit: 1_000_00n })
+        : openInstalmentLoan(institution, { ...contract, ...plan }));
+      await draw(loan, order(900_00n));
+      await liveThrough(0);
+      const ids: bigint[] = [];
+      const noted = () => {
+        ids.push(id());
+        return { id: ids.at(-1)!, note: { text: `order ${ids.length}` } };
+      };
+      await chargeFee(loan, { ...noted(), amount: 9_00n });
+      await waive(loan, { ...noted(), debt: 'fees', amount: 1_00n });
+      await repay(loan, { ...noted(), amount: 400_00n });
+      await refundFee(loan, { ...noted(), amount: 2_00n });
+      await writeOff(loan, noted());
+      const recovery = { ...noted(), amount: 5_00n, paysIn: true };
+      await repay(loan, recovery);
+      await reverseRepayment(loan, { ...noted(), repaymentId: recovery.id });
+      await undoOrder(loan, noted());
+      const texts = async (): Promise<Set<string>> => {
+        const rows = client.queryTransfers({ ledger: institution.ledger.number, notes: true });
+        const all = await Array.fromAsync(rows, ({ note }) => note?.text ?? '');
+        return new Set(all.filter((text) => text.startsWith('order ')));
+      };
+      expect((await texts()).size).toBe(ids.length);
+      await client.eraseNotes(ids);
+      expect([...(await texts())]).toEqual([]);
+    },
+  );
 
   it('stays on a transfer that only names an order', async () => {
     const loan = await (await newBank()).lend(1_000_00n);
