@@ -139,6 +139,13 @@ it('names the city that has the majority without leading', async () => {
   expect(reportText(report)).toContain('bergen has the majority');
 });
 
+it('loses the city that has the majority of only some units', async () => {
+  const report = run(await plan('city-loss', configOf('oslo/a bergen/b bergen/c tromso/d')));
+  expect(report.hypothesis).toContain('bergen, is lost');
+  expect(failed(report)).toContain('longest gap');
+  expect(report.advice).toMatch(/[1-3] of 4 units .* Run 'evenkeel survive city'/);
+});
+
 it('answers a gateway that no longer hears the leading city within 2 s', async () => {
   const cut = await plan('partial-cut', CITIES, { duration: '15s', rate: '30' });
   expect(failed(run({ ...cut, bounds: { longestAnswerMs: 2_000 } }))).toEqual([]);

@@ -2,7 +2,7 @@ import type { TimedFault } from '../plan/plan.ts';
 import { FIVE_ROOMS } from '../world/topologies.ts';
 import type { Drill } from './drill.ts';
 import { loseMainCity, MINUTE_MS, USUAL_LOAD } from './parts.ts';
-import { goesOnWithout, needsTwoCities, type Roles } from './roles.ts';
+import { needsTwoCities, type Roles, unitsLeftWithout } from './roles.ts';
 
 export const cityLoss = drillOf('city-loss', 'its processes die', 500, ({ mainCity }, atMs) => [
   { atMs, forMs: null, what: { kind: 'crash', at: { city: mainCity } } },
@@ -21,7 +21,7 @@ function drillOf(
   return {
     name,
     hypothesis: (roles) =>
-      `The ${victimOf(roles) === roles.mainCity ? 'leading city' : 'city with the majority'}, ${victimOf(roles)}, is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
+      `The ${victimOf(roles) === roles.mainCity ? 'leading city' : 'city that most units need'}, ${victimOf(roles)}, is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
     topology: FIVE_ROOMS,
     weights: '1:1:0',
     survives: 'city',
@@ -36,7 +36,8 @@ function drillOf(
   };
 }
 
-/** A city that holds the majority is the worse loss, even if it does not lead. */
+/** The worst loss is that which stops the most units, or else that of the leading city. */
 function victimOf(roles: Roles): string {
-  return roles.cities.find((city) => !goesOnWithout(roles, city)) ?? roles.mainCity;
+  const left = (city: string): number => unitsLeftWithout(roles, city);
+  return [roles.mainCity, ...roles.cities].sort((a, b) => left(a) - left(b))[0]!;
 }

@@ -120,12 +120,17 @@ export function needsFarMinority(roles: Roles): string | null {
   return needsTwoCities(roles) ?? (goesOnWithout(roles, farCity) ? null : why);
 }
 
-export function goesOnWithout({ topology }: Roles, city: string): boolean {
+export function goesOnWithout(roles: Roles, city: string): boolean {
+  return unitsLeftWithout(roles, city) > 0;
+}
+
+/** Counts the units that keep a majority. */
+export function unitsLeftWithout({ topology }: Roles, city: string): number {
   const siteOf = sitesOf(topology);
   const isLeft = (id: ServerId): boolean => siteOf(id)!.city !== city;
-  return unitsUpTo(topology.units).some((unit) =>
+  return unitsUpTo(topology.units).filter((unit) =>
     canCommit(votersOf(topology, unit), isLeft, siteOf, 'zone'),
-  );
+  ).length;
 }
 
 export function needsThreeServers({ topology: { servers } }: Roles): string | null {
