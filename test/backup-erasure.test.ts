@@ -210,10 +210,14 @@ it('nor while a base is made, from the moment that it reads', async () => {
   await expect(makeBase(place, { ...options, onProgress: halt, onWarning: halt })).rejects.toThrow(
     'halted',
   );
-  expect(baseSince(place, (await scopeOf(path)).place)).toContain('-base-');
+  const begun = baseSince(place, (await scopeOf(path)).place)!;
+  expect(begun).toContain('-base-');
   const erase = `note erase ${rent.id} --backup ${path}`;
-  expect(await evenkeel(erase, 1)).toContain('is unfinished');
+  expect(await evenkeel(erase, 1)).toContain(`${begun} is unfinished`);
+  // A run that overtakes the first does not end it.
   await evenkeel(`backup ${path} --base`);
+  expect(await evenkeel(erase, 1)).toContain(`${begun} is unfinished`);
+  rmSync(join(path, begun), { recursive: true });
   await evenkeel(erase);
 });
 

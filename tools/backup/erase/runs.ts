@@ -2,14 +2,14 @@
 import type { NamedCut } from '../cuts.ts';
 import type { Place } from '../place.ts';
 
-/** Gives a cut or base that may still be written: it is unfinished, and none has taken its place. */
+/** Gives a folder that may still be written: an unfinished base, or the newest cut if no run has finished it. */
 export async function unfinishedRun(place: Place): Promise<string | undefined> {
   const { folders } = place;
   const cuts = folders.all.filter(({ isBase }) => !isBase);
   const newestCuts = cuts.filter(({ epoch }) => epoch === cuts.at(-1)!.epoch);
-  for (const newest of [newestCuts, basesOf(place).slice(-1)]) {
-    const finished = await Promise.all(newest.map((one) => folders.isFinished(one)));
-    if (newest.length > 0 && !finished.includes(true)) return newest[0]!.folder;
+  for (const runs of [newestCuts, ...basesOf(place).map((base) => [base])]) {
+    const finished = await Promise.all(runs.map((one) => folders.isFinished(one)));
+    if (runs.length > 0 && !finished.includes(true)) return runs[0]!.folder;
   }
   return undefined;
 }
@@ -20,8 +20,6 @@ export function baseSince(before: Place, after: Place): string | undefined {
   return basesOf(after).find(({ folder }) => !known.has(folder))?.folder;
 }
 
-/** Gives the bases in the order in which they were begun, which their names tell. */
 function basesOf({ folders }: Place): NamedCut[] {
-  const begun = ({ folder }: NamedCut): string => folder.split('-base-')[1]!;
-  return folders.all.filter(({ isBase }) => isBase).sort((a, b) => (begun(a) < begun(b) ? -1 : 1));
+  return folders.all.filter(({ isBase }) => isBase);
 }
