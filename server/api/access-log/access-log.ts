@@ -104,15 +104,19 @@ export class AccessLog {
     this.#writeTalliesSoon();
   }
 
-  /** Resolves once the line is durable. Rejects with `access_log_failed` and nothing else. */
-  async write(record: AccessRecord): Promise<void> {
+  /**
+   * Resolves once the line is durable. Rejects with `access_log_failed` and nothing else. The outcome
+   * of something that has its `begun` line `isOwed`, and is taken however many lines are waiting.
+   */
+  async write(record: AccessRecord, isOwed = false): Promise<void> {
     const entry = entryOf(record);
     try {
       this.#checkOpen();
       this.#nextBatch ??= this.#newBatch();
       const { entries, linesByName, durable } = this.#nextBatch;
       const lines = linesByName.get(record.who) ?? 0;
-      if (lines >= WRITES_WAITING_MAX) throw new Error('too many lines are waiting to be written');
+      if (lines >= WRITES_WAITING_MAX && !isOwed)
+        throw new Error('too many lines are waiting to be written');
       linesByName.set(record.who, lines + 1);
       entries.push(entry);
       await durable;

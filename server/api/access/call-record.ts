@@ -45,7 +45,7 @@ export class CallRecord {
   async writeLine(detail: string, outcome: string): Promise<void> {
     if (!this.#isKept) return;
     if (outcome === 'begun') this.#checkRoom();
-    const written = this.#deps.accessLog.write(this.#record(outcome, detail));
+    const written = this.#deps.accessLog.write(this.#record(outcome, detail), outcome !== 'begun');
     if (this.#deps.authority.state.isInForce) await written;
     else written.catch(() => {});
   }
@@ -64,7 +64,7 @@ export class CallRecord {
         .filter(Boolean)
         .join(' ');
       // What was done can't be refused any more, and the log tells of its own failure.
-      accessLog.write(this.#record(outcome, detail)).catch(() => {});
+      accessLog.write(this.#record(outcome, detail), this.#request !== null).catch(() => {});
     }
   }
 

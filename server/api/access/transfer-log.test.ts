@@ -6,6 +6,10 @@ import { TransferStatus } from '../../../ledger/status.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { GatewayDone } from '../../core/gateway/api.ts';
+import { WRITES_WAITING_MAX } from '../access-log/limits.ts';
+import { openLog, stored } from '../access-log/testing/logs.ts';
+import type { Authority } from './authority.ts';
+import { CallRecord } from './call-record.ts';
 import type { Caller } from './caller.ts';
 import { withDecisionsLogged } from './transfer-log.ts';
 
@@ -62,3 +66,39 @@ it.each(['cancelled', 'unavailable'] as const)(
     expect(outcomes).toEqual(['begun', 'begun', ending, 'created']);
   },
 );
+
+it('logs every outcome, also of more decisions than may wait for the disk', async () => {
+  const { log: accessLog, folder } = openLog();
+  const authority = {
+    state: { isInForce: true },
+    rightsOf: () => ALL_RIGHTS,
+  } as unknown as Authority;
+  const caller = {
+    name: 'cert:ann',
+    line: { address: '127.0.0.1:1' },
+    rule: { call: 'Ledger/CreateTransfers' },
+    lastRights: ALL_RIGHTS,
+    writeLine: (detail: string, outcome: string) => record.writeLine(detail, outcome),
+  } as unknown as Caller;
+  const record = new CallRecord({ accessLog, authority, hasTls: true }, caller);
+  const count = 100;
+  const records = Uint32Array.from(Array.from({ length: count }, () => [...writeOff()]).flat());
+  const finishes: GatewayDone[] = [];
+  while (finishes.length * count <= WRITES_WAITING_MAX) {
+    const begun = Promise.withResolvers<GatewayDone>();
+    const create = (finish: GatewayDone) => {
+      begun.resolve(finish);
+      return { cancel() {} };
+    };
+    withDecisionsLogged(caller, records, count, () => {}, create);
+    finishes.push(await begun.promise);
+  }
+  const results = new Uint32Array(count * RESULT_WORDS);
+  for (let i = 0; i < count; i += 1)
+    results[i * RESULT_WORDS + ResultWord.status] = TransferStatus.created;
+  for (const finish of finishes) finish(null, results);
+  await new Promise(setImmediate);
+  await accessLog.close();
+  const created = (await stored(folder, 'calls')).filter(({ outcome }) => outcome === 'created');
+  expect(created.length).toBe(finishes.length * count);
+});
