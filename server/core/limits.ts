@@ -263,8 +263,8 @@ export const TURN_PAUSE_MS_MAX = 10;
 export const TURN_MS_MIN = 250;
 export const TURN_MS_MAX = 5_000;
 /**
- * No turns are given while a crossing of the unit has been open for so long: a unit is away, and
- * those who wait for it must not hold up others.
+ * No turn is given on an account with a crossing that has been open for so long: a unit is away,
+ * and those who wait for it must not hold up others.
  */
 export const TURNS_STALLED_MS = 2_000;
 

@@ -465,6 +465,36 @@ describe('a busy account', () => {
     expect(new Set(names(call!.results))).toEqual(new Set(['created']));
   });
 
+  it.each([
+    ['a block', () => [block(a)], () => pay(a, e, 1n)],
+    ['a sweep', () => [sweep(a, e)], () => pay(a, e, 1n)],
+  ])('does not starve %s while another account waits for a unit', (_, events, payment) => {
+    const { cluster, book, stall } = setUp();
+    book(pay(bank, a, 1_000_000n));
+    stall(pay(c, b, 1n));
+    cluster.run(TURNS_STALLED_MS + 100);
+    let call: Call | null = null;
+    const startMs = cluster.nowMs;
+    keepBusy(cluster, payment, () => {
+      if (cluster.nowMs > startMs + 50) call ??= cluster.send(events());
+      return call?.results != null;
+    });
+    expect(names(call!.results)).toEqual(['created']);
+  });
+
+  it('is not held by a block if it begins to wait for a unit later than another account', () => {
+    const { cluster, book, stall } = setUp();
+    for (const account of [c, a]) {
+      stall(pay(account, b, 1n));
+      cluster.run(100);
+      cluster.send([block(account)]);
+      cluster.run(TURNS_STALLED_MS + 100);
+    }
+    const startMs = cluster.nowMs;
+    expect(book(pay(a, e, 1n), pay(c, e, 1n))).toEqual(['created', 'created']);
+    expect(cluster.nowMs - startMs).toBeLessThan(100);
+  });
+
   it('is not held by a sweep that waits for a unit that is down', () => {
     const { cluster, book, stall } = setUp();
     stall(pay(a, b, 1n));

@@ -1,10 +1,13 @@
 import { turnsSubBatch } from '../../../ledger/entry-builder.ts';
+import { OPEN_ROW_WORDS, OpenRowWord } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
 import { EXCLUSIVE, olderBy, TICKET_NS, ticketAt } from '../../../ledger/state/turns.ts';
 import { TURN_MS_MAX, TURN_MS_MIN, TURNS_MAX, TURNS_STALLED_MS } from '../limits.ts';
+import { safeIntegerAt, u64At } from '../words.ts';
 import { openSummary } from './open-crossings.ts';
 
 const NS_PER_MS = 1_000_000;
+const STALLED_NS = BigInt(TURNS_STALLED_MS * NS_PER_MS);
 
 interface Given {
   readonly turn: number;
@@ -20,9 +23,11 @@ interface Given {
 export class GivenTurns {
   /** Turns by account handle. */
   readonly #given = new Map<number, Given>();
+  readonly #stalled = new StalledAccounts();
 
   clear(): void {
     this.#given.clear();
+    this.#stalled.clear();
   }
 
   /** Call this after each entry. */
@@ -44,13 +49,49 @@ export class GivenTurns {
 
   /** Returns what the entry of that timestamp begins with; null: nobody has a turn. */
   subBatch(machine: Machine, nowNs: bigint): Uint32Array | null {
-    if (this.#given.size === 0) return null;
-    if (openSummary(machine, nowNs).ageNs > TURNS_STALLED_MS * NS_PER_MS) this.clear();
+    const stalled = this.#stalled.handles;
+    if (this.#given.size === 0 && stalled.size === 0) return null;
+    this.#stalled.update(machine, nowNs);
     const items: number[] = [];
     for (const [account, { turn, untilNs }] of this.#given) {
-      if (untilNs < nowNs) this.#given.delete(account);
+      if (untilNs < nowNs || stalled.has(account)) this.#given.delete(account);
       else items.push(account, turn);
     }
     return items.length === 0 ? null : turnsSubBatch(items);
+  }
+}
+
+/** The accounts of crossings that were open for too long. They stay until no such crossing is left. */
+class StalledAccounts {
+  readonly handles = new Set<number>();
+  /** Each far unit's crossings are looked at from this sequence on, since there may be very many. */
+  readonly #next = new Map<number, number>();
+
+  clear(): void {
+    this.handles.clear();
+    this.#next.clear();
+  }
+
+  update(machine: Machine, nowNs: bigint): void {
+    if (openSummary(machine, nowNs).ageNs <= STALLED_NS) {
+      this.clear();
+      return;
+    }
+    const { channels } = machine;
+    const { pool } = channels;
+    const oldest = machine.openCrossings(1);
+    for (let at = 0; at < oldest.length; at += OPEN_ROW_WORDS) {
+      const channel = channels.find(oldest[at + OpenRowWord.farUnit]!)!;
+      const first = safeIntegerAt(oldest, at + OpenRowWord.sequence);
+      let sequence = Math.max(first, this.#next.get(channel.otherUnit) ?? 0);
+      for (; sequence <= channel.lastSequence; sequence += 1) {
+        const place = channels.findOpen(channel, sequence);
+        if (place < 0) continue;
+        const openedNs = u64At(pool.pageOf(place), pool.offsetOf(place) + OpenRowWord.openedAt);
+        if (nowNs - openedNs <= STALLED_NS) break;
+        this.handles.add(pool.accountOf(place, true)).add(pool.accountOf(place, false));
+      }
+      this.#next.set(channel.otherUnit, sequence);
+    }
   }
 }
