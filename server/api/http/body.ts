@@ -62,14 +62,23 @@ export class Bodies {
   }
 }
 
-/** Reads what is left of a refused request, and tells whether it has ended. */
-export async function discard(request: IncomingMessage): Promise<boolean> {
+const discarded = new WeakMap<IncomingMessage, Promise<number>>();
+
+/** Reads what is left of a refused request, only once, and gives the number of those bytes. */
+export function discard(request: IncomingMessage): Promise<number> {
+  if (!discarded.has(request)) discarded.set(request, countRest(request));
+  return discarded.get(request)!;
+}
+
+async function countRest(request: IncomingMessage): Promise<number> {
   let bytes = 0;
   await each(request, ({ length }) => {
     bytes += length;
     return bytes > DISCARDED_BYTES_MAX ? tooLarge(DISCARDED_BYTES_MAX) : null;
   }).catch(() => {});
-  return request.complete;
+  // Or the rest would be read without a limit while the refusal is held back.
+  if (!request.complete) request.pause();
+  return bytes;
 }
 
 /** Gives each chunk to `take`, until that returns a refusal. */

@@ -222,19 +222,22 @@ class JsonApi {
 
   /** The body is read only once the gate has let its caller in. */
   async #serve(
-    { socket, headers: { authorization, traceparent, 'content-length': length } }: IncomingMessage,
+    message: IncomingMessage,
     line: Line,
     rule: Rule,
     read: (caller: Caller) => Promise<Buffer>,
     handler: handleUnaryCall<Buffer, Buffer>,
   ): Promise<Buffer | CallStatus> {
+    const { socket, headers } = message;
+    const { authorization, traceparent, 'content-length': length } = headers;
     const leaving = new AbortController();
     const leave = () => leaving.abort();
     const request = (caller: Caller) => read(caller).catch((error) => this.#statusOf(error));
     socket.once('close', leave);
     const bytes = Number(length ?? 0);
     const call = { line, rule, authorization, traceparent, request, bytes, left: leaving.signal };
-    const outcome = await this.#deps.gate.serve(call, handler);
+    const unannounced = length === undefined && { discard: () => discard(message) };
+    const outcome = await this.#deps.gate.serve({ ...call, ...unannounced }, handler);
     socket.off('close', leave);
     return outcome;
   }
@@ -255,7 +258,8 @@ class JsonApi {
       has(Trailer.nothingDone);
     const horizon = failed.metadata?.get(Trailer.horizon)[0]?.toString();
     const problem = { code, message: failed.details, nothingDone, ...(horizon && { horizon }) };
-    const isWhole = code !== 'request_incomplete' && (await discard(request));
+    if (code !== 'request_incomplete') await discard(request);
+    const isWhole = code !== 'request_incomplete' && request.complete;
     const body = await this.#translate({ kind: 'problem', problem }).catch(() => null);
     const httpStatus =
       body === null ? 503 : (OWN_STATUSES[code] ?? HTTP_STATUSES[failed.code] ?? 500);

@@ -46,6 +46,8 @@ export function headersFor(caller: Caller): Metadata {
   return metadata;
 }
 
+const DENIALS = [status.PERMISSION_DENIED, status.UNAUTHENTICATED];
+
 /** A unary call that has come by another port than gRPC's. */
 export interface WholeCall {
   readonly line: Line;
@@ -56,6 +58,8 @@ export interface WholeCall {
   readonly request: (caller: Caller) => Promise<Buffer | CallStatus>;
   /** The size of the request as it was announced, or 0. */
   readonly bytes: number;
+  /** Reads a denied request whose size was not announced, and gives that size. */
+  readonly discard?: () => Promise<number>;
   /** The port aborts this when the caller waits no longer. */
   readonly left: AbortSignal;
 }
@@ -115,7 +119,13 @@ export class Gate {
       const sent = Buffer.isBuffer(outcome) ? { code: status.OK, details: '' } : outcome;
       const heldMs = guard.end(sent);
       handled.emit('cancelled');
-      after(heldMs, () => resolve(outcome));
+      const answer = (ms: number) => after(ms, () => resolve(outcome));
+      const isUncounted = guard.caller.requestBytes === 0 && DENIALS.includes(sent.code);
+      if (!isUncounted || call.discard === undefined) return answer(heldMs);
+      void call.discard().then((bytes) => {
+        guard.caller.requestBytes = bytes;
+        answer(guard.end(sent));
+      });
     };
     const refuse = (error: unknown) => end(toCallStatus(error));
     const guard = this.#open(call.line, call.rule, refuse);

@@ -78,6 +78,26 @@ describe('a server', () => {
     expect([status, calls.map(([, bytes]) => bytes > MIB)]).toEqual([413, [true]]);
   });
 
+  it.each([100, 20_000])(
+    'counts %i bytes without a length that are refused unread',
+    async (size) => {
+      const { calls } = vi.spyOn(RefusedWork.prototype, 'charge').mock;
+      // The gate refuses the first by its headers, and the port the second before its body.
+      for (const call of ['Ledger/EraseNotes', 'Bank/OpenInstitution']) {
+        const { status } = await fetch(`http://${httpListen}/v1/${call}`, {
+          method: 'POST',
+          headers: { 'content-type': 'application/json' },
+          body: new Blob([' '.repeat(size)]).stream(),
+          duplex: 'half',
+        });
+        expect([status, calls.splice(0).filter(([, bytes]) => bytes > 0)]).toEqual([
+          403,
+          [['local', size]],
+        ]);
+      }
+    },
+  );
+
   it('counts a valid body whose caller hangs up while it is translated', async () => {
     const { calls } = vi.spyOn(RefusedWork.prototype, 'charge').mock;
     const ended = vi.spyOn(CallGuard.prototype, 'end');
