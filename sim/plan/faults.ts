@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { CITY_CHARS_MAX, LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
 import { ZONE_NAME } from '../../server/core/topology.ts';
 
-export const SHARE = z.number().min(0).max(1);
+export const SHARE = z.number().min(0).max(1, 'a share goes from 0 to 1, so write 0.99 for 99 %');
 const TIMES = z.number().min(1).max(1_000_000);
 
 const TARGET = z.union(
