@@ -146,6 +146,13 @@ it('loses the city that has the majority of only some units', async () => {
   expect(report.advice).toMatch(/[1-3] of 4 units .* Run 'evenkeel survive city'/);
 });
 
+it('leaves spare units, whose few requests would decide it, out of the availability', async () => {
+  const config = configOf(NORWAY, { spareUnits: 3 });
+  const { metrics } = run(await plan('double-fault', config));
+  expect(metrics.pairs.counted).toBeLessThanOrEqual(40);
+  expect(metrics.pairs.counted).toBeGreaterThan(30);
+});
+
 it('answers a gateway that no longer hears the leading city within 2 s', async () => {
   const cut = await plan('partial-cut', CITIES, { duration: '15s', rate: '30' });
   expect(failed(run({ ...cut, bounds: { longestAnswerMs: 2_000 } }))).toEqual([]);

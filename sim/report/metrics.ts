@@ -75,7 +75,7 @@ export function lookAt(record: RunRecord): Seen {
   const watched = byUnit.map((rows) => rows.filter(isWatched));
   return {
     record,
-    pairs: pairsOf(requests, watched, record.loadEndedMs, !plan.spareUnits),
+    pairs: pairsOf(requests, watched, record.loadEndedMs, plan.spareUnits ?? 0),
     outages: outagesOf(record, watched, incidentsOf(record)),
   };
 }

@@ -17,12 +17,13 @@ export interface Pairs {
  * asks, nothing is shown. It has failed if none was answered in it. At low rates a request may fall
  * due just before the window ends, be answered at once, and yet leave no success in it: so no pair
  * fails in which all that waited were answered within a window's length of their due time.
+ * A spare unit has so few requests that each would decide a window, so its pairs only have a weight.
  */
 export function pairsOf(
   log: RequestLog,
   byUnit: readonly Uint32Array[],
   loadEndedMs: number,
-  areEven: boolean,
+  spareUnits: number,
 ): Pairs {
   const windows = Math.ceil(loadEndedMs / WINDOW_MS);
   const counted = new Uint16Array(windows);
@@ -34,7 +35,8 @@ export function pairsOf(
   const answered = new Uint8Array(windows);
   // Requests that wait too long begin and cease to wait in these windows.
   const late = new Int32Array(windows + 1);
-  for (const rows of byUnit) {
+  for (const [unit, rows] of byUnit.entries()) {
+    const counts = unit < byUnit.length - spareUnits ? 1 : 0;
     asked.fill(0);
     answered.fill(0);
     late.fill(0);
@@ -54,10 +56,10 @@ export function pairsOf(
     for (let window = 0; window < windows; window++) {
       waiting += late[window]!;
       if (waiting === 0 && asked[window] === 0 && answered[window] === 0) continue;
-      counted[window]! += 1;
+      counted[window]! += counts;
       if (waiting === 0 || answered[window] === 1) continue;
-      failed[window]! += 1;
-      weighted[window]! += areEven ? 1 : rows.length / rowsEach;
+      failed[window]! += counts;
+      weighted[window]! += spareUnits === 0 ? 1 : rows.length / rowsEach;
     }
   }
   return { counted, failed, weighted };
