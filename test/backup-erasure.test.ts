@@ -102,9 +102,9 @@ const payment = (text: string) => ({
   id: id(),
   note: { text },
 });
-const [rent, hold] = [payment('Paula'), pending(payment('Holger'))];
+const [rent, hold, fee] = [payment('Paula'), pending(payment('Holger')), payment('Konrad')];
 const voided = voidOf(hold, { id: id() });
-for (const one of [rent, hold, voided, payment('Konrad')]) await client.transfer(one);
+for (const one of [rent, hold, voided, fee]) await client.transfer(one);
 const [repayment, drawing] = [id(), id()];
 await repay(loan, { id: repayment, amount: 5n, paysIn: true, note: { partyName: 'Erika' } });
 await draw(loan, { id: drawing, amount: 5n, note: { partyName: 'Dora' } });
@@ -243,6 +243,17 @@ it("erases a former cluster's notes that its successor never had, and keeps the 
   await evenkeel(erase, 0, { EVENKEEL_SERVERS: successor.addresses[0] });
   expect(await namesIn(place)).toEqual(['Konrad']);
   expect(files.filter((file) => statSync(file).uid !== owner)).toEqual([]);
+
+  // A transfer that is open at a cut, and refused later, leaves a note and no record of a transfer.
+  for (const name of readdirSync(place).filter((one) => one.includes('-base-')))
+    rmSync(join(place, name), { recursive: true });
+  for (const file of files.filter((one) => one.includes('/block-'))) rmSync(file);
+  const scope = { ...(await scopeOf(place)), isAllowed: (ledger: number) => ledger !== LEDGER };
+  await eraseInBackup(scope, new FolderStore(place), undefined, [], [fee.id]);
+  expect(await namesIn(place)).toEqual(['Konrad']);
+  const unbooked = erase.replace(`${drawing}`, `${fee.id}`);
+  await evenkeel(unbooked, 0, { EVENKEEL_SERVERS: successor.addresses[0] });
+  expect(await namesIn(place)).toEqual([]);
 });
 
 it('waits for a second person, and needs the keys of an encrypted backup', async () => {

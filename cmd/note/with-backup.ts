@@ -69,7 +69,7 @@ export async function eraseWithBackup(
     // A restore or a promotion may have left transfers that only the backup has.
     const left = await idsIn(now, unknown);
     const known = results.map(({ id }) => id).filter((id) => !unknown.includes(id));
-    const erased = await eraseInBackup(now, store, recipients, [...known, ...left]);
+    const erased = await eraseInBackup(now, store, recipients, [...known, ...left], unknown);
     const running = unfinished ?? baseSince(now.place, await Place.open(store, null, identities));
     if (running !== undefined) {
       const text = `${running} is unfinished, and its run may yet store the texts; repeat this command after a run has ended, or delete that folder if its run is dead`;
@@ -77,7 +77,7 @@ export async function eraseWithBackup(
     }
     return results.map(({ id, status }) => ({
       id,
-      status: left.includes(id) ? 'archived' : status,
+      status: left.includes(id) || (status === 'not_found' && erased.has(id)) ? 'archived' : status,
       erasedInBackup: erased.has(id),
     }));
   });

@@ -14,6 +14,7 @@ const DRAFT = /\/(notes|books)-[^/]*\.tmp$/;
 
 /**
  * Takes the texts of these transfers' notes out of all cuts and bases, and gives the ids that had one.
+ * No transfer has one of the ids `unbooked`, but a cut has the note of one that was open then and refused later.
  * Each file is replaced in one step and is valid by itself, so a run that was killed is simply repeated.
  * The recipients must have passed `Place.assertAllRead`. Fails as `filesIn` does.
  */
@@ -22,13 +23,15 @@ export async function eraseInBackup(
   store: SharedStore,
   recipients: Recipients | undefined,
   ids: readonly bigint[],
+  unbooked: readonly bigint[] = [],
 ): Promise<Set<bigint>> {
-  const isNamed = idTest(ids);
+  const [isNamed, isBooked] = [idTest([...ids, ...unbooked]), idTest(ids)];
   const erased: bigint[] = [];
   const isGone = (note: Uint32Array): boolean => {
     if (isErased(note, 0) || !isNamed(note, NoteWord.id)) return false;
-    // A post or void may have been sent without a ledger.
-    if (note[NoteWord.ledger] !== 0 && !scope.isAllowed(note[NoteWord.ledger]!)) return false;
+    // A post or void may have been sent without a ledger. That of a booked one has been checked.
+    const isChecked = note[NoteWord.ledger] === 0 && isBooked(note, NoteWord.id);
+    if (!isChecked && !scope.isAllowed(note[NoteWord.ledger]!)) return false;
     erased.push(toBigInt(note, NoteWord.id));
     return true;
   };
