@@ -482,6 +482,30 @@ describe('a busy account', () => {
     expect(names(call!.results)).toEqual(['created']);
   });
 
+  it('does not starve a block once its own far unit is back, while another stays away', () => {
+    const { cluster, book, stall } = setUp();
+    book(pay(bank, a, 1_000_000n));
+    stall(pay(c, b, 1n));
+    cluster.down.add(3);
+    const paying = cluster.send([pay(a, e, 1n)]);
+    cluster.run(100);
+    const sweeping = cluster.send([sweep(c, bank)]);
+    cluster.run(TURNS_STALLED_MS + 100);
+    cluster.down.delete(3);
+    cluster.runUntil(() => paying.results !== null);
+    let call: Call | null = null;
+    const startMs = cluster.nowMs;
+    keepBusy(
+      cluster,
+      () => pay(a, e, 1n),
+      () => {
+        if (cluster.nowMs > startMs + 50) call ??= cluster.send([block(a)]);
+        return call?.results != null;
+      },
+    );
+    expect([names(call!.results), sweeping.results]).toEqual([['created'], null]);
+  });
+
   it('is not held by a block if it begins to wait for a unit later than another account', () => {
     const { cluster, book, stall } = setUp();
     for (const account of [c, a]) {

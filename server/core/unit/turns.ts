@@ -4,7 +4,6 @@ import type { Machine } from '../../../ledger/machine/machine.ts';
 import { EXCLUSIVE, olderBy, TICKET_NS, ticketAt } from '../../../ledger/state/turns.ts';
 import { TURN_MS_MAX, TURN_MS_MIN, TURNS_MAX, TURNS_STALLED_MS } from '../limits.ts';
 import { safeIntegerAt, u64At } from '../words.ts';
-import { openSummary } from './open-crossings.ts';
 
 const NS_PER_MS = 1_000_000;
 const STALLED_NS = BigInt(TURNS_STALLED_MS * NS_PER_MS);
@@ -49,49 +48,62 @@ export class GivenTurns {
 
   /** Returns what the entry of that timestamp begins with; null: nobody has a turn. */
   subBatch(machine: Machine, nowNs: bigint): Uint32Array | null {
-    const stalled = this.#stalled.handles;
-    if (this.#given.size === 0 && stalled.size === 0) return null;
+    if (this.#given.size === 0 && this.#stalled.isEmpty) return null;
     this.#stalled.update(machine, nowNs);
     const items: number[] = [];
     for (const [account, { turn, untilNs }] of this.#given) {
-      if (untilNs < nowNs || stalled.has(account)) this.#given.delete(account);
+      if (untilNs < nowNs || this.#stalled.has(account)) this.#given.delete(account);
       else items.push(account, turn);
     }
     return items.length === 0 ? null : turnsSubBatch(items);
   }
 }
 
-/** The accounts of crossings that were open for too long. They stay until no such crossing is left. */
+interface Stall {
+  readonly handles: Set<number>;
+  /** The crossings are looked at from this sequence on, since there may be very many. */
+  next: number;
+}
+
+/** The accounts of crossings that were open for too long. They stay until their far unit has no such crossing left. */
 class StalledAccounts {
-  readonly handles = new Set<number>();
-  /** Each far unit's crossings are looked at from this sequence on, since there may be very many. */
-  readonly #next = new Map<number, number>();
+  #byFarUnit = new Map<number, Stall>();
+
+  get isEmpty(): boolean {
+    return this.#byFarUnit.size === 0;
+  }
+
+  has(handle: number): boolean {
+    return this.#byFarUnit.values().some(({ handles }) => handles.has(handle));
+  }
 
   clear(): void {
-    this.handles.clear();
-    this.#next.clear();
+    this.#byFarUnit.clear();
   }
 
   update(machine: Machine, nowNs: bigint): void {
-    if (openSummary(machine, nowNs).ageNs <= STALLED_NS) {
-      this.clear();
-      return;
-    }
     const { channels } = machine;
     const { pool } = channels;
+    const before = this.#byFarUnit;
+    this.#byFarUnit = new Map();
     const oldest = machine.openCrossings(1);
     for (let at = 0; at < oldest.length; at += OPEN_ROW_WORDS) {
-      const channel = channels.find(oldest[at + OpenRowWord.farUnit]!)!;
-      const first = safeIntegerAt(oldest, at + OpenRowWord.sequence);
-      let sequence = Math.max(first, this.#next.get(channel.otherUnit) ?? 0);
-      for (; sequence <= channel.lastSequence; sequence += 1) {
-        const place = channels.findOpen(channel, sequence);
+      if (!isStalled(oldest, at, nowNs)) continue;
+      const farUnit = oldest[at + OpenRowWord.farUnit]!;
+      const channel = channels.find(farUnit)!;
+      const stall = before.get(farUnit) ?? { handles: new Set<number>(), next: 0 };
+      this.#byFarUnit.set(farUnit, stall);
+      stall.next = Math.max(stall.next, safeIntegerAt(oldest, at + OpenRowWord.sequence));
+      for (; stall.next <= channel.lastSequence; stall.next += 1) {
+        const place = channels.findOpen(channel, stall.next);
         if (place < 0) continue;
-        const openedNs = u64At(pool.pageOf(place), pool.offsetOf(place) + OpenRowWord.openedAt);
-        if (nowNs - openedNs <= STALLED_NS) break;
-        this.handles.add(pool.accountOf(place, true)).add(pool.accountOf(place, false));
+        if (!isStalled(pool.pageOf(place), pool.offsetOf(place), nowNs)) break;
+        stall.handles.add(pool.accountOf(place, true)).add(pool.accountOf(place, false));
       }
-      this.#next.set(channel.otherUnit, sequence);
     }
   }
+}
+
+function isStalled(rows: Uint32Array, at: number, nowNs: bigint): boolean {
+  return nowNs - u64At(rows, at + OpenRowWord.openedAt) > STALLED_NS;
 }
