@@ -19,6 +19,8 @@ export class CallRecord {
   readonly #deps: CallRecordDeps;
   readonly #caller: Caller;
   #request: string | null = null;
+  /** The `begun` line of the request is on disk, so its outcome must follow. */
+  #owesOutcome = false;
   #hasEnded = false;
 
   constructor(deps: CallRecordDeps, caller: Caller) {
@@ -39,14 +41,18 @@ export class CallRecord {
     this.#checkRoom();
     this.#request = textOf(this.#caller.rule.logged!, request);
     await this.writeLine(this.#request, 'begun');
+    this.#owesOutcome = this.#deps.authority.state.isInForce;
   }
 
   /** Rejects as `begin` does. */
   async writeLine(detail: string, outcome: string): Promise<void> {
     if (!this.#isKept) return;
     if (outcome === 'begun') this.#checkRoom();
-    const written = this.#deps.accessLog.write(this.#record(outcome, detail), outcome !== 'begun');
-    if (this.#deps.authority.state.isInForce) await written;
+    const { isInForce } = this.#deps.authority.state;
+    // Without rights nothing waits for its `begun` line, so nothing else would limit the outcomes.
+    const isOwed = isInForce && outcome !== 'begun';
+    const written = this.#deps.accessLog.write(this.#record(outcome, detail), isOwed);
+    if (isInForce) await written;
     else written.catch(() => {});
   }
 
@@ -64,7 +70,7 @@ export class CallRecord {
         .filter(Boolean)
         .join(' ');
       // What was done can't be refused any more, and the log tells of its own failure.
-      accessLog.write(this.#record(outcome, detail), this.#request !== null).catch(() => {});
+      accessLog.write(this.#record(outcome, detail), this.#owesOutcome).catch(() => {});
     }
   }
 

@@ -1,3 +1,4 @@
+import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { BorrowerCode, borrowerAccountId, TransferCode } from '../../../bank/basics/chart.ts';
 import { u128Words } from '../../../ledger/books/settle-cut.ts';
@@ -11,6 +12,7 @@ import { openLog, stored } from '../access-log/testing/logs.ts';
 import type { Authority } from './authority.ts';
 import { CallRecord } from './call-record.ts';
 import type { Caller } from './caller.ts';
+import { ruleOf } from './rules.ts';
 import { withDecisionsLogged } from './transfer-log.ts';
 
 function writeOff() {
@@ -66,6 +68,29 @@ it.each(['cancelled', 'unavailable'] as const)(
     expect(outcomes).toEqual(['begun', 'begun', ending, 'created']);
   },
 );
+
+it('takes no outcome beyond the limit from a call whose own line was refused', async () => {
+  const { log: accessLog, folder } = openLog();
+  const authority = {
+    state: { isInForce: true },
+    rightsOf: () => ALL_RIGHTS,
+  } as unknown as Authority;
+  const rule = ruleOf('/evenkeel.v1.Access/GrantRole');
+  const caller = { name: 'cert:ann', line: { address: '127.0.0.1:1' }, rule } as unknown as Caller;
+  const calls = Array.from({ length: 3 * WRITES_WAITING_MAX }, async () => {
+    const record = new CallRecord({ accessLog, authority, hasTls: true }, caller);
+    await record.begin(Buffer.alloc(0)).then(
+      () => record.end(status.OK, ''),
+      () => record.end(status.UNAVAILABLE, ''),
+    );
+  });
+  await Promise.all(calls);
+  await accessLog.close();
+  const outcomes = (await stored(folder, 'calls')).map(({ outcome }) => outcome);
+  const count = (wanted: string) => outcomes.filter((one) => one === wanted).length;
+  expect(['begun', 'ok'].map(count)).toEqual([WRITES_WAITING_MAX, WRITES_WAITING_MAX]);
+  expect(count('unavailable')).toBeLessThanOrEqual(WRITES_WAITING_MAX);
+});
 
 it('logs every outcome, also of more decisions than may wait for the disk', async () => {
   const { log: accessLog, folder } = openLog();
