@@ -252,7 +252,8 @@ it("erases a former cluster's notes that its successor never had, and keeps the 
   await eraseInBackup(scope, new FolderStore(place), undefined, [], [fee.id]);
   expect(await namesIn(place)).toEqual(['Konrad']);
   const unbooked = erase.replace(`${drawing}`, `${fee.id}`);
-  await evenkeel(unbooked, 0, { EVENKEEL_SERVERS: successor.addresses[0] });
+  const said = await evenkeel(unbooked, 1, { EVENKEEL_SERVERS: successor.addresses[0] });
+  expect(said).toContain('not found; erased in');
   expect(await namesIn(place)).toEqual([]);
 });
 

@@ -54,7 +54,7 @@ async function erase(client: EvenkeelClient, ids: readonly bigint[], flags: Flag
   for (const { id, status, erasedInBackup } of results) {
     const ok = status !== 'not_found' && (status !== 'archived' || backup !== undefined);
     const there = `; ${erasedInBackup ? 'erased' : 'no text of your ledgers is left'} in ${backup}`;
-    const text = `transfer ${formatId(id)}: ${TEXTS[status]}${ok && backup ? there : ''}`;
+    const text = `transfer ${formatId(id)}: ${TEXTS[status]}${(ok && backup) || erasedInBackup ? there : ''}`;
     console.log(json ? toJson({ id, status, ok, erasedInBackup }) : text);
   }
   const missing = results.filter(({ status }) => status === 'not_found');

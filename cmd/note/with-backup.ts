@@ -77,7 +77,7 @@ export async function eraseWithBackup(
     }
     return results.map(({ id, status }) => ({
       id,
-      status: left.includes(id) || (status === 'not_found' && erased.has(id)) ? 'archived' : status,
+      status: left.includes(id) ? 'archived' : status,
       erasedInBackup: erased.has(id),
     }));
   });
