@@ -76,7 +76,7 @@ function otherCluster(own: string, meant: string | string[]): EvenkeelError {
   const shown = /^[0-9a-f]{32}$/.test(String(meant)) ? String(meant) : 'one with an invalid id';
   return new EvenkeelError(
     'other_cluster',
-    `other_cluster: this is cluster ${own}, which is neither the client's cluster, ${shown}, nor its successor; nothing was done. Check the addresses. If the cluster was restored from a backup, restart the program (with the new clusterId, if it sets one), and send again what it booked after that backup`,
+    `other_cluster: this is cluster ${own}, which is neither the client's cluster, ${shown}, nor its successor; nothing was done. Check the addresses, and for a command EVENKEEL_CLIENT. If the cluster was restored from a backup, restart the program (with the new clusterId, if it sets one), and send again what it booked after that backup`,
     { nothingDone: true },
   );
 }
