@@ -75,7 +75,7 @@ describe('a plan', () => {
     ],
     [
       withFault({ kind: 'loss', from: { server: 1 }, to: { server: 3 }, share: 1.2 }),
-      /faults\[0\].what.share: Too big.*<=1/,
+      /faults\[0\].what.share: .* from 0 to 1/,
     ],
     [withFault({ kind: 'slow disk', at: { server: 1 }, times: 0.5 }), /times: Too small/],
     [
