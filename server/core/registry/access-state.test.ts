@@ -157,6 +157,22 @@ describe('four eyes', () => {
     expect(ask(approve(1))).toBe('request_unknown');
   });
 
+  it("drop a member's erasure with the group's role, unless their own grants cover it", () => {
+    const { ask, makeStrict } = registry(
+      grant('group:privacy', 'compliance'),
+      grant('eve', 'compliance', 7),
+      grant('emil', 'compliance'),
+      { change: 'enable', keepLocal: false, fourEyes: true },
+    );
+    makeStrict();
+    const erase = (by: string, ...ledgers: number[]) =>
+      ask({ change: 'ask', operation: { change: 'eraseNotes', transfers: ['0x1'], ledgers } }, { by });
+    const numbers = [erase('eve', 7), erase('eve', 8), erase('eve', 7, 8), erase('emil', 8)];
+    ask(approve(ask(revoke('group:privacy', 'compliance'))), { by: 'bob' });
+    const isWaiting = (number) => ask({ change: 'reject', number }) === true;
+    expect(numbers.map(isWaiting)).toEqual([true, false, false, true]);
+  });
+
   it('keep the last administrator when two revokes have waited side by side', () => {
     const { ask } = start();
     ask(revoke('bob', 'administrator'));

@@ -187,14 +187,20 @@ function revoke(state: AccessState, change: RightsChange & { change: 'revoke' })
     const text = `${name} is the last administrator with a grant: grant the role to another first`;
     return refuse(state, 'last_administrator', text);
   }
-  // A request counts as one pair of eyes only while its asker has the role. Whoever has no grant
-  // of their own may have had it from this group.
-  const hasLost = (asker: string): boolean =>
-    isGroup(name) ? !grants.some((one) => one.name === asker && one.role === role) : asker === name;
+  // A request counts as one pair of eyes only while its asker has the role. Whoever could not have
+  // asked by their own grants may have had it from this group.
+  const hasLost = (one: Approval): boolean =>
+    isGroup(name) ? !isCoveredByOwnGrants(one, grants) : one.askedBy === name;
   const approvals = state.approvals.filter(
-    ({ askedBy, asked, isDone }) => isDone || roleFor(asked) !== role || !hasLost(askedBy),
+    (one) => one.isDone || roleFor(one.asked) !== role || !hasLost(one),
   );
   return done({ ...state, grants, approvals }, true);
+}
+
+function isCoveredByOwnGrants({ askedBy, asked }: Approval, grants: readonly Grant[]): boolean {
+  const own = grants.filter(({ name, role }) => name === askedBy && role === roleFor(asked));
+  const needed = asked.change === 'eraseNotes' ? asked.ledgers : [ALL_LEDGERS];
+  return needed.every((one) => own.some(({ ledger }) => ledger === one || ledger === ALL_LEDGERS));
 }
 
 function reserve(state: AccessState, change: RightsChange & { change: 'reserve' }): AccessStep {
