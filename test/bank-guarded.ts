@@ -7,8 +7,8 @@ import type { Role } from '../server/core/access/grant.ts';
 import { issueClient } from '../server/system/tls/issue.ts';
 
 /** Starts a server with two units and rights in force, for the tests of one file. */
-export async function startGuarded() {
-  const cluster = await GuardedCluster.start(1);
+export async function startGuarded(settings: { httpListen?: string } = {}) {
+  const cluster = await GuardedCluster.start(1, settings);
   const clients: EvenkeelClient[] = [];
   afterAll(async () => {
     for (const client of clients) client.close();

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { BorrowerCode, borrowerAccountId, NameCode, ownAccountId } from '../bank/basics/chart.ts';
 import { derivedId } from '../bank/basics/derived-id.ts';
 import {
@@ -13,17 +13,20 @@ import {
   AccountFlag,
   block,
   blockAccount,
+  EvenkeelClient,
   id,
   liftOf,
   type NewTransfer,
   TransferFlag,
   voidOf,
 } from '../client/index.ts';
+import { freePorts } from '../live/cluster/free-ports.ts';
 import { Bank, BankStatus } from '../proto/evenkeel/v1/bank_pb.ts';
 import { startGuarded } from './bank-guarded.ts';
 import { FIRST, newBank, refusal, SAVINGS, TERMS } from './bank-setup.ts';
 
-const { cluster, root, clientOf, callsOf } = await startGuarded();
+const httpListen = `127.0.0.1:${(await freePorts(1))[0]}`;
+const { cluster, root, clientOf, callsOf } = await startGuarded({ httpListen });
 const runner = await clientOf('runner', ['operator', 'reader', 'writer', 'lender', 'compliance']);
 const cards = await clientOf('cards', ['reader', 'writer']);
 const DENIED = 'permission_denied';
@@ -189,6 +192,54 @@ describe('in a reserved ledger', () => {
     expect(await root.reserveLedger({ ledger, undo: true })).toEqual({ changed: true });
     expect(await refusal(repay(loan, { id: id(), amount: 1n }))).toBe('done');
     expect((await asCards.call(Bank.method.repay, order())).status).toBe(BankStatus.CREATED);
+  });
+
+  it('a caller over HTTP needs the same role', async () => {
+    const { institution, lend, payment, ledger } = await reservedBank();
+    const loan = await lend(100_00n);
+    const post = async (call: string, body: object) => {
+      const answer = await fetch(`http://${httpListen}/v1/${call}`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify(body, (_, value) => (typeof value === 'bigint' ? `${value}` : value)),
+      });
+      return answer.status;
+    };
+    const pay = (to: bigint) =>
+      post('Ledger/CreateTransfers', { transfers: [payment(institution.own('cash'), to)] });
+    const statuses = async () => [
+      await pay(loan.account('current')),
+      await pay(loan.account('principal')),
+      await post('Bank/Repay', { ledger, borrower: loan.party, id: id(), amount: 1n }),
+    ];
+    for (const role of ['reader', 'writer'] as const)
+      await cluster.grant('local', role, { ledgers: [ledger] });
+    expect(await statuses()).toEqual([200, 403, 403]);
+    await cluster.grant('local', 'lender', { ledgers: [ledger] });
+    expect(await statuses()).toEqual([200, 200, 200]);
+  });
+
+  it("a group's role counts with its members' own, and only in its ledger", async () => {
+    const [here, there] = [await reservedBank(), await reservedBank()];
+    const loans = [await here.lend(100_00n), await there.lend(100_00n)];
+    await cluster.grant('token:ann', 'writer');
+    for (const role of ['reader', 'lender'] as const)
+      await cluster.grant('group:lending', role, { ledgers: [here.ledger] });
+    const answersWith = async (groups: string[]) => {
+      const ann = new EvenkeelClient({
+        addresses: cluster.addresses,
+        tls: { caFile: cluster.pki.caFile },
+        token: await cluster.provider.sign('ann', { groups }),
+      });
+      onTestFinished(() => ann.close());
+      const booked = [here, there].map(({ institution, payment }, i) =>
+        ann.transfer(payment(institution.own('cash'), loans[i]!.account('principal'))),
+      );
+      const balanced = [here, there].map(({ ledger }) => ann.trialBalance(undefined, { ledger }));
+      return Promise.all([...booked, ...balanced].map(refusal));
+    };
+    expect(await answersWith([])).toEqual([DENIED, DENIED, DENIED, DENIED]);
+    expect(await answersWith(['lending'])).toEqual(['done', DENIED, 'done', DENIED]);
   });
 
   it("compliance blocks a loan's account", async () => {

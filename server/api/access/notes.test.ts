@@ -146,6 +146,27 @@ describe('notes under rights', () => {
     expect(await texts('cert:all', [6, 8].map(u128))).toEqual(['erased', 'erased']);
   });
 
+  it('needs a second person with the role in every ledger of the request', async () => {
+    const transfers = [EUR, USD].map((ledger, i) => ({
+      id: u128(31 + i),
+      debitAccountId: u128(11 + i),
+      creditAccountId: u128(21 + i),
+      ledger,
+      code: 1,
+      note: { text: 'secret' },
+    }));
+    await (await cluster.as('cert:bank')).call(method.createTransfers, { transfers });
+    await expect(cluster.grant('cert:both', 'compliance')).rejects.toThrow('request 3 waits');
+    await approve('cert:second', 3);
+    await expect(erase('cert:both', 31, 32)).rejects.toThrow('request 4 waits');
+    for (const name of ['cert:eve', 'cert:ursula'])
+      await expect(approve(name, 4)).rejects.toThrow('may not decide on request 4');
+    const wanted = transfers.map(({ id }) => id);
+    expect(await texts('cert:all', wanted)).toEqual(['secret', 'secret']);
+    await approve('cert:second', 4);
+    expect(await texts('cert:all', wanted)).toEqual(['erased', 'erased']);
+  });
+
   it('logs who erased which notes, and none of their texts', async () => {
     await cluster.stop(1);
     const folder = join(cluster.path('data-1'), ACCESS_LOG_FOLDER);
