@@ -13,7 +13,7 @@ import {
   profitAndLoss,
   standingOf,
 } from '../../bank/index.ts';
-import { AccountFlag, TransferFlag } from '../../client/index.ts';
+import { AccountFlag, EvenkeelClient, TransferFlag } from '../../client/index.ts';
 import { ERASED_MS_MAX, filesWith } from '../live/support/erased.ts';
 import { keysOf, unarchived } from './books.ts';
 import type { Customers } from './customers.ts';
@@ -29,7 +29,7 @@ const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 export async function checkAll(life: Life): Promise<void> {
   await checkTransfers(life);
   await checkRetries(life);
-  await checkReservation(life);
+  await checkProtection(life);
   await Promise.all([
     checkBalances(life),
     checkDebts(life),
@@ -40,11 +40,15 @@ export async function checkAll(life: Life): Promise<void> {
   await Promise.all([checkArchived(life), checkErased(life)]);
 }
 
-/** The ledger is reserved once all servers are upgraded, and promotions and restores keep that. */
-async function checkReservation(life: Life): Promise<void> {
-  const { ledgers } = await life.customers.client.topology();
+/** Promotions and restores keep rights, four eyes and the reservation, which comes with the upgrade. */
+async function checkProtection(life: Life): Promise<void> {
+  const { office, customers, setting } = life;
+  const { ledgers } = await customers.client.topology();
   const { isReserved = false } = ledgers.find(({ number }) => number === LEDGER)!;
-  deepStrictEqual(isReserved, isUpgraded(life), 'whether the ledger is reserved');
+  const ann = new EvenkeelClient({ addresses: office.addresses, tls: office.tlsOf('ann') });
+  const { inForce, fourEyes } = await ann.grants().finally(() => ann.close());
+  const rights = fourEyes ? 'four eyes' : inForce ? 'on' : 'off';
+  deepStrictEqual({ rights, isReserved }, { rights: setting.rights, isReserved: isUpgraded(life) });
 }
 
 async function checkTransfers(life: Life): Promise<void> {
