@@ -160,6 +160,13 @@ test('a file that is missing, no JSON or no object is refused by its name', () =
   expect(() => load([])).toThrow('must hold one JSON object');
 });
 
+test("a client's file is refused as such", () => {
+  const file = { servers: ['10.0.0.1:7401'], clusterId: GOOD.clusterId, tls: { caFile: 'ca.crt' } };
+  expect(() => load(file)).toThrow(
+    /this is a client's file: name the config.json in a server's folder$/,
+  );
+});
+
 describe('refused, naming the field:', () => {
   const five = [
     server(1, 'hz1'),

@@ -177,10 +177,13 @@ function readFile(file: string): Record<string, unknown> {
   } catch (cause) {
     throw badConfig(file, [(cause as Error).message], cause);
   }
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
-    return value as Record<string, unknown>;
-  }
-  throw badConfig(file, ['must hold one JSON object']);
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    throw badConfig(file, ['must hold one JSON object']);
+  const input = value as Record<string, unknown>;
+  // `init` and `up` write a client's file beside the servers' folders.
+  if (!('server' in input) && Array.isArray(input.servers) && typeof input.servers[0] === 'string')
+    throw badConfig(file, ["this is a client's file: name the config.json in a server's folder"]);
+  return input;
 }
 
 function issueTexts(issue: z.core.$ZodIssue): string[] {
