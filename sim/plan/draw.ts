@@ -165,7 +165,20 @@ function drawDiskPlan(seed: number): Plan {
     return [{ atMs, forMs: 0, what }, ...(isLog || random.chance(0.4) ? [restart] : [])];
   });
   const plan = drawSmall(random, seed, 2_500);
-  return withFaults({ ...plan, load: { ...plan.load, perSecond: 60 } }, faults.flat());
+  const moves = plan.topology === '2-2-1' ? drawMoves(random, faults[0]![0]!.atMs) : [];
+  return withFaults({ ...plan, load: { ...plan.load, perSecond: 60 } }, [
+    ...faults.flat(),
+    ...moves,
+  ]);
+}
+
+/** A replica of each unit begins to move shortly before or after this time. */
+function drawMoves(random: Random, nearMs: number): TimedFault[] {
+  const what = { kind: 'move', place: random.below(3), andBack: true } as const;
+  return [
+    { atMs: 0, forMs: null, what: { kind: 'balance' } },
+    { atMs: nearMs - 300 + random.below(400), forMs: null, what },
+  ];
 }
 
 function drawPromotionPlan(seed: number): Plan {
