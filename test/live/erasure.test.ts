@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { draw, repay } from '../../bank/index.ts';
@@ -12,7 +13,8 @@ import { newBank } from '../bank-setup.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
-import { ERASED_MS_MAX, filesWith, untilErased } from './support/erased.ts';
+import { ERASED_MS_MAX, filesWith, pendingErasures, untilErased } from './support/erased.ts';
+import { expectAllOk, openPlaced, payment } from './support/placed-accounts.ts';
 
 const BUDGET_MS = 180_000;
 const [KILLED, AWAY] = [2, 3];
@@ -44,12 +46,8 @@ test(
     cluster.kill(AWAY, 'SIGKILL', { hold: true });
     const answers = await client.eraseNotes(erased.map((one) => one.id));
     expect(answers.map(({ status }) => status)).toEqual(erased.map(() => 'erased'));
-    await until('the erasure in the books', ERASED_MS_MAX, async () => {
-      const answer = await fetch(
-        `http://${cluster.server(KILLED).plan.config.metricsListen}/metrics`,
-      );
-      return /^evenkeel_erasures_pending [1-9]/m.test(await answer.text());
-    });
+    const isBegun = async () => (await pendingErasures(cluster.server(KILLED))) > 0;
+    await until('the erasure in the books', ERASED_MS_MAX, isBegun);
     await cluster.restart(KILLED);
     // A read needs both servers, so the restarted one has applied the erasure again afterwards.
     await client.lookupTransfers(erased.map((one) => one.id));
@@ -70,6 +68,78 @@ test(
         expect(verifyBooks(file, () => {}).difference).toBe(null);
       }
     }
+  },
+  BUDGET_MS,
+);
+
+test(
+  'a far server that misses one leader shows the erasure as pending, and finishes it afterwards',
+  async () => {
+    const more = { metrics: true, drill: true };
+    const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished), {}, more);
+    const [client, far] = [
+      connect(onTestFinished, cluster.addresses.slice(0, 2)),
+      cluster.server(3),
+    ];
+    let leaders: number[] = [];
+    await until('both near servers to lead', ERASED_MS_MAX, async () => {
+      leaders = (await client.topology()).units.map(({ leaderServerId }) => leaderServerId);
+      return [1, 2].every((id) => leaders.filter((one) => one === id).length === UNITS / 2);
+    });
+    const [unheard, heard] = [1, 2].map((id) => ({ unit: leaders.indexOf(id) + 1 }));
+    const { a, b, c } = await openPlaced(client, { a: heard!, b: heard!, c: unheard! });
+    const rent = { ...payment(a, b, 1n), note: { text: 'Rent of Erika' } };
+    expectAllOk([await client.transfer(rent)]);
+    await new Views(cluster).untilLevel(ERASED_MS_MAX);
+
+    // The far server gets one side of this payment, so its units no longer fit together.
+    await cluster.setLinks([{ from: 1, to: 3, cut: true }]);
+    expectAllOk([await client.transfer(payment(c, a, 1n))]);
+    await client.eraseNotes([rent.id]);
+    await until('the erasure', ERASED_MS_MAX, async () => (await pendingErasures(far)) > 0);
+    for (const near of [1, 2]) await untilErased(cluster.server(near));
+    expect(filesWith('Erika', far)).not.toEqual([]);
+    expect(await pendingErasures(far)).toBeGreaterThan(0);
+    await cluster.setLinks([]);
+    await untilErased(far);
+  },
+  BUDGET_MS,
+);
+
+test(
+  'a server keeps no note of a replica that has moved away',
+  async () => {
+    const more = { metrics: true, serversPerZone: [2, 2, 1] };
+    const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished), {}, more);
+    const client = connect(onTestFinished, cluster.addresses);
+    const evenkeel = async (line: string) => {
+      const end = await run(onTestFinished, [
+        ...line.split(' '),
+        '--servers',
+        cluster.addresses.join(),
+      ]);
+      expect(end.code, end.stderr).toBe(0);
+    };
+    await evenkeel('unit balance --apply');
+    const { units, keepers } = await client.topology();
+    const pair = cluster.servers.filter(({ zone }) => zone === cluster.server(1).zone);
+    const [from, to] = keepers!.includes(pair[0]!.id) ? pair.toReversed() : pair;
+    const { id: unit } = units.find(({ placement }) => placement!.servers.includes(from!.id))!;
+    const { a, b } = await openPlaced(client, { a: { unit }, b: { unit } });
+    const rent = { ...payment(a, b, 1n), note: { text: 'Rent of Erika' } };
+    expectAllOk([await client.transfer(rent)]);
+    await new Views(cluster).untilLevel(ERASED_MS_MAX);
+    expect(filesWith('Erika', from!)).not.toEqual([]);
+
+    await evenkeel(`unit move ${unit} --from ${from!.id} --to ${to!.id}`);
+    await until(
+      'the deletion',
+      ERASED_MS_MAX,
+      () => !existsSync(booksFilesOf(from!, UNITS)[unit - 1]!),
+    );
+    await client.eraseNotes([rent.id]);
+    await new Views(cluster).untilLevel(ERASED_MS_MAX);
+    for (const server of cluster.servers) await untilErased(server);
   },
   BUDGET_MS,
 );

@@ -28,10 +28,14 @@ export function filesWith(text: string, { folder }: Pick<LocalServer, 'folder'>)
   return found;
 }
 
+/** Gives NaN while the server does not have the metric. */
+export async function pendingErasures(server: LocalServer): Promise<number> {
+  const answer = await fetch(`http://${server.plan.config.metricsListen}/metrics`);
+  return Number(/^evenkeel_erasures_pending (\d+)$/m.exec(await answer.text())?.[1]);
+}
+
 export async function untilErased(server: LocalServer, text = 'Erika'): Promise<void> {
-  await until(`no pending erasure on server ${server.plan.id}`, ERASED_MS_MAX, async () => {
-    const answer = await fetch(`http://${server.plan.config.metricsListen}/metrics`);
-    return /^evenkeel_erasures_pending 0$/m.test(await answer.text());
-  });
+  const isDone = async () => (await pendingErasures(server)) === 0;
+  await until(`no pending erasure on server ${server.plan.id}`, ERASED_MS_MAX, isDone);
   expect(filesWith(text, server)).toEqual([]);
 }
