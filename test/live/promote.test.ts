@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import {
   cpSync,
   existsSync,
@@ -13,9 +14,12 @@ import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { EvenkeelClient, NewTransfer } from '../../client/index.ts';
+import { jsonReplacer } from '../../client/json.ts';
 import { parseVerifierKey } from '../../ledger/audit/key.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
+import { PAGE_BYTES } from '../../server/books/file/connection.ts';
+import { DAMAGES, damagePage } from '../../server/books/file/page-damage.ts';
 import { verifyBooks } from '../../server/books/verify/verify.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { loadConfig } from '../../server/system/config/config.ts';
@@ -32,6 +36,7 @@ import { folderDigest } from './support/folder-digest.ts';
 import { EUR, expectAllOk, idIn, payment } from './support/placed-accounts.ts';
 import { freePortRange } from './support/ports.ts';
 import { lackOfRelease, RELEASE_0_2, SETTINGS_0_2, unpackRelease } from './support/releases.ts';
+import { seededRandom } from './support/seed.ts';
 
 const ALL_UNITS = Array.from({ length: UNITS }, (_, i) => i + 1);
 const BATCH = 8_000;
@@ -302,6 +307,60 @@ test('the far server carries on after the first city is killed under load', asyn
   expect(signersOfReport(report, trusted)).toHaveLength(2);
   expect(() => signersOfReport({ ...report, reason: 'a drill' }, trusted)).toThrow('is wrong');
 });
+
+test('a far server with a bad disk is refused, or its successor gives no wrong answer', async () => {
+  const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished), SMALL_LOG);
+  await evenkeel(`survive city --servers ${cluster.addresses.join()}`);
+  const client = connect(onTestFinished, cluster.addresses);
+  const accounts = await openAccounts(client);
+  const payments = Array.from({ length: 5 * BATCH }, (_, i) =>
+    payment(accounts[i % UNITS]!, accounts[(i + 1) % UNITS]!, BigInt(i + 1)),
+  );
+  const batches = [0, 1, 2, 3, 4].map((i) => payments.slice(i * BATCH, (i + 1) * BATCH));
+  for (const batch of batches) expectAllOk(await client.createTransfers(batch));
+  const read = async (from: EvenkeelClient): Promise<string> => {
+    const rows: unknown[] = await from.lookupAccounts(accounts);
+    for (const batch of batches) rows.push(await from.lookupTransfers(batch.map(({ id }) => id)));
+    return createHash('sha256').update(JSON.stringify(rows, jsonReplacer)).digest('hex');
+  };
+  const right = await read(client);
+  await cluster.stop();
+
+  const { random } = seededRandom('damage');
+  for (let round = 0; round < 8; round += 1) {
+    const configFile = copyOf(configFileOf(cluster.server(3).folder));
+    const file = booksFileOf(dataOf(configFile), random.pick(ALL_UNITS));
+    const below = (end: number) => random.integer(0, end - 1);
+    const offset = PAGE_BYTES * below(statSync(file).size / PAGE_BYTES);
+    const damage = { kind: random.pick(DAMAGES), offset, pageBytes: PAGE_BYTES, older: [], below };
+    const isDamaged = round > 0 && damagePage(file, damage);
+    const refusal = await promoteNow(configFile).then(
+      () => null,
+      (error) => error.code,
+    );
+    if (refusal !== null) {
+      expect([isDamaged, refusal]).toEqual([true, 'books_rotten']);
+      continue;
+    }
+    const server = new Command(onTestFinished, ['server', '--config', configFile]);
+    const successor = connect(onTestFinished, [cluster.server(3).address]);
+    let found: string | undefined;
+    const reading = read(successor).then(
+      (digest) => {
+        found = digest;
+      },
+      () => {},
+    );
+    const isReported = () => isDamaged && /books are corrupt|books_rotten/.test(server.stderr);
+    await until('an answer, or a report of the damage', 60_000, () => !!found || isReported());
+    // An answer may still follow the report.
+    await Promise.race([reading, sleep(2_000)]);
+    expect([right, undefined]).toContain(found);
+    successor.close();
+    server.signal('SIGKILL');
+    await server.ended;
+  }
+}, 300_000);
 
 test('an epoch that only some units have sealed is completed by the successor', async () => {
   const root = tempFolder(onTestFinished);
