@@ -80,6 +80,23 @@ test(
   },
 );
 
+test.for([false, true])(
+  'no statement is silently short (consistent: %s)',
+  BUDGET,
+  async (consistent) => {
+    const idsFrom = async (from?: bigint) => {
+      const pages = await client.statementPages([payer], { from }, { consistent });
+      return pages.flatMap(({ transfers }) => transfers.map((row) => row.id));
+    };
+    for (const from of [undefined, horizon - 1_000_000_000_000n])
+      await expect(idsFrom(from)).rejects.toMatchObject({ code: 'archived' });
+    expect(await idsFrom(horizon + 1n)).toEqual([last]);
+    await expect(client.lookupTransfers([first], { consistent })).rejects.toMatchObject({
+      code: 'archived',
+    });
+  },
+);
+
 test('a new feed is told where to begin', BUDGET, async () => {
   expect(await feed('new')).toMatch(new RegExp(`^1 .*--from ${horizon + 1n}`, 's'));
   expect(await feed('newer', ` --from ${horizon + 1n}`)).toMatch(/^0 .*"events":2,/);

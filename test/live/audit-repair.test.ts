@@ -1,4 +1,4 @@
-import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { expect, onTestFinished, test } from 'vitest';
@@ -81,7 +81,7 @@ test('another replica signs for a leader whose audit log has stopped', async () 
   expect(checkpoint.match(/server-\d/g)!.sort()).toEqual(['server-2', 'server-3']);
 });
 
-test('all servers lose their audit logs after archiving, and continue the same logs', async () => {
+test('all servers lose their audit logs after archiving and new keys, and continue the same logs', async () => {
   const root = tempFolder(onTestFinished);
   const cluster = await startCluster(onTestFinished, join(root, 'bank'), {
     archive: { minimumDays: 0 },
@@ -101,7 +101,12 @@ test('all servers lose their audit logs after archiving, and continue the same l
   };
   const old = await book();
   await evenkeel(`audit export ${root}/before`);
-  await book();
+  const rotateKeys = async (digit: string): Promise<void> => {
+    appendFileSync(join(root, 'bank/audit-secret.txt'), `${digit.repeat(64)}\n`);
+    await evenkeel('audit rotate-keys');
+    await book();
+  };
+  await rotateKeys('7');
   // This id is from a clock that is a year fast, so no horizon retires it yet.
   const early = { ...payment(a, b, 1n), id: id() + ((365n * 86_400_000n) << 80n) };
   expectAllOk([await client.transfer(early)]);
@@ -115,6 +120,9 @@ test('all servers lose their audit logs after archiving, and continue the same l
     });
   }
   await book();
+  await rotateKeys('8');
+  await evenkeel(`audit export ${root}/latest`);
+  writeFileSync(join(root, 'policy.txt'), await evenkeel('audit policy'));
 
   for (const server of cluster.servers) cluster.kill(server.id, 'SIGKILL', { hold: true });
   await until('the servers to end', WAIT_MS, () => cluster.servers.every(({ pid }) => !pid));
@@ -126,8 +134,10 @@ test('all servers lose their audit logs after archiving, and continue the same l
   await Promise.all(cluster.servers.map((server) => cluster.restart(server.id)));
 
   expect((await client.transfer(early)).status).toBe('exists_archived');
-  const since = `--since ${root}/before/epochs/checkpoint`;
-  const policy = `--policy ${root}/bank/policy.txt`;
+  const since = ['before', 'latest']
+    .map((name) => `--since ${root}/${name}/epochs/checkpoint`)
+    .join(' ');
+  const policy = `--policy ${root}/policy.txt`;
   await evenkeel(`audit export ${root}/after ${since}`);
   await evenkeel(`audit verify ${root}/after ${policy} ${since} --strict`);
   await evenkeel(`audit prove transfer ${old} ${root}/proof --backup ${root}/backup`);
