@@ -166,7 +166,10 @@ describe('four eyes', () => {
     );
     makeStrict();
     const erase = (by: string, ...ledgers: number[]) =>
-      ask({ change: 'ask', operation: { change: 'eraseNotes', transfers: ['0x1'], ledgers } }, { by });
+      ask(
+        { change: 'ask', operation: { change: 'eraseNotes', transfers: ['0x1'], ledgers } },
+        { by },
+      );
     const numbers = [erase('eve', 7), erase('eve', 8), erase('eve', 7, 8), erase('emil', 8)];
     ask(approve(ask(revoke('group:privacy', 'compliance'))), { by: 'bob' });
     const isWaiting = (number) => ask({ change: 'reject', number }) === true;
