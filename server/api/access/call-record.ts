@@ -21,6 +21,8 @@ export class CallRecord {
   #request: string | null = null;
   /** The `begun` line of the request is on disk, so its outcome must follow. */
   #owesOutcome = false;
+  /** This is set while that line waits for the disk. */
+  #beginning: Promise<void> | null = null;
   #hasEnded = false;
 
   constructor(deps: CallRecordDeps, caller: Caller) {
@@ -40,8 +42,14 @@ export class CallRecord {
     // A call that the log has no room for gets no line for its outcome either.
     this.#checkRoom();
     this.#request = textOf(this.#caller.rule.logged!, request);
-    await this.writeLine(this.#request, 'begun');
-    this.#owesOutcome = this.#deps.authority.state.isInForce;
+    this.#beginning = this.writeLine(this.#request, 'begun')
+      .then(() => {
+        this.#owesOutcome = this.#deps.authority.state.isInForce;
+      })
+      .finally(() => {
+        this.#beginning = null;
+      });
+    await this.#beginning;
   }
 
   /** Rejects as `begin` does. */
@@ -70,7 +78,8 @@ export class CallRecord {
         .filter(Boolean)
         .join(' ');
       // What was done can't be refused any more, and the log tells of its own failure.
-      accessLog.write(this.#record(outcome, detail), this.#owesOutcome).catch(() => {});
+      const write = () => accessLog.write(this.#record(outcome, detail), this.#owesOutcome);
+      (this.#beginning?.then(write, write) ?? write()).catch(() => {});
     }
   }
 

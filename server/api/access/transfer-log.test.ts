@@ -7,6 +7,7 @@ import { TransferStatus } from '../../../ledger/status.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { GatewayDone } from '../../core/gateway/api.ts';
+import type { AccessLog } from '../access-log/access-log.ts';
 import { WRITES_WAITING_MAX } from '../access-log/limits.ts';
 import { openLog, stored } from '../access-log/testing/logs.ts';
 import type { Authority } from './authority.ts';
@@ -14,6 +15,29 @@ import { CallRecord } from './call-record.ts';
 import type { Caller } from './caller.ts';
 import { ruleOf } from './rules.ts';
 import { withDecisionsLogged } from './transfer-log.ts';
+
+const authority = {
+  state: { isInForce: true },
+  rightsOf: () => ALL_RIGHTS,
+} as unknown as Authority;
+
+function decider(accessLog: AccessLog): Caller {
+  const caller = {
+    name: 'cert:ann',
+    line: { address: '127.0.0.1:1' },
+    rule: { call: 'Ledger/CreateTransfers' },
+    lastRights: ALL_RIGHTS,
+    writeLine: (detail: string, outcome: string) => record.writeLine(detail, outcome),
+  } as unknown as Caller;
+  const record = new CallRecord({ accessLog, authority, hasTls: true }, caller);
+  return caller;
+}
+
+function recordOfGrant(accessLog: AccessLog): CallRecord {
+  const rule = ruleOf('/evenkeel.v1.Access/GrantRole');
+  const caller = { name: 'cert:ann', line: { address: '127.0.0.1:1' }, rule } as unknown as Caller;
+  return new CallRecord({ accessLog, authority, hasTls: true }, caller);
+}
 
 function writeOff() {
   const records = new Uint32Array(RECORD_WORDS);
@@ -71,14 +95,8 @@ it.each(['cancelled', 'unavailable'] as const)(
 
 it('takes no outcome beyond the limit from a call whose own line was refused', async () => {
   const { log: accessLog, folder } = openLog();
-  const authority = {
-    state: { isInForce: true },
-    rightsOf: () => ALL_RIGHTS,
-  } as unknown as Authority;
-  const rule = ruleOf('/evenkeel.v1.Access/GrantRole');
-  const caller = { name: 'cert:ann', line: { address: '127.0.0.1:1' }, rule } as unknown as Caller;
   const calls = Array.from({ length: 3 * WRITES_WAITING_MAX }, async () => {
-    const record = new CallRecord({ accessLog, authority, hasTls: true }, caller);
+    const record = recordOfGrant(accessLog);
     await record.begin(Buffer.alloc(0)).then(
       () => record.end(status.OK, ''),
       () => record.end(status.UNAVAILABLE, ''),
@@ -94,18 +112,7 @@ it('takes no outcome beyond the limit from a call whose own line was refused', a
 
 it('logs every outcome, also of more decisions than may wait for the disk', async () => {
   const { log: accessLog, folder } = openLog();
-  const authority = {
-    state: { isInForce: true },
-    rightsOf: () => ALL_RIGHTS,
-  } as unknown as Authority;
-  const caller = {
-    name: 'cert:ann',
-    line: { address: '127.0.0.1:1' },
-    rule: { call: 'Ledger/CreateTransfers' },
-    lastRights: ALL_RIGHTS,
-    writeLine: (detail: string, outcome: string) => record.writeLine(detail, outcome),
-  } as unknown as Caller;
-  const record = new CallRecord({ accessLog, authority, hasTls: true }, caller);
+  const caller = decider(accessLog);
   const count = 100;
   const records = Uint32Array.from(Array.from({ length: count }, () => [...writeOff()]).flat());
   const finishes: GatewayDone[] = [];
@@ -126,4 +133,37 @@ it('logs every outcome, also of more decisions than may wait for the disk', asyn
   await accessLog.close();
   const created = (await stored(folder, 'calls')).filter(({ outcome }) => outcome === 'created');
   expect(created.length).toBe(finishes.length * count);
+});
+
+it('logs the outcome of each decision that was begun, also if the log refused the next', async () => {
+  const { log: accessLog, folder } = openLog();
+  const caller = decider(accessLog);
+  const count = 100;
+  const records = Uint32Array.from(Array.from({ length: count }, () => [...writeOff()]).flat());
+  const create = (finish: GatewayDone) => {
+    finish(new EvenkeelError('unavailable', 'no leader'), new Uint32Array(0));
+    return { cancel() {} };
+  };
+  const calls = Array.from(
+    { length: Math.ceil(WRITES_WAITING_MAX / count) },
+    () => new Promise((done) => withDecisionsLogged(caller, records, count, done, create)),
+  );
+  expect((await Promise.all(calls)).at(-1)).toMatchObject({ code: 'access_log_failed' });
+  await new Promise(setImmediate);
+  await accessLog.close();
+  const lines = (await stored(folder, 'calls')).filter(({ call }) => call === caller.rule.call);
+  const begun = lines.filter(({ outcome }) => outcome === 'begun').length;
+  expect([begun, lines.length - begun]).toEqual([WRITES_WAITING_MAX, WRITES_WAITING_MAX]);
+});
+
+it('logs the outcome of a call that ends while its line waits in a full batch', async () => {
+  const { log: accessLog, folder } = openLog();
+  const records = Array.from({ length: WRITES_WAITING_MAX }, () => recordOfGrant(accessLog));
+  const beginning = Promise.all(records.map((record) => record.begin(Buffer.alloc(0))));
+  for (const record of records) record.end(status.CANCELLED, '');
+  await beginning;
+  await new Promise(setImmediate);
+  await accessLog.close();
+  const ended = (await stored(folder, 'calls')).filter(({ outcome }) => outcome === 'cancelled');
+  expect(ended.length).toBe(WRITES_WAITING_MAX);
 });

@@ -7,9 +7,8 @@ import type { EvenkeelError } from '../../core/error.ts';
 import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
 import type { Caller } from './caller.ts';
 import { detailOfLoanTransfer } from './loan-log.ts';
+import { PairedLines } from './paired-lines.ts';
 
-/** So many lines share a sync. The log takes only WRITES_WAITING_MAX at once from a caller. */
-const LINES_TOGETHER = 128;
 const NO_WORDS = new Uint32Array(0);
 const STATUS_NAMES = new Map<number, string>(
   Object.entries(TransferStatus).map(([name, status]) => [status, name]),
@@ -41,25 +40,14 @@ export function withDecisionsLogged(
   }
   if (events.length === 0) return create(done);
 
-  /** Only these get an outcome, so that a caller without room in the log adds nothing to it. */
-  let begun = 0;
-  const write = async (outcomes: readonly string[]): Promise<void> => {
-    for (let from = 0; from < outcomes.length; from += LINES_TOGETHER) {
-      const some = outcomes.slice(from, from + LINES_TOGETHER);
-      await Promise.all(some.map((outcome, i) => caller.writeLine(details[from + i]!, outcome)));
-      begun = Math.max(begun, from + some.length);
-    }
-  };
-  const beginning = write(events.map(() => 'begun'));
+  const lines = new PairedLines(caller, details);
   let hasEnded = false;
   const end = (results: Uint32Array, otherwise: string): void => {
     if (hasEnded) return;
     hasEnded = true;
     const statusOf = (i: number) => results[(i * results.length) / count + ResultWord.status]!;
     const outcomes = events.map((i) => STATUS_NAMES.get(statusOf(i)) ?? otherwise);
-    // What was done can't be refused any more, and the log tells of its own failure.
-    const writeOutcomes = () => write(outcomes.slice(0, begun));
-    beginning.then(writeOutcomes, writeOutcomes).catch(() => {});
+    void lines.end((i) => outcomes[i]!);
   };
   const finish: GatewayDone = (error, results) => {
     if (hasEnded) return;
@@ -68,7 +56,7 @@ export function withDecisionsLogged(
     done(error, results);
   };
   let handle: RequestHandle | null = null;
-  beginning.then(
+  lines.begun.then(
     () => {
       if (!hasEnded) handle = create(finish);
     },

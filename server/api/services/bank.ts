@@ -19,6 +19,7 @@ import type { Calls } from '../../system/net/server-calls.ts';
 import type { Allowances } from '../access/allowance.ts';
 import type { Caller, CallerDeps } from '../access/caller.ts';
 import { detailsOfBankCall } from '../access/loan-log.ts';
+import { PairedLines } from '../access/paired-lines.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
 import { assertMayOpen, BankAgent, isWrite, OPENING, RelayedAgent } from './bank-agent.ts';
@@ -112,12 +113,9 @@ async function logged(
   run: () => Promise<Buffer | CallStatus>,
   left: AbortSignal,
 ): Promise<Buffer | CallStatus> {
-  const write = (outcome: string) =>
-    Promise.all(details.map((detail) => caller.writeLine(detail, outcome)));
-  await write('begun');
-  // What was done can't be refused any more, and the log tells of its own failure.
-  const end = (outcome: string) => write(outcome.toLowerCase()).catch(() => {});
-  const answer = await run().catch(async (error: unknown) => {
+  const lines = new PairedLines(caller, details);
+  const end = (outcome: string) => lines.end(() => outcome.toLowerCase());
+  const answer = await lines.begun.then(run).catch(async (error: unknown) => {
     await end(status[left.aborted ? status.CANCELLED : toCallStatus(error).code]);
     throw error;
   });
