@@ -84,13 +84,13 @@ test.for([false, true])(
   'no statement is silently short (consistent: %s)',
   BUDGET,
   async (consistent) => {
-    const idsFrom = async (from?: bigint) => {
-      const pages = await client.statementPages([payer], { from }, { consistent });
+    const idsFrom = async (query: { from?: bigint }) => {
+      const pages = await client.statementPages([payer], query, { consistent });
       return pages.flatMap(({ transfers }) => transfers.map((row) => row.id));
     };
-    for (const from of [undefined, horizon - 1_000_000_000_000n])
-      await expect(idsFrom(from)).rejects.toMatchObject({ code: 'archived' });
-    expect(await idsFrom(horizon + 1n)).toEqual([last]);
+    for (const query of [{}, { from: horizon - 1_000_000_000_000n }])
+      await expect(idsFrom(query)).rejects.toMatchObject({ code: 'archived' });
+    expect(await idsFrom({ from: horizon + 1n })).toEqual([last]);
     await expect(client.lookupTransfers([first], { consistent })).rejects.toMatchObject({
       code: 'archived',
     });

@@ -28,7 +28,8 @@ test('no payment fails while TLS is turned on in a running cluster, and off agai
   const secretFile = join(folder, 'secret');
   writeFileSync(secretFile, `${'5e'.repeat(32)}\n`, { mode: 0o600 });
   const tls = { ...pki.writePair('cards', issueClient(pki.ca, 'cards')), caFile: pki.caFile };
-  const [plain, secure] = [{ addresses }, { addresses, tls }].map((how) => new EvenkeelClient(how));
+  const plain = new EvenkeelClient({ addresses });
+  const secure = new EvenkeelClient({ addresses, tls });
   for (const one of [plain, secure]) onTestFinished(() => one.close());
   let client = plain;
   const evenkeel = (...words: string[]) => {

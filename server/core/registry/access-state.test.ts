@@ -171,9 +171,9 @@ describe('four eyes', () => {
         { by },
       );
     const numbers = [erase('eve', 7), erase('eve', 8), erase('eve', 7, 8), erase('emil', 8)];
-    ask(approve(ask(revoke('group:privacy', 'compliance'))), { by: 'bob' });
-    const isWaiting = (number) => ask({ change: 'reject', number }) === true;
-    expect(numbers.map(isWaiting)).toEqual([true, false, false, true]);
+    ask(approve(Number(ask(revoke('group:privacy', 'compliance')))), { by: 'bob' });
+    const isWaiting = (number: number) => ask({ change: 'reject', number }) === true;
+    expect(numbers.map(Number).map(isWaiting)).toEqual([true, false, false, true]);
   });
 
   it('keep the last administrator when two revokes have waited side by side', () => {
