@@ -24,7 +24,7 @@ const STEPS = {
   rows: 'transfer rows',
   balances: 'balances',
   tables: 'other tables',
-  ids: 'ids in several units',
+  ids: 'comparing the ids of all units',
 } as const;
 
 /** The books could not be read, so nothing is known about them. */
