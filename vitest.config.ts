@@ -37,7 +37,7 @@ const SLOW = [
   'test/mutants/*.test.ts',
   // Whole simulated clusters.
   'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',
-  'sim/world/served-gateway.test.ts',
+  'sim/{capacity/probe,world/served-gateway}.test.ts',
   'cmd/drill/{report,own-cluster}.test.ts',
   'test/envelopes.test.ts',
   // Very many cases.
