@@ -27,6 +27,7 @@ const LONG = [
 const SLOW = [
   // Real sockets, threads, files and processes.
   'server/{api,arbiter,audit,books,node,system}/**/*.test.ts',
+  'client/bad-servers.test.ts',
   'cmd/{access,cert,replay,servers}/*.test.ts',
   'cmd/program.test.ts',
   'scripts/*.test.ts',
