@@ -160,7 +160,7 @@ export function isUnbegun({ unprocessed, nothingDone }: CallEnd): boolean {
 }
 
 /** A try needs this long at least to be safe from a busy moment of either end. */
-const TRY_MS_MIN = 100;
+export const TRY_MS_MIN = 100;
 
 /**
  * A server waits before it says that disks are full, because another one might take over. If too

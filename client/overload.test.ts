@@ -48,17 +48,43 @@ it('asks again after the time that the server names', async () => {
   expect(server.received).toBe(4);
 });
 
-it('says overloaded, for nothing was begun, when its time is over', async () => {
-  // The pauses are then 20, 40, 80 and 160 ms. A try that the deadline cut short would leave the
-  // outcome unknown.
+/** The pauses are then 20, 40, 80 and 160 ms. */
+function withoutJitter(): void {
   const random = vi.spyOn(Math, 'random').mockReturnValue(0.5);
   onTestFinished(() => random.mockRestore());
+}
+
+it('says overloaded, for nothing was begun, when its time is over', async () => {
+  withoutJitter();
   const { server, client } = await connect({ retryWindowMs: 250 });
   refuse(server, Number.POSITIVE_INFINITY);
   await expect(client.createTransfers([transfer(1n)])).rejects.toMatchObject({
     code: 'overloaded',
   });
   expect([server.received, server.books.booked.size]).toEqual([4, 0]);
+});
+
+it('begins no retry so late that the deadline would leave its outcome unknown', async () => {
+  withoutJitter();
+  const { server, client } = await connect({});
+  await client.createTransfers([transfer(9n)]);
+  refuse(server, Number.POSITIVE_INFINITY);
+  const codes = new Set<string>();
+  // The deadlines lie before, within and after the second try.
+  for (let timeoutMs = 20; timeoutMs < 34; timeoutMs += 1) {
+    await client
+      .createTransfers([transfer(1n)], { timeoutMs })
+      .catch(({ code }) => codes.add(code));
+  }
+  expect([...codes]).toEqual(['overloaded']);
+});
+
+it('still retries within a short timeout', async () => {
+  const { server, client } = await connect({});
+  await client.createTransfers([transfer(9n)]);
+  refuse(server, 1);
+  const [result] = await client.createTransfers([transfer(1n)], { timeoutMs: 80 });
+  expect(result!.status).toBe('created');
 });
 
 it('never sends a transfer that has waited for its turn until its time was over', async () => {

@@ -18,6 +18,7 @@ import {
   isUnbegun,
   NO_TURN,
   reasonOf,
+  TRY_MS_MIN,
 } from './error.ts';
 import { TIMER_MS_MAX } from './options.ts';
 import type { Servers } from './servers.ts';
@@ -117,9 +118,11 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
     const distrust = servers.distrust(failures + 1);
     if (distrust !== null) throw gaveUp(call.writes && mayBeDone, distrust);
     const delayMs = servers.delayMs(failures + 1, end.retryAfterMs);
+    // A write that is cut off has an unknown outcome, so no retry risks that with too little time.
+    const tryMs = call.writes && !mayBeDone ? Math.min(TRY_MS_MIN, options.retryWindowMs / 4) : 0;
     const isLast =
       failures + 1 === call.triesMax ||
-      performance.now() + delayMs >= deadlineMs ||
+      performance.now() + delayMs + tryMs >= deadlineMs ||
       isLastRefusal(end, { sentMs, deadlineMs }, delayMs);
     if (!signal.aborted && isLast) {
       throw gaveUp(call.writes && mayBeDone, lastReason);
