@@ -1,10 +1,13 @@
 import { credentials, Client as GrpcClient, Metadata, Server, status } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
-import { expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { type ClientEvent, type ClientOptions, EvenkeelClient } from '../client/index.ts';
+import { until, useTurnClock } from '../proto/testing/clock.ts';
 import { Harness } from '../server/api/services/testing/harness.ts';
 import type { Former } from '../server/core/registry/former.ts';
 import { bind } from '../server/system/net/bind.ts';
+
+beforeEach(() => useTurnClock());
 
 const [A, B, C] = ['a'.repeat(32), 'b'.repeat(32), 'c'.repeat(32)];
 const REFUSED = { code: 'other_cluster', message: expect.stringContaining('restart the program') };
@@ -47,7 +50,7 @@ it.each(['call', 'stream'] as const)(
     own.gateway.holding = true;
     const { client } = clientOf([own, other], { stallTimeoutMs: 50, retryWindowMs: 500 });
     const ended = WRITES[kind](client, 7n).catch((error: unknown) => error);
-    await expect.poll(() => own.gateway.started, { interval: 5 }).toBeGreaterThan(0);
+    await until(() => own.gateway.started > 0);
     own.stop();
     expect(await ended).toMatchObject({
       code: 'outcome_unknown',
