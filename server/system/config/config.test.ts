@@ -160,6 +160,10 @@ test('a file that is missing, no JSON or no object is refused by its name', () =
   expect(() => load([])).toThrow('must hold one JSON object');
 });
 
+test('a folder is refused as such', () => {
+  expect(() => loadConfig(folder, {}, {})).toThrow('this is a folder: name the config.json');
+});
+
 test("a client's file is refused as such", () => {
   const file = { servers: ['10.0.0.1:7401'], clusterId: GOOD.clusterId, tls: { caFile: 'ca.crt' } };
   expect(() => load(file)).toThrow(

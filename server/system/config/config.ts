@@ -171,18 +171,20 @@ export function put(into: Record<string, unknown>, path: readonly string[], valu
 }
 
 function readFile(file: string): Record<string, unknown> {
+  const advice = "name the config.json in a server's folder";
   let value: unknown;
   try {
     value = readJsonFile(file);
   } catch (cause) {
-    throw badConfig(file, [(cause as Error).message], cause);
+    const { code, message } = cause as NodeJS.ErrnoException;
+    throw badConfig(file, [code === 'EISDIR' ? `this is a folder: ${advice}` : message], cause);
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw badConfig(file, ['must hold one JSON object']);
   const input = value as Record<string, unknown>;
   // `init` and `up` write a client's file beside the servers' folders.
   if (!('server' in input) && Array.isArray(input.servers) && typeof input.servers[0] === 'string')
-    throw badConfig(file, ["this is a client's file: name the config.json in a server's folder"]);
+    throw badConfig(file, [`this is a client's file: ${advice}`]);
   return input;
 }
 
