@@ -13,3 +13,12 @@ it('has the calendar of Date on each day of its cycle of 400 years', () => {
   });
   expect(wrong.slice(0, 3)).toEqual([]);
 });
+
+it.each([
+  ['2026-02-30', 'the calendar has no such day'],
+  ['20263101', 'the calendar has no such day'],
+  ['1969-12-31', 'not a date after 1970-01-01'],
+  ['31.01.2026', 'write it as 2026-01-31'],
+])('refuses %s with the reason', (text, reason) => {
+  expect(() => parseDay('day', text)).toThrow(reason);
+});

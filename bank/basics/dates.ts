@@ -39,12 +39,14 @@ export function formatDay(day: Day): string {
  */
 export function parseDay(field: string, text: string): Day {
   const extended = text.replace(/^(\d{4})(\d\d)(\d\d)$/, '$1-$2-$3');
-  const day = /^\d{4}-\d\d-\d\d$/.test(extended) ? Date.parse(extended) / DAY_MS : Number.NaN;
+  const isWellFormed = /^\d{4}-\d\d-\d\d$/.test(extended);
+  const day = isWellFormed ? Date.parse(extended) / DAY_MS : Number.NaN;
   if (day > 0 && formatDay(day) === extended) return day;
-  throw new BankError(
-    'bad_input',
-    `${field}: ${JSON.stringify(text)} is not a date after 1970-01-01; write it as 2026-01-31`,
-  );
+  const problem =
+    isWellFormed && extended > '1970-01-01'
+      ? 'is not a date: the calendar has no such day; write year, month and day, as in 2026-01-31'
+      : 'is not a date after 1970-01-01; write it as 2026-01-31';
+  throw new BankError('bad_input', `${field}: ${JSON.stringify(text)} ${problem}`);
 }
 
 /** Node takes most abbreviations for zones that few would expect: BST for Dhaka, CST for Chicago. */
