@@ -424,7 +424,10 @@ const SCENES: Readonly<Record<string, readonly Scene[]>> = {
       what: 'little room',
       series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.8' },
       sounds: [
-        [{ ...AT_A, ...TICKET }, 'The access log of a is filling up: archive its old files'],
+        [
+          { ...AT_A, ...TICKET },
+          'The access log of a is filling up: run the backup with --access-log',
+        ],
       ],
     },
     { what: 'room', series: { [`evenkeel_access_log_used_ratio{${a}}`]: '0.7' }, sounds: [] },
