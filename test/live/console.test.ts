@@ -391,7 +391,8 @@ describe('the console', BUDGET, () => {
       throw new Error(`the keyboard does not reach ${text}`);
     };
     await tabTo('Accounts');
-    await sees(focused).toEqual(['Accounts']);
+    // The link has the same text, and keeps the focus until the new page takes it.
+    await sees(page.locator('h1:focus')).toEqual(['Accounts']);
     for (const key of ['Tab', 'Tab', '1', '1', 'Enter']) await page.keyboard.press(key);
     await sees(focused).toEqual(['Account 11']);
     await seesRows(page, 'Statement').toHaveLength(25);
