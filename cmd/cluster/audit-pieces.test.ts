@@ -1,7 +1,6 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { frame } from '../../client/connection/frames.ts';
 import { http2Server } from '../../client/testing/bad-servers.ts';
-import { useTurnClock } from '../../proto/testing/clock.ts';
 import type { Progress } from '../../tools/terminal/progress.ts';
 import { auditPieces, startingOver } from './audit-pieces.ts';
 
@@ -9,13 +8,9 @@ import { auditPieces, startingOver } from './audit-pieces.ts';
 let expire: () => void;
 
 beforeEach(() => {
-  const restoreClock = useTurnClock(10);
   const timers = vi.spyOn(globalThis, 'setTimeout');
   expire = () => timers.mock.calls.findLast(([, ms = 0]) => ms >= 120_000)![0]();
-  return () => {
-    timers.mockRestore();
-    restoreClock();
-  };
+  return () => timers.mockRestore();
 });
 
 /** Encodes an ExportResponse that has only its first field. */
