@@ -9,7 +9,7 @@ import {
   COPY_WINDOW_CHUNKS,
 } from '../../server/core/limits.ts';
 import { CopyKind, type CopyMessage } from '../../server/core/peers/messages.ts';
-import { CopyPair, someFolds } from '../testing/copy-pair.ts';
+import { CopyPair, type CopyPairOptions, someFolds } from '../testing/copy-pair.ts';
 import { damageRow } from '../testing/damage-row.ts';
 import { Random } from '../world/random.ts';
 
@@ -184,9 +184,9 @@ const BREAKS: readonly [what: string, happen: (pair: CopyPair) => void][] = [
 ];
 
 describe('a copy that takes longer than a quarter of an hour', () => {
-  const begun = (seed: number) => {
+  const begun = (seed: number, more: Partial<CopyPairOptions> = {}) => {
     // A part without indexes has four times the rows that are configured.
-    const pair = new CopyPair({ seed, ...SLOW, partRows: SLOW.partRows / 4 });
+    const pair = new CopyPair({ seed, ...SLOW, partRows: SLOW.partRows / 4, ...more });
     const maker = new FoldMaker(1, { seed });
     pair.book(maker.next({ accounts: 50, transfers: SLOW.transfers }));
     return { pair, maker };
@@ -231,8 +231,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
     expect(pair.sentTransfers).toBeLessThanOrEqual(SLOW.transfers + breaks * SLOW.partRows);
   });
 
-  test('goes on from its parts when another leads whose books lag', () => {
-    const { pair, maker } = begun(10);
+  const expectPartsKeptWhenLeaderLags = ({ pair, maker }: ReturnType<typeof begun>) => {
     const late = maker.next({ transfers: 1_000 });
     pair.fold(pair.source, [late]);
     let isLate = false;
@@ -245,6 +244,23 @@ describe('a copy that takes longer than a quarter of an hour', () => {
     });
     pair.expectSame();
     expect(pair.sentTransfers).toBeLessThanOrEqual(SLOW.transfers + 1_000 + 2 * SLOW.partRows);
+  };
+
+  test('goes on from its parts when another leads whose books lag', () => {
+    expectPartsKeptWhenLeaderLags(begun(10));
+  });
+
+  // A source of release 0.4.0 does not wait until its books have the index that is asked for.
+  test('keeps its parts when a leader sends from books that lag', () => {
+    const disturb = (message: CopyMessage): CopyMessage[] => {
+      const sent = message.kind === CopyKind.open ? decodeState(message.body) : null;
+      if (sent === null) return [message];
+      const state = { ...sent.state, index: Math.min(sent.state.index, copy.pair.source.index()) };
+      return [{ ...message, body: encodeState({ ...sent, state }) }];
+    };
+    const copy = begun(10, { disturb });
+    expectPartsKeptWhenLeaderLags(copy);
+    expect(copy.pair.lines.join('\n')).toContain("the leader's books are behind");
   });
 
   test.each([

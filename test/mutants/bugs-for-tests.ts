@@ -438,7 +438,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'IncomingCopy.#problemOf',
       find: 'state.index < this.#has!.index',
       replace: 'false',
-      test: 'goes on from its parts when another leads whose books lag',
+      test: 'keeps its parts when a leader sends from books that lag',
     },
     {
       name: 'runs-taken-unchecked',
