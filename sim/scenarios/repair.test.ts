@@ -64,6 +64,24 @@ test('a leader with corrupt books hands over, repairs them under load, and leads
   end();
 });
 
+test('a repaired replica applies the entries that were committed while its books were on the way', () => {
+  const { world, leader, run, booksOf, corrupt, end } = rehearsal(1, {
+    server: { copyBytesPerSecond: 100_000 },
+  });
+  const victim = (leader % 3) + 1;
+  const { group } = world.host(victim).server!.unit(1)!;
+  const replaceState = group.replaceState.bind(group);
+  let entriesBeyond = 0;
+  group.replaceState = (index, done) => {
+    entriesBeyond = group.loggedCommit - index;
+    replaceState(index, done);
+  };
+  corrupt(victim);
+  run(60, 'the repair', () => !booksOf(victim).isDamaged);
+  expect(entriesBeyond).toBeGreaterThan(1);
+  end();
+});
+
 test('a replica that is being repaired still votes, so that the unit survives the loss of another', () => {
   const { world, load, leader, run, booksOf, corrupt, end } = rehearsal(2, {
     server: { copyPartRows: 40, copyBytesPerSecond: 10_000 },

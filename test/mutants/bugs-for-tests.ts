@@ -462,7 +462,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'Group.#passOver',
       find: 'entry.index <= index',
       replace: 'entry.index <= index + 1',
-      test: 'a leader with corrupt books hands over, repairs them under load, and leads again',
+      test: 'a repaired replica applies the entries that were committed while its books were on the way',
     },
     {
       name: 'wrong-index-unseen',
