@@ -17,7 +17,7 @@ import { id } from '../../client/index.ts';
 import { freePorts, isFree } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
 import { FORMAT_VERSION, readMeta, writeMeta } from '../../server/books/file/schema.ts';
-import { connect, startCluster } from './support/cluster.ts';
+import { connect, startBalancedCluster, startCluster } from './support/cluster.ts';
 import { Command, EVENKEEL, run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 import { folderDigest } from './support/folder-digest.ts';
@@ -283,7 +283,7 @@ describe('a server refuses a data folder, and changes nothing in it', () => {
 
   test('that a running server holds, which goes on', async () => {
     const dataDir = join(tempFolder(onTestFinished), 'cluster');
-    const cluster = await startCluster(onTestFinished, dataDir);
+    const cluster = await startBalancedCluster(onTestFinished, dataDir);
     const { folder } = cluster.server(1);
     const config = JSON.parse(readFileSync(join(folder, 'config.json'), 'utf8')) as Config;
     const [listen, peerListen] = await freePorts(2);

@@ -5,7 +5,7 @@ import { OwnCode, ownAccountId } from '../../bank/basics/chart.ts';
 import { dateIn, formatDay } from '../../bank/basics/dates.ts';
 import { formatId } from '../../client/index.ts';
 import { SAVINGS, startBanks } from '../bank-setup.ts';
-import { startCluster } from './support/cluster.ts';
+import { startBalancedCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 
@@ -27,7 +27,7 @@ function linesOf(text: string): Record<string, unknown>[] {
 }
 
 it('keeps a loan through business days by command', { timeout: 240_000 }, async () => {
-  const cluster = await startCluster(defer, tempFolder(defer));
+  const cluster = await startBalancedCluster(defer, tempFolder(defer));
   const servers = ['--servers', cluster.addresses.join(','), '--wait', '60', '--json'];
   const done = async (...args: string[]) => {
     const end = await run(defer, [...args, ...servers]);

@@ -9,7 +9,7 @@ import {
 } from '../../client/index.ts';
 import { slotOf } from '../../ledger/slot.ts';
 import { slotOwners } from '../../server/core/topology.ts';
-import { connect, startCluster, UNITS } from './support/cluster.ts';
+import { connect, startBalancedCluster, UNITS } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 
@@ -34,7 +34,7 @@ function elsewhere(): bigint {
 }
 
 test('the command line adds a ledger and books every kind of transfer in it, and says what it refuses', async () => {
-  const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished));
+  const cluster = await startBalancedCluster(onTestFinished, tempFolder(onTestFinished));
   const addresses = cluster.addresses;
   let asked = 0;
   /** Each command asks another server. */

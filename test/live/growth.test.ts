@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { accountId, id } from '../../client/index.ts';
 import { configFileOf, placesOf } from '../../tools/local/cluster-folder.ts';
-import { connect, startCluster } from './support/cluster.ts';
+import { connect, startBalancedCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 
@@ -16,7 +16,9 @@ test(
   async () => {
     const folder = tempFolder(onTestFinished);
     // This is memory for 100 accounts in one unit.
-    const first = await startCluster(onTestFinished, folder, { limits: { memoryBytes: 191_200 } });
+    const first = await startBalancedCluster(onTestFinished, folder, {
+      limits: { memoryBytes: 191_200 },
+    });
     let client = connect(onTestFinished, first.addresses);
     const party = await client.partyIn(1);
     const ids = Array.from({ length: 101 }, () => accountId(party));
@@ -65,7 +67,7 @@ test(
       record.samples[unit] = [[Date.now() - DAY_MS, 0, 0]];
     writeFileSync(file, JSON.stringify(record));
 
-    const second = await startCluster(onTestFinished, folder, {
+    const second = await startBalancedCluster(onTestFinished, folder, {
       limits: { memoryBytes: 1_912_000 },
     });
     client = connect(onTestFinished, [second.addresses[0]!]);

@@ -5,7 +5,7 @@ import { encodeTransfers } from '../../client/encode.ts';
 import { AMOUNT_ALL, type EvenkeelClient, TransferFlag } from '../../client/index.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
 import { until } from '../../live/until.ts';
-import { connect, startCluster, UNITS } from './support/cluster.ts';
+import { connect, startBalancedCluster, startCluster, UNITS } from './support/cluster.ts';
 import { type Defer, forFile, tempFolder } from './support/defer.ts';
 import { HISTORIES, type Trial } from './support/histories.ts';
 import {
@@ -31,18 +31,9 @@ const ROUNDS_MAX = 10;
 async function slowCluster(defer: Defer, release?: readonly string[]): Promise<EvenkeelClient[]> {
   const overrides = { links: SLOW_LINKS, ...(release && SETTINGS_0_2) };
   const more = release && { command: [...release, 'server'] };
-  const cluster = await startCluster(defer, tempFolder(defer), overrides, more);
-  const clients = clientsOf(cluster);
   // Some histories need the leaders of their units on different servers.
-  await until('two servers to lead two units each', 60_000, async () => {
-    const { units } = await clients[0]!.topology();
-    return (
-      units
-        .map((unit) => unit.leaderServerId)
-        .toSorted((a, b) => a - b)
-        .join() === '1,1,2,2'
-    );
-  });
+  const cluster = await startBalancedCluster(defer, tempFolder(defer), overrides, more);
+  const clients = clientsOf(cluster);
   await openBank(clients[0]!);
   return clients;
 }

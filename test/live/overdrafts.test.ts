@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { borrowerAccountId, ownAccountId } from '../../proto/bank/ids.ts';
-import { startCluster } from './support/cluster.ts';
+import { startBalancedCluster } from './support/cluster.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 import { lackOfRelease, RELEASE_0_4, unpackRelease } from './support/releases.ts';
@@ -15,7 +15,7 @@ it('gives a limit by the command, and stops a runner of release 0.4.0 from then 
 }) => {
   skip(lack !== null, lack ?? '');
   const folder = tempFolder(defer);
-  const cluster = await startCluster(defer, tempFolder(defer));
+  const cluster = await startBalancedCluster(defer, tempFolder(defer));
   const released = unpackRelease(RELEASE_0_4, join(folder, 'release'));
   const run = async (line: string, release: readonly string[] = EVENKEEL) => {
     const args = [...line.split(' '), '--servers', cluster.addresses.join(), '--wait', '60'];

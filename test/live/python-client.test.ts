@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { EvenkeelClient } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
-import { connect, startCluster } from './support/cluster.ts';
+import { connect, startBalancedCluster, startCluster } from './support/cluster.ts';
 import { tempFolder } from './support/defer.ts';
 import { findPython } from './support/python.ts';
 
@@ -18,7 +18,7 @@ test(
   'a Python client made from the .proto files is served by every zone',
   async () => {
     const python = findPython();
-    const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished));
+    const cluster = await startBalancedCluster(onTestFinished, tempFolder(onTestFinished));
     for (const { address } of cluster.servers) {
       const script = join(import.meta.dirname, 'python-client.sh');
       const { status, stdout, stderr } = spawnSync('sh', [script, address], {

@@ -8,7 +8,7 @@ import { customerAccountId, u128 } from '../../tools/migrate/replay/accounts.ts'
 import { openAccounts } from '../../tools/migrate/replay/open.ts';
 import { planTransfer } from '../../tools/migrate/replay/plan.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
-import { connect, startCluster } from './support/cluster.ts';
+import { connect, startBalancedCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 
@@ -20,7 +20,7 @@ let servers = '';
 let between = 0n;
 
 beforeAll(async () => {
-  const cluster = await startCluster(defer, tempFolder(defer));
+  const cluster = await startBalancedCluster(defer, tempFolder(defer));
   servers = cluster.addresses.join(',');
   const client = connect(defer, cluster.addresses);
   await client.createAccounts([alice, bob].map((one) => ({ id: one, ledger: LEDGER, code: 1 })));

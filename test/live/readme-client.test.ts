@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { startCluster } from './support/cluster.ts';
+import { startBalancedCluster } from './support/cluster.ts';
 import { tempFolder } from './support/defer.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -41,7 +41,7 @@ test("the README's client compiles, runs, and prints what the README says", asyn
   expect(types.stdout + types.stderr).toBe('');
   expect(types.status).toBe(0);
 
-  const cluster = await startCluster(onTestFinished, join(folder, 'data'));
+  const cluster = await startBalancedCluster(onTestFinished, join(folder, 'data'));
   const addresses = JSON.stringify(cluster.addresses);
   writeFileSync(join(folder, 'example.ts'), here.replace(ADDRESSES, addresses));
   const ran = spawnSync(process.execPath, [join(folder, 'example.ts')], {

@@ -21,7 +21,7 @@ import { REVERSAL, reversalOf, reverse } from '../../docs/recipes/reversal.ts';
 import { payInOrder } from '../../docs/recipes/waterfall.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
 import { until } from '../../live/until.ts';
-import { connect, startCluster, UNITS } from './support/cluster.ts';
+import { connect, startBalancedCluster } from './support/cluster.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 
 const LEDGER = 978;
@@ -30,14 +30,9 @@ let client: EvenkeelClient;
 let addresses: readonly string[];
 
 beforeAll(async () => {
-  const cluster = await startCluster(defer, tempFolder(defer));
+  const cluster = await startBalancedCluster(defer, tempFolder(defer));
   addresses = cluster.addresses;
   client = clientsOf(cluster)[0]!;
-  // A new cluster soon hands units over, and a transfer under way may then get `exists` for `created`.
-  await until('the two near servers lead half of the units each', 60_000, async () => {
-    const leaders = (await client.topology()).units.map(({ leaderServerId }) => leaderServerId);
-    return [1, 2].every((server) => leaders.filter((one) => one === server).length === UNITS / 2);
-  });
 });
 
 /**

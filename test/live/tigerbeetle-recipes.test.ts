@@ -13,7 +13,7 @@ import {
   voidOf,
 } from '../../client/index.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
-import { startCluster, UNITS } from './support/cluster.ts';
+import { startBalancedCluster, UNITS } from './support/cluster.ts';
 import { forFile, tempFolder } from './support/defer.ts';
 import {
   balanceOf,
@@ -33,7 +33,7 @@ const defer = forFile();
 let clients: EvenkeelClient[];
 
 beforeAll(async () => {
-  clients = clientsOf(await startCluster(defer, tempFolder(defer)));
+  clients = clientsOf(await startBalancedCluster(defer, tempFolder(defer)));
   await clients[0]!.createLedger({ number: POINTS, currency: 'points', scale: 0 });
   await Promise.all([openBank(clients[0]!), openBank(clients[0]!, POINTS)]);
 });

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openInstitution, parseCharter } from '../../../bank/index.ts';
 import { until } from '../../../live/until.ts';
-import { connect, startCluster } from '../support/cluster.ts';
+import { connect, startBalancedCluster } from '../support/cluster.ts';
 import { EVENKEEL } from '../support/command.ts';
 import { tempFolder } from '../support/defer.ts';
 import { serversIn } from '../support/processes.ts';
@@ -62,7 +62,7 @@ test.for(LANGUAGES)(
   async (language, { skip }) => {
     skip(lackOf(language) !== null, lackOf(language) ?? '');
     const project = await projectOf(language);
-    const { addresses } = await startCluster(onTestFinished, tempFolder(onTestFinished));
+    const { addresses } = await startBalancedCluster(onTestFinished, tempFolder(onTestFinished));
     const tutorial = readFileSync(join(CHECKOUT, 'docs/start.md'), 'utf8');
     const charter = /# Open a bank\n.*?```json\n(.*?)```/s.exec(tutorial)![1]!;
     await openInstitution(connect(onTestFinished, addresses), parseCharter(JSON.parse(charter)));
