@@ -2,7 +2,8 @@
 # shellcheck shell=bash
 
 # These limits only end a hang. A slow or crowded machine must not reach them.
-readonly INSTALL_SECONDS_MAX=900 SUITE_SECONDS_MAX=3000
+# A suite may take 20 minutes on fast cores, and a lifetime takes four times as long on slow ones.
+readonly INSTALL_SECONDS_MAX=900 SUITE_SECONDS_MAX=4800
 readonly CONDA_FOLDER=${XDG_CACHE_HOME:-$HOME/.cache}/evenkeel-ci
 
 # Installs those of the named Debian packages that are missing.
