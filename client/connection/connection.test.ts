@@ -133,6 +133,21 @@ describe('a connection', () => {
     expect(await ask(live)).toMatchObject({ code: 14, unprocessed: true });
   });
 
+  // The kernel resets the connection of a killed server only if that had left something unread.
+  it.each(['end', 'resetAndDestroy'] as const)(
+    'takes the server for unavailable if its socket meets %s in the middle of a call',
+    async (how) => {
+      const accepted = Promise.withResolvers<Socket>();
+      const address = await rawServer(onTestFinished, (socket) => {
+        socket.resume().write(GREETING);
+        accepted.resolve(socket);
+      });
+      const end = ask(await open(address));
+      (await accepted.promise)[how]();
+      expect(await end).toEqual({ code: 14, details: expect.not.stringContaining('silent') });
+    },
+  );
+
   // The rows are those of the table "Errors" in gRPC's PROTOCOL-HTTP2.md.
   it.each([
     ['NO_ERROR', 0, 13],

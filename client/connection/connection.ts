@@ -226,7 +226,8 @@ export class Connection {
       { ...events, onEnd },
       {
         pulse: this.#pulse,
-        lostReason: () => this.#lostReason,
+        // Node resets the streams of a lost socket before the session reports the loss.
+        lostReason: () => this.#lostReason ?? (this.#socket.writable ? null : 'connection closed'),
         onHeaders: (answered) => {
           const succession = cluster.learn(sentCluster, answered);
           if (succession !== null) onSucceeded(succession);

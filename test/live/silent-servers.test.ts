@@ -83,11 +83,13 @@ test('the policy is the same while a server is down', async () => {
 });
 
 test.each([
-  ['backup', 10_000],
-  ['audit export', 100_000],
+  ['backup', 'falls silent', 10_000],
+  ['backup', 'is killed', 10_000],
+  ['audit export', 'falls silent', 100_000],
+  ['audit export', 'is killed', 100_000],
 ])(
-  '%s starts over at the next server if its own falls silent on the way',
-  async (name, bytesPassed) => {
+  '%s starts over at the next server if its own %s on the way',
+  async (name, fault, bytesPassed) => {
     const [, second, third] = cluster.addresses as [string, string, string];
     let bytesLeft = bytesPassed;
     const fading = await rawServer(onTestFinished, (near) => {
@@ -95,6 +97,7 @@ test.each([
       near.on('close', () => far.destroy()).pipe(far);
       far.on('data', (bytes: Buffer) => {
         if (bytesLeft > 0) near.write(bytes);
+        else if (fault === 'is killed') near.end();
         bytesLeft -= bytes.length;
       });
     });
