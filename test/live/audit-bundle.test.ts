@@ -103,6 +103,14 @@ test('an auditor takes a bundle away, from a running cluster or a stopped one, a
     stdout: expect.stringContaining('SELF-CONSISTENT'),
   });
 
+  // Each export seals an epoch, and the checkpoint of the first may cover those of the others.
+  const beside = ['first', 'second'].map((name) => exported(name, ...fromServers));
+  for (const out of await Promise.all(beside))
+    expect(verify(out, policy)).toMatchObject({
+      code: 0,
+      stdout: expect.not.stringContaining('WARN'),
+    });
+
   const ledger = await exported('ledger', '--ledger', `${EUR}`, ...fromServers);
   expect(verify(ledger, policy)).toMatchObject({ code: 0 });
 

@@ -149,7 +149,8 @@ describe('an export by gRPC', () => {
   it('seals what came until now, and until a time that is over', async () => {
     audit.pieces = 0;
     await calls.export(address, { ...ALL, to: null }, leave).next();
-    expect(audit.requests).toEqual([{ ...ALL, to: { epoch: 41 } }]);
+    // The bundle ends with its checkpoint, which may cover later epochs than the one sealed for it.
+    expect(audit).toMatchObject({ requests: [{ ...ALL, to: null }], sealed: 1 });
     audit.refusal = 'no_seal';
     const past = { ...ALL, to: { timeNs: 5n } };
     await calls.export(address, past, leave).next();

@@ -185,8 +185,12 @@ async function withFirst(pieces: Pieces, left: Left): Promise<Begun> {
  */
 async function begin(audit: Exporting, request: BundleRequest, left: Left): Promise<Begun> {
   const { to } = request;
-  if (to === null) return begin(audit, { ...request, to: { epoch: await audit.seal(0) } }, left);
   const first = () => withFirst(audit.export(request), left);
+  if (to === null) {
+    // The bundle must not end at this seal: its checkpoint may cover later ones that others have taken.
+    await audit.seal(0);
+    return first();
+  }
   try {
     return await first();
   } catch (error) {
