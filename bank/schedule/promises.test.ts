@@ -187,6 +187,12 @@ it('charges a borrower who was late nothing more once the instalments come as th
   fc.assert(holds, RUNS);
 });
 
+/** Principal costs interest, and penalty interest once it is overdue. Unpaid interest costs nothing. */
+function hasMorePrincipal(one: Course, other: Course): boolean {
+  const overdue = ({ due, owed }: Course) => due - owed.interest;
+  return one.owed.principal > other.owed.principal || overdue(one) > overdue(other);
+}
+
 it('never costs more to pay earlier or more', () => {
   const better = fc.tuple(fc.nat(), fc.nat(30), fc.constantFrom(0n, 1n, 20_00n, 3_000_00n));
   const holds = fc.property(loans, habits, better, (loan, habit, [which, daysEarlier, more]) => {
@@ -200,12 +206,48 @@ it('never costs more to pay earlier or more', () => {
       day: Math.max(START, one.day - daysEarlier),
       amount: one.amount + more,
     };
-    const [was, is] = [sent, sent.with(which % sent.length, improved)].map(
-      (all) => new Life(loan, all).to(dayAt(loan, 110) + 5).cost,
-    );
-    expect(is).toBeLessThanOrEqual(was!);
+    const was = new Life(loan, sent);
+    const is = new Life(loan, sent.with(which % sent.length, improved));
+    const end = dayAt(loan, 110) + 5;
+    let isExcepted = false;
+    for (let day = START; day <= end; day += 1) {
+      const [before, now] = [was.to(day).course, is.to(day).course];
+      isExcepted ||= isRepayment && hasMorePrincipal(now, before);
+    }
+    // This is the manual's last exception, of which the next test has an example. At worst, as much
+    // as all the loan's interest is overdue principal instead.
+    const rates = BigInt((loan.rate + loan.late!.penaltyRate) * (end - START));
+    const excepted = isExcepted ? 1n + (was.cost * rates) / 360_000_000n : 0n;
+    expect(is.cost).toBeLessThanOrEqual(was.cost + excepted);
   });
   fc.assert(holds, RUNS);
+});
+
+it('settles interest by an early repayment, where the same money lowers the principal in arrears', () => {
+  const agreement: Agreement = {
+    ...{
+      start: START,
+      count: 3,
+      every: 30,
+      step: 'days',
+      dayCount: 'ACT/360',
+      rounding: 'nearest',
+    },
+    ...{ method: 'equal-principal', interestOnly: 1, balloon: 0n, sizedOver: 0, early: 'next' },
+    repayment: ['principal', 'interest', 'fees'],
+  };
+  const loan = { agreement, principal: 10_000_00n, rate: 120_000, late: undefined };
+  const repaid = (days: number, amount: bigint) => ({
+    day: START + days,
+    amount,
+    isRepayment: true,
+  });
+  const [early, late] = [20, 61].map(
+    (days) => new Life(loan, [repaid(0, 1_000_00n), repaid(days, 60_00n)]).to(START + 61).course,
+  );
+  // At 12 %, 9,000.00 cost 3.00 a day.
+  expect([early!.paid.interest, early!.owed.principal]).toEqual([60_00n, 9_000_00n]);
+  expect([late!.paid.interest, late!.owed.principal]).toEqual([0n, 8_940_00n]);
 });
 
 const concessions = fc.oneof(
