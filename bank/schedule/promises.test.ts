@@ -268,7 +268,9 @@ it('makes nothing due sooner by a holiday, a pause or a lower rate', () => {
     const conceded = new Life(loan, sentBy(loan, habit), rates).to(day);
     conceded.course.change(change);
     const [was, is] = [askedOf(new Life(loan, sentBy(loan, habit)).to(day)), askedOf(conceded)];
-    expect(is[0]?.due ?? Infinity).toBeGreaterThanOrEqual(was[0]?.due ?? Infinity);
+    // A holiday joins periods. If the interest of each was rounded to nothing, their sum need not be.
+    const first = is.find(({ amount }) => amount > BigInt(change.holiday ?? 0));
+    expect(first?.due ?? Infinity).toBeGreaterThanOrEqual(was[0]?.due ?? Infinity);
     // A holiday's own interest is new, and has to be paid some time. Each instalment is rounded anew.
     const added = max(0n, sum(is) - sum(was)) + BigInt(is.length);
     const by = (rows: typeof is, until: Day) => sum(rows.filter(({ due }) => due <= until));
