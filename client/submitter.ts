@@ -133,9 +133,9 @@ export class Submitter {
     this.#options = options;
     this.#order = options.servers.route.from();
     const max = options.maxInFlight;
-    const { answerMsMax, min, start } = STREAM_PACE;
+    const { min, start } = STREAM_PACE;
     this.#window = new Pace({
-      answerMsMax,
+      ...STREAM_PACE,
       min: Math.min(min, max),
       start: Math.min(start, max),
       max,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Pace } from './pace.ts';
+import { Pace, STREAM_PACE } from './pace.ts';
 
 const OPTIONS = { answerMsMax: 100, min: 4, start: 16, max: 64 };
 
@@ -58,4 +58,46 @@ it('does not grow by answers to the few that were in flight', () => {
   const pace = new Pace(OPTIONS);
   for (let i = 0; i < 1_000; i += 1) pace.answered(1, 2, 10, i);
   expect(pace.limit).toBe(16);
+});
+
+/** Sends for five seconds as much as the pace lets go, and gives the time of each answer. */
+function stream(answeredAt: (sentMs: number, index: number) => number): number[] {
+  const pace = new Pace({ ...STREAM_PACE, max: 8_192 });
+  const times: number[] = [];
+  let inFlight: { sentMs: number; atMs: number }[] = [];
+  let sent = 0;
+  for (let nowMs = 0; nowMs < 5_000; nowMs += 10) {
+    for (const { sentMs } of inFlight.filter(({ atMs }) => atMs <= nowMs)) {
+      pace.answered(1, inFlight.length, nowMs - sentMs, nowMs);
+      times.push(nowMs - sentMs);
+    }
+    inFlight = inFlight.filter(({ atMs }) => atMs > nowMs);
+    // The callers ask 5,000 times a second.
+    for (let i = 0; i < 50 && inFlight.length < pace.limit; i += 1)
+      inFlight.push({ sentMs: nowMs, atMs: answeredAt(nowMs, sent++) });
+  }
+  return times;
+}
+
+it('keeps a stream from sending far more at the start of a surge than is answered in time', () => {
+  // The server answers 1,667 times a second, in order, so the first window alone takes 614 ms.
+  const times = stream((_, index) => 0.6 * (index + 1));
+  expect(times.length).toBeGreaterThan(8_000);
+  expect(Math.max(...times)).toBeLessThan(800);
+});
+
+it('lets a stream reach the rate of its callers over a long distance', () => {
+  const times = stream((sentMs) => sentMs + 300);
+  expect(times.length).toBeGreaterThan(0.9 * 5_000 * 4.7);
+});
+
+it('lets a stream go on beside messages to a unit that stands still', () => {
+  const times = stream((sentMs, index) => (index % 4 === 0 ? Infinity : sentMs + 10));
+  expect(times.length).toBeGreaterThan(0.99 * 3_750 * 5);
+});
+
+it('allows for answers that take twice as long, although a burst of them took equally long', () => {
+  const pace = new Pace({ ...STREAM_PACE, max: 8_192 });
+  for (let i = 0; i < 1_000; i += 1) pace.answered(1, 1_000, 400, 400);
+  expect(pace.answerMsLikely).toBeCloseTo(800);
 });

@@ -1,10 +1,17 @@
 /** The paces of a stream's messages, of which at most `maxInFlight` are sent, and of calls. */
-export const STREAM_PACE = { answerMsMax: 500, min: 16, start: 1_024 } as const;
+export const STREAM_PACE = { answerMsMax: 500, quickMs: 125, min: 16, start: 1_024 } as const;
 export const CALLS_PACE = { answerMsMax: 1_000, min: 1, start: 8, max: 1_000 } as const;
 
 export interface PaceOptions {
   /** If answers take longer than this on average, less is sent at a time. */
   readonly answerMsMax: number;
+  /**
+   * If answers take longer than this on average, the limit grows only up to what is answered in
+   * `answerMsMax`. Late answers tell of a surge only when far too much has been sent, and a stream
+   * can't take its messages back. Quicker answers show that nothing queues, so what is in flight
+   * then may wait for a unit that stands still, and must not hold up the rest.
+   */
+  readonly quickMs?: number;
   readonly min: number;
   readonly start: number;
   readonly max: number;
@@ -26,6 +33,9 @@ export class Pace {
   /** A round is the time that an answer takes. The limit was this at the beginning of the last one. */
   #roundLimit = 0;
   #roundMs = Number.NEGATIVE_INFINITY;
+  /** The cost of all answers, which fades so that it comes to what is answered in `answerMsMax`. */
+  #recentCost = 0;
+  #recentMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: PaceOptions) {
     this.#options = options;
@@ -40,18 +50,24 @@ export class Pace {
     return this.#answerMs;
   }
 
-  /** A request that can't be answered within this time need not be sent. */
+  /**
+   * A request that has less time left than this should not be sent, or its outcome may stay unknown.
+   * The limit can double within a round, and then so does the time of answers.
+   */
   get answerMsLikely(): number {
-    return this.#answerMs + 4 * this.#deviationMs;
+    return 2 * this.#answerMs + 4 * this.#deviationMs;
   }
 
   /** The answered request had `cost`, of `inFlight` in all. The limit grows only if it was used. */
   answered(cost: number, inFlight: number, tookMs: number, nowMs: number): void {
-    const { answerMsMax, max } = this.#options;
+    const { answerMsMax, quickMs = answerMsMax, max } = this.#options;
+    this.#recentCost = cost + this.#recentCost * Math.exp((this.#recentMs - nowMs) / answerMsMax);
+    this.#recentMs = nowMs;
     this.#deviationMs += (Math.abs(tookMs - this.#answerMs) - this.#deviationMs) / 16;
     this.#answerMs += (tookMs - this.#answerMs) / 16;
     if (this.#answerMs <= answerMsMax) {
-      if (2 * inFlight >= this.#limit) this.#limit = Math.min(max, this.#limit + cost);
+      const mayGrow = this.#answerMs <= quickMs || this.#limit < this.#recentCost;
+      if (mayGrow && 2 * inFlight >= this.#limit) this.#limit = Math.min(max, this.#limit + cost);
     } else this.#lower(Math.max(0.5, answerMsMax / this.#answerMs), nowMs);
   }
 

@@ -397,7 +397,8 @@ export class Stream {
       this.#options.settle(row, Outcome.failed, 0);
     }
     const isSlow = this.#connection?.answered === true;
-    const unsentMs = isSlow ? oldestMs + this.#pace.answerMsLikely : oldestMs;
+    const likelyMs = Math.min(this.#pace.answerMsLikely, retryWindowMs / 2);
+    const unsentMs = isSlow ? oldestMs + likelyMs : oldestMs;
     for (; this.#head < this.#queue.length; this.#head += 1) {
       const row = this.#queue[this.#head]!;
       if (requests.dueMs[row]! > unsentMs) break;
