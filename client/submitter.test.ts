@@ -83,6 +83,20 @@ it('sends what has gathered once that is half of what is unanswered', async () =
   expect(await sentOf(1)).toBe(512);
 });
 
+it('sends a transfer that gathers, although its own time is short of two answers', async () => {
+  const { submitter } = await busy(1_024, 400);
+  const onSent = vi.fn();
+  const failures: unknown[] = [];
+  // The submitter looks for expired transfers several times meanwhile.
+  for (let i = 0; i < 30; i += 1) {
+    submitter.submit(TRANSFER, false, { onSent, timeoutMs: 700 }).catch((e) => failures.push(e));
+    await vi.advanceTimersByTimeAsync(10);
+  }
+  await vi.advanceTimersByTimeAsync(50);
+  expect(failures).toEqual([]);
+  expect(onSent).toHaveBeenCalledTimes(30);
+});
+
 it('leaves no timer behind when it is closed while transfers gather', async () => {
   const { submitter, sentOf } = await busy(1_024, 40);
   await sentOf(1);

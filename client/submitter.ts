@@ -65,6 +65,8 @@ interface Entry extends StreamTransfer {
   readonly resolve: (result: TransferResult) => void;
   readonly reject: (error: Error) => void;
   readonly deadlineMs: number;
+  /** Half of its time is over then. Until then it waits to be sent, however slow the answers are. */
+  readonly halfwayMs: number;
   readonly onSent: (() => void) | undefined;
   /** A server had the message on an earlier stream, and did not answer. */
   mayBeDone: boolean;
@@ -159,6 +161,8 @@ export class Submitter {
       reject(error as Error);
       return promise;
     }
+    const nowMs = performance.now();
+    const leftMs = Math.min(retryWindowMs, options.timeoutMs ?? Infinity);
     const entry: Entry = {
       serial: this.#submitted,
       promise,
@@ -167,7 +171,8 @@ export class Submitter {
       balances,
       resolve,
       reject,
-      deadlineMs: performance.now() + Math.min(retryWindowMs, options.timeoutMs ?? Infinity),
+      deadlineMs: nowMs + leftMs,
+      halfwayMs: nowMs + leftMs / 2,
       onSent: options.onSent,
       mayBeDone: false,
       isSent: false,
@@ -596,13 +601,12 @@ export class Submitter {
       }
     }
     const isSlow = this.#stream?.answered === true;
-    const likelyMs = Math.min(this.#window.answerMsLikely, this.#options.retryWindowMs / 2);
-    const untilMs = isSlow ? nowMs + likelyMs : nowMs;
+    const untilMs = isSlow ? nowMs + this.#window.answerMsLikely : nowMs;
     // Very many entries may end here, so they share one error, with one stack.
     let unbegun: ClientError | null = null;
     for (; this.#head < this.#queue.length; this.#head += 1) {
       const entry = this.#queue[this.#head]!;
-      if (entry.deadlineMs > untilMs) break;
+      if (entry.deadlineMs > untilMs || entry.halfwayMs > nowMs) break;
       if (entry.mayBeDone) entry.reject(gaveUp(true, this.#lastReason));
       else {
         unbegun ??= gaveUp(false, this.#reasonToWait);

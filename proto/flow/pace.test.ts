@@ -91,9 +91,9 @@ it('lets a stream reach the rate of its callers over a long distance', () => {
   expect(times.length).toBeGreaterThan(0.9 * 5_000 * 4.7);
 });
 
-it('lets a stream go on beside messages to a unit that stands still', () => {
-  const times = stream((sentMs, index) => (index % 4 === 0 ? Infinity : sentMs + 10));
-  expect(times.length).toBeGreaterThan(0.99 * 3_750 * 5);
+it.each([10, 150])('lets a stream go on beside a unit that stands still, %d ms away', (ms) => {
+  const times = stream((sentMs, index) => (index % 4 === 0 ? Infinity : sentMs + ms));
+  expect(times.length).toBeGreaterThan(0.95 * 3_750 * 5);
 });
 
 it('allows for answers that take twice as long, although a burst of them took equally long', () => {

@@ -1,17 +1,17 @@
 /** The paces of a stream's messages, of which at most `maxInFlight` are sent, and of calls. */
-export const STREAM_PACE = { answerMsMax: 500, quickMs: 125, min: 16, start: 1_024 } as const;
+export const STREAM_PACE = { answerMsMax: 500, queueMs: 125, min: 16, start: 1_024 } as const;
 export const CALLS_PACE = { answerMsMax: 1_000, min: 1, start: 8, max: 1_000 } as const;
 
 export interface PaceOptions {
   /** If answers take longer than this on average, less is sent at a time. */
   readonly answerMsMax: number;
   /**
-   * If answers take longer than this on average, the limit grows only up to what is answered in
-   * `answerMsMax`. Late answers tell of a surge only when far too much has been sent, and a stream
-   * can't take its messages back. Quicker answers show that nothing queues, so what is in flight
-   * then may wait for a unit that stands still, and must not hold up the rest.
+   * If answers take so much longer than the quickest did, they queue, and the limit grows only up to
+   * what is answered in `answerMsMax`. Late answers tell of a surge only when far too much has been
+   * sent, and a stream can't take its messages back. While nothing queues, what is in flight may
+   * wait for a unit that stands still, and must not hold up the rest.
    */
-  readonly quickMs?: number;
+  readonly queueMs?: number;
   readonly min: number;
   readonly start: number;
   readonly max: number;
@@ -21,8 +21,8 @@ export interface PaceOptions {
  * Decides how much may be in flight so that answers come soon. Whatever is sent beyond that only
  * waits on the other side, where it costs memory and time.
  *
- * The limit grows with every answer that comes in time, if it is used, and falls by as much as
- * answers are late.
+ * The limit grows with every answer that comes in time, if it is used and `queueMs` allows it, and
+ * falls by as much as answers are late.
  */
 export class Pace {
   readonly #options: PaceOptions;
@@ -30,6 +30,7 @@ export class Pace {
   /** These moving averages are of the time that answers take, and of how much it varies. */
   #answerMs = 0;
   #deviationMs = 0;
+  #quickestMs = Number.POSITIVE_INFINITY;
   /** A round is the time that an answer takes. The limit was this at the beginning of the last one. */
   #roundLimit = 0;
   #roundMs = Number.NEGATIVE_INFINITY;
@@ -60,13 +61,15 @@ export class Pace {
 
   /** The answered request had `cost`, of `inFlight` in all. The limit grows only if it was used. */
   answered(cost: number, inFlight: number, tookMs: number, nowMs: number): void {
-    const { answerMsMax, quickMs = answerMsMax, max } = this.#options;
+    const { answerMsMax, queueMs = Infinity, max } = this.#options;
     this.#recentCost = cost + this.#recentCost * Math.exp((this.#recentMs - nowMs) / answerMsMax);
     this.#recentMs = nowMs;
+    this.#quickestMs = Math.min(this.#quickestMs, tookMs);
     this.#deviationMs += (Math.abs(tookMs - this.#answerMs) - this.#deviationMs) / 16;
     this.#answerMs += (tookMs - this.#answerMs) / 16;
     if (this.#answerMs <= answerMsMax) {
-      const mayGrow = this.#answerMs <= quickMs || this.#limit < this.#recentCost;
+      const isQueued = this.#answerMs - this.#quickestMs > queueMs;
+      const mayGrow = !isQueued || this.#limit < this.#recentCost;
       if (mayGrow && 2 * inFlight >= this.#limit) this.#limit = Math.min(max, this.#limit + cost);
     } else this.#lower(Math.max(0.5, answerMsMax / this.#answerMs), nowMs);
   }

@@ -100,7 +100,8 @@ export class Calls {
       const hasTurn = isDue && this.#inFlight < this.#pace.limit;
       if (hasTurn) this.#try(call, nowUs);
       // A call whose turn comes too late for an answer is not sent after all.
-      const unsentMs = isDue && !hasTurn ? this.#pace.answerMsLikely : 0;
+      const likelyMs = Math.min(this.#pace.answerMsLikely, retryWindowMs / 2);
+      const unsentMs = isDue && !hasTurn ? likelyMs : 0;
       if (requests.dueMs[call.row]! > oldestMs + unsentMs) continue;
       this.#end(call, false);
       const { mayBeDone } = call;
