@@ -1,10 +1,11 @@
-import { readdirSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../live/until.ts';
 import { CHECKED_ENDING, readLastCheck } from '../../server/books/file/last-check.ts';
 import { DAMAGES, damagePage } from '../../server/books/file/page-damage.ts';
 import type { Life } from './life.ts';
+import type { Machine } from './machine.ts';
 
 const PAGE_BYTES = 4_096;
 const PAGES = 20;
@@ -15,13 +16,11 @@ const REPAIR_MS_MAX = 240_000;
 
 /** The disk of one server damages its books and audit files, and no operator does anything about it. */
 export async function damageDisk({ office, random }: Life): Promise<string> {
-  const machine = random.pick(office.machines);
-  const filesIn = (folder: string, pattern: RegExp): string[] =>
-    readdirSync(join(machine.data, folder))
-      .filter((name) => pattern.test(name))
-      .map((name) => realpathSync(join(machine.data, folder, name)));
-  const books = () => filesIn('books', /^unit-\d+\.sqlite$/);
-  const all = () => ['books', 'audit'].flatMap((folder) => filesIn(folder, /\.sqlite(-wal)?$/));
+  // A server that shares its zone may hold no unit, after a move or on a new disk.
+  const machine = random.pick(office.machines.filter((one) => booksOf(one).length > 0));
+  const books = () => booksOf(machine);
+  const all = () =>
+    ['books', 'audit'].flatMap((folder) => filesIn(machine, folder, /\.sqlite(-wal)?$/));
   const older = new Map(all().map((file) => [file, readFileSync(file)]));
   await sleep(OLDER_MS);
   await machine.stop(random.pick(['SIGTERM', 'SIGKILL']));
@@ -51,4 +50,14 @@ export async function damageDisk({ office, random }: Life): Promise<string> {
   machine.start();
   const fetched = books().filter((file) => !damaged.includes(file));
   return `server ${machine.serverId}, which fetched ${fetched.length} of ${damaged.length} units again`;
+}
+
+function booksOf(machine: Machine): string[] {
+  return filesIn(machine, 'books', /^unit-\d+\.sqlite$/);
+}
+
+function filesIn({ data }: Machine, folder: string, pattern: RegExp): string[] {
+  const path = join(data, folder);
+  const names = existsSync(path) ? readdirSync(path) : [];
+  return names.filter((name) => pattern.test(name)).map((name) => realpathSync(join(path, name)));
 }
