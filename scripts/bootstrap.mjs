@@ -252,7 +252,8 @@ async function acquireLock() {
   const release = () => {
     clearInterval(beat);
     for (const [signal, handler] of handlers) process.removeListener(signal, handler);
-    if (readText(join(LOCK, 'owner')) === token) leftovers.push(LOCK);
+    // Removing it in place would first empty it, and a waiter's rename succeeds on an empty folder.
+    if (readText(join(LOCK, 'owner')) === token) move(LOCK, staged);
     for (const path of leftovers) rmSync(path, { recursive: true, force: true });
   };
   // Stopped in the middle: take npm down too and leave no lock behind.

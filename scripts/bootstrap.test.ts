@@ -8,6 +8,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   utimesSync,
   writeFileSync,
@@ -175,8 +176,27 @@ describe('the lock', () => {
     // It looks at the lock several times meanwhile.
     await new Promise((resolve) => setTimeout(resolve, 500));
     expect(existsSync(join(root, 'npm-calls'))).toBe(false);
-    rmSync(lock(), { recursive: true });
+    renameSync(lock(), join(root, 'released'));
     expect((await end).code).toBe(0);
+  });
+
+  it('passes whole to a waiter that takes it at once', { repeats: 9 }, async () => {
+    const next = join(root, 'next');
+    mkdirSync(next);
+    writeFileSync(join(next, 'owner'), 'the waiter');
+    writeFileSync(join(root, 'npm-sleeps'), '0.2');
+    const end = bootstrap('node', 'main.ts');
+    await until(() => existsSync(join(root, 'npm-calls')));
+    for (let tries = 1; existsSync(next); tries++) {
+      try {
+        renameSync(next, lock());
+      } catch {
+        // Lets the test time out if the lock is never released.
+        if (tries % 1000 === 0) await new Promise(setImmediate);
+      }
+    }
+    expect(await end).toMatchObject({ code: 0, stdout: 'pinned main.ts\n' });
+    expect(readFileSync(join(lock(), 'owner'), 'utf8')).toBe('the waiter');
   });
 
   it('is given back when an install is interrupted', async () => {
