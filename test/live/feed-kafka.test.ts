@@ -7,6 +7,8 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { until } from '../../live/until.ts';
 import { FeedRowSchema } from '../../proto/evenkeel/v1/feed_pb.ts';
 import { FeedError } from '../../tools/feed/error.ts';
+import { partitionOf } from '../../tools/feed/kafka/partition.ts';
+import { TransactionalProducer } from '../../tools/feed/kafka/producer.ts';
 import { kafkaTarget } from '../../tools/feed/kafka/target.ts';
 import type { Row } from '../../tools/feed/row.ts';
 import type { OpenTarget, Source, Target } from '../../tools/feed/target.ts';
@@ -71,6 +73,71 @@ describe.skipIf(!HAS_KAFKA)(HAS_KAFKA ? 'a feed to Kafka' : NO_KAFKA, { timeout:
       const ours = messages.filter(({ key }) => key === account);
       const times = ours.map(({ value }) => fromBinary(FeedRowSchema, value).timestamp);
       expect(times).toEqual(run(1, 1, 20).events.map(({ timestamp }) => timestamp));
+    }
+  });
+
+  it('loses and doubles nothing whichever markers of a transaction a crash leaves out', async () => {
+    const relay = await KafkaRelay.start(onTestFinished, kafka);
+    // With four partitions, the two accounts of these transfers have one each.
+    const parts = ['.cursors-0', ...['1', '2'].map((id) => `-${partitionOf(Buffer.from(id), 4)}`)];
+    expect(new Set(parts).size).toBe(3);
+    const anew = (topic: string) =>
+      kafkaTarget(`kafka://${relay.address}/${topic}?partitions=4&format=protobuf`);
+    const cases = [];
+    for (const isCommitted of [true, false]) {
+      for (const isRestarted of [true, false]) {
+        for (let bits = 1; bits < 8; bits += 1) {
+          const topic: string = `hang${cases.length}`;
+          const opener = anew(topic);
+          const target = await open(opener);
+          await target.write([run(1, 1, 2)]);
+          if (!isCommitted) relay.breakAt(Request.endTransaction, 'lost');
+          await target.write([run(1, 3, 4)]).catch(() => abortOpen(topic));
+          const missing = parts.filter((_, i) => (bits >> i) & 1).map((part) => topic + part);
+          // A commit that no partition shows may be undone: the feed then sends its events again.
+          const stored = isCommitted && bits < 7 ? 4 : 2;
+          cases.push({ topic, opener: isRestarted ? anew(topic) : opener, missing, stored });
+        }
+      }
+    }
+    // The first transaction of a feed has only cursors, and those of the feed before are not older.
+    await (await open(anew('hang-later'))).write([run(1, 1, 2)]);
+    const later = anew('hang-later');
+    await open(later);
+    cases.push({
+      topic: 'hang-later',
+      opener: later,
+      missing: ['hang-later.cursors-0'],
+      stored: 2,
+    });
+    await open(anew('hang-first'), { after: 5n });
+
+    await kafka.settle();
+    await kafka.kill();
+    for (const { missing } of cases) for (const partition of missing) kafka.dropMarker(partition);
+    kafka.dropMarker('hang-first.cursors-0');
+    await kafka.run();
+
+    expect((await open(anew('hang-first'), { after: 9n })).after).toBe(5n);
+    for (const { opener, missing, stored } of cases) {
+      const target = await open(opener);
+      expect(timesOf(target), missing.join()).toEqual({ 1: BigInt(stored) });
+      expect(
+        target.warnings
+          ?.join()
+          .match(/hang[-\d][\w.-]*/g)
+          ?.sort(),
+      ).toEqual(missing.sort());
+      await target.write([run(1, stored + 1, 6)]);
+    }
+    await kafka.settle();
+    const messages = await kafka.consumeWithJava(...cases.map(({ topic }) => topic));
+    for (const { topic, missing } of cases) {
+      for (const account of ['1', '2']) {
+        const ours = messages.filter((one) => one.topic === topic && one.key === account);
+        const times = ours.map(({ value }) => fromBinary(FeedRowSchema, value).timestamp);
+        expect(times, missing.join()).toEqual([1n, 2n, 3n, 4n, 5n, 6n]);
+      }
     }
   });
 
@@ -237,6 +304,19 @@ async function killBrokerUnderFeed(ledger: FeedLedger, args: readonly string[]):
     await feed.says('stderr', /open again/, 60_000);
     feed.signal('SIGKILL');
   });
+}
+
+/** Has the broker abort what the feed of a topic has left open, as it would after a timeout. */
+async function abortOpen(topic: string): Promise<void> {
+  const options = {
+    clientId: 'test',
+    bootstrapBrokers: [kafka.plain],
+    retries: 50,
+    retryDelay: 20,
+  };
+  const producer = new TransactionalProducer(options, topic);
+  onTestFinished(() => producer.close());
+  await producer.fence();
 }
 
 function at(topicAndOptions: string): OpenTarget {

@@ -82,6 +82,8 @@ export class Command {
       if (pattern.test(this[where])) return true;
       if (end !== null) throw new Error(`it ended, ${JSON.stringify(end)}:\n${this.stderr}`);
       return false;
+    }).catch((error: Error) => {
+      throw end === null ? new Error(`${error.message}:\n${this.stderr}`) : error;
     });
   }
 }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual, promisify } from 'node:util';
@@ -9,6 +9,7 @@ import {
   Admin,
   Consumer,
   FetchIsolationLevels,
+  IS_CONTROL,
   Producer,
   ResourcePatternTypes,
   ResourceTypes,
@@ -39,6 +40,7 @@ const { READ_COMMITTED, READ_UNCOMMITTED } = FetchIsolationLevels;
 const LOGIN = 'org.apache.kafka.common.security';
 
 export interface Consumed {
+  readonly topic: string;
   readonly partition: number;
   readonly key: string;
   readonly value: Buffer;
@@ -105,6 +107,17 @@ export class Kafka {
     await this.#broker!.ended;
   }
 
+  /** Takes the last marker from a partition of the killed broker, as if it had not been written. */
+  dropMarker(partition: string): void {
+    const path = join(this.folder, 'data', partition, `${'0'.repeat(20)}.log`);
+    const log = readFileSync(path);
+    // A batch has its length at byte 8, counted from byte 12, and its attributes at byte 21.
+    let last = 0;
+    for (let at = 0; at < log.length; at += 12 + log.readInt32BE(at + 8)) last = at;
+    if ((log.readInt16BE(last + 21) & IS_CONTROL) === 0) throw new Error(`no marker ends ${path}`);
+    truncateSync(path, last);
+  }
+
   /** Makes a topic as somebody else might have, with one message if a value is given. */
   async makeTopic(
     topic: string,
@@ -161,18 +174,18 @@ export class Kafka {
     await until('ACLs', 20_000, async () => (await this.admin.describeAcls({ filter })).length > 0);
   }
 
-  /** Reads all that is committed in a topic with Kafka's own consumer. */
-  async consumeWithJava(topic: string): Promise<Consumed[]> {
+  /** Reads all that is committed in these topics with Kafka's own consumer. */
+  async consumeWithJava(...topics: string[]): Promise<Consumed[]> {
     const printed = await this.#java(join(import.meta.dirname, 'kafka-read.java'), [
       this.plain,
-      topic,
+      ...topics,
     ]);
     return printed
       .split('\n')
       .filter((line) => line !== '')
       .map((line) => {
-        const [partition, key = '', value = ''] = line.split('\t');
-        return { partition: Number(partition), key, value: Buffer.from(value, 'base64') };
+        const [topic = '', partition, key = '', value = ''] = line.split('\t');
+        return { topic, partition: Number(partition), key, value: Buffer.from(value, 'base64') };
       });
   }
 

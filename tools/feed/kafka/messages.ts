@@ -1,3 +1,4 @@
+import type { KafkaRecord } from '@platformatic/kafka';
 import { noteColumnsOf } from '../note-columns.ts';
 import { type Row, rowJson, rowOf } from '../row.ts';
 import type { FedEvent, Run } from '../target.ts';
@@ -10,9 +11,12 @@ export interface Message {
   readonly partition: number;
   readonly key: Buffer;
   readonly value: Buffer;
+  readonly headers?: Map<Buffer, Buffer>;
 }
 
-/** Kafka's framing of a message, and of a batch, takes less than this. */
+const TRANSACTION_HEADER = Buffer.from('evenkeel-transaction');
+
+/** Kafka's framing of a message, and of a batch with the one header in it, takes less than this. */
 const MESSAGE_FRAME_BYTES = 32;
 const BATCH_FRAME_BYTES = 128;
 
@@ -47,6 +51,22 @@ export function messagesOf(
     }
   }
   return messages;
+}
+
+/** Gives the last message for each partition a header with the number of their transaction. */
+export function numbered(messages: readonly Message[], transaction: bigint): Message[] {
+  const headers = new Map([[TRANSACTION_HEADER, Buffer.from(`${transaction}`)]]);
+  const lastAt = new Map<number, number>();
+  for (const [at, { partition }] of messages.entries()) lastAt.set(partition, at);
+  const result = [...messages];
+  for (const at of lastAt.values()) result[at] = { ...messages[at]!, headers };
+  return result;
+}
+
+/** Null unless the message is the last that its transaction has for its partition. */
+export function transactionOf({ headers }: KafkaRecord): bigint | null {
+  const value = headers.find(([key]) => key?.equals(TRANSACTION_HEADER))?.[1];
+  return value ? BigInt(value.toString()) : null;
 }
 
 /** The client makes one batch of all that a request has for a partition, however large that is. */

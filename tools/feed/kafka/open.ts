@@ -4,8 +4,9 @@ import { CURSORS_ENDING, type KafkaAddress, topicOf } from './address.ts';
 import { askWith, findBrokers } from './brokers.ts';
 import { CURSORS_KEY, type Cursors, encodeCursors } from './cursors.ts';
 import { failureOf } from './failure.ts';
+import { endHanging } from './hanging.ts';
 import { inspect, type Wanted, type Writer } from './inspect.ts';
-import { messagesOf } from './messages.ts';
+import { messagesOf, numbered } from './messages.ts';
 import { TransactionalProducer } from './producer.ts';
 import { type Topic, Topics } from './topics.ts';
 
@@ -61,7 +62,7 @@ async function takeOver(
   replicas: number | null,
 ): Promise<Target> {
   // A feed that is refused, or superseded, must not fence the one that rightly runs.
-  const before = await inspect(topics, wanted);
+  const before = await inspect(topics, { ...wanted, writer: await asVisible(topics, wanted) });
   await producer.fence();
   const cursorTopic =
     before.cursorTopic ??
@@ -79,18 +80,17 @@ async function takeOver(
       replicas,
       configs: { 'cleanup.policy': 'delete' },
     }));
+  const ended = await endHanging(topics, producer, topic, cursorTopic);
   // Only now can the earlier feed commit no more, so only a read that gets past this write counts.
-  const wrote = (offset: bigint): void => {
-    wanted.writer.lastWrite = { topicId: cursorTopic.id, offset };
-  };
-  wrote(await producer.probe({ ...PROBE, topic: cursorTopic.name }));
+  const offset = await producer.probe({ ...PROBE, topic: cursorTopic.name });
+  wanted.writer.lastWrite = { topicId: cursorTopic.id, offset };
   const { cursors, warnings, ...now } = await inspect(topics, wanted);
   // A broker that is behind may not know the topics, which must not pass for a new target.
   if (now.topic?.id !== topic.id || now.cursorTopic?.id !== cursorTopic.id) {
     throw new Error(`the brokers don't agree yet on the topic ${topic.name} and its cursors`);
   }
   const target = new KafkaTarget(
-    { producer, topic, warnings, wrote },
+    { producer, topic, warnings: [...ended, ...warnings], writer: wanted.writer },
     {
       clusterId: wanted.clusterId,
       feedName: wanted.feedName,
@@ -108,12 +108,24 @@ async function takeOver(
   return target;
 }
 
+/**
+ * While the writer's own last write hangs, no read gets past it, and the stored cursors may still
+ * name the feed before. No later feed has taken over, because it would have ended that write.
+ */
+async function asVisible(topics: Topics, { topic, writer }: Wanted): Promise<Writer> {
+  const { lastWrite } = writer;
+  const cursorTopic = lastWrite && (await topics.describe(topic + CURSORS_ENDING));
+  if (lastWrite === null || cursorTopic?.id !== lastWrite.topicId) return writer;
+  const [open] = await topics.openTransactions(cursorTopic);
+  const hangs = open !== undefined && open.offset <= lastWrite.offset;
+  return hangs ? { ...writer, hasTakenOver: false, lastWrite: null } : writer;
+}
+
 interface Opened {
   readonly producer: TransactionalProducer;
   readonly topic: Topic;
   readonly warnings: readonly string[];
-  /** Is told the offset of the cursors after each commit. */
-  readonly wrote: (offset: bigint) => void;
+  readonly writer: Writer;
 }
 
 class KafkaTarget implements Target {
@@ -122,16 +134,16 @@ class KafkaTarget implements Target {
   readonly positions: ReadonlyMap<number, Position>;
   readonly after: bigint;
   readonly warnings: readonly string[];
-  readonly #wrote: Opened['wrote'];
+  readonly #writer: Writer;
   readonly #producer: TransactionalProducer;
   readonly #topic: Topic;
   #cursors: Cursors;
 
-  constructor({ producer, topic, warnings, wrote }: Opened, cursors: Cursors) {
+  constructor({ producer, topic, warnings, writer }: Opened, cursors: Cursors) {
     this.positions = cursors.positions;
     this.after = cursors.after;
     this.warnings = warnings;
-    this.#wrote = wrote;
+    this.#writer = writer;
     this.#producer = producer;
     this.#topic = topic;
     this.#cursors = cursors;
@@ -141,15 +153,19 @@ class KafkaTarget implements Target {
     const positions = new Map(this.#cursors.positions);
     for (const run of runs) positions.set(run.unit, endOf(run));
     const cursors = { ...this.#cursors, positions };
-    const messages = messagesOf(runs, cursors.format, this.#topic);
-    messages.push({
+    const closing = {
       topic: this.#topic.name + CURSORS_ENDING,
       partition: 0,
       key: Buffer.from(CURSORS_KEY),
       value: encodeCursors(cursors),
-    });
+    };
+    // Each commit and each opening writes to the topic for cursors, so its offsets number them.
+    const { topicId, offset: number } = this.#writer.lastWrite!;
+    const events = messagesOf(runs, cursors.format, this.#topic);
+    const messages = [...numbered(events, number), ...numbered([closing], number)];
     try {
-      this.#wrote(await this.#producer.commit(messages, this.#topic.batchBytesMax));
+      const offset = await this.#producer.commit(messages, this.#topic.batchBytesMax);
+      this.#writer.lastWrite = { topicId, offset };
     } catch (error) {
       throw failureOf(error, this.#topic.name);
     }

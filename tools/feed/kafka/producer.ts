@@ -62,6 +62,20 @@ export class TransactionalProducer {
     return offsetOf(sent, messages.at(-1)!);
   }
 
+  /** Has the brokers write a marker with this outcome, and no message, to each partition. */
+  async end(
+    outcome: 'commit' | 'abort',
+    partitions: readonly Pick<Message, 'topic' | 'partition'>[],
+  ): Promise<void> {
+    const topics = [...new Set(partitions.map(({ topic }) => topic))];
+    // The client takes each partition modulo the count that it knows.
+    const metadata = await this.#producer.metadata({ topics, forceUpdate: true });
+    const transaction = await this.#producer.beginTransaction();
+    const empty = partitions.map((one) => ({ ...one, value: Buffer.alloc(0) }));
+    await transaction.addPartitions(metadata, empty);
+    await transaction[outcome]();
+  }
+
   close(): Promise<void> {
     return this.#producer.close(true);
   }

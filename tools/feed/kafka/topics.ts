@@ -32,6 +32,17 @@ export interface NewTopic {
   readonly configs: Readonly<Record<string, string>>;
 }
 
+/** A partition whose last messages have no marker after them. */
+export interface OpenTransaction {
+  readonly topic: string;
+  readonly partition: number;
+  /** The offset of the first of them. */
+  readonly offset: bigint;
+  readonly last: KafkaRecord;
+}
+
+const { READ_COMMITTED, READ_UNCOMMITTED } = FetchIsolationLevels;
+const { EARLIEST, LATEST } = ListOffsetTimestamps;
 const REPLICAS = 3;
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
@@ -97,34 +108,45 @@ export class Topics {
   }
 
   async hasMessages({ name }: Topic): Promise<boolean> {
-    const starts = await this.#offsets(name, ListOffsetTimestamps.EARLIEST);
-    const ends = await this.#offsets(name, ListOffsetTimestamps.LATEST);
+    const starts = await this.#offsets(name, EARLIEST);
+    const ends = await this.#offsets(name, LATEST);
     return ends.some((end, partition) => end > starts[partition]!);
   }
 
+  async openTransactions(topic: Topic): Promise<OpenTransaction[]> {
+    const ends = await this.#offsets(topic.name, LATEST);
+    const stableEnds = await this.#offsets(topic.name, LATEST, READ_COMMITTED);
+    const open: OpenTransaction[] = [];
+    for (const [partition, offset] of stableEnds.entries()) {
+      const last = await this.#last(topic, partition, offset, ends[partition]!, READ_UNCOMMITTED);
+      if (last !== null) open.push({ topic: topic.name, partition, offset, last });
+    }
+    return open;
+  }
+
+  /** Waits until no transaction is open in the topic. */
+  async settle(topic: Topic): Promise<void> {
+    await waitFor(`a hanging transaction in ${topic.name} to end`, async () =>
+      (await this.openTransactions(topic)).length === 0 ? true : null,
+    );
+  }
+
   /**
-   * Gives the last committed message of the first partition. The search goes from the end, so that
-   * it takes no longer if the broker is behind with compaction.
+   * Gives the last committed message of a partition.
    *
    * It waits until all transactions up to the offset `past` have ended. A deposed leader still
    * answers reads, but never gets past an offset that its successor has assigned.
    */
-  async lastCommitted(topic: Topic, past: bigint): Promise<KafkaRecord | null> {
-    const [start = 0n] = await this.#offsets(topic.name, ListOffsetTimestamps.EARLIEST);
-    let end = await waitFor(
+  async lastCommitted(topic: Topic, past: bigint, partition = 0): Promise<KafkaRecord | null> {
+    const start = (await this.#offsets(topic.name, EARLIEST))[partition] ?? 0n;
+    const end = await waitFor(
       `the leader of ${topic.name} to show the feed's last write`,
       async () => {
-        const stableEnd = await this.#stableEnd(topic.name);
+        const stableEnd = (await this.#offsets(topic.name, LATEST, READ_COMMITTED))[partition]!;
         return stableEnd > past ? stableEnd : null;
       },
     );
-    for (let window = FIRST_WINDOW_OFFSETS; end > start; window *= 4n) {
-      const from = end - window > start ? end - window : start;
-      const last = await this.#lastBetween(topic, from, end);
-      if (last !== null) return last;
-      end = from;
-    }
-    return null;
+    return this.#last(topic, partition, start, end, READ_COMMITTED);
   }
 
   async close(): Promise<void> {
@@ -146,29 +168,40 @@ export class Topics {
     });
   }
 
-  async #lastBetween(topic: Topic, from: bigint, end: bigint): Promise<KafkaRecord | null> {
+  /** The search goes from the end, so that it takes no longer if compaction is behind. */
+  async #last(
+    topic: Topic,
+    partition: number,
+    start: bigint,
+    end: bigint,
+    isolationLevel: number,
+  ): Promise<KafkaRecord | null> {
     let last: KafkaRecord | null = null;
-    for (let offset = from; offset < end; ) {
-      const batches = await this.#fetch(topic, offset);
-      const final = batches.at(-1);
-      // Taking this for the end could give an older cursor, and so double events.
-      if (final === undefined) throw new Error(`${topic.name} gave nothing at offset ${offset}`);
-      for (const { attributes, records } of batches) {
-        if ((attributes & IS_CONTROL) === 0) last = records.at(-1) ?? last;
+    for (let to = end, window = FIRST_WINDOW_OFFSETS; last === null && to > start; window *= 4n) {
+      const from = to - window > start ? to - window : start;
+      for (let offset = from; offset < to; ) {
+        const batches = await this.#fetch(topic, partition, offset, isolationLevel);
+        const final = batches.at(-1);
+        // Taking this for the end could give an older cursor, and so double events.
+        if (final === undefined) throw new Error(`${topic.name} gave nothing at offset ${offset}`);
+        for (const { attributes, records } of batches) {
+          if ((attributes & IS_CONTROL) === 0) last = records.at(-1) ?? last;
+        }
+        offset = final.firstOffset + BigInt(final.lastOffsetDelta) + 1n;
       }
-      offset = final.firstOffset + BigInt(final.lastOffsetDelta) + 1n;
+      to = from;
     }
     return last;
   }
 
-  /** Batches of aborted transactions come without their records. */
-  async #fetch({ name, id }: Topic, fetchOffset: bigint) {
+  /** Under `READ_COMMITTED`, batches of aborted transactions come without their records. */
+  async #fetch({ name, id }: Topic, index: number, fetchOffset: bigint, isolationLevel: number) {
     // Before Kafka 3.1 a fetch names its topic. The client finds the name only of a tracked one.
     this.#consumer.topics.track(name);
     const { topics } = await this.#consumer.metadata({ topics: [name] });
-    const { leader, leaderEpoch } = topics.get(name)!.partitions[0]!;
+    const { leader, leaderEpoch } = topics.get(name)!.partitions[index]!;
     const partition = {
-      partition: 0,
+      partition: index,
       currentLeaderEpoch: leaderEpoch,
       fetchOffset,
       lastFetchedEpoch: -1,
@@ -177,22 +210,17 @@ export class Topics {
     const { responses } = await this.#consumer.fetch({
       node: leader,
       topics: [{ topicId: id, partitions: [partition] }],
-      isolationLevel: FetchIsolationLevels.READ_COMMITTED,
+      isolationLevel,
       maxWaitTime: 0,
     });
     return responses[0]?.partitions[0]?.records ?? [];
   }
 
-  /** Gives the offset in the first partition before which no transaction is open. */
-  async #stableEnd(name: string): Promise<bigint> {
-    const { LATEST } = ListOffsetTimestamps;
-    return (await this.#offsets(name, LATEST, FetchIsolationLevels.READ_COMMITTED))[0]!;
-  }
-
+  /** Under `READ_COMMITTED`, a partition ends where its first open transaction begins. */
   async #offsets(
     name: string,
     timestamp: bigint,
-    isolationLevel: number = FetchIsolationLevels.READ_UNCOMMITTED,
+    isolationLevel: number = READ_UNCOMMITTED,
   ): Promise<bigint[]> {
     const offsets = await this.#consumer.listOffsets({ topics: [name], timestamp, isolationLevel });
     return offsets.get(name)!;
