@@ -141,6 +141,17 @@ describe.skipIf(!HAS_KAFKA)(HAS_KAFKA ? 'a feed to Kafka' : NO_KAFKA, { timeout:
     }
   });
 
+  it('fails a write whose markers do not show, so that the feed opens the target again', async () => {
+    const relay = await KafkaRelay.start(onTestFinished, kafka);
+    const opener = kafkaTarget(`kafka://${relay.address}/unmarked?partitions=1`);
+    const target = await open(opener);
+    await target.write([run(1, 1, 1)]);
+    relay.isStale = true;
+    await expect(target.write([run(1, 2, 2)])).rejects.toThrow(/to complete a commit in unmarked/);
+    relay.isStale = false;
+    expect(timesOf(await open(opener))).toEqual({ 1: 2n });
+  });
+
   it('takes no cursors from a broker that answers reads with an old state', async () => {
     const relay = await KafkaRelay.start(onTestFinished, kafka);
     const anew = () => kafkaTarget(`kafka://${relay.address}/deposed?partitions=1`);

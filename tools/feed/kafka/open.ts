@@ -7,7 +7,7 @@ import { failureOf } from './failure.ts';
 import { endHanging } from './hanging.ts';
 import { inspect, type Wanted, type Writer } from './inspect.ts';
 import { messagesOf, numbered } from './messages.ts';
-import { TransactionalProducer } from './producer.ts';
+import { offsetIn, TransactionalProducer } from './producer.ts';
 import { type Topic, Topics } from './topics.ts';
 
 const PARTITIONS = 12;
@@ -48,10 +48,8 @@ export async function openKafka(
   try {
     return await takeOver(topics, producer, wanted, address.replicas);
   } catch (error) {
-    await producer.close();
+    await Promise.all([producer.close(), topics.close()]);
     throw failureOf(error, topic);
-  } finally {
-    await topics.close();
   }
 }
 
@@ -90,7 +88,7 @@ async function takeOver(
     throw new Error(`the brokers don't agree yet on the topic ${topic.name} and its cursors`);
   }
   const target = new KafkaTarget(
-    { producer, topic, warnings: [...ended, ...warnings], writer: wanted.writer },
+    { producer, topics, topic, warnings: [...ended, ...warnings], writer: wanted.writer },
     {
       clusterId: wanted.clusterId,
       feedName: wanted.feedName,
@@ -123,6 +121,7 @@ async function asVisible(topics: Topics, { topic, writer }: Wanted): Promise<Wri
 
 interface Opened {
   readonly producer: TransactionalProducer;
+  readonly topics: Topics;
   readonly topic: Topic;
   readonly warnings: readonly string[];
   readonly writer: Writer;
@@ -136,15 +135,17 @@ class KafkaTarget implements Target {
   readonly warnings: readonly string[];
   readonly #writer: Writer;
   readonly #producer: TransactionalProducer;
+  readonly #topics: Topics;
   readonly #topic: Topic;
   #cursors: Cursors;
 
-  constructor({ producer, topic, warnings, writer }: Opened, cursors: Cursors) {
+  constructor({ producer, topics, topic, warnings, writer }: Opened, cursors: Cursors) {
     this.positions = cursors.positions;
     this.after = cursors.after;
     this.warnings = warnings;
     this.#writer = writer;
     this.#producer = producer;
+    this.#topics = topics;
     this.#topic = topic;
     this.#cursors = cursors;
   }
@@ -164,15 +165,17 @@ class KafkaTarget implements Target {
     const events = messagesOf(runs, cursors.format, this.#topic);
     const messages = [...numbered(events, number), ...numbered([closing], number)];
     try {
-      const offset = await this.#producer.commit(messages, this.#topic.batchBytesMax);
-      this.#writer.lastWrite = { topicId, offset };
+      const placed = await this.#producer.commit(messages, this.#topic.batchBytesMax);
+      this.#writer.lastWrite = { topicId, offset: offsetIn(placed, closing.topic) };
+      // Kafka answers before it writes the markers, and only an opening ends what is left hanging.
+      await this.#topics.waitForMarkers(placed);
     } catch (error) {
       throw failureOf(error, this.#topic.name);
     }
     this.#cursors = cursors;
   }
 
-  close(): Promise<void> {
-    return this.#producer.close();
+  async close(): Promise<void> {
+    await Promise.all([this.#producer.close(), this.#topics.close()]);
   }
 }

@@ -4,7 +4,6 @@ import {
   type BaseOptions,
   type Callback,
   kGetApi,
-  type ProduceResult,
   Producer,
 } from '@platformatic/kafka';
 import { type Message, requestsOf } from './messages.ts';
@@ -13,6 +12,13 @@ import { retryOnlyRefusals } from './retries.ts';
 /** The broker aborts a transaction that stays open longer. Consumers wait for it until then. */
 const TRANSACTION_MS = 30_000;
 const BATCH_BYTES_MAX = 1_000_000;
+
+/** The offset that a broker gave to the first message of a batch. */
+export interface Placed {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: bigint;
+}
 
 /** Writes transactions under one transactional id. After any error it must be closed. */
 export class TransactionalProducer {
@@ -45,21 +51,22 @@ export class TransactionalProducer {
     const transaction = await this.#producer.beginTransaction();
     const sent = await transaction.send({ messages: [message] });
     await transaction.abort();
-    return offsetOf(sent, message);
+    return offsetIn(sent.offsets ?? [], message.topic);
   }
 
   /**
-   * Stores all messages or none, and gives the offset of the last, which must be alone in its topic.
+   * Stores all messages or none, and tells where their batches are.
    * `batchBytesMax` is the topic's `max.message.bytes`.
    */
-  async commit(messages: readonly Message[], batchBytesMax: number): Promise<bigint> {
+  async commit(messages: readonly Message[], batchBytesMax: number): Promise<Placed[]> {
     const transaction = await this.#producer.beginTransaction();
-    let sent: ProduceResult = {};
+    const placed: Placed[] = [];
     for (const request of requestsOf(messages, Math.min(batchBytesMax, BATCH_BYTES_MAX))) {
-      sent = await transaction.send({ messages: request });
+      const sent = await transaction.send({ messages: request });
+      placed.push(...(sent.offsets ?? []));
     }
     await transaction.commit();
-    return offsetOf(sent, messages.at(-1)!);
+    return placed;
   }
 
   /** Has the brokers write a marker with this outcome, and no message, to each partition. */
@@ -81,8 +88,9 @@ export class TransactionalProducer {
   }
 }
 
-function offsetOf({ offsets }: ProduceResult, { topic }: Message): bigint {
-  const offset = offsets?.find((one) => one.topic === topic)?.offset ?? -1n;
+/** Gives the offset of a message that was alone in its topic. */
+export function offsetIn(placed: readonly Placed[], topic: string): bigint {
+  const offset = placed.find((one) => one.topic === topic)?.offset ?? -1n;
   if (offset < 0n) throw new Error(`a write to ${topic} was given no offset`);
   return offset;
 }

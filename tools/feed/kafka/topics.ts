@@ -10,6 +10,7 @@ import {
   ListOffsetTimestamps,
 } from '@platformatic/kafka';
 import { wasRefused } from './failure.ts';
+import type { Placed } from './producer.ts';
 import { retryOnlyRefusals } from './retries.ts';
 
 export interface Topic {
@@ -45,7 +46,7 @@ const { READ_COMMITTED, READ_UNCOMMITTED } = FetchIsolationLevels;
 const { EARLIEST, LATEST } = ListOffsetTimestamps;
 const REPLICAS = 3;
 const WAIT_MS = 10_000;
-const POLL_MS = 50;
+const POLL_MS_MAX = 50;
 const FETCH_BYTES = 1 << 20;
 /** A transaction takes two offsets of a topic for cursors: its message and its marker. */
 const FIRST_WINDOW_OFFSETS = 8n;
@@ -122,6 +123,17 @@ export class Topics {
       if (last !== null) open.push({ topic: topic.name, partition, offset, last });
     }
     return open;
+  }
+
+  /** Waits until each of these batches has a marker after it, and so until consumers can read it. */
+  async waitForMarkers(placed: readonly Placed[]): Promise<void> {
+    const topics = [...new Set(placed.map(({ topic }) => topic))];
+    const request = { topics, timestamp: LATEST, isolationLevel: READ_COMMITTED };
+    await waitFor(`Kafka to complete a commit in ${topics.join(' and ')}`, async () => {
+      const ends = await this.#consumer.listOffsets(request);
+      const isStable = (one: Placed) => ends.get(one.topic)![one.partition]! > one.offset;
+      return placed.every(isStable) ? true : null;
+    });
   }
 
   /** Waits until no transaction is open in the topic. */
@@ -228,10 +240,12 @@ export class Topics {
 }
 
 async function waitFor<T>(what: string, look: () => Promise<T | null>): Promise<T> {
-  for (let waitedMs = 0; waitedMs < WAIT_MS; waitedMs += POLL_MS) {
+  for (let waitedMs = 0; waitedMs < WAIT_MS; ) {
     const found = await look();
     if (found !== null) return found;
-    await sleep(POLL_MS);
+    const pauseMs = Math.min(waitedMs + 1, POLL_MS_MAX);
+    await sleep(pauseMs);
+    waitedMs += pauseMs;
   }
   throw new Error(`timed out after ${WAIT_MS / 1000} s waiting for ${what}`);
 }
