@@ -16,7 +16,7 @@ const ELSEWHERE = ['**/node_modules/**', 'test/live/**', 'test/install/**', 'tes
 /** These take too long for `.ci/run`, so only `.ci/long` runs them. */
 const LONG = [
   'server/api/metrics/rules.test.ts',
-  'server/books/{copy/crash,copy/runs,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
+  'server/books/{snapshot/crash,snapshot/runs,file/checksums/pages,storage/books,storage/crash,upgrade/convert,upgrade/damage,verify/flips}.test.ts',
   'sim/scenarios/{consistent-reads,copy-loss,log-damage,members,repair}.test.ts',
   'server/audit/{damage,export/dishonest-bank}.test.ts',
   'test/{backup,backup-access-log,backup-erasure,bank-lives,bank-neighbour,bank-overdrafts,bank-salvage,salvage}.test.ts',

@@ -11,6 +11,7 @@ export { type Day, formatDay, parseDay } from './basics/dates.ts';
 export { BankError, type BankErrorCode, BusyError } from './basics/error.ts';
 export { KEPT_HISTORY, type KeptRows } from './basics/kept.ts';
 export { type AccountClosing, type ClosedAccount, closeAccount } from './closing/close.ts';
+export type { ClosedDay } from './control-records/control-records.ts';
 export {
   type Bill,
   estimate,
@@ -45,7 +46,6 @@ export {
   type Ending,
   type PostedInterest,
 } from './deposits/standing.ts';
-export type { ClosedDay } from './diary/diary.ts';
 export type { LoanChange } from './instalments/changes.ts';
 export {
   IMPORT_BATCH,

@@ -11,7 +11,7 @@ import {
 } from '../ledger/audit-layout.ts';
 import {
   AccountWord,
-  Leg,
+  RowKind,
   SEAL_HEADER_WORDS,
   SealWord,
   TOTAL_ROW_WORDS,
@@ -84,22 +84,22 @@ export class AuditLoad {
       const open = this.#between();
       if (turn === 0) {
         this.#pending.push(open);
-        this.#write(records, at, Leg.both, TransferFlag.pending, open);
+        this.#write(records, at, RowKind.both, TransferFlag.pending, open);
       } else if (turn === 1 && this.#pending.length > 1) {
         this.#write(
           records,
           at,
-          Leg.both,
+          RowKind.both,
           TransferFlag.postPendingTransfer,
           this.#pending.shift()!,
         );
       } else if (turn === 2) {
         this.#held.push(open);
-        this.#write(records, at, Leg.hold, 0, open);
+        this.#write(records, at, RowKind.reservation, 0, open);
       } else if (turn === 3 && this.#held.length > 1) {
-        this.#write(records, at, Leg.home, 0, this.#held.shift()!);
+        this.#write(records, at, RowKind.debitSide, 0, this.#held.shift()!);
       } else {
-        this.#write(records, at, Leg.both, 0, open);
+        this.#write(records, at, RowKind.both, 0, open);
       }
     });
   }
@@ -145,7 +145,7 @@ export class AuditLoad {
   #write(records: Uint32Array, at: number, leg: number, flags: number, open: Open): void {
     const transfer = at + BODY;
     records[at] = AUDIT_VERSION | (RECORD_KIND.transfer << 8);
-    records[at + AuditRecordWord.leg] = leg === Leg.both ? leg : leg | (OTHER_UNIT << 16);
+    records[at + AuditRecordWord.leg] = leg === RowKind.both ? leg : leg | (OTHER_UNIT << 16);
     records[transfer + TransferWord.id] = this.#made + at;
     records[transfer + TransferWord.debitAccountId] = open.debit;
     records[transfer + TransferWord.creditAccountId] = open.credit;

@@ -1,8 +1,8 @@
 import { getHeapStatistics } from 'node:v8';
 import { EntryBuilder, unitInitSubBatch } from '../ledger/entry-builder.ts';
-import { emptyImage } from '../ledger/fold.ts';
 import { EVENTS_PER_REQUEST_MAX, SLOT_COUNT } from '../ledger/layout.ts';
 import { Machine } from '../ledger/machine/machine.ts';
+import { emptyImage } from '../ledger/write-batch.ts';
 import { MachineLoad } from './machine-load.ts';
 import { threadCpuMs } from './usage.ts';
 
@@ -33,7 +33,7 @@ const RESIDENT_TRANSFERS_MAX = 131_072;
 const ID_FILTER = { bytesMax: 64 << 20, windowIds: 65_536 };
 /** The compiler may still be at work on the code during so many batches. */
 const WARM_UP_BATCHES = 40;
-const BATCHES_PER_FOLD = 4;
+const BATCHES_PER_WRITE_BACK = 4;
 const GROWTH_EVENTS = 1_024;
 
 /** Measures how fast the ledger machine applies entries, alone, on this thread. */
@@ -55,14 +55,14 @@ export function benchMachine(options: MachineBenchOptions): MachineBenchReport {
     garbage_bytes_per_transfer: Math.max(plainResult.garbageBytes, mixedResult.garbageBytes),
     bytes_per_account: Math.round(bytesPerAccount),
     longest_pause_ms: longestPauseMs(growTo),
-    fold_us_per_transfer: plainResult.foldUs,
+    fold_us_per_transfer: plainResult.writeBackUs,
   };
 }
 
 interface Measured {
   readonly perSecond: number;
   readonly garbageBytes: number;
-  readonly foldUs: number;
+  readonly writeBackUs: number;
 }
 
 /** A machine with its accounts. */
@@ -94,25 +94,25 @@ class Run {
   /** Times `apply` alone, for batches that are made some at a time before. */
   measure(batches: number, make: (load: MachineLoad) => Uint32Array): Measured {
     let applyMs = 0;
-    let foldMs = 0;
+    let writeBackMs = 0;
     let garbageBytes = 0;
-    for (let done = 0; done < batches; done += BATCHES_PER_FOLD) {
-      const payloads = Array.from({ length: BATCHES_PER_FOLD }, () => make(this.#load));
+    for (let done = 0; done < batches; done += BATCHES_PER_WRITE_BACK) {
+      const payloads = Array.from({ length: BATCHES_PER_WRITE_BACK }, () => make(this.#load));
       const allocated = getHeapStatistics().total_allocated_bytes;
       const startMs = threadCpuMs();
       for (const payload of payloads) this.apply(payload);
       applyMs += threadCpuMs() - startMs;
       garbageBytes += getHeapStatistics().total_allocated_bytes - allocated;
-      const foldStartMs = threadCpuMs();
+      const writeBackStartMs = threadCpuMs();
       this.#fold();
-      foldMs += threadCpuMs() - foldStartMs;
+      writeBackMs += threadCpuMs() - writeBackStartMs;
     }
     const transfers =
-      Math.ceil(batches / BATCHES_PER_FOLD) * BATCHES_PER_FOLD * EVENTS_PER_REQUEST_MAX;
+      Math.ceil(batches / BATCHES_PER_WRITE_BACK) * BATCHES_PER_WRITE_BACK * EVENTS_PER_REQUEST_MAX;
     return {
       perSecond: Math.round((transfers / applyMs) * 1_000),
       garbageBytes: Math.round((garbageBytes / transfers) * 10) / 10,
-      foldUs: Math.round((foldMs / transfers) * 1_000_000) / 1_000,
+      writeBackUs: Math.round((writeBackMs / transfers) * 1_000_000) / 1_000,
     };
   }
 
@@ -132,8 +132,8 @@ class Run {
   }
 
   #fold(): void {
-    const fold = this.#machine.takeFold();
-    if (fold !== null) this.#machine.folded(fold.throughIndex);
+    const writeBatch = this.#machine.takeWriteBatch();
+    if (writeBatch !== null) this.#machine.writtenBack(writeBatch.throughIndex);
   }
 }
 

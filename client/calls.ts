@@ -1,9 +1,9 @@
 import { onAbort } from './abort.ts';
+import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import { ignoreIfUnseen } from './error.ts';
 import { type CallOptions, checkCallOptions } from './options.ts';
 import type { Servers } from './servers.ts';
 import { traceOf } from './trace.ts';
-import { Turns } from './turns.ts';
 import { type UnaryCall, type UnaryOptions, unary } from './unary.ts';
 
 /** Gives the response to a request for a method such as `Ledger/LookupAccounts`. */
@@ -42,8 +42,8 @@ interface Ask<T> extends Omit<UnaryCall<T>, 'path' | 'message' | 'onSent'> {
  */
 export class Calls {
   readonly #options: CallsOptions;
-  readonly #writes = new Turns();
-  readonly #reads = new Turns();
+  readonly #writes = new ConcurrencyLimiter();
+  readonly #reads = new ConcurrencyLimiter();
   readonly #underWay = new Set<CallUnderWay>();
 
   constructor(options: CallsOptions) {

@@ -1,4 +1,4 @@
-import { Rhythm } from '../proto/flow/rhythm.ts';
+import { PauseHistory } from '../proto/flow/pause-history.ts';
 import type { CallEnd } from './connection/call-end.ts';
 import { Connection } from './connection/connection.ts';
 import { ClientTls } from './connection/tls.ts';
@@ -34,7 +34,7 @@ export class Servers {
   readonly #tls: ClientTls | undefined;
   readonly #token: ClientToken | undefined;
   readonly #silenceTimeoutMs: number;
-  readonly #rhythm = new Rhythm<string>();
+  readonly #rhythm = new PauseHistory<string>();
   #onEvent: (event: ClientEvent) => unknown;
 
   constructor({
@@ -150,7 +150,7 @@ export class Servers {
       address,
       connectTimeoutMs: this.timeoutMs(this.#silenceTimeoutMs, failures),
       silenceTimeoutMs: this.#silenceTimeoutMs,
-      rhythm: this.#rhythm,
+      pauses: this.#rhythm,
       tls: this.#tls,
       token: this.#token,
       cluster: this.#cluster,

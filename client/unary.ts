@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { onAbort } from './abort.ts';
+import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import {
   type CallEnd,
   GrpcStatus,
@@ -22,7 +23,6 @@ import {
 } from './error.ts';
 import { TIMER_MS_MAX } from './options.ts';
 import type { Servers } from './servers.ts';
-import type { Turns } from './turns.ts';
 
 /** A timer may fire this long before its time. */
 const TIMER_EARLY_MS = 5;
@@ -32,7 +32,7 @@ export interface UnaryOptions {
   readonly servers: Servers;
   readonly retryWindowMs: number;
   readonly stallTimeoutMs: number;
-  readonly turns: Turns;
+  readonly turns: ConcurrencyLimiter;
   /** Aborted when the caller gives up, or the client is closed. */
   readonly signal: AbortSignal;
 }

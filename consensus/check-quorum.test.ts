@@ -34,7 +34,7 @@ describe('the leader checks its quorum', () => {
     for (const isDead of [false, true]) {
       const c = new Cluster();
       c.elect(1);
-      for (const id of [2, 3]) c.node(id).raft.setPatience(300);
+      for (const id of [2, 3]) c.node(id).raft.setAdaptiveTimeout(300);
       c.isolate(1);
       if (isDead) for (const id of [2, 3]) c.node(id).raft.forgetLeader(1);
       const ticks = ticksUntil(c, () => c.status(2).term > 1 || c.status(3).term > 1);
@@ -47,7 +47,7 @@ describe('the leader checks its quorum', () => {
   it('C145 a leader whose peers are slow to speak waits for a quorum as long as patience says', () => {
     const c = new Cluster();
     c.elect(1);
-    c.node(1).raft.setPatience(300);
+    c.node(1).raft.setAdaptiveTimeout(300);
     c.isolate(1);
     let ticks = 0;
     for (; c.status(1).role === 'leader' && ticks < 1_000; ticks++) c.tick(1, [1]);

@@ -82,7 +82,7 @@ export interface Core {
    * Where peers are slow, this many ticks are added to the candidacy timeout of a follower that has
    * a leader, and to the time in which a leader must hear a quorum.
    */
-  patienceTicks: number;
+  adaptiveTicks: number;
   /**
    * A voter refuses candidates for some ticks after it heard a leader. Granted votes restart the
    * candidacy timeout, but not this count.
@@ -169,7 +169,7 @@ export function createCore(
     leader: 0,
     candidacyElapsed: 0,
     candidacyTicks: drawCandidacyTicks(config),
-    patienceTicks: 0,
+    adaptiveTicks: 0,
     leaderElapsed: 0,
     preVoteAttempts: 0,
     votes: new Map(),

@@ -222,14 +222,14 @@ export class Raft {
     }
     expireForwardedReads(core);
     core.candidacyElapsed++;
-    const patienceTicks = core.leader === 0 ? 0 : core.patienceTicks;
-    if (core.candidacyElapsed >= core.candidacyTicks + patienceTicks) preCampaign(core);
+    const adaptiveTicks = core.leader === 0 ? 0 : core.adaptiveTicks;
+    if (core.candidacyElapsed >= core.candidacyTicks + adaptiveTicks) preCampaign(core);
   }
 
   #tickLeader(): void {
     const core = this.#core;
     core.quorumElapsed++;
-    if (core.quorumElapsed >= core.config.voteRefusalTicks + core.patienceTicks) {
+    if (core.quorumElapsed >= core.config.voteRefusalTicks + core.adaptiveTicks) {
       core.quorumElapsed = 0;
       checkQuorum(core);
       if (core.role !== 'leader') return;
@@ -250,8 +250,8 @@ export class Raft {
     const core = this.#core;
     const { heartbeatTicks, voteRefusalTicks } = core.config;
     if (core.role !== 'leader') {
-      const patienceTicks = core.leader === 0 ? 0 : core.patienceTicks;
-      const toCampaign = core.candidacyTicks + patienceTicks - core.candidacyElapsed;
+      const adaptiveTicks = core.leader === 0 ? 0 : core.adaptiveTicks;
+      const toCampaign = core.candidacyTicks + adaptiveTicks - core.candidacyElapsed;
       const toExpiry = (core.readsForwarded[0]?.deadline ?? Number.POSITIVE_INFINITY) - core.ticks;
       return Math.max(1, Math.min(toCampaign, toExpiry));
     }
@@ -259,7 +259,7 @@ export class Raft {
       heartbeatTicks - (core.ticks % heartbeatTicks),
       ticksUntilOutpaced(core),
     );
-    const toCheck = Math.max(1, voteRefusalTicks + core.patienceTicks - core.quorumElapsed);
+    const toCheck = Math.max(1, voteRefusalTicks + core.adaptiveTicks - core.quorumElapsed);
     return toCheck < toWork && !hearsQuorum(core) ? toCheck : toWork;
   }
 
@@ -374,9 +374,9 @@ export class Raft {
    * Where peers are known to be slow, a follower waits so many ticks more before it campaigns, and
    * a leader before it steps down for want of a quorum. Any value is safe, for it only delays.
    */
-  setPatience(ticks: number): void {
+  setAdaptiveTimeout(ticks: number): void {
     assertNatural(ticks, 'ticks');
-    this.#core.patienceTicks = ticks;
+    this.#core.adaptiveTicks = ticks;
   }
 
   /**

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Cluster } from './testing/cluster.ts';
 
 /** Server 3 has acknowledged a, b and c, and lost what followed its first entry. */
-function withRot(): Cluster {
+function withCorruption(): Cluster {
   const cluster = new Cluster();
   cluster.elect(1);
   for (const text of ['a', 'b', 'c']) cluster.propose(1, text);
@@ -17,7 +17,7 @@ function withRot(): Cluster {
 
 describe('a replica that lost entries it had acknowledged', () => {
   it('C141 gets them back from the leader and is whole', () => {
-    const cluster = withRot();
+    const cluster = withCorruption();
     expect(cluster.status(3)).toMatchObject({ recovery: { held: null }, lastIndex: 1 });
     cluster.tick(30);
     expect(cluster.status(3)).toMatchObject({ recovery: null, lastIndex: 4 });
@@ -110,7 +110,7 @@ describe('a replica that lost entries it had acknowledged', () => {
   });
 
   it('starts over when the leader changes before it is whole', () => {
-    const cluster = withRot();
+    const cluster = withCorruption();
     cluster.drop = ({ type, to }) => type === 'append' && to === 3;
     cluster.tick(30);
     expect(cluster.status(3).recovery).not.toBeNull();
@@ -123,7 +123,7 @@ describe('a replica that lost entries it had acknowledged', () => {
   });
 
   it('takes no answer that was meant for an earlier start', () => {
-    const cluster = withRot();
+    const cluster = withCorruption();
     cluster.hold = ({ type }) => type === 'recoverReply' || type === 'append';
     cluster.tick(12);
     const stale = cluster.held.filter(({ type }) => type === 'recoverReply');

@@ -1,17 +1,17 @@
-import { CLEARING_ACCOUNTS_MAX, LEG_CLEARING_SHIFT } from './layout.ts';
+import { CLEARING_ACCOUNTS_MAX, CLEARING_NUMBER_SHIFT } from './layout.ts';
 
 /**
  * Writes the id of the clearing account that a leg is on: 2^128 - 2^64 + (ledger << 32 | other unit
- * << 16 | number). In ids the numbers begin with 1. `legWord` is as in TransferRowWord.leg.
+ * << 16 | number). In ids the numbers begin with 1. `kindWord` is as in TransferRowWord.leg.
  */
 export function writeClearingId(
-  legWord: number,
+  kindWord: number,
   ledger: number,
   words: Uint32Array,
   at: number,
 ): void {
-  const clearing = (legWord >>> LEG_CLEARING_SHIFT) & (CLEARING_ACCOUNTS_MAX - 1);
-  words[at] = (legWord & 0xffff_0000) | (clearing + 1);
+  const clearing = (kindWord >>> CLEARING_NUMBER_SHIFT) & (CLEARING_ACCOUNTS_MAX - 1);
+  words[at] = (kindWord & 0xffff_0000) | (clearing + 1);
   words[at + 1] = ledger;
   words[at + 2] = 0xffff_ffff;
   words[at + 3] = 0xffff_ffff;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { compareSubBatch, EntryBuilder } from './entry-builder.ts';
-import { emptyImage } from './fold.ts';
 import { RuleVersion } from './layout.ts';
 import { Machine } from './machine/machine.ts';
+import { emptyImage } from './write-batch.ts';
 
 const OPTIONS = {
   unit: 1,
@@ -49,6 +49,6 @@ it('rules rise by an entry, are part of the state, and never fall', () => {
   const old = replica(3);
   apply(old, [], RuleVersion.first);
   expect(old.digest).not.toBe(machine.digest);
-  expect(machine.takeFold()?.ruleVersion).toBe(RuleVersion.common);
+  expect(machine.takeWriteBatch()?.ruleVersion).toBe(RuleVersion.common);
   expect(() => apply(machine, [], RuleVersion.first)).toThrow('goes back to older rules');
 });

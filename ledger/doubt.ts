@@ -14,7 +14,7 @@
  * last one has answered, and then burns that of the post or void.
  */
 import { TransferWord } from './layout.ts';
-import { resolves } from './leg.ts';
+import { resolves } from './row-kind.ts';
 import { TransferStatus } from './status.ts';
 import { isHighHalfMax, isZero } from './u128.ts';
 

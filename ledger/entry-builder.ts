@@ -14,6 +14,7 @@ import {
   EntryWord,
   EXPIRE_ITEM_WORDS,
   KEYS_WORDS,
+  PRIORITY_ITEM_WORDS,
   RECORD_WORDS,
   RuleVersion,
   SEAL_WORDS,
@@ -22,7 +23,6 @@ import {
   SubBatchFlag,
   SubBatchKind,
   SubBatchWord,
-  TURN_ITEM_WORDS,
   WORD_BYTES,
 } from './layout.ts';
 import { ERASURE_WORDS } from './note.ts';
@@ -162,8 +162,14 @@ export function expireSubBatch(items: Uint32Array): Uint32Array {
   return words;
 }
 
-export function turnsSubBatch(items: readonly number[]): Uint32Array {
-  const words = subBatch(SubBatchKind.turns, items.length / TURN_ITEM_WORDS, items.length, 0, 0);
+export function prioritiesSubBatch(items: readonly number[]): Uint32Array {
+  const words = subBatch(
+    SubBatchKind.priorities,
+    items.length / PRIORITY_ITEM_WORDS,
+    items.length,
+    0,
+    0,
+  );
   words.set(items, SUB_BATCH_HEADER_WORDS);
   return words;
 }

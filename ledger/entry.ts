@@ -14,6 +14,7 @@ import {
   EXPIRE_ITEM_WORDS,
   HintWord,
   KEYS_WORDS,
+  PRIORITY_ITEM_WORDS,
   RECORD_WORDS,
   RuleVersion,
   SEAL_WORDS,
@@ -24,7 +25,6 @@ import {
   SubBatchWord,
   TransferFlag,
   TransferWord,
-  TURN_ITEM_WORDS,
   UNIT_MAX,
   WORD_BYTES,
 } from './layout.ts';
@@ -118,7 +118,7 @@ export function readEntry(payload: Uint32Array): Entry {
 }
 
 function isSerializable({ kind, flags }: SubBatch): boolean {
-  return kind === SubBatchKind.turns || (flags & SubBatchFlag.hints) !== 0;
+  return kind === SubBatchKind.priorities || (flags & SubBatchFlag.hints) !== 0;
 }
 
 /** Returns where the words of HintWord start in a `createTransfers`; 0: it has none. */
@@ -217,7 +217,7 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     kind === SubBatchKind.compare ||
     kind === SubBatchKind.seal ||
     kind === SubBatchKind.keys ||
-    kind === SubBatchKind.turns ||
+    kind === SubBatchKind.priorities ||
     kind === SubBatchKind.horizon ||
     kind === SubBatchKind.eraseNotes;
   const unitFits = isOwn ? unit === 0 : unit > 0 && unit <= UNIT_MAX;
@@ -266,8 +266,8 @@ function bodyWordsOf(kind: number, count: number, flags: number): number {
       return SEAL_WORDS;
     case SubBatchKind.keys:
       return KEYS_WORDS;
-    case SubBatchKind.turns:
-      return count * TURN_ITEM_WORDS;
+    case SubBatchKind.priorities:
+      return count * PRIORITY_ITEM_WORDS;
     case SubBatchKind.eraseNotes:
       return count * ERASURE_WORDS;
     case SubBatchKind.horizon:

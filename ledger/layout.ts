@@ -13,7 +13,7 @@
  * machine/ applies entries to state/ and ids/, by the rules in accounts/, transfers/ and
  * crossings/. books/ hands the changes to storage, audit/ makes them provable, and backup/ rebuilds
  * a unit from its audit records. The files beside this one are the forms and the arithmetic that
- * they share: entry.ts is what goes in, and fold.ts what comes out. Begin with machine/machine.ts.
+ * they share: entry.ts is what goes in, and write-batch.ts what comes out. Begin with machine/machine.ts.
  *
  * The packed forms that travel through the log, the machine and the books are arrays of
  * little-endian 32-bit words, so that no event needs an object and no amount needs a BigInt. A u128
@@ -136,7 +136,7 @@ export const RuleVersion = {
    */
   moreClearing: 16,
   /**
-   * No result rests on an open crossing, and no crossing has a `hold` (crossings/reserve.ts).
+   * No result rests on an open crossing, and no crossing has a `reservation` (crossings/reserve.ts).
    */
   serializable: 20,
   /**
@@ -231,10 +231,10 @@ export const SubBatchKind = {
    */
   keys: 9,
   /**
-   * Gives accounts to waiting requests for the rest of this entry (state/turns.ts). The body has
-   * `count` items of TURN_ITEM_WORDS.
+   * Gives accounts to waiting requests for the rest of this entry (state/priorities.ts). The body has
+   * `count` items of PRIORITY_ITEM_WORDS.
    */
-  turns: 10,
+  priorities: 10,
   /** Notes of this unit are to be erased. The body has `count` items of ERASURE_WORDS (note.ts). */
   eraseNotes: 11,
   /** The unit is to adopt a horizon. The body has HORIZON_WORDS (horizon.ts); the count is 0. */
@@ -292,7 +292,7 @@ export const SubBatchFlag = {
 
 /** A gateway gives these hints about the transfers of a sub-batch. */
 export const HintWord = {
-  /** This tells how long the request has waited (state/turns.ts); 0: it is new. */
+  /** This tells how long the request has waited (state/priorities.ts); 0: it is new. */
   ticket: 0,
   /** Every transfer or chain is expected to be refused in this way (doubt.ts), unless this is 0. */
   doubt: 1,
@@ -300,8 +300,8 @@ export const HintWord = {
   earlier: 2,
 } as const;
 
-/** An item of `turns` has an account's handle, and the turn as in EarmarkWord.turn. */
-export const TURN_ITEM_WORDS = 2;
+/** An item of `priorities` has an account's handle, and the turn as in EarmarkWord.turn. */
+export const PRIORITY_ITEM_WORDS = 2;
 
 /** A `decide` begins with the sequence (u64) through which the home unit has completed all. */
 export const DECIDE_HEADER_WORDS = 4;
@@ -312,7 +312,7 @@ export const DECIDE_DOUBT_WORD = 3;
 /** The kind of a crossing tells what it brings to the far unit. */
 export const CrossingKind = {
   /**
-   * A new transfer whose amount a `hold` has reserved. Rules before RuleVersion.serializable open
+   * A new transfer whose amount a `reservation` has reserved. Rules before RuleVersion.serializable open
    * these.
    */
   transfer: 0,
@@ -434,10 +434,10 @@ export const TransferRowWord = {
   previousDebit: 32,
   previousCredit: 34,
   /**
-   * The lowest 8 bits are a Leg, the next one is LegFlag.chained, 7 bits number the clearing
+   * The lowest 8 bits are a Leg, the next one is RowKindFlag.chained, 7 bits number the clearing
    * account that the leg is on, from 0, and the high 16 name the other unit.
    */
-  leg: 36,
+  kind: 36,
   /** In a row that is stored by itself this is the CRC-32 of the 37 words before it. */
   crc: 37,
   /**
@@ -456,22 +456,22 @@ export const TransferRowWord = {
 /** A row that is stored by itself has all words but its key. */
 export const TRANSFER_ROW_STORED_WORDS = 38;
 
-export const Leg = {
+export const RowKind = {
   /** The debit account and the credit account are in this unit. */
   both: 0,
   /** The debit account of a crossing is here, and a clearing account stands for the credit side. */
-  home: 1,
+  debitSide: 1,
   /** The credit account of a crossing is here, and a clearing account stands for the debit side. */
-  far: 2,
-  // Rows of the legs from `hold` on are no transfers: they only move pending amounts, so that the
+  creditSide: 2,
+  // Rows of the legs from `reservation` on are no transfers: they only move pending amounts, so that the
   // rows alone tell the balances of any time. No look-up by id finds them (hasOwnId).
   /**
    * A crossing of the kind `transfer` is reserved: its amount becomes pending where it starts,
    * against a clearing account.
    */
-  hold: 3,
+  reservation: 3,
   /**
-   * The far unit has refused a crossing, and what its `hold` reserved is given back. The record is
+   * The far unit has refused a crossing, and what its `reservation` reserved is given back. The record is
    * the same.
    */
   release: 4,
@@ -481,23 +481,23 @@ export const Leg = {
    * A pending transfer that had crossed has expired in its home unit, where a clearing account is
    * on the credit side.
    */
-  homeExpiry: 6,
+  debitSideExpiry: 6,
   /**
    * A pending transfer that had crossed has expired in its far unit, where a clearing account is on
    * the debit side.
    */
-  farExpiry: 7,
+  creditSideExpiry: 7,
 } as const;
-export const LegFlag = {
+export const RowKindFlag = {
   /**
-   * No `hold` went before the row, and its record has the timestamp that the transfer got where it
+   * No `reservation` went before the row, and its record has the timestamp that the transfer got where it
    * started. All rows of chains over units have this flag, and so has the row of a single crossing
-   * in the unit where it started, unless its own flags tell that it had no hold (leg.ts).
+   * in the unit where it started, unless its own flags tell that it had no hold (row-kind.ts).
    */
   chained: 1 << 8,
 } as const;
 /** The number of the leg's clearing account begins at this bit of TransferRowWord.leg. */
-export const LEG_CLEARING_SHIFT = 9;
+export const CLEARING_NUMBER_SHIFT = 9;
 /**
  * A ledger has at most this many clearing accounts for each other unit. This must be a power of
  * two.
@@ -567,7 +567,7 @@ export const TimeoutRowWord = {
 export const REQUESTED_ROW_WORDS = 8;
 export const RequestedRowWord = {
   /**
-   * This is the row timestamp of the transfer, or of its `hold` if it had one. The two words after
+   * This is the row timestamp of the transfer, or of its `reservation` if it had one. The two words after
    * it are 0.
    */
   timestamp: 0,
@@ -575,8 +575,8 @@ export const RequestedRowWord = {
 } as const;
 
 /** An id is burnt if its transfer failed with a transient status: it can never succeed later. */
-export const BURNT_ROW_WORDS = 8;
-export const BurntRowWord = { id: 0, timestamp: 4 } as const;
+export const FAILED_ID_ROW_WORDS = 8;
+export const FailedIdRowWord = { id: 0, timestamp: 4 } as const;
 
 /** The home unit has a row for each of its open crossings. */
 export const OPEN_ROW_WORDS = 14 + RECORD_WORDS;

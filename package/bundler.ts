@@ -8,9 +8,9 @@ import { rolldown } from 'rolldown';
 import {
   AUDIT_WORKER,
   BUNDLER,
-  COPY_WORKER,
   SERVER_BUNDLE,
   SERVER_MAIN,
+  SNAPSHOT_WORKER,
   STORAGE_WORKER,
 } from './files.ts';
 import { DIGESTS_FILE, digestOf } from './server-bundle.ts';
@@ -19,7 +19,7 @@ const THREADS = {
   server: SERVER_MAIN,
   storage: STORAGE_WORKER,
   audit: AUDIT_WORKER,
-  copy: COPY_WORKER,
+  copy: SNAPSHOT_WORKER,
 };
 const digests: Record<string, string> = {};
 

@@ -25,7 +25,7 @@ export const BUNDLER = code('package/bundler');
 
 export const FLUSH_WORKER = code('server/system/files/flush-worker');
 export const STORAGE_WORKER = thread('storage', 'server/books/storage/worker');
-export const COPY_WORKER = thread('copy', 'server/books/copy/worker');
+export const SNAPSHOT_WORKER = thread('copy', 'server/books/snapshot/worker');
 export const VERIFY_WORKER = code('server/books/verify/worker');
 export const AUDIT_WORKER = thread('audit', 'server/audit/thread/worker');
 export const EXPORT_WORKER = code('server/audit/export/worker');

@@ -5,7 +5,7 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ArchivedEntry, BundleRequest } from '../ledger/audit/bundle/request.ts';
 import type { BackupRequest } from '../ledger/backup/cut.ts';
-import { Leg } from '../ledger/layout.ts';
+import { RowKind } from '../ledger/layout.ts';
 import { ExportRequestSchema } from '../proto/evenkeel/v1/audit_pb.ts';
 import { exportCut } from '../server/audit/export/cut.ts';
 import { messageOf, requestOf } from '../server/audit/export/request.ts';
@@ -45,10 +45,11 @@ function books(amount = 1n): MadeUpUnit[] {
     book(timedId(epoch));
     for (let i = 0; i < (epoch === 2 ? 4_500 : 10); i += 1) book(BigInt(epoch * 10_000 + i));
     if (epoch === 2) {
-      home.transfer({ ...crossing, leg: Leg.hold, otherUnit: 2, moves: [3n, 0n] });
-      far.transfer({ ...crossing, leg: Leg.far, otherUnit: 1, moves: [0n, 3n] });
+      home.transfer({ ...crossing, leg: RowKind.reservation, otherUnit: 2, moves: [3n, 0n] });
+      far.transfer({ ...crossing, leg: RowKind.creditSide, otherUnit: 1, moves: [0n, 3n] });
     }
-    if (epoch === 3) home.transfer({ ...crossing, leg: Leg.home, otherUnit: 2, moves: [-3n, 3n] });
+    if (epoch === 3)
+      home.transfer({ ...crossing, leg: RowKind.debitSide, otherUnit: 2, moves: [-3n, 3n] });
     for (const unit of units) unit.seal(epoch);
   }
   return units;

@@ -57,14 +57,14 @@ import { RECORDS_AT_ONCE } from '../server/audit/log/entries.ts';
 import { AuditStore } from '../server/audit/log/store.ts';
 import { madeUpLogs, withCrossings } from '../server/audit/testing/made-up-logs.ts';
 import { inMemory } from '../server/audit/testing/small-bank.ts';
-import { readState } from '../server/books/copy/reader.ts';
 import { CheckedFile } from '../server/books/file/checked-file.ts';
 import { booksFile } from '../server/books/file/connection.ts';
 import { AuditReader } from '../server/books/read/audit-reader.ts';
 import { BooksReader } from '../server/books/read/reader.ts';
+import { readState } from '../server/books/snapshot/reader.ts';
 import { unlimitedGrant } from '../server/core/access/grant.ts';
 import { partsIn } from '../server/core/books/base.ts';
-import { type BooksChunk, CopyTable } from '../server/core/books/copy.ts';
+import { type BooksChunk, SnapshotTable } from '../server/core/books/snapshot.ts';
 import { EvenkeelError } from '../server/core/error.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
 import { ServerProcess } from '../server/node/process/server-process.ts';
@@ -853,7 +853,8 @@ describe(`a base (seed ${seed})`, () => {
     return verifyToArchive(place, await place.baseAt(5, []), present, isDeep, () => {});
   };
   const changeUserData = (chunks: BooksChunk[]) => {
-    chunks.find(({ table }) => table === CopyTable.accounts)!.rows[AccountWord.userData64]! ^= 1;
+    chunks.find(({ table }) => table === SnapshotTable.accounts)!.rows[AccountWord.userData64]! ^=
+      1;
     return chunks;
   };
 
@@ -909,7 +910,7 @@ describe(`a base (seed ${seed})`, () => {
   it('is refused with the states of another seal', async () => {
     const partsOf = (chunks: BooksChunk[]) =>
       chunks.flatMap(({ table, rows }) =>
-        table === CopyTable.baseParts ? [...partsIn(rows)] : [],
+        table === SnapshotTable.baseParts ? [...partsIn(rows)] : [],
       );
     const [file] = await Array.fromAsync(bases[0]!.filesOf(1));
     const older = partsOf(chunksIn(file!)).find(({ kind }) => kind === PartKind.states)!;

@@ -74,7 +74,7 @@ async function bankWith(terms: object[] = [EVEN]) {
     },
     /** Gives the closing balances of yesterday by code. */
     async balances() {
-      const { balances } = await institution.diary.closed(FIRST + today - 1);
+      const { balances } = await institution.controlRecords.closed(FIRST + today - 1);
       return (code: number) => balances.find((one) => one.code === code)?.balance ?? 0n;
     },
   };
@@ -314,10 +314,10 @@ it.each(['an instalment loan', 'a credit line'])('reverses recoveries on %s', as
 
 it('revises the schedules of books from release 0.3.0 only for an order that needs it', async () => {
   const bank = await bankWith();
-  const { diary } = bank.institution;
-  const enter = diary.enter.bind(diary);
+  const { controlRecords } = bank.institution;
+  const enter = controlRecords.enter.bind(controlRecords);
   const earlier = vi
-    .spyOn(diary, 'enter')
+    .spyOn(controlRecords, 'enter')
     .mockImplementation(async (day, name, ...rest) =>
       name === 'version 2' ? 'exists' : enter(day, name, ...rest),
     );
@@ -503,7 +503,7 @@ it('tells what will pay a credit line off on a later day', async () => {
 it('is refused by a release that does not know the version of its books', async () => {
   const { institution } = await bankWith();
   const entry = { code: TransferCode.version, page: 0, userData32: 4, userData128: 0n };
-  await institution.diary.enter(0, 'version 4', [entry]);
+  await institution.controlRecords.enter(0, 'version 4', [entry]);
   expect(await refusal(institution.present())).toBe('release_too_old');
   expect(await refusal(Institution.load(client, institution.ledger))).toBe('release_too_old');
 });

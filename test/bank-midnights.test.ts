@@ -61,7 +61,7 @@ async function bankBeforeSummerTime(backdatedDays = 0) {
 
 /** Checks the day, and gives its closing balances of money between units and of principal. */
 async function keptOn(institution: Institution, day: number): Promise<bigint[]> {
-  const { balances } = await institution.diary.closed(day);
+  const { balances } = await institution.controlRecords.closed(day);
   expect((await checkDay(institution, day)).wrong).toEqual([]);
   return [0, 1110].map((code) => balances.find((one) => one.code === code)!.balance);
 }
@@ -155,7 +155,9 @@ it('closes what has ended whenever it is asked, and otherwise seals nothing', as
     }
   expect([closed, sealing.mock.calls.length]).toEqual([[0, 1, 2], 3]);
   sealing.mockRestore();
-  const ends = await Promise.all([0, 1, 2].map((i) => institution.diary.cutOf(friday + i, 1)));
+  const ends = await Promise.all(
+    [0, 1, 2].map((i) => institution.controlRecords.cutOf(friday + i, 1)),
+  );
   expect([ends[1]! - ends[0]!, ends[2]! - ends[1]!].map((ns) => Number(ns) / 3.6e12)).toEqual([
     24, 23,
   ]);

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { derivedId } from '../bank/basics/derived-id.ts';
-import { closedEntry, cutEntry, termsEntry } from '../bank/diary/entries.ts';
+import { closedEntry, cutEntry, termsEntry } from '../bank/control-records/entries.ts';
 import {
   chargeFee,
   correct,
@@ -122,7 +122,7 @@ describe('what happens at the same time', () => {
     await close(1);
     const [terms] = (await institution.present()).terms;
     const doubled = termsEntry({ ...terms!, from: FIRST + 1, rate: 2 * terms!.rate });
-    await institution.diary.enter(0, 'terms after 1', [doubled]);
+    await institution.controlRecords.enter(0, 'terms after 1', [doubled]);
     await close(2);
     expect((await repay(loan, { id: id(), amount: 9_00n })).interest).toBe(4_00n);
   });
@@ -135,7 +135,7 @@ describe('what happens at the same time', () => {
     await correct(loan, { id: id(), kind: 'draw', amount: 1_000_00n, day: FIRST });
     const cuts = [early.cuts[0]!, (await client.trialBalance()).cuts[1]!];
     const day = FIRST + 1;
-    await institution.diary.enter(day, 'the close', [
+    await institution.controlRecords.enter(day, 'the close', [
       closedEntry(day, day, early.epoch),
       ...cuts.map((cut) => cutEntry(day, cut)),
     ]);
@@ -305,11 +305,11 @@ it('a limit that would fill the account for credit granted is refused', async ()
 
 it('a closer is told its result, though later days were closed meanwhile', async () => {
   const { institution, close } = await newBank();
-  const { diary } = institution;
+  const { controlRecords } = institution;
   await institution.fixOpening(FIRST);
-  const enter = diary.enter.bind(diary);
-  diary.enter = async (...entries) => {
-    diary.enter = enter;
+  const enter = controlRecords.enter.bind(controlRecords);
+  controlRecords.enter = async (...entries) => {
+    controlRecords.enter = enter;
     const booked = await enter(...entries);
     await close(2);
     return booked;

@@ -452,7 +452,7 @@ describe('a repayment', () => {
 
   it("needs no unit but the loan's and the diary's, as other orders", async () => {
     const { institution, close, lend } = await newBank();
-    const unit = institution.unitOf(institution.diary.accountId);
+    const unit = institution.unitOf(institution.controlRecords.accountId);
     const { party } = await lend(1_000_00n, unit);
     await close(9);
     // The other unit gets no request until the test is over.

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { balanceEntry, closedEntry, cutEntry } from '../bank/diary/entries.ts';
+import { balanceEntry, closedEntry, cutEntry } from '../bank/control-records/entries.ts';
 import {
   balanceSheet,
   chargeFee,
@@ -142,7 +142,7 @@ it('shows money between units on a line of its own', async () => {
     { code: 1010, balance: 5n },
   ];
   await institution.fixOpening(FIRST);
-  await institution.diary.enter(FIRST, 'the close', [
+  await institution.controlRecords.enter(FIRST, 'the close', [
     closedEntry(FIRST, FIRST, 1),
     ...institution.units.map((unit) => cutEntry(FIRST, { unit, timestamp: 1n })),
     ...balances.map((one) => balanceEntry(FIRST, one)),

@@ -8,7 +8,12 @@ import {
 } from '../bank/basics/chart.ts';
 import { DAY_MS } from '../bank/basics/dates.ts';
 import { ATTEMPTS_MAX, derivedId } from '../bank/basics/derived-id.ts';
-import { closedEntry, timeZoneEntries, transferOf, workedEntry } from '../bank/diary/entries.ts';
+import {
+  closedEntry,
+  timeZoneEntries,
+  transferOf,
+  workedEntry,
+} from '../bank/control-records/entries.ts';
 import {
   checkDay,
   claimName,
@@ -253,7 +258,7 @@ it('a closed account burns one id, however often its charge is tried', async () 
 
 it("a close whose id is on another entry of the institution's diary ends after one seal", async () => {
   const { institution, close } = await newBank(operator, ++ledgers);
-  await institution.diary.enter(FIRST, 'the close', [
+  await institution.controlRecords.enter(FIRST, 'the close', [
     { code: 77, page: FIRST, userData32: 0, userData128: 0n },
   ]);
   const sealing = vi.spyOn(operator, 'trialBalance');
@@ -347,7 +352,7 @@ describe('a runner of several institutions', () => {
     ],
   ])('serves the others if one has %s', async (_, name, entries) => {
     const [bad, good] = [(await recent()).institution, (await recent()).institution];
-    await bad.diary.enter(first, name, entries);
+    await bad.controlRecords.enter(first, name, entries);
     expect(await runOn(operator, [ledgers - 1, ledgers])).toContain(bad.ledger.currency);
     expect(await isDone(good)).toBe(true);
   });
@@ -357,7 +362,7 @@ describe('a runner of several institutions', () => {
       (await newBank(operator, ++ledgers)).institution,
       (await recent()).institution,
     ];
-    await bad.diary.enter(first, 'x', timeZoneEntries('Nowhere'));
+    await bad.controlRecords.enter(first, 'x', timeZoneEntries('Nowhere'));
     const errors = await runOn(operator, [ledgers - 1, ledgers], { day: first + 2 });
     expect([errors.includes(bad.ledger.currency), await isDone(good)]).toEqual([true, true]);
   });
@@ -385,7 +390,7 @@ describe('a runner of several institutions', () => {
 
   it('lists the others through the service Bank if one has a zone that does not exist', async () => {
     const [bad] = [(await recent()).institution, await recent()];
-    await bad.diary.enter(first, 'x', timeZoneEntries('Nowhere'));
+    await bad.controlRecords.enter(first, 'x', timeZoneEntries('Nowhere'));
     await cluster.grant('cert:lister', 'reader');
     const user = await cluster.as('cert:lister');
     const page = await user.call(Bank.method.listInstitutions, { pageToken: `${ledgers - 1}` });
@@ -406,18 +411,20 @@ describe('a runner of several institutions', () => {
 
   it('serves them if a writer of a currency has begun a diary there', async () => {
     const { institution } = await recent();
-    const diary = ownAccountId(EUR, OwnCode.diary);
-    const ids = [diary, ownAccountId(EUR, OwnCode.diaryContra)];
+    const controlRecords = ownAccountId(EUR, OwnCode.diary);
+    const ids = [controlRecords, ownAccountId(EUR, OwnCode.diaryContra)];
     await cards.createAccounts(
       ids.map((id) => ({ id, ledger: EUR, code: 1, flags: AccountFlag.spread })),
     );
-    await cards.transfer(transferOf(EUR, diary, workedEntry(0), id()));
+    await cards.transfer(transferOf(EUR, controlRecords, workedEntry(0), id()));
     const [eur, { units }] = [
       { number: EUR, currency: 'EUR', scale: 2 },
       await operator.topology(),
     ];
     expect(await Institution.find(operator, eur, units)).toBeNull();
-    await cards.transfer(transferOf(EUR, diary, workedEntry(0), derivedId(0, 'the work', 0)));
+    await cards.transfer(
+      transferOf(EUR, controlRecords, workedEntry(0), derivedId(0, 'the work', 0)),
+    );
     expect(await runOn(operator, [EUR, ledgers])).toContain('EUR has control records');
     expect(await isDone(institution)).toBe(true);
   });

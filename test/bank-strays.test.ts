@@ -14,7 +14,7 @@ import {
   transferOf,
   versionEntry,
   workedEntry,
-} from '../bank/diary/entries.ts';
+} from '../bank/control-records/entries.ts';
 import {
   bookRepayment,
   chargeFee,
@@ -71,8 +71,8 @@ async function lendByPlan({ institution }: Bank, more: object = {}): Promise<Loa
   return loan;
 }
 
-function forge({ ledger, diary }: Institution, entry: Entry) {
-  return transferOf(ledger.number, diary.accountId, entry, id());
+function forge({ ledger, controlRecords }: Institution, entry: Entry) {
+  return transferOf(ledger.number, controlRecords.accountId, entry, id());
 }
 
 /** Gives the account as another party would have it. */
@@ -225,7 +225,9 @@ describe('a writer in a ledger that is not reserved', () => {
     const { institution, file } = await newBank();
     const [terms] = (await institution.present()).terms;
     await client.transfer(forge(institution, termsEntry({ ...terms!, rate: 0 })));
-    await institution.diary.enter(0, 'terms after 2', [termsEntry({ ...terms!, from: FIRST + 9 })]);
+    await institution.controlRecords.enter(0, 'terms after 2', [
+      termsEntry({ ...terms!, from: FIRST + 9 }),
+    ]);
     const more = parseCharter({ ...file, terms: [TERMS, { ...TERMS, product: 2 }] });
     expect((await openInstitution(client, more)).addedTerms).toBe(1);
   });
@@ -466,7 +468,9 @@ describe('long work', () => {
       await some(300, (i) => bank.lend(1_000_00n + BigInt(i), 1 + (i % 2), 1));
       await some(140, (i) => save(bank, 700_00n + BigInt(i)));
       await bank.close(29);
-      await bank.institution.diary.enter(FIRST + 29, 'the work', [workedEntry(FIRST + 29)]);
+      await bank.institution.controlRecords.enter(FIRST + 29, 'the work', [
+        workedEntry(FIRST + 29),
+      ]);
       await bank.close(30);
       return [first, second];
     };
@@ -480,9 +484,9 @@ describe('long work', () => {
     let calls = 0;
     for (; results.length === 0 && calls < 50; calls += 1) {
       const institution = await Institution.load(client, cut.institution.ledger);
-      const enter = institution.diary.enter.bind(institution.diary);
+      const enter = institution.controlRecords.enter.bind(institution.controlRecords);
       const deadline = new Error('the deadline');
-      institution.diary.enter = async (day, name, entries) => {
+      institution.controlRecords.enter = async (day, name, entries) => {
         const booked = await enter(day, name, entries);
         if (entries[0]!.code === TransferCode.progress) throw deadline;
         return booked;

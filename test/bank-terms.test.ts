@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { openingEntry, SET_UP_PAGE, timeZoneEntries } from '../bank/diary/entries.ts';
+import { openingEntry, SET_UP_PAGE, timeZoneEntries } from '../bank/control-records/entries.ts';
 import {
   closeDay,
   correct,
@@ -48,7 +48,7 @@ describe('an abbreviated time zone', () => {
   it('keeps working where the books have it, and can be replaced once', async () => {
     const { institution, file, close } = await newBank();
     const entries = [openingEntry(FIRST, false), ...timeZoneEntries('CST')];
-    await institution.diary.enter(0, 'the opening after 1', entries);
+    await institution.controlRecords.enter(0, 'the opening after 1', entries);
     await close(0);
     const terms = [TERMS, { ...TERMS, from: '2024-02-01' }];
     expect(await open(file, { timeZone: 'CST', terms })).toMatchObject({ addedTerms: 1 });
@@ -263,7 +263,7 @@ it('negative interest pays what is due, then the borrower, on the last day of a 
 
   // Earlier releases read the product from here, and find terms for it that they can't use.
   const [account] = await client.lookupAccounts([loan.account('principal')]);
-  const page = await institution.diary.page(SET_UP_PAGE);
+  const page = await institution.controlRecords.page(SET_UP_PAGE);
   const guard = page.findLast(({ code }) => code === TransferCode.terms)!;
   expect([account!.userData32, guard.userData128]).toEqual([0, 0xff_ffff_ffffn << 64n]);
 });

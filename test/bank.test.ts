@@ -77,7 +77,7 @@ describe('an institution', () => {
     const [late] = await close(3);
     expect(late!.closed).toMatchObject({
       cutDay: FIRST + 1,
-      cuts: (await institution.diary.closed(FIRST + 1)).cuts,
+      cuts: (await institution.controlRecords.closed(FIRST + 1)).cuts,
     });
     expect(await refusal(close(1))).toBe('day_not_next');
   });

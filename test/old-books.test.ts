@@ -5,8 +5,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { BundleScope } from '../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
 import type { BackupRequest } from '../ledger/backup/cut.ts';
-import { Leg, RuleVersion, TransferRowWord } from '../ledger/layout.ts';
-import { legOf } from '../ledger/leg.ts';
+import { RowKind, RuleVersion, TransferRowWord } from '../ledger/layout.ts';
+import { rowKindOf } from '../ledger/row-kind.ts';
 import { readSeal } from '../ledger/state/seals.ts';
 import { rowTime } from '../ledger/testing/memory-books.ts';
 import { OLD_RULES, replayOldLog } from '../ledger/testing/old-logs.ts';
@@ -45,7 +45,7 @@ it.each(OLD_RULES)(
       for (const one of units) {
         prepareFile(booksFile(root, one.unit), one.unit, 'c0ffee');
         const writer = new BooksWriter(booksFile(root, one.unit), one.unit);
-        one.onFold = (fold) => writer.commit(structuredClone(fold));
+        one.onWriteBatch = (batch) => writer.commit(structuredClone(batch));
         writers.push(writer);
       }
       replayOldLog(rules, units);
@@ -57,8 +57,8 @@ it.each(OLD_RULES)(
     crowd.end();
     for (const writer of writers) writer.close();
     const newRows = units.flatMap(({ books }, i) => books.transfers().slice(oldRows[i]));
-    expect(newRows.map((row) => legOf(row))).toContain(Leg.home);
-    expect(newRows.map((row) => legOf(row))).not.toContain(Leg.hold);
+    expect(newRows.map((row) => rowKindOf(row))).toContain(RowKind.debitSide);
+    expect(newRows.map((row) => rowKindOf(row))).not.toContain(RowKind.reservation);
     for (const { unit } of units) {
       expect(verifyBooks(booksFile(root, unit), () => {}).difference).toBeNull();
     }

@@ -5,7 +5,7 @@ import type { Random } from '../ledger/testing/random.ts';
 import { getWords, idWords } from '../ledger/testing/records.ts';
 import { isClearing } from '../server/audit/export/scope.ts';
 import type { UnitBooks } from '../server/audit/testing/made-up-logs.ts';
-import type { BooksOffer, BooksState } from '../server/core/books/copy.ts';
+import type { BooksOffer, BooksState } from '../server/core/books/snapshot.ts';
 import { settled } from '../sim/check/settle.ts';
 import { startLoad } from '../sim/load/load.ts';
 import type { LoadPlan } from '../sim/plan/plan.ts';

@@ -26,7 +26,7 @@ export async function footprintOf(loan: Loan): Promise<Footprint> {
       horizon = error.horizon;
     }
   };
-  const [today, { ledgers }, diary, totals] = await Promise.all([
+  const [today, { ledgers }, controlRecords, totals] = await Promise.all([
     institution.today(),
     client.trialBalance(),
     count(client.statement(institution.own('diary'), { from })),
@@ -40,7 +40,7 @@ export async function footprintOf(loan: Loan): Promise<Footprint> {
     accounts: own.length,
     transfers: transfers.size,
     ...(horizon !== undefined && { horizon }),
-    commonTransfers: diary + totals,
+    commonTransfers: controlRecords + totals,
     institutionLoans: loansIn(ledgers.filter((one) => one.ledger === ledger.number)) - guards,
     clusterLoans: loansIn(ledgers) - guards,
   };

@@ -49,9 +49,9 @@ export function ratesOf(
 
 /** Reads the institution's loans in the loan's unit round and round, and counts the readings. */
 async function readLoans({ institution, unit, contract }: Loan): Promise<number> {
-  const { client, diary, ledger } = institution;
+  const { client, controlRecords, ledger } = institution;
   const lastClosed = (await institution.today()) - 1;
-  const at = lastClosed < contract.firstDay ? 0n : await diary.cutOf(lastClosed, unit);
+  const at = lastClosed < contract.firstDay ? 0n : await controlRecords.cutOf(lastClosed, unit);
   const query = { unit, at, ledger: ledger.number, code: BorrowerCode.principal, limit: PAGE_ROWS };
   const endMs = performance.now() + READING_MS;
   let loans = 0;

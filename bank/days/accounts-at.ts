@@ -32,13 +32,13 @@ interface Scan {
  * archived are left out, and the result has their codes. The accounts of loans and deposits are never among them.
  */
 export async function forAccountsAt(
-  { client, diary, ledger, units }: Institution,
+  { client, controlRecords, ledger, units }: Institution,
   { day, code, only }: Scan,
   take: (accounts: readonly Account[]) => void | Promise<void>,
 ): Promise<ReadonlySet<number>> {
   const archivedCodes = new Set<number>();
   await inParallel(only ? [only.unit] : units, UNITS_AT_ONCE, async (unit) => {
-    const at = await diary.cutOf(day, unit);
+    const at = await controlRecords.cutOf(day, unit);
     const query = {
       unit,
       ledger: ledger.number,

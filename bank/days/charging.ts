@@ -8,7 +8,7 @@ import { chargeThrough } from '../loans/charge.ts';
 import type { Loan } from '../loans/loan.ts';
 import { unchargedOf } from '../loans/uncharged.ts';
 import { Overdraft } from '../overdrafts/overdraft.ts';
-import type { Turns } from './pace.ts';
+import type { RateLimiter } from './pace.ts';
 import type { Strays } from './strays.ts';
 import { unpaidAmong } from './unpaid.ts';
 
@@ -73,12 +73,12 @@ export class Outcomes {
 /** Does some work in batches of one unit each, while further loans or deposits are being found. */
 export class Batches<Item extends { readonly unit: number }> {
   readonly #work: (batch: readonly Item[]) => Promise<void>;
-  readonly #turns: Turns | undefined;
+  readonly #turns: RateLimiter | undefined;
   readonly #gathered = new Map<number, Item[]>();
   readonly #underWay = new Set<Promise<void>>();
   readonly #errors: unknown[] = [];
 
-  constructor(work: (batch: readonly Item[]) => Promise<void>, turns?: Turns) {
+  constructor(work: (batch: readonly Item[]) => Promise<void>, turns?: RateLimiter) {
     this.#work = work;
     this.#turns = turns;
   }

@@ -42,7 +42,7 @@ export async function checkDay(
   day: Day,
   tell: (accounts: number) => void = () => {},
 ): Promise<DayCheck> {
-  const { balances } = await institution.diary.closed(day);
+  const { balances } = await institution.controlRecords.closed(day);
   const present = await institution.present();
   const accrued = await accruedAt(institution, present, day);
   const sums = new Map<number, bigint>();
@@ -109,7 +109,10 @@ export async function checkDay(
 
 /** Totals are booked after their days, perhaps long after, so each product's last one is looked for. */
 async function accruedAt(institution: Institution, { terms }: Present, day: Day): Promise<Accrued> {
-  const cut = await institution.diary.cutOf(day, institution.unitOf(institution.own('accrued')));
+  const cut = await institution.controlRecords.cutOf(
+    day,
+    institution.unitOf(institution.own('accrued')),
+  );
   const accrued = new Map<number, { through: Day; carried: bigint }>();
   let left = productsOn(terms, day);
   for (let through = day - 1; left.length > 0; through -= 1) {

@@ -4,8 +4,14 @@ import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { isOfOneInstitution } from '../basics/own-fault.ts';
-import type { ClosedDay } from '../diary/diary.ts';
-import { balanceEntry, type Cut, closedEntry, cutEntry, type Entry } from '../diary/entries.ts';
+import type { ClosedDay } from '../control-records/control-records.ts';
+import {
+  balanceEntry,
+  type Cut,
+  closedEntry,
+  cutEntry,
+  type Entry,
+} from '../control-records/entries.ts';
 import { isRehearsed, MS_NS } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
 import { amendForTerms } from '../institution/version.ts';
@@ -88,7 +94,12 @@ async function closeDate(
     const first = await institution.today();
     await assertNext(institution, first, closing);
     if (day >= first) due.push({ institution, first, last: day });
-    else closed.push({ institution, closed: await institution.diary.closed(day), isNew: false });
+    else
+      closed.push({
+        institution,
+        closed: await institution.controlRecords.closed(day),
+        isNew: false,
+      });
   });
   const balance = await sealFor(due, refuse);
   if (balance !== null) {
@@ -232,7 +243,7 @@ async function closeDates(
   const cut = await withCuts(fixed, balance, refuse, tell);
   await forEach(cut, refuse, async ({ institution, last, days }) => {
     const isNew = await enter(institution, days, balance.epoch);
-    closed.push({ institution, closed: await institution.diary.closed(last), isNew });
+    closed.push({ institution, closed: await institution.controlRecords.closed(last), isNew });
   });
   return closed;
 }
@@ -278,12 +289,12 @@ export async function enter(
   days: readonly DayCut[],
   epoch: number,
 ): Promise<boolean> {
-  const { diary, firstDay } = institution;
+  const { controlRecords, firstDay } = institution;
   for (let left = days; ; ) {
     const { day } = left[0]!;
-    const before = day > firstDay ? await diary.closed(day - 1) : null;
+    const before = day > firstDay ? await controlRecords.closed(day - 1) : null;
     const { entries, count } = chainOf(left, before, epoch);
-    const isNew = (await diary.enter(day, 'the close', entries)) === 'created';
+    const isNew = (await controlRecords.enter(day, 'the close', entries)) === 'created';
     const open = isNew ? day + count : await institution.today();
     if (open <= day)
       throw new BankError(

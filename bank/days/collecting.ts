@@ -119,7 +119,7 @@ export class Collecting {
 
   /** True if the memo accounts with this code had a balance at the end of the day. */
   async hasAny(code: number): Promise<boolean> {
-    const { balances } = await this.#institution.diary.closed(this.#day);
+    const { balances } = await this.#institution.controlRecords.closed(this.#day);
     return balances.some((one) => one.code === code && one.balance !== 0n);
   }
 

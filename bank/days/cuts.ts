@@ -3,7 +3,7 @@ import { CLEARING, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
-import type { ClosingBalance, Cut } from '../diary/entries.ts';
+import type { ClosingBalance, Cut } from '../control-records/entries.ts';
 import { isRehearsed, lastMomentOf } from '../institution/calendar.ts';
 import { assertUnitsAnswer, type Institution } from '../institution/institution.ts';
 
@@ -98,11 +98,11 @@ export async function needsArchived(
   { ledgers }: TrialBalance,
   horizon: bigint,
 ): Promise<boolean> {
-  const { client, diary, firstDay, ledger } = institution;
+  const { client, controlRecords, firstDay, ledger } = institution;
   if ((lastMomentOf(institution, first) ?? horizon) >= horizon) return false;
   if (isUnposted(ledgers.find((one) => one.ledger === ledger.number)!)) return false;
   // A date that ended before the day before it was cut shares that day's balances.
-  const before = first > firstDay ? await diary.closed(first - 1) : null;
+  const before = first > firstDay ? await controlRecords.closed(first - 1) : null;
   if (before?.cuts.every(({ timestamp }) => timestamp >= horizon)) return false;
   const { rows } = await client.accountPage({ ledger: ledger.number, to: horizon, limit: 1 });
   return rows.length > 0;

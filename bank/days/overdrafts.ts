@@ -56,7 +56,7 @@ export async function* overdraftsAmong(
   const own = accounts.filter(({ id }) => hasIdEnd(id, OverdraftCode.overdraftInterest));
   for (let at = 0; at < own.length; at += OVERDRAFTS_A_CALL) {
     const some = own.slice(at, at + OVERDRAFTS_A_CALL);
-    const cut = await institution.diary.cutOf(day, institution.unitOf(some[0]!.id));
+    const cut = await institution.controlRecords.cutOf(day, institution.unitOf(some[0]!.id));
     const ids = some.flatMap(({ userData128: id }) => (id === 0n ? [] : [id, limitAccountId(id)]));
     const others = ids.length === 0 ? [] : await institution.client.lookupAccounts(ids);
     const find = (id: bigint) =>
@@ -160,7 +160,7 @@ export async function checkOverdrafts(
   accrued: Accrued,
 ): Promise<{ parts: bigint; wrong: string[] }> {
   const overdrafts = found.map(({ overdraft }) => overdraft);
-  const cut = await institution.diary.cutOf(day, overdrafts[0]!.unit);
+  const cut = await institution.controlRecords.cutOf(day, overdrafts[0]!.unit);
   const charges = await chargedSoFar(overdrafts, cut);
   const totalled = overdrafts.map(({ contract }) => accrued.get(contract.product)?.through ?? 0);
   const firsts = charges.map(({ through }, i) => Math.min(through, totalled[i]!) + 1);

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { Turns } from './pace.ts';
+import { RateLimiter } from './pace.ts';
 
 it('lets each turn wait for as long as those before it take at the rate', () => {
-  const turns = new Turns(1_000);
+  const turns = new RateLimiter(1_000);
   expect([100, 30, 500].map((count) => turns.take(count, 7))).toEqual([0, 100, 130]);
   expect(turns.take(1, 607)).toBe(30);
 });
 
 it('makes up for a short delay, and saves up no more however long it rests', () => {
-  const turns = new Turns(1_000);
+  const turns = new RateLimiter(1_000);
   const waitsAt = (nowMs: number) => Array.from({ length: 4 }, () => turns.take(100, nowMs));
   turns.take(100, 0);
   expect(waitsAt(250)).toEqual([0, 0, 50, 150]);
@@ -16,5 +16,5 @@ it('makes up for a short delay, and saves up no more however long it rests', () 
 });
 
 it.each([0, -1, Number.NaN])('refuses a rate of %d', (perSecond) => {
-  expect(() => new Turns(perSecond)).toThrow('a rate must be above 0');
+  expect(() => new RateLimiter(perSecond)).toThrow('a rate must be above 0');
 });

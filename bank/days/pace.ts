@@ -14,7 +14,7 @@ export const DEFAULT_RATES: Rates = { readsPerSecondMax: 60_000, chargesPerSecon
 const CATCH_UP_MS = 250;
 
 /** Gives out turns at an even rate, in the order in which they are asked for. */
-export class Turns {
+export class RateLimiter {
   readonly #perMs: number;
   #freeFromMs: number | null = null;
 
@@ -41,11 +41,11 @@ export class Turns {
  * Institutions that are worked at the same time must share one pace.
  */
 export class WorkPace {
-  readonly reads: Turns;
-  readonly charges: Turns;
+  readonly reads: RateLimiter;
+  readonly charges: RateLimiter;
 
   constructor(rates: Rates = DEFAULT_RATES) {
-    this.reads = new Turns(rates.readsPerSecondMax);
-    this.charges = new Turns(rates.chargesPerSecondMax);
+    this.reads = new RateLimiter(rates.readsPerSecondMax);
+    this.charges = new RateLimiter(rates.chargesPerSecondMax);
   }
 }

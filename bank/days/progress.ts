@@ -9,7 +9,7 @@ import { pack, unpack } from '../basics/bits.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
-import type { Entry } from '../diary/entries.ts';
+import type { Entry } from '../control-records/entries.ts';
 import type { Institution } from '../institution/institution.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { LOANS_A_BATCH, type Outcomes } from './charging.ts';
@@ -67,10 +67,10 @@ export class Progress {
 
   /** Takes over the day's furthest note, if there is one. */
   async resume(): Promise<void> {
-    const [{ diary }, day, outcomes] = [this.#institution, this.#day, this.#outcomes];
+    const [{ controlRecords }, day, outcomes] = [this.#institution, this.#day, this.#outcomes];
     this.#takesNotes = true;
-    const from = (await diary.closed(day)).enteredTimestamp;
-    const rows = await diary.entries({ code: TransferCode.progress, from, notes: true });
+    const from = (await controlRecords.closed(day)).enteredTimestamp;
+    const rows = await controlRecords.entries({ code: TransferCode.progress, from, notes: true });
     const heads = rows.filter(({ id, userData32 }) => userData32 === day && isDerivedFrom(id, day));
     if (heads.length === 0) return;
     // Calls may overlap, so the newest note need not be the furthest.
@@ -151,7 +151,7 @@ export class Progress {
       userData128: BigInt.asUintN(128, userData128),
       ...(text !== '' && { note: { text: text.replace(/[^ -~]/g, ' ').slice(0, TEXT_MAX) } }),
     });
-    await this.#institution.diary.enter(this.#day, `the progress to ${place}/${from}`, [
+    await this.#institution.controlRecords.enter(this.#day, `the progress to ${place}/${from}`, [
       entry(this.#day, (place << 64n) | from),
       entry(0, pack(COUNTS, { loans, deposits, products: this.#sums.size })),
       entry(refusals.count, BigInt(refusals.named?.length ?? 0), refusals.first),

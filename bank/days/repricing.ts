@@ -81,15 +81,18 @@ export async function repriceAmong(
 
 /** Tries the loans again that have refused a backdated rate. */
 export async function repriceRefused(
-  { client, diary }: Institution,
+  { client, controlRecords }: Institution,
   present: Present,
   outcomes: Outcomes,
   pace: WorkPace | undefined,
 ): Promise<void> {
   if (present.backdated.length === 0) return;
-  const refused = await diary.entries({ code: rateRefused });
+  const refused = await controlRecords.entries({ code: rateRefused });
   if (refused.length === 0) return;
-  const taken = Map.groupBy(await diary.entries({ code: rateTaken }), (one) => one.userData128);
+  const taken = Map.groupBy(
+    await controlRecords.entries({ code: rateTaken }),
+    (one) => one.userData128,
+  );
   const ids = refused
     .filter((one) => !taken.get(one.userData128)?.some((end) => end.userData32 >= one.userData32))
     .map(({ userData128 }) => userData128);
@@ -102,5 +105,5 @@ async function enter(loan: Loan, code: number, { backdated }: Present): Promise<
   const [userData32, userData128] = [backdated.length, loan.account('principal')];
   const name = `record ${code} of rate ${userData32} for account ${userData128}`;
   const entry = { code, page: REFUSED_PAGE, userData32, userData128 };
-  await loan.institution.diary.enter(loan.openedOn, name, [entry]);
+  await loan.institution.controlRecords.enter(loan.openedOn, name, [entry]);
 }

@@ -95,11 +95,11 @@ export class Strays {
 
   /** Names the control records that were booked after the close of the day before `day`, or without it all. */
   async addRecords(day?: Day): Promise<void> {
-    const { diary, firstDay } = this.#institution;
+    const { controlRecords, firstDay } = this.#institution;
     const isAll = day === undefined || day === firstDay;
-    const from = isAll ? 0n : (await diary.closed(day - 1)).enteredTimestamp;
-    const to = day === undefined ? 0n : (await diary.closed(day)).enteredTimestamp;
-    for (const { id, code } of await diary.strays({ from, to }))
+    const from = isAll ? 0n : (await controlRecords.closed(day - 1)).enteredTimestamp;
+    const to = day === undefined ? 0n : (await controlRecords.closed(day)).enteredTimestamp;
+    for (const { id, code } of await controlRecords.strays({ from, to }))
       this.#add(`transfer ${formatId(id)} with code ${code} is no control record of the bank`);
   }
 
@@ -130,10 +130,10 @@ export class Strays {
 
   /** Names a loan or deposit that lacks an account. */
   async #isWhole(item: Loan | Deposit): Promise<boolean> {
-    const { client, diary, ledger } = this.#institution;
+    const { client, controlRecords, ledger } = this.#institution;
     const wanted = siblingsOf(item);
     const accounts = await client.lookupAccounts([...wanted.keys()]);
-    const end = this.#day === undefined ? null : await diary.cutOf(this.#day, item.unit);
+    const end = this.#day === undefined ? null : await controlRecords.cutOf(this.#day, item.unit);
     for (const { id, code, timestamp, ledger: number } of accounts)
       if (number === ledger.number && wanted.get(id) === code && timestamp <= (end ?? timestamp))
         wanted.delete(id);
@@ -146,11 +146,12 @@ export class Strays {
 
   /** To a reader whose grant leaves out a code, every loan lacks that account. */
   async #assertShown(code: number): Promise<void> {
-    const { client, diary, ledger, firstDay } = this.#institution;
+    const { client, controlRecords, ledger, firstDay } = this.#institution;
     const { rows } = await client.accountPage({ ledger: ledger.number, code, limit: 1 });
     const last = this.#present.today - 1;
     if (rows.length > 0 || last < firstDay) return;
-    if ((await diary.closed(last)).balances.some((one) => one.code === code)) throw unseen(code);
+    if ((await controlRecords.closed(last)).balances.some((one) => one.code === code))
+      throw unseen(code);
   }
 }
 
@@ -173,7 +174,7 @@ export async function chargedAt(
   day: Day,
   strays: Strays,
 ): Promise<Charged[]> {
-  const cut = await items[0]!.institution.diary.cutOf(day, items[0]!.unit);
+  const cut = await items[0]!.institution.controlRecords.cutOf(day, items[0]!.unit);
   const charges = new Map<Loan | Deposit, Charged>();
   const read = async (some: typeof items) => {
     for (const [i, one] of (await chargedSoFar(some, cut)).entries()) charges.set(some[i]!, one);

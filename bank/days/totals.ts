@@ -4,8 +4,8 @@ import { BorrowerCode, hasBankId, OwnCode, TransferCode } from '../basics/chart.
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce, isDerivedFrom } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
+import { pageKey } from '../control-records/entries.ts';
 import type { Deposit } from '../deposits/deposit.ts';
-import { pageKey } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
 import {
   costOfDays,
@@ -51,9 +51,9 @@ export class DayInterest {
 
   /** The day's corrections bring the difference for the days before. All of them pass one account. */
   async addCorrections(institution: Institution, strays: Strays): Promise<void> {
-    const { client, diary, units } = institution;
+    const { client, controlRecords, units } = institution;
     const day = this.#day;
-    const { cutDay, cuts } = await diary.closed(day);
+    const { cutDay, cuts } = await controlRecords.closed(day);
     // Nothing lies in a date that shares the cut of an earlier one.
     if (cutDay !== day) return;
     const starts = await Promise.all(units.map((unit) => institution.startOf(day, unit)));
@@ -71,7 +71,7 @@ export class DayInterest {
       const unit = institution.unitOf(accountId);
       const isOfDay =
         row.bookedTimestamp > (await institution.startOf(day, unit)) &&
-        row.bookedTimestamp <= (await diary.cutOf(day, unit));
+        row.bookedTimestamp <= (await controlRecords.cutOf(day, unit));
       if (!isOfDay || !hasBankId(accountId, institution.ledger.number, BorrowerCode.principal))
         continue;
       const [found] = await strays.silent.loansAmong(await client.lookupAccounts([accountId]));

@@ -9,10 +9,10 @@ import {
 } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { unseen } from '../basics/error.ts';
+import { workedEntry } from '../control-records/entries.ts';
 import type { Deposit } from '../deposits/deposit.ts';
 import { closedByOthers } from '../deposits/reading.ts';
 import { isDue, mayBeOwed } from '../deposits/work.ts';
-import { workedEntry } from '../diary/entries.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { dueDatesOn } from '../interest/accrual.ts';
 import { codesIn } from '../interest/deposit-product.ts';
@@ -68,7 +68,7 @@ interface Work {
 
 /** Gives the first closed day whose totals and charges are not known to be booked, or today. */
 export async function firstUnworkedDay(institution: Institution): Promise<Day> {
-  const worked = await institution.diary.newest(TransferCode.worked);
+  const worked = await institution.controlRecords.newest(TransferCode.worked);
   return worked === null ? (await institution.readSetUp()).firstDay : worked + 1;
 }
 
@@ -95,7 +95,7 @@ export async function* workDays(
       collecting: new Collecting(institution, present, day, pace),
       tell: () => tell(day, outcomes.loans + outcomes.deposits),
     });
-    await institution.diary.enter(day, 'the work', [workedEntry(day)]);
+    await institution.controlRecords.enter(day, 'the work', [workedEntry(day)]);
     yield worked;
   }
 }
@@ -211,7 +211,7 @@ async function collectInstalments(work: Work): Promise<void> {
 /** Only accounts that an order has given a limit are read, by their accounts for interest due. */
 async function chargeOverdrafts(work: Work): Promise<void> {
   const code = OverdraftCode.overdraftInterest;
-  const { balances } = await work.institution.diary.closed(work.day);
+  const { balances } = await work.institution.controlRecords.closed(work.day);
   if (work.institution.version < 3 || !balances.some((one) => one.code === code)) return;
   const hasAny = await work.progress.scan(Stage.overdrafts, code, async (accounts) => {
     for await (const found of overdraftsAmong(work, accounts, work.outcomes.strays))
@@ -223,7 +223,10 @@ async function chargeOverdrafts(work: Work): Promise<void> {
 }
 
 /** A reader whose grant leaves out the code sees no account, and would book a total of 0 for good. */
-async function assertNone({ institution: { diary }, day }: Work, code: number): Promise<void> {
-  const { balances } = await diary.closed(day);
+async function assertNone(
+  { institution: { controlRecords }, day }: Work,
+  code: number,
+): Promise<void> {
+  const { balances } = await controlRecords.closed(day);
   if (balances.some((one) => one.code === code && one.balance !== 0n)) throw unseen(code);
 }

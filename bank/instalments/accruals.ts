@@ -43,7 +43,7 @@ export async function pricingOf(
   for (const { timestamp, rate } of accruals) {
     const first = overrides.at(-1)?.from ?? contract.firstDay;
     overrides.push({
-      from: await institution.diary.dayOf(loan.unit, timestamp, first, today),
+      from: await institution.controlRecords.dayOf(loan.unit, timestamp, first, today),
       rate,
     });
   }

@@ -26,7 +26,7 @@ import {
 } from '../loans/order.ts';
 import { readRecent } from '../loans/recent.ts';
 import { nextVersion, sendAsVersion, untilBooked } from '../loans/version.ts';
-import type { Course } from '../schedule/course.ts';
+import type { Amortization } from '../schedule/amortization.ts';
 import { pricingOf } from './accruals.ts';
 import { readHistory } from './history.ts';
 import { type LoanSchedule, scheduleFrom } from './schedule.ts';
@@ -51,7 +51,7 @@ export interface StepOrder {
   /** The order pays with money that the day's work would have collected as on time. */
   readonly takesTimely?: boolean;
   /** The course stands at today. */
-  readonly decide: (reading: Reading, course: Course) => NewStep | BankError;
+  readonly decide: (reading: Reading, course: Amortization) => NewStep | BankError;
   /** Gives the order's own transfers, which come before those that settle the loan, and after them. */
   readonly before?: (reading: Reading) => NewTransfer[];
   readonly after?: (reading: Reading, step: NewStep) => NewTransfer[];

@@ -7,8 +7,8 @@ import { dueDay, indexOn } from '../interest/periods.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Version } from '../loans/version.ts';
 import type { Agreement } from '../schedule/agreement.ts';
+import { Amortization, type Debts } from '../schedule/amortization.ts';
 import type { TakenOver } from '../schedule/beginning.ts';
-import { Course, type Debts } from '../schedule/course.ts';
 import { min } from '../schedule/size.ts';
 import { type Accrual, accrualsIn } from './accruals.ts';
 import { agreementOf, ratesOf } from './agreement.ts';
@@ -85,7 +85,7 @@ export function replay(
   present: Present,
   steps: readonly Step[],
   day: Day,
-): { course: Course; payments: Payment[] } {
+): { course: Amortization; payments: Payment[] } {
   const standing = standingIn(steps);
   const rates = ratesOf(loan, present, standing);
   const resumed = principal === undefined ? undefined : steps[0]!;
@@ -102,7 +102,13 @@ export function replay(
     takenOver: draw?.imported && takenOverOf(agreement, draw.imported, draw.day),
   };
   const first = resumed?.day ?? (draw?.kind === 'draw' ? draw.day : agreement.start);
-  const course = new Course(agreement, rates, first, principal ?? draw?.amount ?? 0n, beginning);
+  const course = new Amortization(
+    agreement,
+    rates,
+    first,
+    principal ?? draw?.amount ?? 0n,
+    beginning,
+  );
   const counting = standing
     .flatMap(partsOf)
     .filter((one) => one !== resumed && one.day <= day && !(one.change && isAhead(one)));
@@ -132,7 +138,7 @@ function partsOf(step: Step): Step[] {
 }
 
 /** Applies a step of the course's present day, and gives what a payment has paid. */
-export function take(course: Course, step: Step): Debts | null {
+export function take(course: Amortization, step: Step): Debts | null {
   const { kind, amount, change, shares, isAmended } = step;
   if (isAmended) course.amend();
   if (kind === 'fee') course.chargeFee(amount);

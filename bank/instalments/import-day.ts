@@ -9,8 +9,14 @@ import type { Institution } from '../institution/institution.ts';
 const IMPORTS_PAGE = 0xffff_fffb;
 
 /** Gives the day as of which the import with this key has begun, if it has. */
-export async function dayOfImport({ diary }: Institution, key: string): Promise<Day | undefined> {
-  const [records, wanted] = [await diary.entries({ code: TransferCode.importBegun }), hashOf(key)];
+export async function dayOfImport(
+  { controlRecords }: Institution,
+  key: string,
+): Promise<Day | undefined> {
+  const [records, wanted] = [
+    await controlRecords.entries({ code: TransferCode.importBegun }),
+    hashOf(key),
+  ];
   return records.find(({ userData128 }) => userData128 === wanted)?.userData32;
 }
 
@@ -23,7 +29,9 @@ export async function enterImport(institution: Institution, key: string, day: Da
     userData32: day,
     userData128,
   };
-  await institution.diary.enter(institution.firstDay, `the import ${userData128}`, [entry]);
+  await institution.controlRecords.enter(institution.firstDay, `the import ${userData128}`, [
+    entry,
+  ]);
 }
 
 function hashOf(key: string): bigint {

@@ -20,7 +20,7 @@ import { type BookedOrder, type Order, type Receipt, recordOf } from '../loans/o
 import { alreadyReversed, type Reversal, repaymentUnknown } from '../loans/reverse.ts';
 import { headOfWriteOff, type WriteOff } from '../loans/write-off.ts';
 import { assertAgreement } from '../schedule/agreement.ts';
-import type { Course } from '../schedule/course.ts';
+import type { Amortization } from '../schedule/amortization.ts';
 import { min } from '../schedule/size.ts';
 import { bookStep, type StepOrder } from './book-step.ts';
 import { readHistory } from './history.ts';
@@ -96,7 +96,7 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
   };
   const decide = (
     { history: { steps }, accounts, today, timely }: Reading,
-    { payOff }: Course,
+    { payOff }: Amortization,
   ): NewStep | BankError => {
     if (claimIn(loan, accounts) !== null) return { kind: 'recovery', day: today, amount };
     const first = payoutIn(steps)?.day ?? today;
@@ -177,7 +177,7 @@ export async function writeOffStep(
   loan: Loan,
   { id, note }: WriteOff,
 ): Promise<BookedOrder & Receipt> {
-  const decide = ({ today }: Reading, { payOff }: Course): NewStep | BankError =>
+  const decide = ({ today }: Reading, { payOff }: Amortization): NewStep | BankError =>
     payOff === 0n
       ? nothingOwed(loan)
       : { kind: 'write-off', day: today, amount: min(payOff, STEP_AMOUNT_MAX) };

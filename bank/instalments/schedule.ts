@@ -5,7 +5,7 @@ import type { Present } from '../institution/institution.ts';
 import { asAmended } from '../institution/version.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Agreement } from '../schedule/agreement.ts';
-import { Course, type Debts } from '../schedule/course.ts';
+import { Amortization, type Debts } from '../schedule/amortization.ts';
 import type { Fee } from '../schedule/fees.ts';
 import type { Instalment } from '../schedule/rows.ts';
 import { ratesOf } from './agreement.ts';
@@ -109,7 +109,7 @@ export async function scheduleFrom(
   const limit = draw?.imported ? draw.amount : history.version.undrawn.creditsPosted;
   const cancelledOn = standing.find(({ kind }) => kind === 'cancellation')?.day ?? null;
   const planned =
-    draw === undefined ? new Course(agreement, rates, agreement.start, limit) : course;
+    draw === undefined ? new Amortization(agreement, rates, agreement.start, limit) : course;
   const own = standing.findLast(
     ({ change }) => change && change.day <= day && (change.rate ?? change.margin) !== undefined,
   )?.change;
@@ -137,9 +137,13 @@ export async function scheduleFrom(
 }
 
 /** Gives the late fees that today's work will charge, if it has not run yet. */
-async function feesToCome({ institution }: Loan, course: Course, today: Day): Promise<bigint> {
+async function feesToCome(
+  { institution }: Loan,
+  course: Amortization,
+  today: Day,
+): Promise<bigint> {
   if (course.lateFeesDue === 0n) return 0n;
-  const worked = await institution.diary.newest(TransferCode.worked);
+  const worked = await institution.controlRecords.newest(TransferCode.worked);
   return worked === today - 1 ? 0n : course.lateFeesDue;
 }
 

@@ -18,8 +18,8 @@ import {
   type Waiver,
 } from '../loans/waiver.ts';
 import { LAST_DAY, refuse } from '../schedule/agreement.ts';
+import type { Amortization } from '../schedule/amortization.ts';
 import { assertChange, type Change } from '../schedule/change.ts';
-import type { Course } from '../schedule/course.ts';
 import type { Relief } from '../schedule/fees.ts';
 import { bookStep, repricingOf, type StepOrder } from './book-step.ts';
 import { readHistory, replay } from './history.ts';
@@ -56,7 +56,7 @@ export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms):
   // All that does not depend on the day must hold before it is packed.
   const earliest = Math.min((terms.nextDue ?? LAST_DAY) - 1, terms.pauseUntil ?? LAST_DAY);
   assertChange({ ...terms, day: from ?? (earliest < LAST_DAY - 1 ? earliest : 1) });
-  const decide = (reading: Reading, course: Course): NewStep | BankError => {
+  const decide = (reading: Reading, course: Amortization): NewStep | BankError => {
     const { history, today } = reading;
     const change = { ...terms, day: from ?? today };
     const payout = payoutIn(history.steps);
@@ -99,7 +99,7 @@ export function waiveStep(
   waiver: Waiver,
 ): Promise<Receipt & { readonly amount: bigint }> {
   const { debt, fee, note } = waiver;
-  const decide = ({ today, amendedOn }: Reading, course: Course): NewStep | BankError => {
+  const decide = ({ today, amendedOn }: Reading, course: Amortization): NewStep | BankError => {
     const amountOf = (owed: bigint) => amountToWaive(loan, waiver, owed);
     if (debt === 'fees' && (Number.isFinite(amendedOn) || fee !== undefined))
       return stepOfRelief('waived', today, course, fee, amountOf);
@@ -116,7 +116,7 @@ export function refundStep(
   refund: FeeRefund,
 ): Promise<Receipt & { readonly amount: bigint }> {
   const { fee, note } = refund;
-  const decide = ({ today }: Reading, course: Course) =>
+  const decide = ({ today }: Reading, course: Amortization) =>
     stepOfRelief('refunded', today, course, fee, (paid) => amountToRefund(loan, refund, paid));
   const head = headOfRefund(loan, refund);
   return bookRelief(loan, { what: 'the refund', head, note, needsVersion3: true, decide });
@@ -126,7 +126,7 @@ export function refundStep(
 function stepOfRelief(
   relief: Relief,
   day: Day,
-  { fees }: Course,
+  { fees }: Amortization,
   name: string | undefined,
   amountOf: (most: bigint) => bigint | BankError,
 ): NewStep | BankError {

@@ -11,7 +11,7 @@ import { DAY_COUNTS } from '../interest/day-count.ts';
 import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
 import { Loan } from '../loans/loan.ts';
 import { type Agreement, METHODS } from '../schedule/agreement.ts';
-import type { Course } from '../schedule/course.ts';
+import type { Amortization } from '../schedule/amortization.ts';
 import { timingIn } from './agreement.ts';
 import { replay } from './history.ts';
 import { type Reading, settle, stepsAfter } from './settle.ts';
@@ -74,12 +74,12 @@ class Books {
     };
   }
 
-  get course(): Course {
+  get course(): Amortization {
     const { reading } = this;
     return replay(reading.history, reading, this.steps, this.today).course;
   }
 
-  book(decide: (course: Course, isBehind: boolean) => NewStep | null): void {
+  book(decide: (course: Amortization, isBehind: boolean) => NewStep | null): void {
     const { reading, loan } = this;
     const settled = settle(reading, decide);
     if (settled instanceof BankError) throw settled;

@@ -11,7 +11,7 @@ import { ACCOUNT_OF_DEBT, type Loan } from '../loans/loan.ts';
 import { balanceOf, type Uncharged } from '../loans/uncharged.ts';
 import { markOf } from '../loans/version.ts';
 import { INCOME_OF_DEBT, refundTransfers, waivedTransfer } from '../loans/waiver.ts';
-import type { Course, Debts } from '../schedule/course.ts';
+import type { Amortization, Debts } from '../schedule/amortization.ts';
 import type { Share } from '../schedule/fees.ts';
 import type { Earnings } from '../schedule/lateness.ts';
 import { accrualTransfer } from './accruals.ts';
@@ -72,7 +72,7 @@ const REPLAYED: readonly NewStep['kind'][] = ['draw', 'import', 'reversal', 'rep
  */
 export function settle(
   reading: Reading,
-  decide: (course: Course, isBehind: boolean) => NewStep | BankError | null,
+  decide: (course: Amortization, isBehind: boolean) => NewStep | BankError | null,
   income = reading.history.loan.institution.own('interestIncome'),
 ): Settlement | BankError | null {
   const { history, today } = reading;
@@ -139,7 +139,7 @@ export function settle(
 }
 
 /** Works the loan out up to today, with one more step. */
-export function courseAfter(reading: Reading, step: NewStep): Course {
+export function courseAfter(reading: Reading, step: NewStep): Amortization {
   return replay(reading.history, reading, stepsAfter(reading, step), reading.today).course;
 }
 
@@ -159,7 +159,7 @@ function tallyOf({
   lostSuspended,
   lateness,
   suspended: { fees, interest },
-}: Course): Tally {
+}: Amortization): Tally {
   return {
     ...{ paid: { ...paid }, shifted: { ...shifted }, waived: { ...waived }, lost: { ...lost } },
     interest: [owed, paid, waived, lost, capitalised].reduce((sum, one) => sum + one.interest, 0n),
@@ -226,7 +226,7 @@ function nonZero(transfers: readonly NewTransfer[]): NewTransfer[] {
 }
 
 /** Gives the transfer that tells the totals of today's rate, unless they have it. */
-function accrualOf(reading: Reading, steps: readonly Step[], course: Course): NewTransfer[] {
+function accrualOf(reading: Reading, steps: readonly Step[], course: Amortization): NewTransfer[] {
   const {
     history: { loan, accruals },
     terms,

@@ -1,10 +1,10 @@
 // A borrower's loans share one current account. A loan gives its own late charges back to an instalment
-// that lacks them (schedule/course.ts), but can't give them to another's. So it must not take that money.
+// that lacks them (schedule/amortization.ts), but can't give them to another's. So it must not take that money.
 import { availableOf } from '../../client/index.ts';
 import { debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { loansOf } from '../loans/of-borrower.ts';
-import type { Course } from '../schedule/course.ts';
+import type { Amortization } from '../schedule/amortization.ts';
 import { max, min } from '../schedule/size.ts';
 import { type History, readHistory, replay } from './history.ts';
 import type { Reading } from './settle.ts';
@@ -23,7 +23,7 @@ export async function mostBesideOthers(reading: Reading, day: Day): Promise<bigi
   if (own.fees.lateOwed === 0n || available <= urgent) return undefined;
   // Money that is just what the loan asks for is meant for it.
   if (available === then.payable) return undefined;
-  const others: Course[] = [];
+  const others: Amortization[] = [];
   for (const one of await loansOf(loan.institution, loan.party))
     if (one.number !== loan.number && one.contract.instalments !== undefined)
       others.push(courseOf(await readHistory(one)));
@@ -32,12 +32,12 @@ export async function mostBesideOthers(reading: Reading, day: Day): Promise<bigi
 }
 
 /** This much comes before the late charges. */
-function urgentOf({ due, owed, fees }: Course): bigint {
+function urgentOf({ due, owed, fees }: Amortization): bigint {
   return due + owed.fees - fees.lateOwed;
 }
 
 /** Gives what is left after all that is due, each loan's next instalment, and the later ones that are covered. */
-function spareOf(available: bigint, courses: readonly Course[], today: Day): bigint {
+function spareOf(available: bigint, courses: readonly Amortization[], today: Day): bigint {
   let left = available;
   const later: { due: Day; lack: bigint }[] = [];
   for (const course of courses) {

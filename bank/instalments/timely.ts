@@ -29,7 +29,7 @@ export async function timelyMoneyOf(
     const repaid = standingIn(history.steps)
       .flatMap((step) => (isPayment(step) && step.shares) || [])
       .reduce((sum, { key, amount }) => (key === day ? sum + amount : sum), 0n);
-    const cut = await history.loan.institution.diary.cutOf(day, history.loan.unit);
+    const cut = await history.loan.institution.controlRecords.cutOf(day, history.loan.unit);
     const amount = min(wanted, (await balanceAt(history.loan, day, cut)) - repaid);
     if (amount > 0n) money.set(history.loan, amount);
   });
@@ -47,7 +47,7 @@ export async function uncollectedOf(reading: Reading): Promise<Share | undefined
   const since = replay(history, reading, steps, today).course.unpaidSince ?? today;
   if (available === 0n || since === today) return undefined;
   if (!Number.isFinite((await asAmended(loan.institution, reading)).amendedOn)) return undefined;
-  const worked = (await loan.institution.diary.newest(TransferCode.worked)) ?? 0;
+  const worked = (await loan.institution.controlRecords.newest(TransferCode.worked)) ?? 0;
   for (let day = Math.max(since, worked + 1, loan.contract.firstDay); day < today; day += 1) {
     const amount = (await timelyMoneyOf([reading], day)).get(loan);
     if (amount !== undefined) return { key: day, amount: min(amount, available) };

@@ -71,7 +71,7 @@ export async function dayOfBooking(
   today?: Day,
 ): Promise<Day> {
   const open = today ?? (await institution.present()).today;
-  const day = await institution.diary.dayOf(unit, timestamp, institution.firstDay, open);
+  const day = await institution.controlRecords.dayOf(unit, timestamp, institution.firstDay, open);
   return day < open ? day : businessDayAt(institution, open, Number(timestamp / MS_NS));
 }
 

@@ -9,8 +9,8 @@ import {
   TransferCode,
 } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
-import { type Entry, pageKey } from '../diary/entries.ts';
-import { recordsIn } from '../diary/records.ts';
+import { type Entry, pageKey } from '../control-records/entries.ts';
+import { recordsIn } from '../control-records/records.ts';
 import { CODE_ROLES, type CodeRole, codesIn } from '../interest/deposit-product.ts';
 import type { Terms } from '../interest/terms.ts';
 import type { Charter } from './charter.ts';
@@ -136,7 +136,7 @@ export async function enterChart(
       (one) => chart.get(one.code)?.name !== one.name || chart.get(one.code)?.class !== one.class,
     );
     if (changed.length === 0) return entered;
-    const booked = await institution.diary.enter(
+    const booked = await institution.controlRecords.enter(
       0,
       `the chart after ${entries.length}`,
       changed.map(chartEntry),
@@ -159,14 +159,16 @@ function chartEntry({ code, name, class: codeClass }: ChartCode): Entry {
 }
 
 async function entriesOf(institution: Institution): Promise<Transfer[]> {
-  const { client, diary, ledger } = institution;
+  const { client, controlRecords, ledger } = institution;
   const rows = client.queryTransfers({
-    unit: institution.unitOf(diary.accountId),
+    unit: institution.unitOf(controlRecords.accountId),
     code: TransferCode.chart,
     userData64: pageKey(ledger.number, CHART_PAGE),
     notes: true,
   });
-  return (await Array.fromAsync(rows)).filter((row) => row.debitAccountId === diary.accountId);
+  return (await Array.fromAsync(rows)).filter(
+    (row) => row.debitAccountId === controlRecords.accountId,
+  );
 }
 
 /** The newest entry of a code holds. `entries` may have strays. */

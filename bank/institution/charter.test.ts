@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { dateIn, formatDay, parseDay } from '../basics/dates.ts';
-import { termsEntry, termsOf } from '../diary/entries.ts';
+import { termsEntry, termsOf } from '../control-records/entries.ts';
 import { parseRate } from '../interest/rate.ts';
 import { parseCharter } from './charter.ts';
 

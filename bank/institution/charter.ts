@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { formatAmount, type Ledger, noteProblem, parseAmount } from '../../client/index.ts';
 import { type Day, formatDay, isTimeZone, parseDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { termsEntries } from '../diary/entries.ts';
+import { termsEntries } from '../control-records/entries.ts';
 import { DAY_COUNTS, dayCountName } from '../interest/day-count.ts';
 import { assertFits, assertRules, codesIn } from '../interest/deposit-product.ts';
 import { COMPOUNDINGS, type PenaltyRule, POSTINGS } from '../interest/deposit-rules.ts';

@@ -21,10 +21,10 @@ import { ClusterClock } from '../basics/clock.ts';
 import { type Day, dateIn, formatDay, isTimeZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { unitsOf } from '../basics/units.ts';
-import { Diary, diaryUnitOf, readPage } from '../diary/diary.ts';
-import { BOOKS_VERSION, openingEntry, pageKey, SET_UP_PAGE } from '../diary/entries.ts';
-import { recordsIn } from '../diary/records.ts';
-import { type SetUp, setUpOf, termsInForce } from '../diary/set-up.ts';
+import { ControlRecords, controlUnitOf, readPage } from '../control-records/control-records.ts';
+import { BOOKS_VERSION, openingEntry, pageKey, SET_UP_PAGE } from '../control-records/entries.ts';
+import { recordsIn } from '../control-records/records.ts';
+import { type SetUp, setUpOf, termsInForce } from '../control-records/set-up.ts';
 import type { DepositRules } from '../interest/deposit-rules.ts';
 import type { BackdatedRate, Terms } from '../interest/terms.ts';
 
@@ -46,7 +46,7 @@ export interface Present {
 export class Institution {
   readonly client: EvenkeelClient;
   readonly ledger: Ledger;
-  readonly diary: Diary;
+  readonly controlRecords: ControlRecords;
   /** `find`, `today` and `present` keep it fresh. */
   readonly clock: ClusterClock;
   /** This is the random id of an entry of the opening, which only readers of the ledger see. */
@@ -69,7 +69,7 @@ export class Institution {
     ledger: Ledger,
     units: Topology['units'],
   ): Promise<Institution | null> {
-    const rows = await readPage(client, diaryUnitOf(units), ledger.number, SET_UP_PAGE);
+    const rows = await readPage(client, controlUnitOf(units), ledger.number, SET_UP_PAGE);
     await ClusterClock.of(client).read();
     const page = recordsIn(rows);
     if (page.length === 0) return null;
@@ -102,14 +102,19 @@ export class Institution {
     this.ledger = ledger;
     this.clock = ClusterClock.of(client);
     this.secret = setUp.find(({ code }) => code === TransferCode.timeZone)!.id;
-    this.diary = new Diary(this, ledger.number, setUp[0]!.debitAccountId, units);
+    this.controlRecords = new ControlRecords(this, ledger.number, setUp[0]!.debitAccountId, units);
     this.#units = units;
     this.#openedMs = Number(setUp[0]!.timestamp / 1_000_000n);
     this.#setUpPage = rows;
     this.#setUp = setUpOf(rows);
     this.#assertKnown();
     const key = hash('sha256', `${this.secret}/the later accounts`, 'buffer').readUInt32BE();
-    this.#laterId = spareAccountId(this.diary.accountId, key);
+    this.#laterId = spareAccountId(this.controlRecords.accountId, key);
+  }
+
+  /** The released name of `controlRecords`. */
+  get diary(): ControlRecords {
+    return this.controlRecords;
   }
 
   /** It can be corrected until a day is closed, and `today` reads it again until then. */
@@ -142,7 +147,7 @@ export class Institution {
   own(account: keyof typeof OwnCode | keyof typeof LaterOwnCode): bigint {
     if (account === 'recoveries' || account === 'arrearsContra')
       return siblingId(this.#laterId, LaterOwnCode[account]);
-    return siblingId(this.diary.accountId, OwnCode[account]);
+    return siblingId(this.controlRecords.accountId, OwnCode[account]);
   }
 
   /** Gives the id of the institution's account for this purpose, with a code that its file has named. */
@@ -173,7 +178,7 @@ export class Institution {
   }
 
   async today(): Promise<Day> {
-    const closed = await this.diary.newest(TransferCode.closed);
+    const closed = await this.controlRecords.newest(TransferCode.closed);
     await this.clock.read();
     if (this.#lastClosed === null && !this.#setUp.isFixed) await this.readSetUp();
     if (closed === null) return this.firstDay;
@@ -187,7 +192,7 @@ export class Institution {
   }
 
   async readSetUp(): Promise<SetUp> {
-    this.#takeSetUp(await this.diary.rowsOf(SET_UP_PAGE));
+    this.#takeSetUp(await this.controlRecords.rowsOf(SET_UP_PAGE));
     return this.#setUp;
   }
 
@@ -199,7 +204,7 @@ export class Institution {
     if (this.hasClosed(day - 1)) return;
     const { firstDay, isFixed, nextOpening } = this.#setUp;
     if (day === firstDay && !isFixed) {
-      await this.diary.enter(0, nextOpening, [openingEntry(day, true)]);
+      await this.controlRecords.enter(0, nextOpening, [openingEntry(day, true)]);
       await this.readSetUp();
     }
     if (day === this.firstDay && this.#setUp.isFixed) return;
@@ -243,12 +248,12 @@ export class Institution {
 
   async #follow(): Promise<void> {
     if (this.#followed === null) {
-      const newest = await this.diary.newestEntry(TransferCode.closed);
+      const newest = await this.controlRecords.newestEntry(TransferCode.closed);
       if (newest !== undefined) await this.readSetUp();
       this.#followed ??= { next: newest?.timestamp ?? 0n, closed: null };
     }
     const setUpKey = pageKey(this.ledger.number, SET_UP_PAGE);
-    const { entries, next: end } = await this.diary.since(this.#followed.next);
+    const { entries, next: end } = await this.controlRecords.since(this.#followed.next);
     // Calls that overlap read some entries twice.
     const { next, closed: before } = this.#followed;
     const news = entries.filter(({ timestamp }) => timestamp >= next);
@@ -265,7 +270,7 @@ export class Institution {
     if (!isTimeZone(this.timeZone))
       throw new BankError(
         'refused',
-        `${this.ledger.currency} has the unknown time zone ${JSON.stringify(this.timeZone)}; use a newer Node, or find the program that booked on its account ${this.diary.accountId}`,
+        `${this.ledger.currency} has the unknown time zone ${JSON.stringify(this.timeZone)}; use a newer Node, or find the program that booked on its account ${this.controlRecords.accountId}`,
       );
     if (this.version <= BOOKS_VERSION) return;
     throw new BankError(
@@ -284,7 +289,7 @@ export class Institution {
 
   /** A unit booked an entry of this day after this time. */
   async startOf(day: Day, unit: number): Promise<bigint> {
-    return day <= this.firstDay ? 0n : this.diary.cutOf(day - 1, unit);
+    return day <= this.firstDay ? 0n : this.controlRecords.cutOf(day - 1, unit);
   }
 
   /** What was entered while its day was being closed holds from the next one that was open. */
@@ -293,7 +298,7 @@ export class Institution {
     while (
       from < today &&
       this.hasClosed(from) &&
-      (await this.diary.closed(from)).enteredTimestamp < timestamp
+      (await this.controlRecords.closed(from)).enteredTimestamp < timestamp
     )
       from += 1;
     return from;

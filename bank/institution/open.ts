@@ -2,8 +2,13 @@ import type { EvenkeelClient } from '../../client/index.ts';
 import { type Day, formatDay, isAmbiguousZone } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { unitsOf } from '../basics/units.ts';
-import { backdatedEntry, openingEntry, termsEntries, timeZoneEntries } from '../diary/entries.ts';
-import type { EnteredTerms, SetUp } from '../diary/set-up.ts';
+import {
+  backdatedEntry,
+  openingEntry,
+  termsEntries,
+  timeZoneEntries,
+} from '../control-records/entries.ts';
+import type { EnteredTerms, SetUp } from '../control-records/set-up.ts';
 import { assertFits, codesIn, gainsTaxCode } from '../interest/deposit-product.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { assertClasses, chartOf, enterChart } from './chart.ts';
@@ -110,7 +115,8 @@ async function correctOpening(
     }
     // An earlier release reads both names of the zone as one, and so closes no day by the old opening.
     const entries = [openingEntry(firstDay, isFixed), ...timeZoneEntries(timeZone)];
-    if ((await institution.diary.enter(0, setUp.nextOpening, entries)) !== 'created') continue;
+    if ((await institution.controlRecords.enter(0, setUp.nextOpening, entries)) !== 'created')
+      continue;
     await institution.readSetUp();
     return fields;
   }
@@ -160,7 +166,7 @@ async function addTerms(
       ...termsEntries(one),
       ...(isBackdated(one) ? [backdatedEntry(today)] : []),
     ]);
-    const booked = await institution.diary.enter(0, setUp.nextTerms, entries);
+    const booked = await institution.controlRecords.enter(0, setUp.nextTerms, entries);
     // The client's own retry finds them too.
     if (booked === 'exists') entered = { addedTerms: added.length, changes };
     if (booked !== 'created') continue;

@@ -8,8 +8,8 @@ import {
 import { hasOwnId, OwnCode, ownAccountId, siblingId, spareAccountId } from '../basics/chart.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { BankError } from '../basics/error.ts';
-import { Diary } from '../diary/diary.ts';
-import { openingEntry, timeZoneEntries } from '../diary/entries.ts';
+import { ControlRecords } from '../control-records/control-records.ts';
+import { openingEntry, timeZoneEntries } from '../control-records/entries.ts';
 import type { Charter } from './charter.ts';
 
 /**
@@ -22,22 +22,22 @@ export async function enterOpening(
   units: Topology['units'],
 ): Promise<boolean> {
   const usual = ownAccountId(ledger, OwnCode.diary);
-  const create = (diary: bigint) => {
+  const create = (controlRecords: bigint) => {
     const flags = AccountFlag.spread;
     const accounts = Object.values(OwnCode).map((code) => ({
-      id: siblingId(diary, code),
+      id: siblingId(controlRecords, code),
       ledger,
       code,
       flags,
     }));
     return createUnlessTaken(client, "the institution's own accounts", accounts, {
-      isSpare: diary !== usual,
+      isSpare: controlRecords !== usual,
     });
   };
-  const enter = async (diary: bigint, secret: bigint | null) => {
+  const enter = async (controlRecords: bigint, secret: bigint | null) => {
     const opening = [openingEntry(firstDay, false), ...timeZoneEntries(timeZone)];
     return (
-      (await new Diary({ client, secret }, ledger, diary, units).enter(
+      (await new ControlRecords({ client, secret }, ledger, controlRecords, units).enter(
         0,
         'the opening',
         opening,

@@ -3,7 +3,12 @@ import { AccountFlag } from '../../client/index.ts';
 import { BorrowerCode, borrowerAccountId, LaterOwnCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import { BankError } from '../basics/error.ts';
-import { GUARD_PRODUCT, guardEntry, noticeEntries, versionEntry } from '../diary/entries.ts';
+import {
+  GUARD_PRODUCT,
+  guardEntry,
+  noticeEntries,
+  versionEntry,
+} from '../control-records/entries.ts';
 import { termsOn } from '../interest/terms.ts';
 import type { Institution, Present } from './institution.ts';
 
@@ -25,9 +30,9 @@ export async function allowNumberedLoans(institution: Institution): Promise<void
  */
 async function enterVersion1(institution: Institution): Promise<void> {
   if (institution.version > 0) return;
-  const { client, diary, ledger } = institution;
+  const { client, controlRecords, ledger } = institution;
   const { today } = await institution.present();
-  await diary.enter(0, 'the guard', [guardEntry(today), ...noticeEntries()]);
+  await controlRecords.enter(0, 'the guard', [guardEntry(today), ...noticeEntries()]);
   await createSpare(client, 'the account that stops runners of earlier releases', [
     {
       id: guardIdOf(institution),
@@ -40,7 +45,7 @@ async function enterVersion1(institution: Institution): Promise<void> {
   ]);
   await createLaterAccounts(institution);
   // Release 0.3.0 could otherwise enter this after version 2, and the last entry counts.
-  await diary.enter(0, 'version 1', [versionEntry(1)]);
+  await controlRecords.enter(0, 'version 1', [versionEntry(1)]);
   await reviseSchedules(institution);
 }
 
@@ -57,7 +62,7 @@ export function guardIdOf({ ledger, secret }: Institution): bigint {
  */
 export async function reviseSchedules(institution: Institution): Promise<void> {
   const { today } = await institution.present();
-  await institution.diary.enter(0, 'version 2', [versionEntry(2, today)]);
+  await institution.controlRecords.enter(0, 'version 2', [versionEntry(2, today)]);
   await institution.present();
 }
 
@@ -98,7 +103,7 @@ export async function enterVersion3(institution: Institution): Promise<boolean> 
   if (!(await mayEnterVersion3(institution))) return false;
   await enterVersion2(institution);
   const { today } = await institution.present();
-  await institution.diary.enter(0, 'version 3', [versionEntry(3, today)]);
+  await institution.controlRecords.enter(0, 'version 3', [versionEntry(3, today)]);
   await institution.present();
   return true;
 }

@@ -35,7 +35,8 @@ export async function chargeThrough(
   let { charged } = uncharged;
   let count = 0;
   // The caller may have read the open day before the first day was corrected.
-  if (charged.through < last && !institution.hasClosed(last)) await institution.diary.closed(last);
+  if (charged.through < last && !institution.hasClosed(last))
+    await institution.controlRecords.closed(last);
   while (charged.through < last) {
     const due = chargeAfter({ ...uncharged, charged }, last, terms);
     const { first, amount, next } = due;

@@ -2,7 +2,7 @@ import type { Account } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
 import { LOAN_NUMBER_MAX } from '../basics/chart.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
-import { GUARD_PRODUCT } from '../diary/entries.ts';
+import { GUARD_PRODUCT } from '../control-records/entries.ts';
 import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { STEPS } from '../interest/periods.ts';

@@ -2,7 +2,7 @@ import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { type Course, courseOf } from '../interest/as-if.ts';
-import { type Deed, deedsOf } from './deeds.ts';
+import { type CreditLineEvent, creditLineEventsOf } from './credit-line-events.ts';
 import { differenceOf } from './difference.ts';
 import { limitsOf } from './limit.ts';
 import type { Loan } from './loan.ts';
@@ -39,11 +39,11 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
   // A backdated rate that came to the line afterwards would count this order a second time.
   await repriceLine(loan, await loan.institution.present());
   const sequel = async (basis: Basis) => {
-    const deeds = await deedsOf(loan, basis.today);
-    const course = (all: readonly Deed[]) =>
+    const events = await creditLineEventsOf(loan, basis.today);
+    const course = (all: readonly CreditLineEvent[]) =>
       courseOf(basis.terms, contract, all, contract.firstDay, basis.today);
-    const [was, is] = [course(deeds), course([...deeds, { day, kind, amount }])];
-    const refusal = kind === 'draw' ? await overLimitBefore(loan, basis, deeds, was, is) : null;
+    const [was, is] = [course(events), course([...events, { day, kind, amount }])];
+    const refusal = kind === 'draw' ? await overLimitBefore(loan, basis, events, was, is) : null;
     return refusal ?? differenceOf(loan, basis, correction, was, is);
   };
   const { isNew } = await bookOffer(loan, { what: 'the correction', head, note, day, sequel });
@@ -54,7 +54,7 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
 async function overLimitBefore(
   loan: Loan,
   { credit, today }: Basis,
-  deeds: readonly Deed[],
+  events: readonly CreditLineEvent[],
   was: Course,
   is: Course,
 ): Promise<BankError | null> {
@@ -63,11 +63,11 @@ async function overLimitBefore(
   const [now, limits] = await Promise.all([loan.unreserved(), limitsOf(loan, credit)]);
   const changes = await Promise.all(
     limits.slice(1).map(async ({ limit, timestamp }, i) => ({
-      day: await institution.diary.dayOf(unit, timestamp, contract.firstDay, today),
+      day: await institution.controlRecords.dayOf(unit, timestamp, contract.firstDay, today),
       amount: limit - limits[i]!.limit,
     })),
   );
-  const shifts = [...deeds.filter(({ isForeign }) => isForeign), ...changes];
+  const shifts = [...events.filter(({ isForeign }) => isForeign), ...changes];
   const limitNow = now.undrawn - credit.overLimit + now.principal;
   const excesses = is.principals.map((principal, i) => {
     const since = shifts.filter(({ day }) => day > contract.firstDay + i);

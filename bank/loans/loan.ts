@@ -23,8 +23,8 @@ import {
 } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { GUARD_PRODUCT } from '../control-records/entries.ts';
 import { principalIdsOf } from '../customers/current.ts';
-import { GUARD_PRODUCT } from '../diary/entries.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Movement } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';

@@ -4,6 +4,7 @@ import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
+import { guardEntry } from '../control-records/entries.ts';
 import { assertOpen } from '../customers/closed.ts';
 import {
   assertParty,
@@ -13,7 +14,6 @@ import {
   idsTaken,
   principalIdsOf,
 } from '../customers/current.ts';
-import { guardEntry } from '../diary/entries.ts';
 import { businessDay } from '../institution/calendar.ts';
 import type { Institution, Present } from '../institution/institution.ts';
 import { allowNumberedLoans } from '../institution/version.ts';
@@ -92,7 +92,8 @@ export async function openContract(
   const { party, limit, number, ...pricing } = asked;
   assertOpen('borrower', await findCurrent(institution, party));
   if (number > 0) await allowNumberedLoans(institution);
-  else if (needsGuard(asked)) await institution.diary.enter(0, 'the guard', [guardEntry(today)]);
+  else if (needsGuard(asked))
+    await institution.controlRecords.enter(0, 'the guard', [guardEntry(today)]);
   const contract = { ...pricing, firstDay: today, ...(number > 0 && { number }) };
   const known = await findSame(institution, party, contract, agreed);
   const granted = known === null ? undefined : (await findGrant(known))?.amount;

@@ -6,7 +6,13 @@ import { dayOfBooking } from '../institution/calendar.ts';
 import { courseOf } from '../interest/as-if.ts';
 import { recoveredAt, transfersOfBounce } from './claim.ts';
 import { readCredit } from './credit.ts';
-import { type Deed, deedsOf, isHead, offerIn, offsetOf } from './deeds.ts';
+import {
+  type CreditLineEvent,
+  creditLineEventsOf,
+  isHead,
+  offerIn,
+  offsetOf,
+} from './credit-line-events.ts';
 import { differenceOf } from './difference.ts';
 import type { Loan } from './loan.ts';
 import { type Basis, bookOffer, numbered } from './offer.ts';
@@ -34,15 +40,15 @@ export async function reverseOnLine(
   // A backdated rate that came to the line afterwards would count this order a second time.
   await repriceLine(loan, await loan.institution.present());
   const sequel = async (basis: Basis) => {
-    const deeds = await deedsOf(loan, basis.today);
-    const others = deeds.filter(({ orderId }) => orderId !== repaymentId);
-    if (others.length === deeds.length) return alreadyReversed(repaymentId);
-    const course = (all: readonly Deed[]) =>
+    const events = await creditLineEventsOf(loan, basis.today);
+    const others = events.filter(({ orderId }) => orderId !== repaymentId);
+    if (others.length === events.length) return alreadyReversed(repaymentId);
+    const course = (all: readonly CreditLineEvent[]) =>
       courseOf(basis.terms, contract, all, contract.firstDay, basis.today);
     const returned = loan.transfer(TransferCode.returned, current, cash, paidIn);
     return [
       ...(recovered === null
-        ? differenceOf(loan, basis, { id, day }, course(deeds), course(others))
+        ? differenceOf(loan, basis, { id, day }, course(events), course(others))
         : transfersOfBounce(loan, id, recovered)),
       ...(paidIn > 0n ? [{ ...returned, userData128: id }] : []),
     ];
@@ -56,7 +62,7 @@ export async function reverseOnLine(
 async function findRepayment(
   loan: Loan,
   id: bigint,
-): Promise<Deed & { paidIn: bigint; timestamp: bigint }> {
+): Promise<CreditLineEvent & { paidIn: bigint; timestamp: bigint }> {
   const { institution, unit } = loan;
   const isMeant = (row: { readonly id: bigint }) => row.id === id;
   // Rows with other codes may be archived.
@@ -64,9 +70,9 @@ async function findRepayment(
     const query = { reversed: true, side: 'credits', code: code + offsetOf(loan) } as const;
     const row = await findRow(institution.client, loan.account('current'), query, isMeant);
     if (row === undefined || !(await isHead(loan, row))) continue;
-    const deed = offerIn(loan, row, await dayOfBooking(institution, unit, row.timestamp));
-    if (deed?.kind === 'repayment')
-      return { ...deed, paidIn: row.amount, timestamp: row.timestamp };
+    const event = offerIn(loan, row, await dayOfBooking(institution, unit, row.timestamp));
+    if (event?.kind === 'repayment')
+      return { ...event, paidIn: row.amount, timestamp: row.timestamp };
   }
   throw repaymentUnknown(loan, id);
 }

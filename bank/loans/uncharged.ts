@@ -88,7 +88,7 @@ export async function principalOf(
   const movements: Movement[] = [];
   for (const row of rows.toReversed()) {
     const since = movements.at(-1)?.day ?? first;
-    const day = await institution.diary.dayOf(unit, row.bookedTimestamp, since, today);
+    const day = await institution.controlRecords.dayOf(unit, row.bookedTimestamp, since, today);
     movements.push(movementOf(loan, row, day));
   }
   const opening = movements.reduce((sum, { amount }) => sum - amount, debitBalance(account));

@@ -11,7 +11,7 @@ import { hasOwnId, NameCode, TransferCode } from '../basics/chart.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { unitsOf } from '../basics/units.ts';
-import { diaryUnitOf } from '../diary/diary.ts';
+import { controlUnitOf } from '../control-records/control-records.ts';
 import { parseName } from './name.ts';
 
 // A claim is a transfer of 0 from its ledger's account with the code `NameCode.names`. `userData128`
@@ -167,6 +167,6 @@ async function* rowsOf(
   query: TransferQuery,
   options: CallOptions,
 ): AsyncGenerator<Transfer> {
-  const unit = diaryUnitOf(await unitsOf(client, options));
+  const unit = controlUnitOf(await unitsOf(client, options));
   yield* client.queryTransfers({ ...query, unit, code: TransferCode.name }, options);
 }

@@ -74,7 +74,7 @@ export async function usedAtCut(
   today: Day,
 ): Promise<(bigint | null)[]> {
   const { institution, unit } = overdrafts[0]!;
-  const cut = await institution.diary.cutOf(day, unit);
+  const cut = await institution.controlRecords.cutOf(day, unit);
   const bearers = overdrafts.flatMap((one): Bearer[] => {
     const { contract, chargedSide } = one;
     const lender = limitAccountId(one.account('principal'));
@@ -102,7 +102,8 @@ export async function usesThrough(
   today: Day,
 ): Promise<Use[][]> {
   const { institution } = overdrafts[0]!;
-  const worked = (await institution.diary.newest(TransferCode.worked)) ?? institution.firstDay - 1;
+  const worked =
+    (await institution.controlRecords.newest(TransferCode.worked)) ?? institution.firstDay - 1;
   const noted = await notedUses(overdrafts, firsts);
   const all = noted.map((uses) => uses.filter(({ day }) => day <= worked));
   for (const day of daysFrom(worked + 1, last)) {

@@ -11,11 +11,14 @@ export type Balances = ReadonlyMap<number, bigint>;
  * up to that day that the closing balances lack are added. Before the first day there are none.
  */
 export async function balancesAfter(institution: Institution, day: Day): Promise<Balances> {
-  const { client, diary, firstDay } = institution;
+  const { client, controlRecords, firstDay } = institution;
   if (day < firstDay) return new Map();
-  const [{ balances }, { terms }] = await Promise.all([diary.closed(day), institution.present()]);
+  const [{ balances }, { terms }] = await Promise.all([
+    controlRecords.closed(day),
+    institution.present(),
+  ]);
   const sums = new Map(balances.map(({ code, balance }) => [code, balance]));
-  const from = (await diary.cutOf(day, institution.unitOf(diary.accountId))) + 1n;
+  const from = (await controlRecords.cutOf(day, institution.unitOf(controlRecords.accountId))) + 1n;
   for (const account of resultAccountsOf(institution, terms)) {
     for await (const row of client.statement(account, { from, code: TransferCode.total })) {
       const total = totalIn(institution, row);

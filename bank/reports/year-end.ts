@@ -6,9 +6,9 @@ import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { pageKey } from '../control-records/entries.ts';
+import { recordsIn } from '../control-records/records.ts';
 import { isInterestBooked } from '../days/totals.ts';
-import { pageKey } from '../diary/entries.ts';
-import { recordsIn } from '../diary/records.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
@@ -86,7 +86,7 @@ export async function closeYear(
     };
     const transfers = results.map(([own, balance]) => transferOf(institution, own, balance, code));
     isNew =
-      (await institution.diary.enter(
+      (await institution.controlRecords.enter(
         0,
         `the year end after ${ends.at(-1)?.place ?? 0}`,
         [entry],
@@ -141,18 +141,18 @@ function transferOf(
 
 /** Gives the years that are closed, in order. */
 export async function yearEndsOf(institution: Institution): Promise<YearEnd[]> {
-  const { client, diary, ledger } = institution;
+  const { client, controlRecords, ledger } = institution;
   const { today } = await institution.present();
   if (institution.version < 2) return [];
-  const unit = institution.unitOf(diary.accountId);
+  const unit = institution.unitOf(controlRecords.accountId);
   const query = {
     unit,
     code: TransferCode.yearEnd,
     userData64: pageKey(ledger.number, YEARS_PAGE),
   };
   const rows = await Array.fromAsync(client.queryTransfers(query));
-  const onDiary = rows.filter((row) => row.debitAccountId === diary.accountId);
-  const heads = new Set(recordsIn(onDiary));
+  const onControlAccount = rows.filter((row) => row.debitAccountId === controlRecords.accountId);
+  const heads = new Set(recordsIn(onControlAccount));
   const ends: YearEnd[] = [];
   for (const [i, head] of rows.entries()) {
     if (!heads.has(head)) continue;
@@ -180,7 +180,7 @@ export async function yearEndsOf(institution: Institution): Promise<YearEnd[]> {
       result,
       bookedOn,
       changes: changes.set(code, -result),
-      place: onDiary.indexOf(head) + 1,
+      place: onControlAccount.indexOf(head) + 1,
     });
   }
   return ends;

@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest';
 import { formatDay, parseDay } from '../basics/dates.ts';
 import type { Agreement } from './agreement.ts';
+import { Amortization } from './amortization.ts';
 import type { Change } from './change.ts';
-import { Course } from './course.ts';
 import { scheduleOf } from './plan.ts';
 
 const day = (text: string) => parseDay('day', text);
@@ -22,16 +22,16 @@ function loanOf(
     ...more,
   };
   return (...coming: Change[]) =>
-    new Course(agreement, [{ from: 0, rate }], agreement.start, principal, { coming });
+    new Amortization(agreement, [{ from: 0, rate }], agreement.start, principal, { coming });
 }
 
 const hundred = loanOf('2024-01-01', 100_00n, 6, 70_000);
-const rowsOf = (course: Course) =>
+const rowsOf = (course: Amortization) =>
   course
     .finish()
     .map(({ principal, interest }) => `${principal}+${interest}`)
     .join(' ');
-const duesOf = (course: Course) =>
+const duesOf = (course: Amortization) =>
   course
     .finish()
     .map(({ due, principal, interest }) => `${formatDay(due).slice(5)}:${principal + interest}`)

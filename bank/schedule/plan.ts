@@ -1,7 +1,7 @@
 import { BankError } from '../basics/error.ts';
 import { DEBTS, RATE_MAX } from '../interest/terms.ts';
 import { type Agreement, assertAgreement, refuse, type Schedule } from './agreement.ts';
-import { Course } from './course.ts';
+import { Amortization } from './amortization.ts';
 import { effectiveRateOf } from './effective-rate.ts';
 import type { Instalment } from './rows.ts';
 
@@ -49,7 +49,7 @@ export function planLoan(request: PlanRequest): Plan {
   const rules = { dayCount, rounding, repayment: DEBTS, early: 'next' } as const;
   const agreement = { ...scheduleOf(request, start), ...rules };
   assertAgreement(agreement, principal);
-  const rows = new Course(agreement, [{ from: start, rate }], start, principal).finish();
+  const rows = new Amortization(agreement, [{ from: start, rate }], start, principal).finish();
   const schedule = rows.map(({ due, principal, interest }) => ({ due, principal, interest }));
   const interest = schedule.reduce((sum, row) => sum + row.interest, 0n);
   const payments = schedule.map((row, i) => ({

@@ -6,8 +6,8 @@ import { DAY_COUNTS } from '../interest/day-count.ts';
 import { dueDay } from '../interest/periods.ts';
 import { DEBTS, EARLY, type LateRules, ROUNDINGS } from '../interest/terms.ts';
 import { type Agreement, METHODS, type Rate } from './agreement.ts';
+import { Amortization } from './amortization.ts';
 import type { Change } from './change.ts';
-import { Course } from './course.ts';
 import { max, min } from './size.ts';
 
 const START = 19_750;
@@ -74,7 +74,7 @@ const sentBy = (loan: Loan, habit: readonly (readonly [number, bigint, boolean])
 
 /** A loan, and the current account from which the bank collects. */
 class Life {
-  readonly course: Course;
+  readonly course: Amortization;
   today = START;
   current = 0n;
   readonly #loan: Loan;
@@ -82,7 +82,12 @@ class Life {
 
   constructor(loan: Loan, sent: readonly Sent[] = [], later: readonly Rate[] = []) {
     const { agreement, principal, rate, late } = loan;
-    this.course = new Course(agreement, [{ from: 0, rate, late }, ...later], START, principal);
+    this.course = new Amortization(
+      agreement,
+      [{ from: 0, rate, late }, ...later],
+      START,
+      principal,
+    );
     [this.#loan, this.#sent] = [loan, sent];
     for (const one of sent) if (one.day === START) this.send(one);
   }
@@ -188,8 +193,8 @@ it('charges a borrower who was late nothing more once the instalments come as th
 });
 
 /** Principal costs interest, and penalty interest once it is overdue. Unpaid interest costs nothing. */
-function hasMorePrincipal(one: Course, other: Course): boolean {
-  const overdue = ({ due, owed }: Course) => due - owed.interest;
+function hasMorePrincipal(one: Amortization, other: Amortization): boolean {
+  const overdue = ({ due, owed }: Amortization) => due - owed.interest;
   return one.owed.principal > other.owed.principal || overdue(one) > overdue(other);
 }
 

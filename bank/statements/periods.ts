@@ -63,10 +63,12 @@ export async function businessDays(
   first: Day,
   last: Day,
 ): Promise<Period> {
-  const { client, diary, firstDay } = institution;
+  const { client, controlRecords, firstDay } = institution;
   const endOf = async (day: Day, unit: number) => {
     if (day < firstDay) return 0n;
-    return day < today ? diary.cutOf(day, unit) : (lastMomentOf(institution, day) ?? NEVER);
+    return day < today
+      ? controlRecords.cutOf(day, unit)
+      : (lastMomentOf(institution, day) ?? NEVER);
   };
   const units = isSpread(account) ? institution.units : [institution.unitOf(account.id)];
   const spans = new Map<number, Span>();
@@ -135,9 +137,9 @@ async function closingBalances(
   account: Account,
   day: Day,
 ): Promise<Balances> {
-  const { client, diary, units } = institution;
+  const { client, controlRecords, units } = institution;
   if (!isSpread(account)) {
-    const at = await diary.cutOf(day, institution.unitOf(account.id));
+    const at = await controlRecords.cutOf(day, institution.unitOf(account.id));
     if (at >= account.timestamp) return sum([await client.accountBalance(account.id, at)]);
     throw new BankError(
       'bad_input',
@@ -147,7 +149,7 @@ async function closingBalances(
   const { ledger, code } = account;
   const parts = await Promise.all(
     units.map(async (unit) => {
-      const at = await diary.cutOf(day, unit);
+      const at = await controlRecords.cutOf(day, unit);
       for await (const part of client.queryAccounts({ unit, at, ledger, code }))
         if (part.id === account.id) return part;
       return NOTHING;

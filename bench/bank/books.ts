@@ -35,7 +35,7 @@ export async function readBooks(
   loans: readonly Loan[],
   sent: readonly Sent[],
 ): Promise<Books> {
-  const { client, diary, firstDay } = institution;
+  const { client, controlRecords, firstDay } = institution;
   const today = await institution.today();
   const byBorrower = Map.groupBy(sent, ({ borrower }) => loans[borrower]!);
   // Old rows of current accounts may be archived.
@@ -63,7 +63,7 @@ export async function readBooks(
     const booked = own.length === 0 ? [] : await client.lookupTransfers(own.map(({ id }) => id));
     for (const order of own) {
       const { timestamp } = booked.find(({ id }) => id === order.id)!;
-      const day = await diary.dayOf(loan.unit, timestamp, firstDay, today);
+      const day = await controlRecords.dayOf(loan.unit, timestamp, firstDay, today);
       if (day > order.closing) afterCut += 1;
       // A repayment that overlaps a cut may have seen the day before still open.
       // Its own charge is the third transfer of its chain, after the mark of its turn.

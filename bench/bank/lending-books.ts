@@ -127,14 +127,14 @@ function linesOf({ party, number }: Loan, standing: Standing): string[] {
 /** Adds up by loan and day what has left the current account without an order, whatever the loans say. */
 async function collectionsOf(loans: readonly Loan[], today: Day): Promise<string[]> {
   const [{ institution, unit, party }] = loans as [Loan];
-  const { client, diary, firstDay } = institution;
+  const { client, controlRecords, firstDay } = institution;
   const sums = new Map<string, bigint>();
   const query = { code: TransferCode.payment };
   for (const loan of loans.filter(Boolean))
     for (const debt of ['feesDue', 'interestDue', 'principal'] as const)
       for await (const row of client.statement(loan.account(debt), query)) {
         if (row.userData128 !== 0n) continue;
-        const day = formatDay(await diary.dayOf(unit, row.timestamp, firstDay, today));
+        const day = formatDay(await controlRecords.dayOf(unit, row.timestamp, firstDay, today));
         const key = `collection,${party},${loan.number},${day}`;
         sums.set(key, (sums.get(key) ?? 0n) + row.amount);
       }

@@ -6,10 +6,10 @@ import Sqlite from 'better-sqlite3';
 import { Hasher } from '../../ledger/audit/hasher.ts';
 import { kindOf } from '../../ledger/crossing-kind.ts';
 import * as entries from '../../ledger/entry-builder.ts';
-import { emptyImage } from '../../ledger/fold.ts';
 import * as layout from '../../ledger/layout.ts';
 import { Machine } from '../../ledger/machine/machine.ts';
 import { slotOf } from '../../ledger/slot.ts';
+import { emptyImage } from '../../ledger/write-batch.ts';
 import { AuditStore, StoreVersion } from '../../server/audit/log/store.ts';
 import { UnitLog } from '../../server/audit/log/unit-log.ts';
 import { prepareFile } from '../../server/books/file/connection.ts';
@@ -116,9 +116,9 @@ function seal(epoch: number): void {
   nowNs += SEAL_NS;
   for (const { machine, writer, books, log, store } of units) {
     apply(machine, entries.sealSubBatch(epoch));
-    writer.commit(machine.takeFold()!);
+    writer.commit(machine.takeWriteBatch()!);
     writer.keepUpWal();
-    machine.folded(machine.index);
+    machine.writtenBack(machine.index);
     while (log.openSeal === null) log.follow(books, 4_096);
     log.continueSeal(accounts);
     for (let isMore = true; isMore; ) isMore = store.shrink();

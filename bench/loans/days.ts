@@ -1,4 +1,4 @@
-import { workedEntry } from '../../bank/diary/entries.ts';
+import { workedEntry } from '../../bank/control-records/entries.ts';
 import {
   type Day,
   formatDay,
@@ -123,8 +123,8 @@ function perDateOf({ loans }: Lender): number {
 /** Closes the days before this one, and leaves their work out. */
 async function skipTo(lenders: readonly Lender[], day: Day): Promise<void> {
   await closeThrough(institutionsOf(lenders), day - 1);
-  for (const { diary } of institutionsOf(lenders))
-    await diary.enter(day - 1, 'the work', [workedEntry(day - 1)]);
+  for (const { controlRecords } of institutionsOf(lenders))
+    await controlRecords.enter(day - 1, 'the work', [workedEntry(day - 1)]);
 }
 
 /** Works the closed day at full speed. */

@@ -9,7 +9,7 @@ import {
   unreadable,
 } from './call-end.ts';
 import { FrameReader } from './frames.ts';
-import type { Pulse } from './pulse.ts';
+import type { Keepalive } from './keepalive.ts';
 
 export interface CallEvents {
   onMessage(message: Buffer): void;
@@ -19,7 +19,7 @@ export interface CallEvents {
 
 /** The part of a connection that its calls need. */
 export interface CallConnection {
-  readonly pulse: Pulse;
+  readonly keepalive: Keepalive;
   /** Takes the server's headers, and its trailers. */
   onHeaders(headers: http2.IncomingHttpHeaders): void;
   /** Gives the reason why the connection has ended, or null while it stands. */
@@ -77,8 +77,8 @@ export class Call {
   set isWaiting(isWaiting: boolean) {
     if (this.#isWaiting === isWaiting || this.#events === null) return;
     this.#isWaiting = isWaiting;
-    if (isWaiting) this.#connection.pulse.wait();
-    else this.#connection.pulse.served();
+    if (isWaiting) this.#connection.keepalive.wait();
+    else this.#connection.keepalive.served();
   }
 
   /** Writes one or more messages, each after its header. */
@@ -108,7 +108,7 @@ export class Call {
   }
 
   #onHeaders(headers: http2.IncomingHttpHeaders & http2.IncomingHttpStatusHeader): void {
-    this.#connection.pulse.answered();
+    this.#connection.keepalive.answered();
     this.#connection.onHeaders(headers);
     const httpStatus = headers[':status'];
     const type = headers['content-type'];
@@ -125,7 +125,7 @@ export class Call {
 
   #onData(chunk: Buffer): void {
     if (this.#events === null) return;
-    this.#connection.pulse.answered();
+    this.#connection.keepalive.answered();
     try {
       this.#frames.push(chunk, this.#onMessage);
     } catch (error) {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Rhythm } from '../../proto/flow/rhythm.ts';
+import { PauseHistory } from '../../proto/flow/pause-history.ts';
 import { until, useTurnClock } from '../../proto/testing/clock.ts';
 import { OwnCluster } from '../own-cluster.ts';
 import { GREETING, http2Server, rawServer } from '../testing/bad-servers.ts';
@@ -46,7 +46,7 @@ describe('a connection', () => {
       address,
       connectTimeoutMs: 1_000,
       silenceTimeoutMs: SILENCE_MS,
-      rhythm: new Rhythm<string>(),
+      pauses: new PauseHistory<string>(),
       onUnusable: () => {
         unusable += 1;
         ended.resolve();

@@ -1,7 +1,7 @@
 import http2 from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
-import type { Rhythm } from '../../proto/flow/rhythm.ts';
+import type { PauseHistory } from '../../proto/flow/pause-history.ts';
 import { ANY_CLUSTER, ClusterHeader, TRACE_HEADER } from '../../proto/trailers.ts';
 import { isTurnedAway } from '../error.ts';
 import { TIMER_MS_MAX } from '../options.ts';
@@ -10,7 +10,7 @@ import { hostAndPort } from './address.ts';
 import { Call, type CallEvents } from './call.ts';
 import { type CallEnd, GrpcStatus } from './call-end.ts';
 import { frame } from './frames.ts';
-import { Pulse } from './pulse.ts';
+import { Keepalive } from './keepalive.ts';
 import { type ClientTls, distrustOf } from './tls.ts';
 import type { ClientToken } from './token.ts';
 
@@ -33,9 +33,9 @@ export interface ConnectionOptions {
    * gives no answer to the attempt.
    */
   readonly connectTimeoutMs: number;
-  /** A server that stands is judged by `Pulse` with this time. */
+  /** A server that stands is judged by `Keepalive` with this time. */
   readonly silenceTimeoutMs: number;
-  readonly rhythm: Rhythm<string>;
+  readonly pauses: PauseHistory<string>;
   readonly tls?: ClientTls | undefined;
   readonly token?: ClientToken | undefined;
   readonly cluster: OwnCluster;
@@ -58,7 +58,7 @@ export class Connection {
   readonly #socket: Socket;
   readonly #session: http2.ClientHttp2Session;
   readonly #shown: SecureContext | undefined;
-  readonly #pulse: Pulse;
+  readonly #pulse: Keepalive;
   readonly #opening: Promise<void>;
   readonly #onLeaving = new Set<() => void>();
   #opened = false;
@@ -86,11 +86,11 @@ export class Connection {
       // doesn't apply.
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
     });
-    this.#pulse = new Pulse({
+    this.#pulse = new Keepalive({
       session: this.#session,
       socket: this.#socket,
       silenceTimeoutMs,
-      rhythm: options.rhythm,
+      pauses: options.pauses,
       address,
       ask: () => this.#checkHealth(),
       onDead: () => this.destroy(`silent for ${silenceTimeoutMs} ms`),
@@ -225,7 +225,7 @@ export class Connection {
       open,
       { ...events, onEnd },
       {
-        pulse: this.#pulse,
+        keepalive: this.#pulse,
         // Node resets the streams of a lost socket before the session reports the loss.
         lostReason: () => this.#lostReason ?? (this.#socket.writable ? null : 'connection closed'),
         onHeaders: (answered) => {

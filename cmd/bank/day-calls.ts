@@ -31,7 +31,7 @@ export async function closeByService(
   closings: Closings,
 ): Promise<void> {
   for (const institution of served) {
-    const { client, ledger, timeZone, clock, diary } = institution;
+    const { client, ledger, timeZone, clock, controlRecords } = institution;
     try {
       const { day, withMissed } = asked ?? {
         day: dateIn(timeZone, clock.nowMs()) - 1,
@@ -40,7 +40,7 @@ export async function closeByService(
       if (asked === undefined && day < (await institution.today())) continue;
       const request = { ledger: ledger.number, day: formatDay(day), withMissed };
       const isNew = (await done(client.bank.closeDay(request))).status === 'created';
-      closings.closed.push({ institution, closed: await diary.closed(day), isNew });
+      closings.closed.push({ institution, closed: await controlRecords.closed(day), isNew });
     } catch (error) {
       if (!isOfOneInstitution(error)) throw error;
       closings.refusals.set(institution, error);

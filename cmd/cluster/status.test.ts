@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Topology } from '../../client/index.ts';
-import { aheadText, ailmentText, auditText, recoveryText, upgradeText } from './status.ts';
+import { aheadText, auditText, healthProblemText, recoveryText, upgradeText } from './status.ts';
 
 const AT = { unitId: 3, lastIndex: 120, heldIndex: 150, goalIndex: 155, leaderServerId: 1 };
 
@@ -54,7 +54,7 @@ it('servers that know different rules are told apart while an upgrade is under w
 });
 
 it("a clock's error is given only while it is too large", () => {
-  expect(ailmentText('clock off', -900)).toMatch(/: clock off by -900 ms$/);
-  expect(ailmentText('clock off', 0)).toMatch(/: clock off a moment ago$/);
-  expect(ailmentText('disk full', 900)).toMatch(/: disk full$/);
+  expect(healthProblemText('clock off', -900)).toMatch(/: clock off by -900 ms$/);
+  expect(healthProblemText('clock off', 0)).toMatch(/: clock off a moment ago$/);
+  expect(healthProblemText('disk full', 900)).toMatch(/: disk full$/);
 });

@@ -93,7 +93,8 @@ export function describe(answers: readonly Answer[]): string {
       problems.push(
         `server ${serverId} and server ${peer.serverId} don't hear each other: ${peer.reason}`,
       );
-    if (ailment !== '') problems.push(`server ${serverId} ${ailmentText(ailment, clockErrorMs)}`);
+    if (ailment !== '')
+      problems.push(`server ${serverId} ${healthProblemText(ailment, clockErrorMs)}`);
     if (answer.topology.clockJumpMs)
       problems.push(
         `server ${serverId} ignores its machine's clock, which has jumped ahead by ${ageText(answer.topology.clockJumpMs)}: correct the clock, and restart the server only if the new time is right`,
@@ -286,7 +287,7 @@ function lastCommits(answers: readonly Answer[]): Map<number, number> {
 }
 
 /** An ailment outlasts its cause by a few seconds, so the clock may be right again. */
-export function ailmentText(ailment: string, clockErrorMs: number): string {
+export function healthProblemText(ailment: string, clockErrorMs: number): string {
   const off = Math.abs(clockErrorMs) > CLOCK_OFF_MS_MAX ? `by ${clockErrorMs} ms` : 'a moment ago';
   const cause = ailment === 'clock off' ? `${ailment} ${off}` : ailment;
   return `is unhealthy and hands over its leadership: ${cause}`;

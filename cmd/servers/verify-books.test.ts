@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { booksFile, prepareFile } from '../../server/books/file/connection.ts';
 import { BooksWriter } from '../../server/books/write/writer.ts';
-import { FoldMaker } from '../../server/core/books/books.fixture.ts';
+import { WriteBatchMaker } from '../../server/core/books/books.fixture.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { EXIT_UNREAD, register } from './verify-books.ts';
 
@@ -18,7 +18,7 @@ beforeEach(() => {
   file = booksFile(folder, 1);
   prepareFile(file, 1, 'c');
   const writer = new BooksWriter(file, 1);
-  writer.commit(new FoldMaker(1).next({ accounts: 4, transfers: 30 }));
+  writer.commit(new WriteBatchMaker(1).next({ accounts: 4, transfers: 30 }));
   writer.close();
   out = '';
   vi.spyOn(console, 'error').mockImplementation(() => {});
@@ -108,7 +108,7 @@ test('a copy of books in use holds all commits if made as docs/operate/monitor.m
   rmSync(file);
   prepareFile(file, 1, 'c');
   const writer = new BooksWriter(file, 1);
-  writer.commit(new FoldMaker(1).next({ accounts: 4, transfers: 30 }));
+  writer.commit(new WriteBatchMaker(1).next({ accounts: 4, transfers: 30 }));
   const copy = (name: string) => join(folder, `${name}.sqlite`);
   const reader = new Sqlite(file, { readonly: true });
   reader.exec(`VACUUM INTO '${copy('vacuum')}'`);

@@ -20,7 +20,7 @@ import { AuditError } from './error.ts';
 import { type HashStore, TILE_HASHES } from './hash-store.ts';
 import type { Hasher } from './hasher.ts';
 import { AuditLog, kindAt } from './log.ts';
-import type { AuditImage, SealFold } from './seal-fold.ts';
+import type { AuditImage, SealState } from './seal-state.ts';
 import type { AuditCursor, AuditSource } from './source.ts';
 import { bytesOf } from './sum-node.ts';
 
@@ -54,7 +54,7 @@ export interface BasePart {
 /** Gives the words of a stored part, or null. */
 export type ReadPart = (kind: number, epoch: number, number: number) => Uint32Array | null;
 
-export interface BaseSeal extends Pick<SealFold, 'epoch' | 'leaf' | 'accountCount' | 'record'> {
+export interface BaseSeal extends Pick<SealState, 'epoch' | 'leaf' | 'accountCount' | 'record'> {
   readonly cursor: AuditCursor;
   /** The generation of the log's key at the seal. */
   readonly generation: number;

@@ -1,5 +1,5 @@
 import { AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
-import { Leg, LegFlag, TransferFlag, TransferWord } from '../layout.ts';
+import { RowKind, RowKindFlag, TransferFlag, TransferWord } from '../layout.ts';
 
 /**
  * A record does this with its amount, on its debit account's debits and its credit account's
@@ -22,26 +22,28 @@ const CODE_AND_FLAGS = AuditRecordWord.body + TransferWord.codeAndFlags;
 export function effectOf(records: Uint32Array, at = 0): number {
   const kind = (records[at + AuditRecordWord.head]! >>> 8) & 0xff;
   if (kind !== RECORD_KIND.transfer && kind !== RECORD_KIND.remainder) return 0;
-  const legWord = records[at + AuditRecordWord.leg]!;
-  const leg = legWord & 0xff;
+  const kindWord = records[at + AuditRecordWord.leg]!;
+  const leg = kindWord & 0xff;
   const flags = records[at + CODE_AND_FLAGS]! >>> 16;
   const startsAtCredit = (flags & F.balancingCredit) !== 0;
   const clears = clearsOf(leg, startsAtCredit);
-  if (kind === RECORD_KIND.remainder || leg > Leg.hold) return clears | E.takesPending;
-  if (leg === Leg.hold) return clears | E.addsPending;
+  if (kind === RECORD_KIND.remainder || leg > RowKind.reservation) return clears | E.takesPending;
+  if (leg === RowKind.reservation) return clears | E.addsPending;
   if ((flags & F.voidPendingTransfer) !== 0) return clears | E.takesPending;
   if ((flags & F.postPendingTransfer) !== 0) return clears | E.takesPending | E.addsPosted;
   const balancesBoth = startsAtCredit && (flags & F.balancingDebit) !== 0;
   const isEarmarked =
-    balancesBoth || (flags & F.imported) !== 0 || (legWord & LegFlag.chained) !== 0;
-  const holds = leg === (startsAtCredit ? Leg.far : Leg.home) && !isEarmarked;
+    balancesBoth || (flags & F.imported) !== 0 || (kindWord & RowKindFlag.chained) !== 0;
+  const holds = leg === (startsAtCredit ? RowKind.creditSide : RowKind.debitSide) && !isEarmarked;
   const adds = (flags & F.pending) !== 0 ? E.addsPending : E.addsPosted;
   return clears | adds | (holds ? E.takesPending : 0);
 }
 
 function clearsOf(leg: number, startsAtCredit: boolean): number {
-  if (leg === Leg.both || leg === Leg.expiry) return 0;
-  if (leg === Leg.hold || leg === Leg.release)
+  if (leg === RowKind.both || leg === RowKind.expiry) return 0;
+  if (leg === RowKind.reservation || leg === RowKind.release)
     return startsAtCredit ? E.clearsDebit : E.clearsCredit;
-  return leg === Leg.far || leg === Leg.farExpiry ? E.clearsDebit : E.clearsCredit;
+  return leg === RowKind.creditSide || leg === RowKind.creditSideExpiry
+    ? E.clearsDebit
+    : E.clearsCredit;
 }

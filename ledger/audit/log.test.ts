@@ -14,7 +14,7 @@ import { emptyRoot, leafHash, nodeHash, sha256 } from './hash.ts';
 import { Hasher } from './hasher.ts';
 import { AuditLog } from './log.ts';
 import { MemoryHashes } from './memory-hashes.ts';
-import type { AuditImage, SealFold } from './seal-fold.ts';
+import type { AuditImage, SealState } from './seal-state.ts';
 import { groupEntry, SealedStates } from './sealed-states.ts';
 import { bytesOf } from './sum-node.ts';
 import { accountsRoot, entryOf, root, stateOf, totalsRoot } from './testing/expected-seal.ts';
@@ -34,7 +34,7 @@ function start(hashes = new MemoryHashes(), image: AuditImage | null = null): Au
  * Appends what the log lacks, in batches of any size, and hashes the seal's accounts in steps of any
  * size. The books' newest record must be a seal.
  */
-function follow(log: AuditLog, books: MadeBooks, random: Random): SealFold {
+function follow(log: AuditLog, books: MadeBooks, random: Random): SealState {
   for (;;) {
     const batch = books.batch(log.size, 1 + random.below(300));
     log.addUpToSeal(batch);
@@ -45,14 +45,14 @@ function follow(log: AuditLog, books: MadeBooks, random: Random): SealFold {
   }
 }
 
-function rootsIn({ record }: SealFold): { accounts: Uint8Array; totals: Uint8Array } {
+function rootsIn({ record }: SealState): { accounts: Uint8Array; totals: Uint8Array } {
   const bytes = Buffer.from(record.buffer);
   const at = (word: number) => bytes.subarray((BODY + word) * 4, (BODY + word + 8) * 4);
   return { accounts: at(SealBodyWord.accountsRoot), totals: at(SealBodyWord.totalsRoot) };
 }
 
 /** A store keeps this of seals: each state as it was last told. */
-function keepStates(kept: Uint32Array[], { changed }: SealFold): void {
+function keepStates(kept: Uint32Array[], { changed }: SealState): void {
   for (const { accounts, states } of changed) {
     for (const [i, account] of accounts.entries()) {
       kept[account] = states.slice(i * 32, (i + 1) * 32);
@@ -69,10 +69,10 @@ test('a unit without accounts is sealed too, with the roots of empty trees', () 
   bytesOf(record).set(sha256(bytesOf(content)), (BODY + SealBodyWord.contentHash) * 4);
   const cursor = { row: 0n, event: 1 };
   const hashes = new MemoryHashes();
-  const fold = start(hashes).append({ records: record, contents: [content], cursor })!;
-  const { accounts, totals } = rootsIn(fold);
+  const batch = start(hashes).append({ records: record, contents: [content], cursor })!;
+  const { accounts, totals } = rootsIn(batch);
   expect([hex(accounts), hex(totals)]).toEqual([hex(emptyRoot()), hex(emptyRoot())]);
-  const again = start(hashes, { leaf: 0, record: fold.record, cursor, states: [] });
+  const again = start(hashes, { leaf: 0, record: batch.record, cursor, states: [] });
   expect([again.size, again.accountCount]).toEqual([1, 0]);
 });
 
@@ -88,22 +88,22 @@ test('leaves, states and seals are what the format says', () => {
       for (const part of [steps, 1, 0, 40]) {
         for (let step = 0; step < part; step += 1) books.step();
         books.seal();
-        const fold = follow(log, books, random);
+        const batch = follow(log, books, random);
         const { records } = books.batch(leaves.length, Number.MAX_SAFE_INTEGER);
-        records.set(fold.record, records.length - AUDIT_RECORD_WORDS);
+        records.set(batch.record, records.length - AUDIT_RECORD_WORDS);
         for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
           const record = records.subarray(at, at + AUDIT_RECORD_WORDS);
           leaves.push(leafHash(entryOf(saltKey, leaves.length, record)));
         }
         expect(hex(log.root())).toBe(hex(root(leaves, nodeHash)));
         const states = books.accounts.map((account) => stateOf(account, leaves));
-        const roots = rootsIn(fold);
+        const roots = rootsIn(batch);
         expect(hex(roots.accounts)).toBe(hex(accountsRoot(states)));
         expect(hex(roots.totals)).toBe(hex(totalsRoot(books.accounts, states)));
-        keepStates(kept, fold);
+        keepStates(kept, batch);
         expect(kept.map((state) => hex(new Uint8Array(state.buffer)))).toEqual(states.map(hex));
-        expect(fold.record[BODY + SealBodyWord.sealBefore]).toBe(sealBefore);
-        expect(fold.leaf).toBe(leaves.length - 1);
+        expect(batch.record[BODY + SealBodyWord.sealBefore]).toBe(sealBefore);
+        expect(batch.leaf).toBe(leaves.length - 1);
         sealBefore = leaves.length;
       }
     }),
@@ -120,9 +120,9 @@ test('a log that begins again at a seal goes on as if it had never stopped', () 
       const first = start(hashes);
       for (let step = 0; step < steps; step += 1) books.step();
       books.seal();
-      const { leaf, record, cursor, ...fold } = follow(first, books, random);
+      const { leaf, record, cursor, ...batch } = follow(first, books, random);
       const states: Uint32Array[] = [];
-      keepStates(states, { leaf, record, cursor, ...fold });
+      keepStates(states, { leaf, record, cursor, ...batch });
       for (let step = 0; step < 300; step += 1) books.step();
       books.seal();
       // The log had gone further than its newest stored seal.
@@ -162,11 +162,11 @@ test('any of the accounts and groups of a list of all states are proven under th
   const books = new MadeBooks(random);
   for (let step = 0; step < 700; step += 1) books.step();
   books.seal();
-  const fold = follow(start(), books, random);
+  const batch = follow(start(), books, random);
   const states: Uint32Array[] = [];
-  keepStates(states, fold);
+  keepStates(states, batch);
   const sealed = new SealedStates(states);
-  const { accounts, totals } = rootsIn(fold);
+  const { accounts, totals } = rootsIn(batch);
   const rows = states.map((state) => new Uint8Array(state.buffer));
   const groups = sealed.groups.map(groupEntry);
   const some = (of: readonly Uint8Array[]) =>
@@ -177,7 +177,7 @@ test('any of the accounts and groups of a list of all states are proven under th
       Array.from(numbers, (i) => of[i]!);
     expect(
       rootOfSome(
-        fold.accountCount,
+        batch.accountCount,
         [...picked],
         shown(rows, picked),
         sealed.besideAccounts(picked),

@@ -44,7 +44,7 @@ import { checkHasher } from './hasher-check.ts';
 import { LeafHashes } from './leaf-hashes.ts';
 import { Postings } from './postings.ts';
 import { saltsFrom } from './salts.ts';
-import type { AuditImage, SealFold, StateChunk } from './seal-fold.ts';
+import type { AuditImage, SealState, StateChunk } from './seal-state.ts';
 import type { Group } from './sealed-states.ts';
 import type { AuditBatch, AuditCursor } from './source.ts';
 import { StateTrees, totalsRoot } from './state-trees.ts';
@@ -143,7 +143,7 @@ export class AuditLog {
    * AuditError `audit_differs` if the seal says anything else of the accounts than the records
    * before it: the log is of no use from then on.
    */
-  append(batch: AuditBatch): SealFold | null {
+  append(batch: AuditBatch): SealState | null {
     this.addUpToSeal(batch);
     return this.#open === null ? null : this.finishSeal();
   }
@@ -183,7 +183,7 @@ export class AuditLog {
   }
 
   /** Works out the open seal. Throws as `append` does. */
-  finishSeal(): SealFold {
+  finishSeal(): SealState {
     this.hashAccounts(this.#states.count);
     const seal = this.#seal(this.#open!);
     this.#open = null;
@@ -220,7 +220,7 @@ export class AuditLog {
     this.#postings.finish();
   }
 
-  #seal({ record, content, changed }: OpenSeal): SealFold {
+  #seal({ record, content, changed }: OpenSeal): SealState {
     const groups = this.#trees.groups();
     this.#check(record, content, groups);
     writeSafeU64(record, BODY + SealBodyWord.sealBefore, this.#sealBefore);

@@ -126,7 +126,7 @@ function writeTransfers(
   let ask = firstAsk;
   for (let at = 0; at < rows.length; at += ROW_WORDS) {
     records[at] = HEAD_OF_TRANSFER;
-    records[at + W.leg] = rows[at + TransferRowWord.leg]!;
+    records[at + W.leg] = rows[at + TransferRowWord.kind]!;
     records[at + W.time] = rows[at + TransferRowWord.rowTimestamp]!;
     records[at + W.time + 1] = rows[at + TransferRowWord.rowTimestamp + 1]!;
     if (ask < requested.length && isOfRow(requested, ask, rows, at)) {

@@ -6,7 +6,7 @@ import { emptyRoot, leafHash } from './hash.ts';
 import type { Hasher } from './hasher.ts';
 import { MemoryHashes } from './memory-hashes.ts';
 import { NodePages } from './node-pages.ts';
-import { SUBTREE_STATES } from './seal-fold.ts';
+import { SUBTREE_STATES } from './seal-state.ts';
 import { type Group, groupEntry } from './sealed-states.ts';
 import { AccountRow, SumRow } from './state-rows.ts';
 import { bytesOf } from './sum-node.ts';

@@ -35,11 +35,11 @@ test('version 1 hashes as it always has', () => {
       records.fill(0, BODY + SealBodyWord.accountsRoot, AUDIT_RECORD_WORDS);
     }
     const content = isSeal ? [contents.shift()!] : [];
-    const fold = log.append({ records, contents: content, cursor: { row: 0n, event: i } });
+    const batch = log.append({ records, contents: content, cursor: { row: 0n, event: i } });
     expect(hex(hashes.read(0, i, 1))).toBe(vectors.leafHashes[i]);
-    if (fold === null) continue;
-    expect(fold.record).toEqual(expected);
-    for (const { accounts, states: changed } of fold.changed) {
+    if (batch === null) continue;
+    expect(batch.record).toEqual(expected);
+    for (const { accounts, states: changed } of batch.changed) {
       for (const [at, account] of accounts.entries()) {
         states[account] = changed.slice(at * 32, (at + 1) * 32);
       }

@@ -3,7 +3,13 @@ import { AuditRecordWord } from '../audit-layout.ts';
 import { writeClearingId } from '../clearing-id.ts';
 import type { AccountHandle } from '../handle.ts';
 import { invariant } from '../invariant.ts';
-import { Leg, PendingState, TRANSFER_ROW_WORDS, TransferFlag, TransferWord } from '../layout.ts';
+import {
+  PendingState,
+  RowKind,
+  TRANSFER_ROW_WORDS,
+  TransferFlag,
+  TransferWord,
+} from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import {
@@ -44,8 +50,8 @@ export class Rebooking {
   book(records: Uint32Array, at: number): void {
     const state = this.#state;
     const body = at + BODY;
-    const legWord = records[at + AuditRecordWord.leg]!;
-    const leg = legWord & 0xff;
+    const kindWord = records[at + AuditRecordWord.leg]!;
+    const leg = kindWord & 0xff;
     const flags = records[body + TransferWord.codeAndFlags]! >>> 16;
     const sides = this.#sidesOf(records, at);
     const ending = endingOf(leg, flags);
@@ -58,7 +64,7 @@ export class Rebooking {
       this.#move(takeFromColumn, sides, false, records, body);
     if (sides.effect & Effect.addsPending) this.#move(addToColumn, sides, false, records, body);
     if (sides.effect & Effect.addsPosted) this.#move(addToColumn, sides, true, records, body);
-    if (pending === null) this.#close(sides, flags, leg !== Leg.release);
+    if (pending === null) this.#close(sides, flags, leg !== RowKind.release);
     else if (ending !== PendingState.posted)
       this.#close(sides, pending[TransferWord.codeAndFlags]! >>> 16, false);
 
@@ -71,13 +77,14 @@ export class Rebooking {
       body,
       debit,
       credit,
-      legWord & 0xffff,
-      legWord >>> 16,
+      kindWord & 0xffff,
+      kindWord >>> 16,
     );
     if (pending !== null) {
       this.#setDeadline(pending);
       noteResolved(state, pending, 0, ending!);
-    } else if (leg <= Leg.far && (flags & F.pending) !== 0) this.#keepPending(serial, leg);
+    } else if (leg <= RowKind.creditSide && (flags & F.pending) !== 0)
+      this.#keepPending(serial, leg);
   }
 
   #sidesOf(records: Uint32Array, at: number): Sides {
@@ -129,7 +136,7 @@ export class Rebooking {
     this.#pending.set(keyOf(row, TransferWord.id), row);
     this.#setDeadline(row);
     // A pending transfer that has crossed expires in its home unit alone.
-    notePending(this.#state, row[TransferWord.timeout] !== 0 && leg !== Leg.far);
+    notePending(this.#state, row[TransferWord.timeout] !== 0 && leg !== RowKind.creditSide);
   }
 
   #takePending(words: Uint32Array, id: number): Uint32Array {
@@ -148,7 +155,7 @@ export class Rebooking {
 
 /** Tells what a row makes of a pending transfer; null if it ends none. */
 function endingOf(leg: number, flags: number): PendingState | null {
-  if (leg >= Leg.expiry) return PendingState.expired;
+  if (leg >= RowKind.expiry) return PendingState.expired;
   if (flags & F.postPendingTransfer) return PendingState.posted;
   return flags & F.voidPendingTransfer ? PendingState.voided : null;
 }

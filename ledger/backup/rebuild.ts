@@ -26,11 +26,10 @@ import { bytesOf } from '../audit/sum-node.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
 import { loadState } from '../books/load.ts';
 import { slotsAt } from '../entry.ts';
-import { type BooksImage, EMPTY_DIGEST, type Fold } from '../fold.ts';
 import { Horizon, type HorizonFields } from '../horizon.ts';
 import type { RowRing } from '../ids/row-ring.ts';
 import { invariant } from '../invariant.ts';
-import { AccountWord, BURNT_ROW_WORDS, SealWord } from '../layout.ts';
+import { AccountWord, FAILED_ID_ROW_WORDS, SealWord } from '../layout.ts';
 import { ERASURE_REASON_WORD, ERASURE_WORDS, ErasureReason, isErased, noteKey } from '../note.ts';
 import type { CrossingRows } from '../state/channels.ts';
 import { noteRecord } from '../state/events.ts';
@@ -40,6 +39,7 @@ import { LedgerState } from '../state/state.ts';
 import { noteRequested } from '../transfers/posting.ts';
 import { isZero } from '../u128.ts';
 import { copyWords, readSafeU64, readU64, WordBuffer } from '../words.ts';
+import { type BooksImage, EMPTY_DIGEST, type WriteBatch } from '../write-batch.ts';
 import type { BlockWithNotes } from './block.ts';
 import { type Erasures, erasedNote } from './notes.ts';
 import { Rebooking } from './rebook.ts';
@@ -96,7 +96,7 @@ export class Rebuild {
   }
 
   /** Takes the next records, and gives what the books get of them. */
-  add({ records, contents, zeroVoids, notes }: BlockWithNotes): Fold {
+  add({ records, contents, zeroVoids, notes }: BlockWithNotes): WriteBatch {
     let [content, zeroVoid, note] = [0, 0, 0];
     for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS, this.#leaf += 1) {
       const kind = kindAt(records, at);
@@ -124,18 +124,21 @@ export class Rebuild {
    * Gives the last fold, once the records have ended with a seal. The unit goes on from the index
    * and the time of that seal.
    */
-  finish(crossings: CrossingRows, membership: Uint8Array): Fold {
+  finish(crossings: CrossingRows, membership: Uint8Array): WriteBatch {
     const seal = this.#seal;
     const time = { lo: seal[SealWord.timestamp]!, hi: seal[SealWord.timestamp + 1]! };
     for (const erasure of this.#toErase.values()) eraseNote(this.#state, erasure, 0, time);
-    return { ...this.#lastFold(crossings), membership };
+    return { ...this.#lastWriteBatch(crossings), membership };
   }
 
   /** Gives the last fold of books that are to become a base. Nothing follows their seal. */
-  finishAt(horizon: Omit<HorizonFields, 'row'>): Fold {
+  finishAt(horizon: Omit<HorizonFields, 'row'>): WriteBatch {
     const { lastRowLo, lastRowHi } = this.#state;
     const row = readU64(Uint32Array.of(lastRowLo, lastRowHi), 0);
-    return { ...this.#lastFold(NO_CROSSINGS), horizon: Horizon.of({ ...horizon, row }).words };
+    return {
+      ...this.#lastWriteBatch(NO_CROSSINGS),
+      horizon: Horizon.of({ ...horizon, row }).words,
+    };
   }
 
   get #seal(): Uint32Array {
@@ -143,7 +146,7 @@ export class Rebuild {
     return this.#lastSeal;
   }
 
-  #lastFold(crossings: CrossingRows): Fold {
+  #lastWriteBatch(crossings: CrossingRows): WriteBatch {
     const index = Math.max(this.#index + 1, readSafeU64(this.#seal, SealWord.index));
     return this.#fold(index, readSeal(this.#seal).timestamp, crossings);
   }
@@ -170,8 +173,8 @@ export class Rebuild {
         break;
       }
       case RECORD_KIND.burnt: {
-        const row = this.#burnt.addRow(BURNT_ROW_WORDS);
-        copyWords(record, BODY, this.#burnt.words, row, BURNT_ROW_WORDS);
+        const row = this.#burnt.addRow(FAILED_ID_ROW_WORDS);
+        copyWords(record, BODY, this.#burnt.words, row, FAILED_ID_ROW_WORDS);
         break;
       }
       case RECORD_KIND.slots:
@@ -202,7 +205,7 @@ export class Rebuild {
     this.#lastSeal = seal;
   }
 
-  #fold(index: number, lastTimestamp: bigint, crossings: CrossingRows): Fold {
+  #fold(index: number, lastTimestamp: bigint, crossings: CrossingRows): WriteBatch {
     const state = this.#state;
     const afterIndex = this.#index;
     this.#index = index;
@@ -222,7 +225,7 @@ export class Rebuild {
       pendings: state.pendings.take(),
       requested: takeAll(state.requested),
       history: state.history.take(),
-      burnt: this.#burnt.take(),
+      failedIds: this.#burnt.take(),
       ...crossings,
       closed: NO_ROWS,
       seals: state.seals.takeFresh(),

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { asEntryWords } from '../entry.ts';
 import { createTransfersSubBatch, EntryBuilder, unitInitSubBatch } from '../entry-builder.ts';
-import { emptyImage } from '../fold.ts';
 import { InvariantError } from '../invariant.ts';
 import {
   BALANCES_WORDS,
@@ -24,6 +23,7 @@ import {
 } from '../testing/records.ts';
 import { accountIn, dealtSlots } from '../testing/slots.ts';
 import { UnitUnderTest } from '../testing/unit-under-test.ts';
+import { emptyImage } from '../write-batch.ts';
 
 const ACCOUNTS = 300;
 const ids = Array.from({ length: ACCOUNTS }, (_, n) => accountIn(1, n));
@@ -111,7 +111,7 @@ describe('books fed with folds', () => {
     const sent: TransferFields[] = [];
     for (let round = 1; round <= 4; round += 1) {
       sent.push(...work(unit, 3_000, round));
-      unit.fold(round % 2 === 0 ? 'once' : 'later');
+      unit.batch(round % 2 === 0 ? 'once' : 'later');
     }
     unit.restart();
     const again = sent.filter((_, i) => i % 4 === 0);
@@ -125,7 +125,7 @@ describe('books fed with folds', () => {
     const unit = busyUnit(10);
     for (let round = 1; round <= 2; round += 1) {
       work(unit, 2_000, round);
-      unit.fold('once');
+      unit.batch('once');
     }
     const rows = unit.books.transfers();
     const byTime = new Map(rows.map((row) => [rowTime(row), row]));
@@ -155,9 +155,9 @@ describe('books fed with folds', () => {
       rows += 1;
       const balances = debit === first ? result!.debit! : result!.credit!;
       if (rows % HISTORY_EVERY === 0) expected.push([result!.timestamp, ...balances]);
-      if (i % 50 === 0) unit.fold('once');
+      if (i % 50 === 0) unit.batch('once');
     }
-    unit.fold('once');
+    unit.batch('once');
     const history = unit.books.history
       .flatMap((words) => splitRows(words, HISTORY_ROW_WORDS))
       .filter((row) => row[HistoryRowWord.handle] === 0)
@@ -174,19 +174,19 @@ describe('books fed with folds', () => {
   it('are completed by the rows that memory has and they lack', () => {
     const unit = busyUnit(10);
     work(unit, 1_000, 1);
-    unit.fold('once');
+    unit.batch('once');
     const held = new Set(unit.books.transfers().map(rowTime));
-    expect(unit.forgetful.unfoldedAccountTransfers(idWords(ids[0]!))).toEqual([]);
+    expect(unit.forgetful.dirtyAccountTransfers(idWords(ids[0]!))).toEqual([]);
     work(unit, 1_000, 2);
     // The fold is taken, but the books have not said that they have it.
-    unit.fold('later');
+    unit.batch('later');
     const rows = unit.books.transfers().filter((row) => !held.has(rowTime(row)));
     for (const account of [ids[0]!, ids[1]!, unitClearing]) {
       const expected = rows.filter((row) => linkOf(row, account) >= 0).toReversed();
       expect(expected.length).toBeGreaterThan(0);
-      expect(unit.forgetful.unfoldedAccountTransfers(idWords(account))).toEqual(expected);
+      expect(unit.forgetful.dirtyAccountTransfers(idWords(account))).toEqual(expected);
     }
-    expect(unit.forgetful.unfoldedAccountTransfers(idWords(far))).toEqual([]);
+    expect(unit.forgetful.dirtyAccountTransfers(idWords(far))).toEqual([]);
   });
 });
 
@@ -198,21 +198,21 @@ function splitRows(words: Uint32Array, rowWords: number): Uint32Array[] {
 describe('memory', () => {
   it('weighs what the books do not hold, until they say so', () => {
     const { forgetful } = busyUnit(10);
-    const before = forgetful.unfoldedBytes;
+    const before = forgetful.dirtyBytes;
     expect(before).toBeGreaterThan(ACCOUNTS * 128);
-    const fold = forgetful.takeFold()!;
-    expect(forgetful.unfoldedBytes).toBe(before);
-    expect(forgetful.takeFold()).toBeNull();
+    const batch = forgetful.takeWriteBatch()!;
+    expect(forgetful.dirtyBytes).toBe(before);
+    expect(forgetful.takeWriteBatch()).toBeNull();
     forgetful.skip(forgetful.index + 1, 1);
-    expect(forgetful.unfoldedBytes).toBeGreaterThan(before);
-    forgetful.folded(fold.throughIndex);
-    expect(forgetful.unfoldedBytes).toBeLessThan(100);
-    expect(forgetful.takeFold()).toMatchObject({ afterIndex: 2, throughIndex: 3 });
+    expect(forgetful.dirtyBytes).toBeGreaterThan(before);
+    forgetful.writtenBack(batch.throughIndex);
+    expect(forgetful.dirtyBytes).toBeLessThan(100);
+    expect(forgetful.takeWriteBatch()).toMatchObject({ afterIndex: 2, throughIndex: 3 });
   });
 
   it('goes into one fold only, also while an earlier one is on its way', () => {
     const unit = busyUnit(10);
-    const rowsOf = () => unit.forgetful.takeFold()!.transfers.length / TRANSFER_ROW_WORDS;
+    const rowsOf = () => unit.forgetful.takeWriteBatch()!.transfers.length / TRANSFER_ROW_WORDS;
     const send = (id: bigint) => {
       const events = [transferOf({ id, debit: ids[0]!, credit: ids[1]! })];
       unit.apply({ kind: 'transfers', events, balances: false });
@@ -222,11 +222,11 @@ describe('memory', () => {
     expect(rowsOf()).toBe(2);
     send(3n);
     expect(rowsOf()).toBe(1);
-    unit.forgetful.folded(4);
-    expect(unit.forgetful.unfoldedBytes).toBeGreaterThan(0);
-    unit.forgetful.folded(5);
-    expect(unit.forgetful.unfoldedBytes).toBe(0);
-    expect(() => unit.forgetful.folded(5)).toThrow(InvariantError);
+    unit.forgetful.writtenBack(4);
+    expect(unit.forgetful.dirtyBytes).toBeGreaterThan(0);
+    unit.forgetful.writtenBack(5);
+    expect(unit.forgetful.dirtyBytes).toBe(0);
+    expect(() => unit.forgetful.writtenBack(5)).toThrow(InvariantError);
   });
 
   it('forgets nothing before the books hold it, and then the oldest first', () => {
@@ -242,9 +242,9 @@ describe('memory', () => {
     const resident = (event: TransferFields) =>
       unit.forgetful.findResidentTransfer(idWords(event.id), 0);
     expect(resident(first)).toHaveLength(TRANSFER_ROW_WORDS);
-    unit.fold('later');
+    unit.batch('later');
     expect(resident(first)).toHaveLength(TRANSFER_ROW_WORDS);
-    unit.fold('once');
+    unit.batch('once');
     expect(resident(first)).toBeNull();
     expect(resident(last)).toHaveLength(TRANSFER_ROW_WORDS);
     expect(events.filter((event) => resident(event) !== null)).toHaveLength(100);
@@ -321,9 +321,9 @@ describe('a look-up', () => {
     unit.apply({ kind: 'transfers', events, balances: false });
     const words = payload(event);
     const machine = unit.forgetful;
-    const fold = machine.takeFold()!;
+    const batch = machine.takeWriteBatch()!;
     machine.missing(words);
-    machine.folded(fold.throughIndex);
+    machine.writtenBack(batch.throughIndex);
     expect(() => machine.apply(machine.index + 1, 1, words, [], [])).toThrow(InvariantError);
   });
 });

@@ -1,4 +1,4 @@
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import { RECORD_WORDS } from '../layout.ts';
 import { DecidedWord } from '../state/channels.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -62,7 +62,7 @@ export class ChannelProgress {
   /** Copies the record of the open crossing that has this transfer id; null: there is none. */
   findOpen(id: Uint32Array, at: number): Uint32Array | null {
     const { ids } = this.#state;
-    if (ids.locateResident(id, at) !== Known.open) return null;
+    if (ids.locateResident(id, at) !== IdStatus.open) return null;
     return ids.foundWords.slice(ids.foundAt, ids.foundAt + RECORD_WORDS);
   }
 

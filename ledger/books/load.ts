@@ -1,7 +1,6 @@
 import { claimAccount } from '../accounts/account-member.ts';
 import { kindOf } from '../crossing-kind.ts';
 import { Digest } from '../digest.ts';
-import type { BooksImage } from '../fold.ts';
 import { Horizon } from '../horizon.ts';
 import { invariant } from '../invariant.ts';
 import {
@@ -14,6 +13,7 @@ import {
 import type { LedgerState } from '../state/state.ts';
 import { earmark } from '../transfers/earmark.ts';
 import { isZero } from '../u128.ts';
+import type { BooksImage } from '../write-batch.ts';
 
 /** Fills a new state from the books. Transfers stay there: none is in memory at the start. */
 export function loadState(state: LedgerState, image: BooksImage): void {

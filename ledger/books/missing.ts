@@ -15,7 +15,7 @@ import {
   SubBatchKind,
   TransferWord,
 } from '../layout.ts';
-import { resolves } from '../leg.ts';
+import { resolves } from '../row-kind.ts';
 import type { LedgerState } from '../state/state.ts';
 import { readSafeU64 } from '../words.ts';
 

@@ -15,7 +15,7 @@ import {
   TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { balancesBoth, startsAtCredit } from '../leg.ts';
+import { balancesBoth, startsAtCredit } from '../row-kind.ts';
 import { creditHome, debitHome } from '../spread.ts';
 import type { Seal } from '../state/seals.ts';
 import { readSafeU64, readU64 } from '../words.ts';

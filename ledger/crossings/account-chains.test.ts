@@ -60,7 +60,7 @@ function unitsWith(units: Units, id: bigint): number[] {
 
 function restart(units: Units): void {
   for (const unit of units.all) {
-    unit.fold('once');
+    unit.batch('once');
     unit.restart();
   }
 }

@@ -11,9 +11,9 @@
  */
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { CrossingKind, OpenFlag, TransferFlag, TransferWord } from '../layout.ts';
-import { balancesBoth } from '../leg.ts';
+import { balancesBoth } from '../row-kind.ts';
+import { EXCLUSIVE, ticketOf } from '../state/priorities.ts';
 import type { LedgerState } from '../state/state.ts';
-import { EXCLUSIVE, ticketOf } from '../state/turns.ts';
 import { CREATED } from '../status.ts';
 import { balanceCredit, balanceDebit } from '../transfers/amount-rules.ts';
 import { copy, equal, greater } from '../u128.ts';
@@ -55,7 +55,7 @@ export function fixAmount(
 /** The member in `state.stored` was guessed wrong, and must not be so again. */
 export function claimBalanced(state: LedgerState): void {
   for (const handle of [balancedOf(state, true), balancedOf(state, false)]) {
-    if (handle !== NO_ACCOUNT) state.turns.claim(handle, ticketOf(state) | EXCLUSIVE);
+    if (handle !== NO_ACCOUNT) state.priorities.claim(handle, ticketOf(state) | EXCLUSIVE);
   }
 }
 

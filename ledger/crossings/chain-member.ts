@@ -1,14 +1,21 @@
 import { BLOCKING } from '../block.ts';
 import { openFlagsOf } from '../crossing-kind.ts';
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
-import { Leg, LegFlag, OpenFlag, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
-import { balances, legOn, resolves } from '../leg.ts';
+import {
+  OpenFlag,
+  OpenRowWord,
+  RowKind,
+  RowKindFlag,
+  TransferFlag,
+  TransferWord,
+} from '../layout.ts';
+import { balances, resolves, rowKindOn } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
-import { burnIfTransient, OK } from '../transfers/amount-rules.ts';
+import { markFailedIfTransient, OK } from '../transfers/amount-rules.ts';
 import { setBlock } from '../transfers/block-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
 import { accountOfSide } from '../transfers/earmark.ts';
@@ -62,11 +69,11 @@ export function statusOfId(
   const id = at + W.id;
   const known = ids.locate(ids.hashOf(record, id), record, id, event, state.ruleVersion);
   switch (known) {
-    case Known.none:
+    case IdStatus.none:
       return OK;
-    case Known.open:
+    case IdStatus.open:
       return InternalStatus.in_flight;
-    case Known.row: {
+    case IdStatus.row: {
       const { foundWords: stored, foundAt: s } = ids;
       const status = statusOfExisting(state, record, at, stored, s, event);
       if (status === TransferStatus.exists) outcome.takeTimestamp(stored, s + W.timestamp);
@@ -87,19 +94,19 @@ function statusOfExisting(
   event: number,
 ): number {
   const { ids } = state;
-  let pending: Known = Known.none;
+  let pending: IdStatus = IdStatus.none;
   if (resolves(record, at)) {
     // The row of an earlier member for other units has resolved nothing here.
     pending = touches(state, stored, s)
       ? ids.locateResolved(record, at + W.pendingId, event, stored, s)
       : ids.locatePending(record, at + W.pendingId, event);
   }
-  if (pending !== Known.row && pending !== Known.archived) {
+  if (pending !== IdStatus.row && pending !== IdStatus.archived) {
     return existingTransferStatus(record, at, stored, s);
   }
   const head = existingHeadStatus(record, at, stored, s);
   if (head !== TransferStatus.exists) return head;
-  if (pending === Known.archived) return TransferStatus.exists_archived;
+  if (pending === IdStatus.archived) return TransferStatus.exists_archived;
   return existingResolutionStatus(record, at, stored, s, ids.foundWords, ids.foundAt);
 }
 
@@ -184,7 +191,7 @@ export function settleMember(
     const credit = accountOfSide(state, words, record, false, clearing);
     book(state, words, record, debit, credit, clearing, words, row + OpenRowWord.requested);
   }
-  if (!(flags & OpenFlag.noId)) burnIfTransient(state, decided, words, record);
+  if (!(flags & OpenFlag.noId)) markFailedIfTransient(state, decided, words, record);
 }
 
 function book(
@@ -209,10 +216,11 @@ function book(
   const isHome = debitUnit === state.unit;
   if (isHome && (flags & F.closingDebit) !== 0) setClosed(state, debit, true);
   if (creditUnit === state.unit && (flags & F.closingCredit) !== 0) setClosed(state, credit, true);
-  const leg = debitUnit === creditUnit ? Leg.both : isHome ? Leg.home : Leg.far;
-  const otherUnit = leg === Leg.both ? 0 : isHome ? creditUnit : debitUnit;
+  const leg =
+    debitUnit === creditUnit ? RowKind.both : isHome ? RowKind.debitSide : RowKind.creditSide;
+  const otherUnit = leg === RowKind.both ? 0 : isHome ? creditUnit : debitUnit;
   const hash = state.ids.hashOf(record, at + W.id);
-  const flagged = legOn(leg, clearing) | LegFlag.chained;
+  const flagged = rowKindOn(leg, clearing) | RowKindFlag.chained;
   bookTransfer(state, record, at, hash, debit, credit, flagged, otherUnit, state.time);
   if (balances(record, at) && !equal(record, amount, requested, requestedAt)) {
     noteRequested(state, requested, requestedAt);

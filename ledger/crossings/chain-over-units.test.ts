@@ -110,17 +110,17 @@ describe('a chain over units', () => {
     expect(units.ask(first!)).toBeNull();
     expect(units.ask(first!)).toBeNull();
     for (const unit of units.all) {
-      unit.fold('once');
+      unit.batch('once');
       unit.restart();
     }
     expect(units.ask(first!)).toBeNull();
     const [second] = units.asks(2);
     units.of(3).apply(second!.command);
-    units.of(3).fold('once');
+    units.of(3).batch('once');
     units.of(3).restart();
     expect(statuses(units.ask(second!))).toEqual([created, created]);
     expect(statuses(units.ask(second!))).toEqual(Array(2).fill(InternalStatus.already_complete));
-    units.of(2).fold('once');
+    units.of(2).batch('once');
     units.of(2).restart();
     expect(statuses(units.ask(first!))).toEqual([created, created]);
     units.begin(1, chainOf({ id: 7n, debit: bank, credit: customer }));

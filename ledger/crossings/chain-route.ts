@@ -5,7 +5,7 @@
  */
 import { doubtedMember, doubtedStatus, doubtingUnit, isSearch, Rank, rankOf } from '../doubt.ts';
 import { CrossingKind, TransferWord } from '../layout.ts';
-import { resolves } from '../leg.ts';
+import { resolves } from '../row-kind.ts';
 import { creditHome, debitHome, isSpreadId } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
 import { isNobodys } from '../transfers/field-rules.ts';

@@ -4,20 +4,20 @@ import type { OpenPlace } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
-  Leg,
-  LegFlag,
   OpenFlag,
   OpenRowWord,
+  RowKind,
+  RowKindFlag,
   TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { balancesBoth, isEarmarked, legOn, startsAtCredit } from '../leg.ts';
+import { balancesBoth, isEarmarked, rowKindOn, startsAtCredit } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { Channel } from '../state/channels.ts';
 import { dropNote } from '../state/notes.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, isRefusal } from '../status.ts';
-import { burnIfTransient } from '../transfers/amount-rules.ts';
+import { markFailedIfTransient } from '../transfers/amount-rules.ts';
 import { accountOfSide, removeEarmark } from '../transfers/earmark.ts';
 import {
   addToColumn,
@@ -97,7 +97,7 @@ function settleTransfer(
   invariant(decides, 'a crossing was completed with a status that decides nothing');
   if (kindOf(words, row) === CrossingKind.transfer) settleHold(state, words, row, decided);
   else if (decided === CREATED) bookEarmarked(state, place, amount);
-  burnIfTransient(state, decided, words, row + OpenRowWord.record);
+  markFailedIfTransient(state, decided, words, row + OpenRowWord.record);
 }
 
 function bookEarmarked(state: LedgerState, place: OpenPlace, amount: Uint32Array | null): void {
@@ -116,8 +116,8 @@ function bookEarmarked(state: LedgerState, place: OpenPlace, amount: Uint32Array
   const own = pool.accountOf(place, isDebit);
   const clearing = pool.accountOf(place, !isDebit);
   const farUnit = words[row + OpenRowWord.farUnit]!;
-  const legFlags = isEarmarked(stored) ? 0 : LegFlag.chained;
-  bookSide(state, farUnit, clearing, stored, 0, ids.hashOf(stored, W.id), own, isDebit, legFlags);
+  const kindFlags = isEarmarked(stored) ? 0 : RowKindFlag.chained;
+  bookSide(state, farUnit, clearing, stored, 0, ids.hashOf(stored, W.id), own, isDebit, kindFlags);
   if (!equal(stored, W.amount, words, row + OpenRowWord.requested)) {
     noteRequested(state, words, row + OpenRowWord.requested);
   }
@@ -141,7 +141,15 @@ function settleHold(state: LedgerState, words: Uint32Array, row: number, decided
   if (decided !== CREATED) {
     const closes = (flags & (isCredit ? F.closingCredit : F.closingDebit)) !== 0;
     if (closes) setClosed(state, isCredit ? credit : debit, false);
-    bookMovement(state, words, record, debit, credit, legOn(Leg.release, clearing), otherUnit);
+    bookMovement(
+      state,
+      words,
+      record,
+      debit,
+      credit,
+      rowKindOn(RowKind.release, clearing),
+      otherUnit,
+    );
     return;
   }
   if (!isPending) {
@@ -149,7 +157,7 @@ function settleHold(state: LedgerState, words: Uint32Array, row: number, decided
     addToColumn(state, credit, HotWord.creditsPosted, words, amount);
   }
   const hash = state.ids.hashOf(words, record + W.id);
-  const leg = legOn(isCredit ? Leg.far : Leg.home, clearing);
+  const leg = rowKindOn(isCredit ? RowKind.creditSide : RowKind.debitSide, clearing);
   bookTransfer(state, words, record, hash, debit, credit, leg, otherUnit, state.time);
   if (isPending) notePendingSide(state, words, record, !isCredit);
 }

@@ -69,7 +69,7 @@ describe('a crossing', () => {
     home.apply(completes(1n, TransferStatus.created));
     home.apply(transfers({ ...VALID, id: 51n }));
     far.apply(decides(home));
-    far.fold('once');
+    far.batch('once');
     far.restart();
     const [answer] = far.apply(late);
     expect(answer!.status).toBe(InternalStatus.decision_forgotten);
@@ -102,7 +102,7 @@ describe('a crossing', () => {
     const { home, far } = pair(0);
     // A greater id leaves memory first, so that only a look-up can tell that 50 is new.
     home.apply(transfers(transferOf({ id: 999n, debit, credit: accountIn(1, 1) })));
-    home.fold('once');
+    home.batch('once');
     home.apply(transfers(VALID));
     far.apply(transfers(transferOf({ id: 50n, debit: limited, credit })));
     const [refused] = far.apply(decides(home));
@@ -139,22 +139,22 @@ describe('a crossing', () => {
     expect(home.finishedThrough(2)).toBe(0n);
     home.apply(completes(1n, TransferStatus.created));
     expect(home.finishedThrough(2)).toBe(3n);
-    home.fold('once');
+    home.batch('once');
     home.restart();
     expect(home.finishedThrough(2)).toBe(3n);
   });
 
   it('that comes and goes between two folds never reaches the books, nor does its decision', () => {
     const { home, far } = pair();
-    home.fold('once');
-    far.fold('once');
+    home.batch('once');
+    far.batch('once');
     home.apply(transfers(VALID));
     far.apply(decides(home));
     home.apply(completes(1n, TransferStatus.created));
     far.apply({ kind: 'decide', homeUnit: 1, finished: 1n, items: [], balances: false });
     const none = new Uint32Array(0);
-    expect(home.forgetful.takeFold()).toMatchObject({ opened: none, closed: none });
-    expect(far.forgetful.takeFold()).toMatchObject({ decisions: none });
+    expect(home.forgetful.takeWriteBatch()).toMatchObject({ opened: none, closed: none });
+    expect(far.forgetful.takeWriteBatch()).toMatchObject({ decisions: none });
   });
 
   it('is waited for by a post of its id; nothing is burnt meanwhile', () => {
@@ -163,7 +163,7 @@ describe('a crossing', () => {
     const post = transferOf({ id: 60n, debit, credit: 0n, pendingId: VALID.id, flags: 1 << 2 });
     const status = () => home.apply(transfers(post))[0]!.status;
     expect(status()).toBe(InternalStatus.in_flight);
-    home.fold('once');
+    home.batch('once');
     home.restart();
     expect(status()).toBe(InternalStatus.in_flight);
     home.apply(completes(1n, TransferStatus.created));

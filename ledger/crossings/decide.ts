@@ -1,15 +1,15 @@
 import { isNewTransfer, kindOf } from '../crossing-kind.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
-import { CrossingKind, Leg, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
-import { balancesBoth, isImported, legOn, startsAtCredit } from '../leg.ts';
+import { CrossingKind, OpenRowWord, RowKind, TransferFlag, TransferWord } from '../layout.ts';
+import { balancesBoth, isImported, rowKindOn, startsAtCredit } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { Channel } from '../state/channels.ts';
 import { DecidedWord } from '../state/channels.ts';
 import type { LedgerState } from '../state/state.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
-import { burnIfTransient, limitToBalance, OK } from '../transfers/amount-rules.ts';
+import { limitToBalance, markFailedIfTransient, OK } from '../transfers/amount-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
 import { existingTransferStatus, statusWithoutRow } from '../transfers/exists-rules.ts';
 import { importedFarStatus } from '../transfers/import-rules.ts';
@@ -65,7 +65,7 @@ export function decide(
     state.untracedIndex = state.index;
     return status;
   }
-  burnIfTransient(state, status, record, at);
+  markFailedIfTransient(state, status, record, at);
   if (isBooked) showOwn(state, record, at, isDebit);
   if (isBooked && isNew && balancesBoth(record, at)) outcome.amount = state.amount.slice();
   recordDecision(state, channel, sequence, kind, status, outcome.amount);
@@ -119,16 +119,16 @@ function outcomeOf(
   const { ids } = state;
   const idAt = at + W.id;
   const known = ids.locate(ids.hashOf(record, idAt), record, idAt, event, state.ruleVersion);
-  if (known === Known.burnt || known >= Known.archived) return statusWithoutRow(known);
-  if (known === Known.open && state.isSerializable) return InternalStatus.undecided;
+  if (known === IdStatus.failed || known >= IdStatus.archived) return statusWithoutRow(known);
+  if (known === IdStatus.open && state.isSerializable) return InternalStatus.undecided;
   // A chain never waits for anybody here, so that it can be waited for.
-  if (known === Known.open && isOfChain(ids.foundWords, ids.foundAt)) {
+  if (known === IdStatus.open && isOfChain(ids.foundWords, ids.foundAt)) {
     return InternalStatus.in_flight;
   }
   // The id is that of a row, or of an open crossing of our own, and so of another transfer: a
   // client used one id twice. An open one must not be waited for, or two units could wait for each
   // other.
-  if (known !== Known.none) return statusOfKnown(state, record, at);
+  if (known !== IdStatus.none) return statusOfKnown(state, record, at);
   const own = state.accounts.find(record, ownAt);
   if (own === NO_ACCOUNT) return statusOfMissing(state, record, at, isDebit);
   const ledger = record[at + W.ledger]!;
@@ -158,7 +158,7 @@ function outcomeOf(
 
 /**
  * Books the transfer on `own`, the account that this unit has, against that clearing account of the
- * other unit. `legFlags` are bits of LegFlag.
+ * other unit. `kindFlags` are bits of RowKindFlag.
  */
 export function bookSide(
   state: LedgerState,
@@ -169,7 +169,7 @@ export function bookSide(
   hash: number,
   own: AccountHandle,
   isDebit: boolean,
-  legFlags: number,
+  kindFlags: number,
 ): void {
   const flags = record[at + TransferWord.codeAndFlags]! >>> 16;
   const isPending = (flags & F.pending) !== 0;
@@ -181,7 +181,9 @@ export function bookSide(
   addToColumn(state, credit, isPending ? creditsPending : creditsPosted, record, amount);
   if ((flags & (isDebit ? F.closingDebit : F.closingCredit)) !== 0) setClosed(state, own, true);
   state.outcome.takeTimestamp(record, at + TransferWord.timestamp);
-  const leg = legOn(isDebit ? Leg.home : Leg.far, clearingAt(state, clearing)) | legFlags;
+  const leg =
+    rowKindOn(isDebit ? RowKind.debitSide : RowKind.creditSide, clearingAt(state, clearing)) |
+    kindFlags;
   const time = rowTime(state, isImported(record, at));
   bookTransfer(state, record, at, hash, debit, credit, leg, otherUnit, time);
   if (isPending) notePendingSide(state, record, at, isDebit);

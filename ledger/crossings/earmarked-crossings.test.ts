@@ -33,7 +33,7 @@ function book(units: Units, unit: number, ...events: TransferFields[]): Result[]
 
 function restart(units: Units): void {
   for (const unit of units.all) {
-    unit.fold('once');
+    unit.batch('once');
     unit.restart();
   }
 }

@@ -1,14 +1,14 @@
 import { claimedWordOf } from '../crossing-kind.ts';
 import { NO_ACCOUNT } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
-import { CrossingKind, Leg, PendingState, TransferFlag, TransferWord } from '../layout.ts';
-import { clearingOf, isImported, legOf, legOn } from '../leg.ts';
+import { CrossingKind, PendingState, RowKind, TransferFlag, TransferWord } from '../layout.ts';
+import { clearingOf, isImported, rowKindOf, rowKindOn } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
 import { noteRemainder } from '../state/events.ts';
+import { ticketOf } from '../state/priorities.ts';
 import type { LedgerState } from '../state/state.ts';
-import { ticketOf } from '../state/turns.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { needClearing } from '../transfers/clearing.ts';
 import { release } from '../transfers/pending-sides.ts';
@@ -33,20 +33,23 @@ export function followHome(
   const { ids } = state;
   const known = ids.locatePending(record, at + claimedWordOf(kind), event);
   // The pending transfer started here, and the other unit's answer is still on its way.
-  if (known === Known.open) return InternalStatus.in_flight;
+  if (known === IdStatus.open) return InternalStatus.in_flight;
   const pending = ids.foundWords;
   const p = ids.foundAt;
-  invariant(known === Known.row && legOf(pending, p) === Leg.far, 'what has ended never crossed');
+  invariant(
+    known === IdStatus.row && rowKindOf(pending, p) === RowKind.creditSide,
+    'what has ended never crossed',
+  );
   invariant(ids.stateOf(pending, p) === PendingState.pending, 'a pending transfer has ended twice');
   const credit = state.accounts.find(pending, p + TransferWord.creditAccountId);
   invariant(credit !== NO_ACCOUNT, 'a pending transfer lost its credit account');
   // The crossing that has pinned the account waits for nobody.
   if (isPinned(state, credit)) {
-    state.turns.claim(credit, ticketOf(state));
+    state.priorities.claim(credit, ticketOf(state));
     return InternalStatus.in_flight;
   }
-  const turn = state.earmarks.count(credit, EarmarkWord.turn);
-  if (turn !== 0 && turn === state.ticket) state.turns.served.add(credit);
+  const priority = state.earmarks.count(credit, EarmarkWord.priority);
+  if (priority !== 0 && priority === state.ticket) state.priorities.served.add(credit);
   const number = clearingOf(pending, p);
   const clearing = needClearing(state, pending[p + TransferWord.ledger]!, homeUnit, number);
   const isExpiry = kind === CrossingKind.expiry;
@@ -58,7 +61,7 @@ export function followHome(
   }
   const [booked, b] = isExpiry ? [pending, p] : [record, at];
   state.outcome.takeTimestamp(booked, b + TransferWord.timestamp);
-  const leg = legOn(isExpiry ? Leg.farExpiry : Leg.far, number);
+  const leg = rowKindOn(isExpiry ? RowKind.creditSideExpiry : RowKind.creditSide, number);
   const time = rowTime(state, !isExpiry && isImported(record, at));
   ids.resolved.add(bookMovement(state, booked, b, clearing, credit, leg, homeUnit, time));
   if (isPost) noteRemainder(state, pending, p);

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { asEntryWords } from '../entry.ts';
 import { EntryBuilder } from '../entry-builder.ts';
-import { emptyImage } from '../fold.ts';
 import {
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
@@ -17,6 +16,7 @@ import { InternalStatus, TransferStatus } from '../status.ts';
 import { type Command, packCommand, unpackResults } from '../testing/commands.ts';
 import { accountOf, transferOf } from '../testing/records.ts';
 import { accountIn, dealtSlots } from '../testing/slots.ts';
+import { emptyImage } from '../write-batch.ts';
 
 const OPEN_MAX = 1 << 18;
 const UNFINISHED_MAX = 1 << 24;

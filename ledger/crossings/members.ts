@@ -13,7 +13,7 @@ import {
   TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { balances } from '../leg.ts';
+import { balances } from '../row-kind.ts';
 import { copy } from '../u128.ts';
 import { readSafeU64 } from '../words.ts';
 

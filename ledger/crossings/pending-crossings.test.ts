@@ -76,7 +76,7 @@ class Pair {
 
   restart(): void {
     for (const unit of [this.home, this.far]) {
-      unit.fold('once');
+      unit.batch('once');
       unit.restart();
     }
   }

@@ -5,18 +5,18 @@
  */
 import { BLOCKED } from '../block.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import {
   AccountFlag,
   CrossingKind,
-  Leg,
-  LegFlag,
   OpenFlag,
   OpenRowWord,
+  RowKind,
+  RowKindFlag,
   TransferWord,
 } from '../layout.ts';
-import { legOn } from '../leg.ts';
 import { NOTED } from '../note.ts';
+import { rowKindOn } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { Channel } from '../state/channels.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
@@ -55,7 +55,7 @@ export function openIfPlain(
   if (channel === undefined || isZero(words, at + W.creditAccountId)) return false;
   const clearing = plainClearing(state, channel, words, at, debit);
   if (clearing === NO_ACCOUNT || !mayOpen(state, farUnit)) return false;
-  if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== Known.none) return false;
+  if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== IdStatus.none) return false;
   const amount = at + W.amount;
   const page = accounts.pageOf(debit);
   const row = accounts.offsetOf(debit);
@@ -92,7 +92,7 @@ export function decideIfPlain(
   if (sequence <= channel.forgottenThrough || channel.decided.find(sequence) >= 0) return false;
   const clearing = plainClearing(state, channel, words, at, credit);
   if (clearing === NO_ACCOUNT) return false;
-  if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== Known.none) return false;
+  if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== IdStatus.none) return false;
   const amount = at + W.amount;
   const page = accounts.pageOf(credit);
   const row = accounts.offsetOf(credit);
@@ -104,7 +104,17 @@ export function decideIfPlain(
   addToColumn(state, clearing, HotWord.debitsPosted, words, amount);
   addToColumn(state, credit, HotWord.creditsPosted, words, amount);
   outcome.takeTimestamp(words, at + W.timestamp);
-  bookRow(state, ids.addRow(hash), words, at, clearing, credit, Leg.far, channel.otherUnit, time);
+  bookRow(
+    state,
+    ids.addRow(hash),
+    words,
+    at,
+    clearing,
+    credit,
+    RowKind.creditSide,
+    channel.otherUnit,
+    time,
+  );
   outcome.reset(time.lo, time.hi);
   outcome.crossing(channel.otherUnit, sequence);
   outcome.credit = credit;
@@ -139,7 +149,8 @@ export function completeIfPlain(
   outcome.crossing(channel.otherUnit, sequence);
   outcome.takeTimestamp(words, record + W.timestamp);
   const serial = state.ids.addRowOfOpen(hash, place);
-  const leg = legOn(Leg.home, words[row + OpenRowWord.clearing]!) | LegFlag.chained;
+  const leg =
+    rowKindOn(RowKind.debitSide, words[row + OpenRowWord.clearing]!) | RowKindFlag.chained;
   bookRow(state, serial, words, record, debit, clearing, leg, channel.otherUnit, state.time);
   channels.close(channel, sequence, place);
   return true;

@@ -23,20 +23,20 @@
  * (chain-member.ts, machine/chain-over-units.ts), a post or void, which goes as a chain of one, and
  * an expiry, which the far unit can't refuse (follow-home.ts).
  *
- * Rules before RuleVersion.serializable reserved most amounts by a `hold` row instead, and counted
+ * Rules before RuleVersion.serializable reserved most amounts by a `reservation` row instead, and counted
  * every open crossing as spent. Old logs are still applied so.
  */
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import {
   CrossingKind,
-  Leg,
   OpenFlag,
   OpenRowWord,
+  RowKind,
   RuleVersion,
   TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { isEarmarked, isImported, legOn, startsAtCredit } from '../leg.ts';
+import { isEarmarked, isImported, rowKindOn, startsAtCredit } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { mayOpen, openCrossing } from '../state/open-crossing.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -107,7 +107,15 @@ export function reserve(
   addToColumn(state, debit, HotWord.debitsPending, words, amount);
   addToColumn(state, credit, HotWord.creditsPending, words, amount);
   if ((flags & (isCredit ? F.closingCredit : F.closingDebit)) !== 0) setClosed(state, own, true);
-  bookMovement(state, words, at, debit, credit, legOn(Leg.hold, clearing), otherUnit);
+  bookMovement(
+    state,
+    words,
+    at,
+    debit,
+    credit,
+    rowKindOn(RowKind.reservation, clearing),
+    otherUnit,
+  );
   if (isBalancing && !equal(words, amount, event, eventAt + TransferWord.amount)) {
     noteRequested(state, event, eventAt + TransferWord.amount);
   }

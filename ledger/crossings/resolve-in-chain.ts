@@ -1,16 +1,16 @@
 import type { OpenPlace } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
-  Leg,
-  LegFlag,
   OpenFlag,
   OpenRowWord,
+  RowKind,
+  RowKindFlag,
   TransferRowWord,
   TransferWord,
 } from '../layout.ts';
-import { legOf, otherUnitOf } from '../leg.ts';
+import { otherUnitOf, rowKindOf } from '../row-kind.ts';
 import { mayOpen, openCrossing } from '../state/open-crossing.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
@@ -38,16 +38,16 @@ export function tryResolve(
 ): number {
   const { ids } = state;
   const known = ids.locatePending(words, at + W.pendingId, event);
-  if (known === Known.open) return InternalStatus.in_flight;
-  if (known === Known.archived) return TransferStatus.pending_transfer_archived;
-  if (known !== Known.row) return TransferStatus.pending_transfer_not_found;
+  if (known === IdStatus.open) return InternalStatus.in_flight;
+  if (known === IdStatus.archived) return TransferStatus.pending_transfer_archived;
+  if (known !== IdStatus.row) return TransferStatus.pending_transfer_not_found;
   const pending = ids.foundWords;
   const p = ids.foundAt;
   if (state.resolving.has(pending, p + W.id)) return InternalStatus.in_flight;
   const flags = words[at + W.codeAndFlags]! >>> 16;
   const status = statusOfResolution(state, words, at, flags, pending, p);
   if (status !== OK) return status;
-  bookResolution(state, words, at, ids.hashOf(words, at + W.id), pending, p, LegFlag.chained);
+  bookResolution(state, words, at, ids.hashOf(words, at + W.id), pending, p, RowKindFlag.chained);
   return CREATED;
 }
 
@@ -89,7 +89,10 @@ export function describeResolution(
   const row = channels.pool.offsetOf(place);
   const record = row + OpenRowWord.record;
   const known = ids.locatePending(page, record + W.pendingId, event);
-  invariant(known === Known.row || known === Known.open, 'a chain ends what was never pending');
+  invariant(
+    known === IdStatus.row || known === IdStatus.open,
+    'a chain ends what was never pending',
+  );
   copy(ids.foundWords, ids.foundAt + W.amount, page, row + OpenRowWord.released);
   page[record + W.ledger] = ids.foundWords[ids.foundAt + W.ledger]!;
 }
@@ -105,19 +108,19 @@ export function settleResolution(
   const words = channels.pool.pageOf(place);
   const record = channels.pool.offsetOf(place) + OpenRowWord.record;
   const known = ids.locatePending(words, record + W.pendingId, event);
-  if (known !== Known.row) {
+  if (known !== IdStatus.row) {
     invariant(decided !== CREATED, 'a chain has ended what is not there');
     return;
   }
   const pending = ids.foundWords;
   const p = ids.foundAt;
   const timeout = pending[p + W.timeout]!;
-  if (timeout !== 0 && legOf(pending, p) !== Leg.far) {
+  if (timeout !== 0 && rowKindOf(pending, p) !== RowKind.creditSide) {
     const [made, key] = [p + W.timestamp, p + TransferRowWord.rowTimestamp];
     deadline.set(pending[made]!, pending[made + 1]!, timeout);
     timeouts.resume(pending[key]!, pending[key + 1]!, deadline.lo, deadline.hi);
   }
   if (decided !== CREATED) return;
   const hash = ids.hashOf(words, record + W.id);
-  bookResolution(state, words, record, hash, pending, p, LegFlag.chained);
+  bookResolution(state, words, record, hash, pending, p, RowKindFlag.chained);
 }

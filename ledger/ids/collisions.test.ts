@@ -44,7 +44,7 @@ const { created, exists } = TransferStatus;
 function statuses(unit: ComparedUnit, events: readonly TransferFields[]): number[] {
   return events.map((event) => {
     const [result] = unit.apply({ kind: 'transfers', events: [event], balances: false });
-    unit.fold('once');
+    unit.batch('once');
     return result!.status;
   });
 }

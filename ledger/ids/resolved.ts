@@ -1,6 +1,6 @@
 import { invariant } from '../invariant.ts';
 import { PendingState, TransferFlag, TransferWord } from '../layout.ts';
-import { isExpiry, resolvesPending } from '../leg.ts';
+import { isExpiry, resolvesPending } from '../row-kind.ts';
 import { equal } from '../u128.ts';
 import { IdIndex, NONE } from './index.ts';
 import type { RowRing } from './row-ring.ts';

@@ -18,13 +18,13 @@ import {
   DecideItemWord,
   EXPIRE_ITEM_WORDS,
   HintWord,
+  PRIORITY_ITEM_WORDS,
   RECORD_WORDS,
   SLOT_COUNT,
   SubBatchFlag,
   SubBatchKind,
   TransferFlag,
   TransferWord,
-  TURN_ITEM_WORDS,
 } from '../layout.ts';
 import { ERASURE_WORDS } from '../note.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
@@ -40,7 +40,7 @@ import {
   LINKED_EVENT_CHAIN_OPEN,
   LINKED_EVENT_FAILED,
 } from '../status.ts';
-import { burnIfTransient, OK } from '../transfers/amount-rules.ts';
+import { markFailedIfTransient, OK } from '../transfers/amount-rules.ts';
 import { expire } from '../transfers/expire.ts';
 import { bookIfPlain } from '../transfers/plain-transfer.ts';
 import { readSafeU64 } from '../words.ts';
@@ -62,7 +62,7 @@ export function applyEntry(
 ): void {
   if (entry.ruleVersion !== state.ruleVersion) raiseRules(state, entry.ruleVersion);
   state.time.set(entry.timestampLo, entry.timestampHi);
-  state.turns.beginEntry();
+  state.priorities.beginEntry();
   results.begin();
   let event = 0;
   for (const subBatch of entry.subBatches) {
@@ -76,7 +76,7 @@ export function applyEntry(
     state.deferred.clear();
     event += count;
   }
-  state.turns.endEntry(state);
+  state.priorities.endEntry(state);
 }
 
 function applySubBatch(
@@ -121,10 +121,10 @@ function applySubBatch(
     case SubBatchKind.horizon:
       adoptHorizon(state, new Horizon(words, subBatch.bodyAt));
       break;
-    case SubBatchKind.turns:
-      for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += TURN_ITEM_WORDS) {
+    case SubBatchKind.priorities:
+      for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += PRIORITY_ITEM_WORDS) {
         beginEvent(state);
-        state.turns.give(state, words[at]! as AccountHandle, words[at + 1]!);
+        state.priorities.give(state, words[at]! as AccountHandle, words[at + 1]!);
         endEvent(state, CREATED, results);
       }
       break;
@@ -220,7 +220,7 @@ function createAll(
     if (status !== CREATED) {
       if (chain.open && !chain.broken) chain.break(state, results);
       // The chain is undone, and of all that it did only this is left.
-      if (isTransfers) burnIfTransient(state, status, words, at);
+      if (isTransfers) markFailedIfTransient(state, status, words, at);
       isDeferred ||= isTransfers && state.isSerializable && isRepeated(status);
     }
     endEvent(state, status, results);

@@ -17,7 +17,7 @@ import {
   TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { balances, resolves } from '../leg.ts';
+import { balances, resolves } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { type Channel, DecidedWord } from '../state/channels.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
@@ -31,7 +31,7 @@ import {
   LINKED_EVENT_FAILED,
   TransferStatus,
 } from '../status.ts';
-import { burnIfTransient } from '../transfers/amount-rules.ts';
+import { markFailedIfTransient } from '../transfers/amount-rules.ts';
 import { earmark } from '../transfers/earmark.ts';
 import { copy } from '../u128.ts';
 import { readSafeU64, writeSafeU64 } from '../words.ts';
@@ -157,7 +157,7 @@ function outcomeOf(
   const isOwn = member === failure.member;
   if (!isOwn) return LINKED_EVENT_FAILED;
   if (kind === CrossingKind.chain)
-    burnIfTransient(state, failure.status, words, at + member * stride);
+    markFailedIfTransient(state, failure.status, words, at + member * stride);
   state.outcome.reset(failure.timestampLo, failure.timestampHi);
   return failure.status;
 }

@@ -2,10 +2,10 @@ import { reserve } from '../crossings/reserve.ts';
 import { openResolution } from '../crossings/resolve-in-chain.ts';
 import { doubtStatus } from '../doubt.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
-import { Leg, TransferFlag, TransferWord } from '../layout.ts';
-import { legOf, resolvesPending } from '../leg.ts';
+import { RowKind, TransferFlag, TransferWord } from '../layout.ts';
+import { resolvesPending, rowKindOf } from '../row-kind.ts';
 import { creditHome, debitHome } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
 import { InternalStatus, isRefusal, TransferStatus } from '../status.ts';
@@ -51,7 +51,7 @@ export function createTransfer(
   const early = statusOfHead(state, words, at, flags);
   if (early !== OK) return early;
   const known = state.ids.locate(hash, words, at + TransferWord.id, event, state.ruleVersion);
-  if (known !== Known.none) return statusOfKnown(state, known, words, at, flags, event);
+  if (known !== IdStatus.none) return statusOfKnown(state, known, words, at, flags, event);
   if ((flags & RESOLVES) !== 0) {
     const status = resolvePending(state, words, at, flags, event);
     if (status === OK) return openResolution(state, words, at, event);
@@ -126,14 +126,14 @@ function withoutAccount(
 /** Existence is tested before validity, so a retry gets its first outcome whatever else it says. */
 function statusOfKnown(
   state: LedgerState,
-  known: Known,
+  known: IdStatus,
   words: Uint32Array,
   at: number,
   flags: number,
   event: number,
 ): number {
-  if (known === Known.open) return InternalStatus.in_flight;
-  if (known !== Known.row) return statusWithoutRow(known);
+  if (known === IdStatus.open) return InternalStatus.in_flight;
+  if (known !== IdStatus.row) return statusWithoutRow(known);
   const { ids, outcome, accounts } = state;
   const stored = ids.foundWords;
   const storedAt = ids.foundAt;
@@ -152,7 +152,7 @@ function statusOfKnown(
 
 /** The far unit of the pending transfer may not have followed this post or void yet. */
 function isUntold({ resolving }: LedgerState, stored: Uint32Array, at: number): boolean {
-  if (legOf(stored, at) !== Leg.home || !resolvesPending(stored, at)) return false;
+  if (rowKindOf(stored, at) !== RowKind.debitSide || !resolvesPending(stored, at)) return false;
   return resolving.has(stored, at + TransferWord.pendingId);
 }
 
@@ -168,7 +168,7 @@ function statusOfKnownResolution(
   if (head !== TransferStatus.exists) return head;
   const { ids } = state;
   const pending = ids.locateResolved(words, at + TransferWord.pendingId, event, stored, storedAt);
-  if (pending === Known.archived) return TransferStatus.exists_archived;
-  invariant(pending === Known.row, 'a booked post or void has lost its pending transfer');
+  if (pending === IdStatus.archived) return TransferStatus.exists_archived;
+  invariant(pending === IdStatus.row, 'a booked post or void has lost its pending transfer');
   return existingResolutionStatus(words, at, stored, storedAt, ids.foundWords, ids.foundAt);
 }

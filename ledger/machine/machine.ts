@@ -23,28 +23,22 @@
  */
 
 import { ChannelProgress } from '../books/channel-progress.ts';
-import { Folds } from '../books/folds.ts';
-import { loadState } from '../books/load.ts';
-import { missingOf } from '../books/missing.ts';
 import {
+  dirtyAccountRows,
   type RowBounds,
   type RowVisitor,
-  unfoldedAccountRows,
   visitAccountRows,
-} from '../books/unfolded-account-rows.ts';
-import {
-  copyRow,
-  pendingStateOf,
-  unfoldedRequested,
-  unfoldedRows,
-} from '../books/unfolded-rows.ts';
+} from '../books/dirty-account-rows.ts';
+import { copyRow, dirtyRequested, dirtyRows, pendingStateOf } from '../books/dirty-rows.ts';
+import { loadState } from '../books/load.ts';
+import { missingOf } from '../books/missing.ts';
+import { WriteBack } from '../books/write-back.ts';
 import type { Mark } from '../comparison.ts';
 import { Digest } from '../digest.ts';
 import { type Entry, readEntry } from '../entry.ts';
-import type { BooksImage, Fold } from '../fold.ts';
 import type { AccountHandle, OpenPlace } from '../handle.ts';
 import type { Horizon } from '../horizon.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import type { LookUpResult, Missing } from '../ids/look-up.ts';
 import type { OpenPool } from '../ids/open-pool.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
@@ -53,11 +47,12 @@ import { PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts'
 import { HotWord } from '../state/account-store.ts';
 import { type ChannelsView, type CrossingRows, finishedThrough } from '../state/channels.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
+import type { PriorityNews } from '../state/priorities.ts';
 import { type Results, ResultWriter } from '../state/results.ts';
 import { peekSeal } from '../state/seals.ts';
 import { LedgerState, type MachineOptions } from '../state/state.ts';
-import type { TurnNews } from '../state/turns.ts';
 import { readU64, writeSafeU64 } from '../words.ts';
+import type { BooksImage, WriteBatch } from '../write-batch.ts';
 import { applyEntry } from './apply.ts';
 
 export type { LookUpResult, Missing } from '../ids/look-up.ts';
@@ -69,14 +64,14 @@ const ALL_ROWS: RowBounds = { from: 0n, to: 2n ** 64n - 1n, reversed: true, limi
 /**
  * This is the double-entry machine of one unit: it applies committed entries in log order, one call
  * each, and is read between. The caller's duties, in order: load once; for each index either skip
- * it, or look up what `missing` lists and apply; take folds and report with `folded` when the books
+ * it, or look up what `missing` lists and apply; take folds and report with `writtenBack` when the books
  * have them. Any error thrown means that memory can't be trusted: the process must stop.
  */
 export class Machine {
   readonly unit: number;
   readonly progress: ChannelProgress;
   readonly #state: LedgerState;
-  readonly #folds: Folds;
+  readonly #writeBack: WriteBack;
   readonly #results = new ResultWriter();
   #index: number;
   #term: number;
@@ -94,7 +89,7 @@ export class Machine {
     this.#state = new LedgerState(options);
     loadState(this.#state, image);
     this.progress = new ChannelProgress(this.#state);
-    this.#folds = new Folds(this.#state, image.index);
+    this.#writeBack = new WriteBack(this.#state, image.index);
     this.#index = image.index;
     this.#term = image.term;
     this.#lastTimestamp = image.lastTimestamp;
@@ -205,7 +200,7 @@ export class Machine {
     state.ids.lookUps.answer(found, rows);
     applyEntry(state, entry, payload, this.#results);
     state.comparison.applied(index, state.digest);
-    this.#folds.evict();
+    this.#writeBack.evict();
     if (entry.eventCount > 0) this.#lastTimestamp = first + BigInt(entry.eventCount) - 1n;
     return this.#results;
   }
@@ -284,14 +279,14 @@ export class Machine {
   findResidentTransfer(words: Uint32Array, offset: number): Uint32Array | 'burnt' | 'open' | null {
     const { ids } = this.#state;
     switch (ids.locateResident(words, offset)) {
-      case Known.row: {
+      case IdStatus.row: {
         const row = ids.foundWords.slice(ids.foundAt, ids.foundAt + TRANSFER_ROW_WORDS);
         row[TransferRowWord.pendingState] = pendingStateOf(this.#state, row);
         return row;
       }
-      case Known.burnt:
+      case IdStatus.failed:
         return 'burnt';
-      case Known.open:
+      case IdStatus.open:
         return 'open';
       default:
         return null;
@@ -316,33 +311,33 @@ export class Machine {
    * Copies the rows of all legs that the books don't have yet, by row timestamp within these bounds
    * (inclusive), each with its PendingState. All other rows are older, and in the books.
    */
-  unfoldedRows(from: bigint, to: bigint, reversed: boolean, limit: number): Uint32Array[] {
-    return unfoldedRows(this.#state, this.#folds.firstUnfolded, from, to, reversed, limit);
+  dirtyRows(from: bigint, to: bigint, reversed: boolean, limit: number): Uint32Array[] {
+    return dirtyRows(this.#state, this.#writeBack.firstDirty, from, to, reversed, limit);
   }
 
   /**
-   * Returns the amount that was asked for (four words), of a row that unfoldedRows gives; null: it
+   * Returns the amount that was asked for (four words), of a row that dirtyRows gives; null: it
    * is the row's own.
    */
-  unfoldedRequested(rowTimestamp: bigint): Uint32Array | null {
-    return unfoldedRequested(this.#state, rowTimestamp);
+  dirtyRequested(rowTimestamp: bigint): Uint32Array | null {
+    return dirtyRequested(this.#state, rowTimestamp);
   }
 
   /**
    * Gives the notes and erasures (note.ts) that the books may not have yet, oldest first. They are
    * good until the next apply, and may not be changed.
    */
-  unfoldedNotes(): Uint32Array[] {
-    return this.#folds.unfoldedNotes();
+  dirtyNotes(): Uint32Array[] {
+    return this.#writeBack.dirtyNotes();
   }
 
   /**
    * Copies the account's rows of all legs that the books don't have yet, within the bounds, each
    * with its PendingState. Without bounds all come, newest first.
    */
-  unfoldedAccountTransfers(accountId: Uint32Array, bounds = ALL_ROWS): Uint32Array[] {
-    const first = this.#folds.firstUnfolded;
-    const serials = unfoldedAccountRows(this.#state, accountId, first, bounds);
+  dirtyAccountTransfers(accountId: Uint32Array, bounds = ALL_ROWS): Uint32Array[] {
+    const first = this.#writeBack.firstDirty;
+    const serials = dirtyAccountRows(this.#state, accountId, first, bounds);
     return serials.map((serial) => copyRow(this.#state, serial));
   }
 
@@ -350,15 +345,15 @@ export class Machine {
    * Visits the account's rows that the books don't have yet, without copying them, newest first,
    * until `visit` says no. They may not be kept or changed.
    */
-  visitUnfolded(accountId: Uint32Array, visit: RowVisitor): void {
-    visitAccountRows(this.#state, accountId, this.#folds.firstUnfolded, visit);
+  visitDirty(accountId: Uint32Array, visit: RowVisitor): void {
+    visitAccountRows(this.#state, accountId, this.#writeBack.firstDirty, visit);
   }
 
   /**
    * Returns the row timestamp of the account's newest row that the books have; 0n: there is none.
    */
-  newestFoldedRow(accountId: Uint32Array): bigint {
-    const first = this.#folds.firstUnfolded;
+  newestStoredRow(accountId: Uint32Array): bigint {
+    const first = this.#writeBack.firstDirty;
     return visitAccountRows(this.#state, accountId, first, () => true);
   }
 
@@ -420,8 +415,8 @@ export class Machine {
   }
 
   /** Tells who has had to wait in the last entry, and who needs a turn no longer. */
-  get turns(): TurnNews {
-    return this.#state.turns;
+  get priorities(): PriorityNews {
+    return this.#state.priorities;
   }
 
   /** All sequences of the channel up to this one (low and high word) are complete. */
@@ -482,21 +477,21 @@ export class Machine {
    * Takes everything since the last fold; null: no index was applied since. Transfers, balances,
    * events and notes are written into what `roomForRows` gives.
    */
-  takeFold(roomForRows?: RoomFor): Fold | null {
-    return this.#folds.take(this, roomForRows);
+  takeWriteBatch(roomForRows?: RoomFor): WriteBatch | null {
+    return this.#writeBack.take(this, roomForRows);
   }
 
   /**
    * The books have everything up to the end of a fold taken, and readers see it: rows may leave
    * memory.
    */
-  folded(throughIndex: number): void {
-    this.#folds.folded(throughIndex);
+  writtenBack(throughIndex: number): void {
+    this.#writeBack.writtenBack(throughIndex);
   }
 
   /** The books don't have so many bytes yet, taken or not. */
-  get unfoldedBytes(): number {
-    return this.#folds.unfoldedBytes(this.#index);
+  get dirtyBytes(): number {
+    return this.#writeBack.dirtyBytes(this.#index);
   }
 
   /** The filter of ids wants ids of the books: those after `idsFilledTo`. */

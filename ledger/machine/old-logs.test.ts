@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { CrossingKind, Leg } from '../layout.ts';
-import { legOf } from '../leg.ts';
+import { CrossingKind, RowKind } from '../layout.ts';
+import { rowKindOf } from '../row-kind.ts';
 import { OLD_RULES, replayOldLog } from '../testing/old-logs.ts';
 import { UNITS } from '../testing/slots.ts';
 import { UnitUnderTest } from '../testing/unit-under-test.ts';
@@ -10,8 +10,8 @@ it.each(OLD_RULES)(
   (rules) => {
     const units = UNITS.map((unit) => new UnitUnderTest(unit, 3));
     replayOldLog(rules, units);
-    const legs = units.flatMap(({ books }) => books.transfers().map((row) => legOf(row)));
-    expect(new Set(legs)).toEqual(new Set(Object.values(Leg)));
+    const legs = units.flatMap(({ books }) => books.transfers().map((row) => rowKindOf(row)));
+    expect(new Set(legs)).toEqual(new Set(Object.values(RowKind)));
     const open = units.flatMap((unit) => unit.openCrossings().map(({ kind }) => kind));
     expect(new Set(open)).toEqual(new Set(Object.values(CrossingKind)));
   },

@@ -14,7 +14,7 @@ import {
   Rank,
   rankOf,
 } from '../doubt.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import {
   AccountWord,
   CrossingKind,
@@ -23,7 +23,7 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../layout.ts';
-import { balances, resolves } from '../leg.ts';
+import { balances, resolves } from '../row-kind.ts';
 import { debitHome } from '../spread.ts';
 import { beginEvent } from '../state/event.ts';
 import { mayOpen } from '../state/open-crossing.ts';
@@ -191,8 +191,8 @@ function trySearch(state: LedgerState, members: Members, member: number): number
   if (known === S.exists) return InternalStatus.refusal_gone;
   if (known !== OK) return known;
   const pending = state.ids.locatePending(stored, W.pendingId, event);
-  if (pending === Known.row || pending === Known.open) return InternalStatus.refusal_gone;
-  if (pending === Known.archived) return S.pending_transfer_archived;
+  if (pending === IdStatus.row || pending === IdStatus.open) return InternalStatus.refusal_gone;
+  if (pending === IdStatus.archived) return S.pending_transfer_archived;
   if (state.unit === doubtingUnit(members.doubt)) return S.pending_transfer_not_found;
   members.flags[member]! |= OpenFlag.noMoney;
   return CREATED;
@@ -248,7 +248,7 @@ function tryHere(
       : tryNewHere(state, members, member);
     if (status !== CREATED) return status;
   }
-  if (!isFirstUnit || ids.locateResident(stored, W.id) !== Known.none) return CREATED;
+  if (!isFirstUnit || ids.locateResident(stored, W.id) !== IdStatus.none) return CREATED;
   // The row lets the next member with the same id be found out, though no other unit may see both.
   // The chain is undone here.
   const serial = ids.addRow(ids.hashOf(stored, W.id));

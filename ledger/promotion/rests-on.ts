@@ -32,8 +32,8 @@ import {
   SubBatchFlag,
   SubBatchKind,
 } from '../layout.ts';
-import { balancesBoth } from '../leg.ts';
 import type { Machine } from '../machine/machine.ts';
+import { balancesBoth } from '../row-kind.ts';
 import { slotOf } from '../slot.ts';
 import { Channels, type ChannelsView, DecidedWord, finishedThrough } from '../state/channels.ts';
 import { CREATED } from '../status.ts';

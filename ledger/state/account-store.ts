@@ -1,6 +1,5 @@
 import { BALANCE_ROW_WORDS, BalanceRowWord, copyBalances, withClosedBit } from '../balance-row.ts';
 import { BLOCKED } from '../block.ts';
-import type { Fold } from '../fold.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
 import type { RoomFor } from '../ids/row-ring.ts';
@@ -8,6 +7,7 @@ import { InvariantError, invariant } from '../invariant.ts';
 import { ACCOUNT_ROW_WORDS, AccountRowWord, AccountWord } from '../layout.ts';
 import { copy, equal, isHighHalfMax } from '../u128.ts';
 import { WordBuffer } from '../words.ts';
+import type { WriteBatch } from '../write-batch.ts';
 import { Totals } from './totals.ts';
 
 const PAGE_SHIFT = 12;
@@ -250,7 +250,7 @@ export class AccountStore {
   /** Copies what has changed since the last call. The balances go into what `roomFor` gives. */
   takeChanged(
     roomFor: RoomFor = (words) => new Uint32Array(words),
-  ): Pick<Fold, 'accounts' | 'balances'> {
+  ): Pick<WriteBatch, 'accounts' | 'balances'> {
     const added = this.#count - this.#firstNew;
     const accounts = new Uint32Array(added * ACCOUNT_ROW_WORDS);
     for (let i = 0; i < added; i += 1) {

@@ -1,6 +1,5 @@
 import { isMember, openFlagsOf } from '../crossing-kind.ts';
 import { EARLIER_UNKNOWN } from '../earlier.ts';
-import { CLOSED_ROW_WORDS } from '../fold.ts';
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
 import { OpenPool } from '../ids/open-pool.ts';
 import { invariant } from '../invariant.ts';
@@ -19,6 +18,7 @@ import {
 import { InternalStatus } from '../status.ts';
 import { isZero } from '../u128.ts';
 import { clearWords, copyWords, readSafeU64, WordBuffer, writeSafeU64 } from '../words.ts';
+import { CLOSED_ROW_WORDS } from '../write-batch.ts';
 import { SequenceWindow } from './sequence-window.ts';
 
 /** A decision has these words in its window. */

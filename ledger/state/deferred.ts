@@ -2,7 +2,7 @@ import { blockingIn } from '../block.ts';
 import { addToTally, hintOf, TALLY_WORDS } from '../earlier.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { TransferWord } from '../layout.ts';
-import { resolves } from '../leg.ts';
+import { resolves } from '../row-kind.ts';
 import type { AccountStore } from './account-store.ts';
 
 const W = TransferWord;

@@ -24,8 +24,8 @@ export const EarmarkWord = {
   /** This many balance that side and got all that they asked for, so the room must not run out. */
   debitFloors: 23,
   creditFloors: 24,
-  /** A waiting request has this turn, or it is 0 (turns.ts). */
-  turn: 25,
+  /** A waiting request has this turn, or it is 0 (priorities.ts). */
+  priority: 25,
   /** This many of the sides are of new transfers without a `hold`. */
   newSides: 26,
 } as const;
@@ -92,7 +92,7 @@ export class Earmarks {
   release(handle: AccountHandle): void {
     const place = this.#placeOf(handle);
     const { words } = this;
-    if ((words[place + EarmarkWord.sides]! | words[place + EarmarkWord.turn]!) !== 0) return;
+    if ((words[place + EarmarkWord.sides]! | words[place + EarmarkWord.priority]!) !== 0) return;
     this.#free.push(place);
     this.#setPlace(handle, 0);
   }

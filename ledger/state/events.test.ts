@@ -50,7 +50,7 @@ class Watched {
   }
 
   take(): Told[] {
-    this.unit.fold();
+    this.unit.batch();
     const told: Told[] = [];
     for (;;) {
       const { records, cursor } = this.unit.books.readAudit(this.#cursor, 100);
@@ -70,7 +70,7 @@ const K = RECORD_KIND;
 it('the first entry tells its rules and the slots', () => {
   const unit = new UnitUnderTest(1, 0);
   unit.initialise();
-  unit.fold();
+  unit.batch();
   const { records, contents } = unit.books.readAudit({ row: 0n, event: 0 }, 10);
   expect([records[0]! >>> 8, records[4]]).toEqual([K.rules, RuleVersion.last]);
   expect(records[AUDIT_RECORD_WORDS]! >>> 8).toBe(K.slots);

@@ -7,10 +7,10 @@ import {
 } from '../audit-layout.ts';
 import type { AccountHandle } from '../handle.ts';
 import {
-  BurntRowWord,
   DecisionRowWord,
   EVENT_ROW_WORDS,
   EventRowWord,
+  FailedIdRowWord,
   KEYS_WORDS,
   SealWord,
   TransferRowWord,
@@ -48,12 +48,12 @@ export function noteAccount(state: LedgerState, handle: AccountHandle): void {
   state.accounts.copyOut(handle, state.events.rows.words, body, false);
 }
 
-export function noteBurnt(state: LedgerState, words: Uint32Array, id: number): void {
+export function recordFailedId(state: LedgerState, words: Uint32Array, id: number): void {
   const body = addEvent(state, RECORD_KIND.burnt);
   const { words: rows } = state.events.rows;
-  copy(words, id, rows, body + BurntRowWord.id);
-  rows[body + BurntRowWord.timestamp] = state.time.lo;
-  rows[body + BurntRowWord.timestamp + 1] = state.time.hi;
+  copy(words, id, rows, body + FailedIdRowWord.id);
+  rows[body + FailedIdRowWord.timestamp] = state.time.lo;
+  rows[body + FailedIdRowWord.timestamp + 1] = state.time.hi;
 }
 
 /** Tells of a transfer of another unit that this one has refused just now. */
@@ -88,7 +88,7 @@ export function noteRemainder(state: LedgerState, pending: Uint32Array, p: numbe
   copyRecord(row, at, words, body);
   copy(pending, p + TransferWord.amount, words, body + TransferWord.amount);
   subtract(words, body + TransferWord.amount, row, at + TransferWord.amount);
-  words[body - EventRowWord.body + EventRowWord.leg] = row[at + TransferRowWord.leg]!;
+  words[body - EventRowWord.body + EventRowWord.leg] = row[at + TransferRowWord.kind]!;
 }
 
 export function noteSlots(state: LedgerState, content: Uint32Array): void {

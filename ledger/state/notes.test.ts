@@ -28,7 +28,7 @@ function book(units: TwoUnits, transfers: Noted[], overUnits = false) {
 
 const flagsOf = (row: Uint32Array) => row[TransferWord.codeAndFlags]! >>> 16;
 const stored = (units: TwoUnits, unit = 1) =>
-  units.of(unit).plain.unfoldedNotes().flatMap(unpackNotes);
+  units.of(unit).plain.dirtyNotes().flatMap(unpackNotes);
 const texts = (units: TwoUnits, unit = 1) =>
   stored(units, unit).map(({ id, content }) => [id, content]);
 
@@ -58,7 +58,7 @@ it('gives a post the flag of its own note, and not that of its hold', () => {
     { id: 3n, pendingId: 1n, ...post },
     { id: 4n, pendingId: 2n, ...post, note: 'post' },
   ]);
-  const rows = units.of(1).plain.unfoldedRows(0n, 2n ** 63n, false, 9);
+  const rows = units.of(1).plain.dirtyRows(0n, 2n ** 63n, false, 9);
   expect(rows.map((row) => flagsOf(row) & noted)).toEqual([noted, 0, 0, noted]);
 });
 
@@ -69,7 +69,7 @@ it('keeps the note of a crossing in the unit where it began, by the timestamp of
     expect(opened!.status).toBe(InternalStatus.crossing_opened);
     units.settle();
     for (const { plain } of units.all.slice(0, 2)) {
-      const [row] = plain.unfoldedRows(0n, 2n ** 63n, true, 1);
+      const [row] = plain.dirtyRows(0n, 2n ** 63n, true, 1);
       expect(getWords(row!, TransferWord.timestamp, 2)).toBe(stored(units).at(-1)!.timestamp);
       expect(flagsOf(row!)).toBe(noted);
     }
@@ -131,8 +131,8 @@ it('gives the audit log the hash and the erasure, and nothing of the text', () =
   putWords(item, NoteWord.id, 4, 9n);
   putWords(item, NoteWord.timestamp, 2, timestamp);
   unit.commit(eraseNotesSubBatch(item));
-  expect(unpackNotes(unit.fold()!.notes).map(({ form }) => form)).toEqual([0, NoteForm.erasure]);
-  expect(unit.forgetful.unfoldedNotes().flatMap(unpackNotes)).toEqual([]);
+  expect(unpackNotes(unit.batch()!.notes).map(({ form }) => form)).toEqual([0, NoteForm.erasure]);
+  expect(unit.forgetful.dirtyNotes().flatMap(unpackNotes)).toEqual([]);
   const { records } = unit.books.readAudit({ row: 0n, event: 0 }, 100);
   const [note, erasure] = [2, 1].map((back) => records.slice(-back * AUDIT_RECORD_WORDS));
   expect([note![0]! >>> 8, erasure![0]! >>> 8]).toEqual([RECORD_KIND.note, RECORD_KIND.erasure]);

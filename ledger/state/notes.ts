@@ -9,7 +9,6 @@ import {
   RuleVersion,
   TransferWord,
 } from '../layout.ts';
-import { isImported } from '../leg.ts';
 import {
   ERASURE_REASON_WORD,
   ERASURE_TIME_WORD,
@@ -21,6 +20,7 @@ import {
   NoteWord,
   noteEnd,
 } from '../note.ts';
+import { isImported } from '../row-kind.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { copy } from '../u128.ts';
 import { copyWords, writeSafeU64 } from '../words.ts';

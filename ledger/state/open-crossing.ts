@@ -7,10 +7,10 @@ import {
   RuleVersion,
   TransferWord,
 } from '../layout.ts';
-import { isImported } from '../leg.ts';
+import { isImported } from '../row-kind.ts';
 import { copyRecord } from '../words.ts';
+import { ticketOf } from './priorities.ts';
 import type { LedgerState } from './state.ts';
-import { ticketOf } from './turns.ts';
 
 /**
  * Opens the next crossing to that unit, which this unit's leader sends until the far unit has

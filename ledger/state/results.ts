@@ -10,8 +10,8 @@ import {
 import { CREATED } from '../status.ts';
 import { copyWords, writeSafeU64 } from '../words.ts';
 import { HotWord } from './account-store.ts';
+import { ticketOf } from './priorities.ts';
 import type { LedgerState } from './state.ts';
-import { ticketOf } from './turns.ts';
 
 const SPREAD = AccountFlag.spread << 16;
 

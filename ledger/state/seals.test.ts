@@ -46,9 +46,9 @@ describe('a unit that hears of a later epoch', () => {
     const unit = unitWithAccounts();
     for (let epoch = 1; epoch <= SEALS_KEPT + 3; epoch += 1) {
       unit.seal();
-      if (epoch % 5 === 0) unit.fold('once');
+      if (epoch % 5 === 0) unit.batch('once');
     }
-    unit.fold('once');
+    unit.batch('once');
     unit.restart();
     for (const machine of [unit.plain, unit.forgetful]) {
       expect([machine.sealOf(3), machine.sealOf(4)]).toEqual(['gone', expect.any(Uint32Array)]);
@@ -61,7 +61,7 @@ it('a cut ends with the last row before its seal, also within one entry', () => 
   unit.apply(book(5n, 1n), heard(1), book(7n, 2n));
   const { cuts } = trialBalance(1, [unit.plain.sealOf(1) as Uint32Array], () => 1);
   const amountsIn = (from: bigint, to: bigint) =>
-    unit.plain.unfoldedRows(from, to, false, 9).map((row) => row[TransferWord.amount]);
+    unit.plain.dirtyRows(from, to, false, 9).map((row) => row[TransferWord.amount]);
   const { timestamp } = cuts[0]!;
   expect([amountsIn(0n, timestamp), amountsIn(timestamp + 1n, 2n ** 62n)]).toEqual([[5], [7]]);
 });

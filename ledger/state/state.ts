@@ -23,7 +23,7 @@
 
 import { Comparison } from '../comparison.ts';
 import { Digest } from '../digest.ts';
-import { KnownIds } from '../ids/known.ts';
+import { KnownIds } from '../ids/id-status.ts';
 import type { IdFilterOptions } from '../ids/left.ts';
 import { OpenById } from '../ids/open-by-id.ts';
 import { RowRing } from '../ids/row-ring.ts';
@@ -42,9 +42,9 @@ import { Earmarks } from './earmarks.ts';
 import { EventTime } from './event-time.ts';
 import { Events } from './events.ts';
 import { LookAhead } from './look-ahead.ts';
+import { AccountPriorities } from './priorities.ts';
 import { Seals } from './seals.ts';
 import { Timeouts } from './timeouts.ts';
-import { Turns } from './turns.ts';
 
 export interface MachineOptions {
   readonly unit: number;
@@ -130,7 +130,7 @@ export class LedgerState {
   /** If the event passes it is not booked at once, but earmarked until another unit has decided. */
   prepares = false;
   readonly deferred = new Deferred();
-  readonly turns = new Turns();
+  readonly priorities = new AccountPriorities();
 
   // The fields from here on are scratch.
 

@@ -1,13 +1,13 @@
-import type { Fold } from '../fold.ts';
 import { HISTORY_ROW_WORDS, RECORD_WORDS, TransferRowWord } from '../layout.ts';
 import type { Machine } from '../machine/machine.ts';
 import { type AccountFields, isSpread, TIMESTAMP_MAX } from '../model/fields.ts';
 import { ModelLedger } from '../model/ledger.ts';
 import { CREATED, InternalStatus } from '../status.ts';
+import type { WriteBatch } from '../write-batch.ts';
 import { balancesOf, type Command, importedOf, type Result } from './commands.ts';
 import { FeedCheck } from './feed-check.ts';
 import { rowsOf } from './memory-books.ts';
-import { checkDue, checkHistory, checkTransfer, checkUnfolded, waiting } from './read-checks.ts';
+import { checkDirty, checkDue, checkHistory, checkTransfer, waiting } from './read-checks.ts';
 import { packAccounts } from './records.ts';
 import { same, sameWords, shown } from './same.ts';
 import { type UnitOptions, UnitUnderTest } from './unit-under-test.ts';
@@ -52,16 +52,16 @@ export class ComparedUnit extends UnitUnderTest {
     return results;
   }
 
-  override fold(at: 'once' | 'later' = 'once'): Fold | null {
-    const fold = super.fold(at);
-    if (fold === null) return null;
+  override batch(at: 'once' | 'later' = 'once'): WriteBatch | null {
+    const batch = super.batch(at);
+    if (batch === null) return null;
     const expected = this.#folds.takeExpected();
-    sameWords(fold.transfers, expected.transfers, 'rows of the fold');
-    sameWords(fold.pendings, expected.pendings, 'pendings of the fold');
-    sameWords(fold.requested, expected.requested, 'requested amounts of the fold');
-    sameWords(fold.burnt, expected.burnt, 'burnt ids of the fold');
-    same(sorted(rowsOf(fold.history, HISTORY_ROW_WORDS)), sorted(expected.history), 'history');
-    return fold;
+    sameWords(batch.transfers, expected.transfers, 'rows of the fold');
+    sameWords(batch.pendings, expected.pendings, 'pendings of the fold');
+    sameWords(batch.requested, expected.requested, 'requested amounts of the fold');
+    sameWords(batch.failedIds, expected.burnt, 'burnt ids of the fold');
+    same(sorted(rowsOf(batch.history, HISTORY_ROW_WORDS)), sorted(expected.history), 'history');
+    return batch;
   }
 
   override restart(): void {
@@ -75,7 +75,7 @@ export class ComparedUnit extends UnitUnderTest {
     const { model, plain, forgetful, books } = this;
     for (const id of ids) checkTransfer(model, plain, forgetful, books, id);
     for (const id of accounts) checkHistory(model, plain, forgetful, id);
-    checkUnfolded(model, plain, forgetful);
+    checkDirty(model, plain, forgetful);
     for (const machine of [plain, forgetful]) checkDue(model, machine, this.now);
   }
 
@@ -128,7 +128,7 @@ export class ComparedUnit extends UnitUnderTest {
   #checkNewRows(): void {
     const from = this.model.bookings[this.#rows.done]?.timestamp;
     const { transfers } = this.#rows.takeExpected();
-    const rows = from === undefined ? [] : this.plain.unfoldedRows(from, TIMESTAMP_MAX, false, 1e6);
+    const rows = from === undefined ? [] : this.plain.dirtyRows(from, TIMESTAMP_MAX, false, 1e6);
     const words = new Uint32Array(transfers.length);
     rows.forEach((row, i) => {
       words.set(row, i * row.length);

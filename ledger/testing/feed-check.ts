@@ -1,17 +1,17 @@
 import {
   AccountFlag,
   BALANCES_WORDS,
-  BURNT_ROW_WORDS,
-  BurntRowWord,
+  FAILED_ID_ROW_WORDS,
+  FailedIdRowWord,
   HISTORY_EVERY,
   HISTORY_ROW_WORDS,
   HistoryRowWord,
-  Leg,
   PENDING_ROW_WORDS,
   PendingRowWord,
   PendingState,
   REQUESTED_ROW_WORDS,
   RequestedRowWord,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../layout.ts';
@@ -60,7 +60,7 @@ export class FeedCheck {
       transfers: joined(events, TRANSFER_ROW_WORDS, (event) => this.#row(event)),
       pendings: joined(resolving, PENDING_ROW_WORDS, (event) => this.#pendingRow(event)),
       requested: joined(unlike, REQUESTED_ROW_WORDS, requestedRow),
-      burnt: this.#burntRows(),
+      burnt: this.#failedIdRows(),
       history: events.flatMap((event) => this.#historyRows(event)),
     };
   }
@@ -68,7 +68,7 @@ export class FeedCheck {
   #row(event: Booking): Uint32Array {
     const row = new Uint32Array(TRANSFER_ROW_WORDS);
     row.set(packTransfers([event.record]));
-    row[TransferRowWord.leg] = event.kind === 'expiry' ? Leg.expiry : Leg.both;
+    row[TransferRowWord.kind] = event.kind === 'expiry' ? RowKind.expiry : RowKind.both;
     putWords(row, TransferRowWord.rowTimestamp, 2, event.timestamp);
     putWords(row, TransferRowWord.previousDebit, 2, this.#link(event.debit.id, event.timestamp));
     putWords(row, TransferRowWord.previousCredit, 2, this.#link(event.credit.id, event.timestamp));
@@ -81,13 +81,13 @@ export class FeedCheck {
     return before;
   }
 
-  #burntRows(): Uint32Array {
+  #failedIdRows(): Uint32Array {
     const burnt = [...this.#ledger.burnt].slice(this.#burnt);
     this.#burnt += burnt.length;
-    const words = new Uint32Array(burnt.length * BURNT_ROW_WORDS);
+    const words = new Uint32Array(burnt.length * FAILED_ID_ROW_WORDS);
     burnt.forEach(([id, at], i) => {
-      putWords(words, i * BURNT_ROW_WORDS + BurntRowWord.id, 4, id);
-      putWords(words, i * BURNT_ROW_WORDS + BurntRowWord.timestamp, 2, at);
+      putWords(words, i * FAILED_ID_ROW_WORDS + FailedIdRowWord.id, 4, id);
+      putWords(words, i * FAILED_ID_ROW_WORDS + FailedIdRowWord.timestamp, 2, at);
     });
     return words;
   }

@@ -2,18 +2,17 @@ import { mergeRecords } from '../audit/merge.ts';
 import type { AuditBatch, AuditCursor } from '../audit/source.ts';
 import { applyBalances, BALANCE_ROW_WORDS, BalanceRowWord } from '../balance-row.ts';
 import { isBlocking } from '../block.ts';
-import { type BooksImage, CLOSED_ROW_WORDS, emptyImage, type Fold } from '../fold.ts';
 import type { LookUpResult } from '../ids/look-up.ts';
 import {
   ACCOUNT_ROW_WORDS,
   AccountRowWord,
-  BURNT_ROW_WORDS,
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
   DECISION_ROW_WORDS,
   DecisionRowWord,
   EVENT_ROW_WORDS,
   EventRowWord,
+  FAILED_ID_ROW_WORDS,
   OPEN_ROW_WORDS,
   OpenRowWord,
   PENDING_ROW_WORDS,
@@ -26,8 +25,9 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../layout.ts';
-import { hasOwnId } from '../leg.ts';
+import { hasOwnId } from '../row-kind.ts';
 import { joinRows, newestSeals } from '../state/seals.ts';
+import { type BooksImage, CLOSED_ROW_WORDS, emptyImage, type WriteBatch } from '../write-batch.ts';
 import { getWords, idWords } from './records.ts';
 
 /** These books are maps, which keep what a fold says and check little but its index. */
@@ -57,36 +57,36 @@ export class MemoryBooks {
     return this.#image.index;
   }
 
-  commit(fold: Fold): void {
-    if (fold.afterIndex !== this.index) {
-      throw new Error(`a fold after ${fold.afterIndex} for books at ${this.index}`);
+  commit(batch: WriteBatch): void {
+    if (batch.afterIndex !== this.index) {
+      throw new Error(`a fold after ${batch.afterIndex} for books at ${this.index}`);
     }
-    for (const row of rowsOf(fold.accounts, ACCOUNT_ROW_WORDS)) {
+    for (const row of rowsOf(batch.accounts, ACCOUNT_ROW_WORDS)) {
       this.#accounts[row[AccountRowWord.handle]!] = row;
     }
-    for (const row of rowsOf(fold.balances, BALANCE_ROW_WORDS)) {
+    for (const row of rowsOf(batch.balances, BALANCE_ROW_WORDS)) {
       applyBalances(row, 0, this.#accounts[row[BalanceRowWord.handle]!]!, 0);
     }
-    for (const row of rowsOf(fold.transfers, TRANSFER_ROW_WORDS)) this.#addRow(row);
-    for (const row of rowsOf(fold.burnt, BURNT_ROW_WORDS)) {
+    for (const row of rowsOf(batch.transfers, TRANSFER_ROW_WORDS)) this.#addRow(row);
+    for (const row of rowsOf(batch.failedIds, FAILED_ID_ROW_WORDS)) {
       const id = getWords(row, 0, 4);
       if (this.#ids.has(id) || this.#burnt.has(id)) throw new Error(`${id} burnt twice`);
       this.#burnt.add(id);
     }
-    for (const row of rowsOf(fold.pendings, PENDING_ROW_WORDS)) this.#setPending(row);
-    for (const row of rowsOf(fold.requested, REQUESTED_ROW_WORDS)) {
+    for (const row of rowsOf(batch.pendings, PENDING_ROW_WORDS)) this.#setPending(row);
+    for (const row of rowsOf(batch.requested, REQUESTED_ROW_WORDS)) {
       const amount = row.slice(RequestedRowWord.amount, RequestedRowWord.amount + 4);
       this.#requested.set(getWords(row, RequestedRowWord.timestamp, 2), amount);
     }
-    this.#commitCrossings(fold);
-    this.history.push(fold.history);
-    const { unit, throughIndex, throughTerm, lastTimestamp, digest, ruleVersion } = fold;
-    const slots = fold.slots ?? this.#image.slots;
-    for (const row of rowsOf(fold.events, EVENT_ROW_WORDS)) {
+    this.#commitCrossings(batch);
+    this.history.push(batch.history);
+    const { unit, throughIndex, throughTerm, lastTimestamp, digest, ruleVersion } = batch;
+    const slots = batch.slots ?? this.#image.slots;
+    for (const row of rowsOf(batch.events, EVENT_ROW_WORDS)) {
       this.#events.push(row);
       if (row[EventRowWord.sequence] !== this.#events.length) throw new Error('an event is lost');
     }
-    const seals = newestSeals(this.#image.seals, fold.seals);
+    const seals = newestSeals(this.#image.seals, batch.seals);
     const at = {
       index: throughIndex,
       term: throughTerm,
@@ -96,7 +96,7 @@ export class MemoryBooks {
       slots,
       seals,
       eventCount: this.#events.length,
-      keyGeneration: fold.keyGeneration,
+      keyGeneration: batch.keyGeneration,
     };
     this.#image = { ...emptyImage(unit), ...at };
   }
@@ -213,22 +213,22 @@ export class MemoryBooks {
     return words;
   }
 
-  #commitCrossings(fold: Fold): void {
-    for (const row of rowsOf(fold.closed, CLOSED_ROW_WORDS)) {
+  #commitCrossings(batch: WriteBatch): void {
+    for (const row of rowsOf(batch.closed, CLOSED_ROW_WORDS)) {
       const key = keyOf(row[OpenRowWord.farUnit]!, getWords(row, OpenRowWord.sequence, 2));
       if (!this.#opened.delete(key)) throw new Error(`crossing ${key} was closed but not open`);
     }
-    for (const row of rowsOf(fold.opened, OPEN_ROW_WORDS)) {
+    for (const row of rowsOf(batch.opened, OPEN_ROW_WORDS)) {
       const sequence = getWords(row, OpenRowWord.sequence, 2);
       const key = keyOf(row[OpenRowWord.farUnit]!, sequence);
       if (this.#opened.has(key)) throw new Error(`crossing ${key} was opened twice`);
       this.#opened.set(key, row);
     }
-    for (const row of rowsOf(fold.decisions, DECISION_ROW_WORDS)) {
+    for (const row of rowsOf(batch.decisions, DECISION_ROW_WORDS)) {
       const sequence = getWords(row, DecisionRowWord.sequence, 2);
       this.#decisions.set(keyOf(row[DecisionRowWord.homeUnit]!, sequence), row);
     }
-    for (const row of rowsOf(fold.channels, CHANNEL_ROW_WORDS)) {
+    for (const row of rowsOf(batch.channels, CHANNEL_ROW_WORDS)) {
       const otherUnit = row[ChannelRowWord.otherUnit]!;
       this.#channels.set(otherUnit, row);
       const forgotten = keyOf(otherUnit, getWords(row, ChannelRowWord.forgottenThrough, 2));

@@ -33,7 +33,7 @@ function sumOfEntry(unit: UnitUnderTest, payload: Uint32Array): number {
 
 /** Folds and restarts. The checksum covers all records of the audit log and all seals. */
 function sumOfAuditLog(unit: UnitUnderTest): number {
-  unit.fold();
+  unit.batch();
   unit.restart();
   let sum = 0;
   let batch = unit.books.readAudit({ row: 0n, event: 0 }, 1_000);

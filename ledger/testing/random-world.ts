@@ -72,7 +72,7 @@ export class RandomWorld {
         this.#apply(...this.#entry(random));
         break;
       case 'fold':
-        this.unit.fold(random.pick(['once', 'later']));
+        this.unit.batch(random.pick(['once', 'later']));
         break;
       case 'restart':
         this.unit.restart();
@@ -93,7 +93,7 @@ export class RandomWorld {
 
   end(): void {
     this.#reads(new Random(1));
-    this.unit.fold('once');
+    this.unit.batch('once');
     this.unit.restart();
     this.unit.replay();
   }

@@ -51,9 +51,9 @@ export function checkHistory(
     .filter(({ debit, credit }) => debit.id === id || credit.id === id)
     .map(({ timestamp }) => timestamp)
     .reverse();
-  same(plain.unfoldedAccountTransfers(idWords(id)).map(rowTime), times, `rows of ${id}`);
-  const unfolded = forgetful.unfoldedAccountTransfers(idWords(id)).map(rowTime);
-  same(unfolded, times.slice(0, unfolded.length), `unfolded rows of ${id}`);
+  same(plain.dirtyAccountTransfers(idWords(id)).map(rowTime), times, `rows of ${id}`);
+  const dirty = forgetful.dirtyAccountTransfers(idWords(id)).map(rowTime);
+  same(dirty, times.slice(0, dirty.length), `unfolded rows of ${id}`);
   const { timestamp } = ledger.accounts.get(id)!;
   for (const machine of [plain, forgetful]) {
     const handle = machine.findAccount(idWords(id), 0);
@@ -67,15 +67,15 @@ export function checkHistory(
   }
 }
 
-export function checkUnfolded(ledger: ModelLedger, plain: Machine, forgetful: Machine): void {
-  const unfolded = forgetful.unfoldedRows(0n, LAST_TIMESTAMP, false, 1_000_000);
-  const all = plain.unfoldedRows(0n, LAST_TIMESTAMP, false, 1_000_000);
-  same(unfolded, unfolded.length === 0 ? [] : all.slice(-unfolded.length), 'unfolded rows');
-  const reversed = plain.unfoldedRows(0n, LAST_TIMESTAMP, true, 3);
+export function checkDirty(ledger: ModelLedger, plain: Machine, forgetful: Machine): void {
+  const dirty = forgetful.dirtyRows(0n, LAST_TIMESTAMP, false, 1_000_000);
+  const all = plain.dirtyRows(0n, LAST_TIMESTAMP, false, 1_000_000);
+  same(dirty, dirty.length === 0 ? [] : all.slice(-dirty.length), 'unfolded rows');
+  const reversed = plain.dirtyRows(0n, LAST_TIMESTAMP, true, 3);
   same(reversed, all.slice(-3).toReversed(), 'newest unfolded rows');
   for (const { timestamp, requested, record } of ledger.bookings.slice(-10)) {
     const expected = requested === record.amount ? null : idWords(requested);
-    same(plain.unfoldedRequested(timestamp), expected, `requested at ${timestamp}`);
+    same(plain.dirtyRequested(timestamp), expected, `requested at ${timestamp}`);
   }
 }
 

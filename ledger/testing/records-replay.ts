@@ -1,5 +1,5 @@
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
-import { Leg, LegFlag, TransferFlag } from '../layout.ts';
+import { RowKind, RowKindFlag, TransferFlag } from '../layout.ts';
 import type { Balances } from './commands.ts';
 import { type TransferFields, unpackAccount, unpackTransfer } from './records.ts';
 
@@ -32,22 +32,26 @@ export class RecordsReplay {
     this.accounts.set(id, [debitsPending, debitsPosted, creditsPending, creditsPosted]);
   }
 
-  #move(kind: number, legWord: number, record: TransferFields): void {
-    const leg = legWord & 0xff;
+  #move(kind: number, kindWord: number, record: TransferFields): void {
+    const leg = kindWord & 0xff;
     const startsAtCredit = (record.flags & TransferFlag.balancingCredit) !== 0;
-    const heldAt = startsAtCredit ? Leg.far : Leg.home;
+    const heldAt = startsAtCredit ? RowKind.creditSide : RowKind.debitSide;
     const hadHold =
-      leg === heldAt && (legWord & LegFlag.chained) === 0 && !isEarmarked(record.flags);
+      leg === heldAt && (kindWord & RowKindFlag.chained) === 0 && !isEarmarked(record.flags);
     const [pending, posted] =
       kind === RECORD_KIND.remainder ? [-1, 0] : effectOf(leg, record.flags, hadHold);
     const clearing =
       2n ** 128n -
       2n ** 64n +
-      ((BigInt(record.ledger) << 32n) | (BigInt(legWord >>> 16) << 16n)) +
-      BigInt(1 + ((legWord >>> 9) & 127));
-    const isHold = leg === Leg.hold || leg === Leg.release;
-    const clearsDebit = isHold ? startsAtCredit : leg === Leg.far || leg === Leg.farExpiry;
-    const clearsCredit = isHold ? !startsAtCredit : leg === Leg.home || leg === Leg.homeExpiry;
+      ((BigInt(record.ledger) << 32n) | (BigInt(kindWord >>> 16) << 16n)) +
+      BigInt(1 + ((kindWord >>> 9) & 127));
+    const isHold = leg === RowKind.reservation || leg === RowKind.release;
+    const clearsDebit = isHold
+      ? startsAtCredit
+      : leg === RowKind.creditSide || leg === RowKind.creditSideExpiry;
+    const clearsCredit = isHold
+      ? !startsAtCredit
+      : leg === RowKind.debitSide || leg === RowKind.debitSideExpiry;
     const [dp, dc, cp, cc] = [
       BigInt(pending) * record.amount,
       BigInt(posted) * record.amount,
@@ -74,8 +78,8 @@ function isEarmarked(flags: number): boolean {
 }
 
 function effectOf(leg: number, flags: number, hadHold: boolean): Effect {
-  if (leg === Leg.hold) return [1, 0];
-  if (leg > Leg.hold) return [-1, 0];
+  if (leg === RowKind.reservation) return [1, 0];
+  if (leg > RowKind.reservation) return [-1, 0];
   if ((flags & TransferFlag.postPendingTransfer) !== 0) return [-1, 1];
   if ((flags & TransferFlag.voidPendingTransfer) !== 0) return [-1, 0];
   const given = hadHold ? -1 : 0;

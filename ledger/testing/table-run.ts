@@ -117,7 +117,7 @@ class CaseRun {
         this.#unit.advanceTo(this.#time(rest[0]!));
         return;
       case 'fold':
-        this.#unit.fold();
+        this.#unit.batch();
         return;
       case 'restart':
         this.#unit.restart();

@@ -7,12 +7,12 @@ import {
   sealSubBatch,
   unitInitSubBatch,
 } from '../entry-builder.ts';
-import type { Fold } from '../fold.ts';
 import { OPEN_ROW_WORDS, OpenRowWord, RECORD_WORDS, ResultWord, RuleVersion } from '../layout.ts';
 import { Machine } from '../machine/machine.ts';
 import { type AccountFields, SECOND_NS, type TransferFields } from '../model/fields.ts';
 import type { Results } from '../state/results.ts';
 import { readSeal } from '../state/seals.ts';
+import type { WriteBatch } from '../write-batch.ts';
 import { AuditCheck } from './audit-check.ts';
 import { type Command, packCommand, type Result, unpackResults } from './commands.ts';
 import { MemoryBooks, rowsOf } from './memory-books.ts';
@@ -51,14 +51,14 @@ export class UnitUnderTest {
   /** The next entry is applied by these rules. */
   ruleVersion: number = RuleVersion.last;
   /** Sees each fold that the books get. */
-  onFold: (fold: Fold) => void = () => {};
+  onWriteBatch: (batch: WriteBatch) => void = () => {};
   readonly #units: number;
   readonly #residentMax: number;
   /** Payloads are found by index - 1; an empty entry has null. */
   readonly log: (Uint32Array | null)[] = [];
   readonly #audit = new AuditCheck();
   #now: bigint;
-  #foldUnderWay: number | null = null;
+  #batchInFlight: number | null = null;
 
   constructor(unit: number, residentMax: number, options: UnitOptions = {}) {
     const { units = UNITS.length, firstTimestamp = FIRST_TIMESTAMP } = options;
@@ -137,16 +137,16 @@ export class UnitUnderTest {
   /**
    * The forgetful machine gives the books what is new. They have it at once, or when told later.
    */
-  fold(at: 'once' | 'later' = 'once'): Fold | null {
-    this.#holdFold();
-    const fold = this.forgetful.takeFold();
-    if (fold === null) return null;
-    this.onFold(fold);
-    this.books.commit(fold);
+  batch(at: 'once' | 'later' = 'once'): WriteBatch | null {
+    this.#holdWriteBatch();
+    const batch = this.forgetful.takeWriteBatch();
+    if (batch === null) return null;
+    this.onWriteBatch(batch);
+    this.books.commit(batch);
     this.#audit.follow(this.books);
-    this.#foldUnderWay = fold.throughIndex;
-    if (at === 'once') this.#holdFold();
-    return fold;
+    this.#batchInFlight = batch.throughIndex;
+    if (at === 'once') this.#holdWriteBatch();
+    return batch;
   }
 
   /** Seals the next epoch, and returns the seal's words. */
@@ -159,7 +159,7 @@ export class UnitUnderTest {
 
   /** A new process loads the books, then replays the log from there. */
   restart(): void {
-    this.#foldUnderWay = null;
+    this.#batchInFlight = null;
     this.forgetful = this.#load(this.books, this.#residentMax, 3);
     for (let index = this.books.index + 1; index <= this.log.length; index += 1) {
       const payload = this.log[index - 1]!;
@@ -224,9 +224,9 @@ export class UnitUnderTest {
     return forgetful.apply(index, 1, payload, books.lookUp(ids), books.rowsAt(timestamps));
   }
 
-  #holdFold(): void {
-    if (this.#foldUnderWay !== null) this.forgetful.folded(this.#foldUnderWay);
-    this.#foldUnderWay = null;
+  #holdWriteBatch(): void {
+    if (this.#batchInFlight !== null) this.forgetful.writtenBack(this.#batchInFlight);
+    this.#batchInFlight = null;
   }
 
   #load(books: MemoryBooks, residentTransfersMax: number, hashSeed: number): Machine {

@@ -1,7 +1,7 @@
 import type { AccountHandle } from '../handle.ts';
 import { AccountFlag, TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
-import { noteBurnt } from '../state/events.ts';
+import { recordFailedId } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
 import { TransferStatus } from '../status.ts';
 import { copy, isZero, limitToRest, sum3Exceeds, sum3Overflows, sumOverflows } from '../u128.ts';
@@ -162,7 +162,7 @@ export function limitToBalance(
 }
 
 /** A transient failure burns the id, so that a retry can't succeed by surprise. */
-export function burnIfTransient(
+export function markFailedIfTransient(
   state: LedgerState,
   status: number,
   record: Uint32Array,
@@ -178,7 +178,7 @@ export function burnIfTransient(
     case TransferStatus.credit_account_blocked:
     case TransferStatus.exceeds_credits:
     case TransferStatus.exceeds_debits:
-      state.ids.burn(record, at + TransferWord.id, state.time.lo, state.time.hi);
-      noteBurnt(state, record, at + TransferWord.id);
+      state.ids.markFailed(record, at + TransferWord.id, state.time.lo, state.time.hi);
+      recordFailedId(state, record, at + TransferWord.id);
   }
 }

@@ -1,7 +1,7 @@
 import { writeClearingId } from '../clearing-id.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountWord, RuleVersion, TotalRowWord } from '../layout.ts';
-import { legOn } from '../leg.ts';
+import { rowKindOn } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { noteAccount } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -27,7 +27,12 @@ export function findClearing(
   otherUnit: number,
   clearing: number,
 ): AccountHandle {
-  writeClearingId(legOn(otherUnit << 16, clearing), ledger, state.clearingRecord, AccountWord.id);
+  writeClearingId(
+    rowKindOn(otherUnit << 16, clearing),
+    ledger,
+    state.clearingRecord,
+    AccountWord.id,
+  );
   return state.accounts.find(state.clearingRecord, AccountWord.id);
 }
 

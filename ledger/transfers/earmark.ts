@@ -3,7 +3,7 @@ import { isUnnamed } from '../doubt.ts';
 import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { CrossingKind, OpenFlag, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
-import { resolves } from '../leg.ts';
+import { resolves } from '../row-kind.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
 import type { LedgerState } from '../state/state.ts';
 import { equal } from '../u128.ts';

@@ -1,6 +1,6 @@
 import { BLOCKED } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import { AccountFlag, AccountWord, RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -169,7 +169,7 @@ function differs64(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): bo
 }
 
 /** Answers an id that is burnt, retired or archived. */
-export function statusWithoutRow(known: Known): number {
-  if (known === Known.burnt) return TransferStatus.id_already_failed;
-  return known === Known.retired ? TransferStatus.id_too_old : TransferStatus.exists_archived;
+export function statusWithoutRow(known: IdStatus): number {
+  if (known === IdStatus.failed) return TransferStatus.id_already_failed;
+  return known === IdStatus.retired ? TransferStatus.id_too_old : TransferStatus.exists_archived;
 }

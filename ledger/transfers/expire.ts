@@ -1,13 +1,13 @@
 import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
-  Leg,
   OpenFlag,
   PendingState,
+  RowKind,
   TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { clearingOf, legOf, legOn, otherUnitOf } from '../leg.ts';
+import { clearingOf, otherUnitOf, rowKindOf, rowKindOn } from '../row-kind.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { readU64 } from '../words.ts';
@@ -49,8 +49,8 @@ export function expire(state: LedgerState, words: Uint32Array, at: number, event
   release(state, debit, credit, pending, p, true);
   // The record that is booked is the pending transfer's own, with its timestamp.
   outcome.takeTimestamp(pending, timestamp);
-  const crossed = legOf(pending, p) === Leg.home;
-  const leg = legOn(crossed ? Leg.homeExpiry : Leg.expiry, clearingOf(pending, p));
+  const crossed = rowKindOf(pending, p) === RowKind.debitSide;
+  const leg = rowKindOn(crossed ? RowKind.debitSideExpiry : RowKind.expiry, clearingOf(pending, p));
   const farUnit = otherUnitOf(pending, p);
   ids.resolved.add(bookMovement(state, pending, p, debit, credit, leg, farUnit));
   noteResolved(state, pending, p, PendingState.expired);

@@ -27,7 +27,7 @@
 
 import { BLOCKING, PAST_LIMIT } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
-import { Leg, TransferFlag, TransferWord } from '../layout.ts';
+import { RowKind, TransferFlag, TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
@@ -145,7 +145,7 @@ function bookPlain(
   const amountAt = at + TransferWord.amount;
   addToColumn(state, debit, HotWord.debitsPosted, words, amountAt);
   addToColumn(state, credit, HotWord.creditsPosted, words, amountAt);
-  bookTransfer(state, words, at, state.ids.hash, debit, credit, Leg.both, 0, state.time);
+  bookTransfer(state, words, at, state.ids.hash, debit, credit, RowKind.both, 0, state.time);
 }
 
 function book(
@@ -181,7 +181,7 @@ function book(
     state.ids.hash,
     debit,
     credit,
-    Leg.both,
+    RowKind.both,
     0,
     rowTime(state, (flags & F.imported) !== 0),
   );

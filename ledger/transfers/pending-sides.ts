@@ -1,8 +1,8 @@
 import { BLOCKING } from '../block.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { invariant } from '../invariant.ts';
-import { Leg, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
-import { clearingOf, legOf, otherUnitOf } from '../leg.ts';
+import { OpenRowWord, RowKind, TransferFlag, TransferWord } from '../layout.ts';
+import { clearingOf, otherUnitOf, rowKindOf } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { openCrossing } from '../state/open-crossing.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -19,7 +19,7 @@ const F = TransferFlag;
  * clearing account.
  */
 export function debitOf(state: LedgerState, pending: Uint32Array, p: number): AccountHandle {
-  return accountOf(state, pending, p, TransferWord.debitAccountId, Leg.far);
+  return accountOf(state, pending, p, TransferWord.debitAccountId, RowKind.creditSide);
 }
 
 /**
@@ -27,7 +27,7 @@ export function debitOf(state: LedgerState, pending: Uint32Array, p: number): Ac
  * the clearing account.
  */
 export function creditOf(state: LedgerState, pending: Uint32Array, p: number): AccountHandle {
-  return accountOf(state, pending, p, TransferWord.creditAccountId, Leg.home);
+  return accountOf(state, pending, p, TransferWord.creditAccountId, RowKind.debitSide);
 }
 
 function accountOf(
@@ -38,7 +38,7 @@ function accountOf(
   clearingLeg: number,
 ): AccountHandle {
   const account =
-    legOf(pending, p) === clearingLeg
+    rowKindOf(pending, p) === clearingLeg
       ? findClearing(
           state,
           pending[p + TransferWord.ledger]!,

@@ -1,10 +1,10 @@
 import { BLOCKED } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import {
   AccountFlag,
   HISTORY_EVERY,
-  Leg,
+  RowKind,
   TotalRowWord,
   TransferRowWord,
   TransferWord,
@@ -88,7 +88,7 @@ export function bookIfPlain(
   if (high >>> 30 !== 0) return false;
   if (debitLimitStatus(debitPage, d, words, at + W.amount) !== OK) return false;
   if (creditLimitStatus(creditPage, c, words, at + W.amount) !== OK) return false;
-  if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== Known.none) return false;
+  if (ids.locate(hash, words, at + W.id, event, state.ruleVersion) !== IdStatus.none) return false;
 
   const sums = accounts.totals.words;
   const debitSum = debitPage[d + HotWord.total]! + TotalRowWord.debitsPosted;
@@ -108,7 +108,7 @@ export function bookIfPlain(
   rows[row + TransferRowWord.previousDebit + 1] = debitPage[d + HotWord.latestTransfer + 1]!;
   rows[row + TransferRowWord.previousCredit] = creditPage[c + HotWord.latestTransfer]!;
   rows[row + TransferRowWord.previousCredit + 1] = creditPage[c + HotWord.latestTransfer + 1]!;
-  rows[row + TransferRowWord.leg] = Leg.both;
+  rows[row + TransferRowWord.kind] = RowKind.both;
   rows[row + TransferRowWord.crc] = 0;
   rows[row + TransferRowWord.rowTimestamp] = lo;
   rows[row + TransferRowWord.rowTimestamp + 1] = hi;

@@ -5,16 +5,16 @@ import {
   HISTORY_EVERY,
   HISTORY_ROW_WORDS,
   HistoryRowWord,
-  Leg,
   PENDING_ROW_WORDS,
   PendingRowWord,
   PendingState,
   RequestedRowWord,
+  RowKind,
   TotalRowWord,
   TransferRowWord,
   TransferWord,
 } from '../layout.ts';
-import { legOf } from '../leg.ts';
+import { rowKindOf } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
 import type { EventTime } from '../state/event-time.ts';
@@ -148,7 +148,7 @@ export function bookRow(
   copyRecord(record, recordAt, rows, row);
   rows[row + TransferWord.timestamp] = outcome.timestampLo;
   rows[row + TransferWord.timestamp + 1] = outcome.timestampHi;
-  rows[row + TransferRowWord.leg] = (otherUnit << 16) | leg;
+  rows[row + TransferRowWord.kind] = (otherUnit << 16) | leg;
   rows[row + TransferRowWord.crc] = 0;
   rows[row + TransferRowWord.rowTimestamp] = time.lo;
   rows[row + TransferRowWord.rowTimestamp + 1] = time.hi;
@@ -249,7 +249,8 @@ export function noteResolved(
   const timestamp = p + TransferRowWord.rowTimestamp;
   const lo = pending[timestamp]!;
   const hi = pending[timestamp + 1]!;
-  const expires = pending[p + TransferWord.timeout] !== 0 && legOf(pending, p) !== Leg.far;
+  const expires =
+    pending[p + TransferWord.timeout] !== 0 && rowKindOf(pending, p) !== RowKind.creditSide;
   const at = addPendingRow(state, lo, hi, to, expires);
   const { words } = state.pendings;
   words[at + PendingRowWord.resolved] = state.lastRowLo;

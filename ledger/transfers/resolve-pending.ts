@@ -1,16 +1,16 @@
 import { BLOCKING } from '../block.ts';
 import type { AccountHandle } from '../handle.ts';
-import { Known } from '../ids/known.ts';
+import { IdStatus } from '../ids/id-status.ts';
 import {
   CrossingKind,
-  Leg,
   OpenFlag,
   PendingState,
+  RowKind,
   RuleVersion,
   TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { clearingOf, isImported, legOf, legOn, otherUnitOf } from '../leg.ts';
+import { clearingOf, isImported, otherUnitOf, rowKindOf, rowKindOn } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { noteRemainder } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -62,23 +62,24 @@ export function resolvePending(
   if (fields !== OK) return fields;
   const known = ids.locatePending(words, at + TransferWord.pendingId, event);
   // A crossing with that id is on its way: whether it becomes a transfer is not known yet.
-  if (known === Known.open) return InternalStatus.in_flight;
-  if (known === Known.archived) return TransferStatus.pending_transfer_archived;
-  if (known !== Known.row) return TransferStatus.pending_transfer_not_found;
+  if (known === IdStatus.open) return InternalStatus.in_flight;
+  if (known === IdStatus.archived) return TransferStatus.pending_transfer_archived;
+  if (known !== IdStatus.row) return TransferStatus.pending_transfer_not_found;
   const pending = ids.foundWords;
   const p = ids.foundAt;
   if (isPending(pending, p)) {
     const waits = statusAcrossUnits(state, words, at, flags, pending, p);
     if (waits !== OK) return waits;
   }
-  state.prepares = state.isSerializable && legOf(pending, p) === Leg.home && !state.isImport;
+  state.prepares =
+    state.isSerializable && rowKindOf(pending, p) === RowKind.debitSide && !state.isImport;
   const status = statusOfResolution(state, words, at, flags, pending, p);
   if (status !== OK || state.prepares) return status;
   const { outcome } = state;
   if ((flags & F.imported) !== 0) outcome.takeTimestamp(words, at + TransferWord.timestamp);
   bookResolution(state, words, at, hash, pending, p, 0);
   outcome.debit = debitOf(state, pending, p);
-  if (legOf(pending, p) === Leg.home) {
+  if (rowKindOf(pending, p) === RowKind.debitSide) {
     const asks = state.wantsBalances ? OpenFlag.balances : 0;
     const farUnit = otherUnitOf(pending, p);
     tellResolution(state, farUnit, CrossingKind.resolution, asks, state.stored, 0, pending, p);
@@ -100,12 +101,13 @@ function statusAcrossUnits(
   pending: Uint32Array,
   p: number,
 ): number {
-  const leg = legOf(pending, p);
+  const leg = rowKindOf(pending, p);
   const isTooNew = (flags & F.imported) !== 0 && state.ruleVersion < RuleVersion.common;
-  if (leg !== Leg.both && (state.chain.open || isTooNew)) return InternalStatus.not_across_units;
+  if (leg !== RowKind.both && (state.chain.open || isTooNew))
+    return InternalStatus.not_across_units;
   // The home unit decides. Who names a debit account and came here named the wrong one, and is told
   // so.
-  if (leg === Leg.far) {
+  if (leg === RowKind.creditSide) {
     return isZero(words, at + TransferWord.debitAccountId) ? InternalStatus.wrong_unit : OK;
   }
   return state.resolving.has(pending, p + TransferWord.id) ? InternalStatus.in_flight : OK;
@@ -238,7 +240,7 @@ function statusOfTime(
   }
   const timeout = pending[p + TransferWord.timeout]!;
   // The pending transfer expires in its home unit alone.
-  if (timeout === 0 || legOf(pending, p) === Leg.far) return OK;
+  if (timeout === 0 || rowKindOf(pending, p) === RowKind.creditSide) return OK;
   const { deadline, time, outcome } = state;
   const timestamp = p + TransferWord.timestamp;
   deadline.set(pending[timestamp]!, pending[timestamp + 1]!, timeout);
@@ -271,7 +273,7 @@ function closedOf(
 /**
  * Books the post or void of the pending transfer at `p` in this unit: the whole reservation goes,
  * and what is posted comes. Its timestamp is the outcome's; `state.deadline` is when the pending
- * transfer would have expired here. `legFlags` are bits of LegFlag.
+ * transfer would have expired here. `kindFlags` are bits of RowKindFlag.
  */
 export function bookResolution(
   state: LedgerState,
@@ -280,7 +282,7 @@ export function bookResolution(
   hash: number,
   pending: Uint32Array,
   p: number,
-  legFlags: number,
+  kindFlags: number,
 ): void {
   const { amount, ids, stored } = state;
   const isPost = (words[at + TransferWord.codeAndFlags]! & POSTS) !== 0;
@@ -296,12 +298,12 @@ export function bookResolution(
     addToColumn(state, debit, HotWord.debitsPosted, amount, 0);
     addToColumn(state, credit, HotWord.creditsPosted, amount, 0);
   }
-  const leg = legOf(pending, p);
-  const flagged = legOn(leg, clearingOf(pending, p)) | legFlags;
+  const leg = rowKindOf(pending, p);
+  const flagged = rowKindOn(leg, clearingOf(pending, p)) | kindFlags;
   const other = otherUnitOf(pending, p);
   // No id leads to the far side of a post or void (hasOwnId), and only the home unit knows what was
   // asked for.
-  if (leg === Leg.far) bookMovement(state, stored, 0, debit, credit, flagged, other);
+  if (leg === RowKind.creditSide) bookMovement(state, stored, 0, debit, credit, flagged, other);
   else {
     bookTransfer(
       state,

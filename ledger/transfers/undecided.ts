@@ -23,8 +23,8 @@ import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountFlag, TransferFlag, TransferWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
+import { EXCLUSIVE, olderBy, ticketOf } from '../state/priorities.ts';
 import type { LedgerState } from '../state/state.ts';
-import { EXCLUSIVE, olderBy, ticketOf } from '../state/turns.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
 import { isSmall, smallValue, toBigInt } from '../u128.ts';
 
@@ -130,19 +130,19 @@ function waitsOn(
   at: number,
 ): boolean {
   if (handle === NO_ACCOUNT) return false;
-  const { accounts, earmarks, turns } = state;
+  const { accounts, earmarks, priorities } = state;
   const place = accounts.wordOf(handle, HotWord.earmarks);
   const hint = joinHints(hinted, state.deferred.hintOf(handle));
   if ((place | hint) === 0 || accounts.isClearing(handle)) return false;
-  const turn = earmarks.words[place + E.turn]!;
-  const isNewer = turn !== 0 && olderBy(turn, ticketOf(state)) > 0;
-  if (isNewer && (state.prepares || (turn & EXCLUSIVE) !== 0)) return true;
+  const priority = earmarks.words[place + E.priority]!;
+  const isNewer = priority !== 0 && olderBy(priority, ticketOf(state)) > 0;
+  if (isNewer && (state.prepares || (priority & EXCLUSIVE) !== 0)) return true;
   const waits =
     !isPlainlyDecided(state, handle, side, hint, flags, amount, at) &&
     isUndecided(state, handle, side, hint, flags, toBigInt(amount, at));
   // An event that follows others of its request has no use for a turn before those are finished.
-  if (waits && hint === 0) turns.claim(handle, ticketOf(state));
-  if (!waits && turn !== 0 && !isNewer) turns.served.add(handle);
+  if (waits && hint === 0) priorities.claim(handle, ticketOf(state));
+  if (!waits && priority !== 0 && !isNewer) priorities.served.add(handle);
   return waits;
 }
 

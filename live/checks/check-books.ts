@@ -3,8 +3,8 @@ import {
   ACCOUNT_ROW_WORDS,
   AccountWord,
   DECISION_ROW_WORDS,
-  Leg,
   OPEN_ROW_WORDS,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   WORD_BYTES,
@@ -63,14 +63,14 @@ export function checkBooks(
 }
 
 /** A server's books, all units together. */
-interface CopyOfBooks {
+interface ReplicaBooks {
   readonly digest: string;
   readonly balanced: boolean;
   /** How often each transfer stands in the books; the far leg of a crossing does not count. */
   readonly seen: Map<bigint, number>;
 }
 
-function readCopy(files: readonly string[]): CopyOfBooks {
+function readCopy(files: readonly string[]): ReplicaBooks {
   const digest = createHash('sha256');
   const seen = new Map<bigint, number>();
   let balanced = true;
@@ -125,9 +125,9 @@ function sumAccounts(file: CheckedFile): { posted: bigint; pending: bigint; own:
 function countTransfers(rows: Buffer, seen: Map<bigint, number>): void {
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS * WORD_BYTES) {
     const row = rows.subarray(at);
-    const leg = row.readUInt32LE(TransferRowWord.leg * 4) & 0xff;
+    const leg = row.readUInt32LE(TransferRowWord.kind * 4) & 0xff;
     // The far leg of a crossing and rows that are no transfers have the higher numbers.
-    if (leg >= Leg.far) continue;
+    if (leg >= RowKind.creditSide) continue;
     const id = u128At(row, 0);
     seen.set(id, (seen.get(id) ?? 0) + 1);
   }

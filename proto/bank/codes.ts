@@ -184,7 +184,7 @@ export const TransferCode = {
   interestPaidOut: 66,
   /** Brings a deposit and its accrued interest from another system, as of the day in `userData32`. */
   depositImported: 67,
-  // The rest are control records. diary/entries.ts has the layout of each.
+  // The rest are control records. control-records/entries.ts has the layout of each.
   opening: 9001,
   timeZone: 9002,
   terms: 9003,

@@ -215,7 +215,7 @@ export class Audit {
     this.#assertEpochs();
     const untilMs = performance.now() + COVER_MS_MAX;
     const epoch = asked === 0 ? await this.#takeEpoch() : asked;
-    for (const unit of this.#core.units) unit.foldNow();
+    for (const unit of this.#core.units) unit.writeBackNow();
     this.#heads.hurry();
     while (!(await this.#covers(epoch))) {
       this.#assertEpochs();
@@ -254,9 +254,9 @@ export class Audit {
       if (own !== undefined && own.size + own.behind >= size) continue;
       // The log of epochs grows once the books of all units have the seal.
       if (log === EPOCHS_LOG) {
-        for (const unit of this.#core.units) unit.foldNow();
+        for (const unit of this.#core.units) unit.writeBackNow();
         this.#heads.hurry();
-      } else this.#core.unit(log)?.foldNow();
+      } else this.#core.unit(log)?.writeBackNow();
     }
     return this.thread.ask('cosign', heads);
   }
@@ -264,7 +264,7 @@ export class Audit {
   /** Tells another server what this one knows of these epochs. Books with a new seal are written now. */
   async sealHeads(epochs: readonly number[]): Promise<KnownHeads & { readonly hasNews: boolean }> {
     for (const unit of this.#core.units) {
-      if (this.#folded[unit.unit] !== unit.machine.epoch) unit.foldNow();
+      if (this.#folded[unit.unit] !== unit.machine.epoch) unit.writeBackNow();
       this.#folded[unit.unit] = unit.machine.epoch;
     }
     return { ...(await this.thread.ask('knownHeads', epochs)), hasNews: this.#hasNews };

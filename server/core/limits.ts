@@ -16,28 +16,28 @@ export const QUEUED_BYTES_MAX = 32 << 20;
 /**
  * A unit may have applied this much that the books don't hold yet; beyond that it stops applying.
  */
-export const UNFOLDED_BYTES_MAX = 64 << 20;
+export const DIRTY_BYTES_MAX = 64 << 20;
 /**
  * Beyond this much unfolded data a leader takes no new entry, so that it pushes back before it has
  * to stop applying.
  */
-export const UNFOLDED_BYTES_SLOW = 32 << 20;
+export const DIRTY_BYTES_SLOW = 32 << 20;
 /**
- * The books get a commit when this much is unfolded, or after FOLD_AGE_MS, if none is under way.
+ * The books get a commit when this much is unfolded, or after WRITE_BACK_AGE_MS, if none is under way.
  * A commit has a busy account only once, so large ones cost less a transfer. Larger ones
  * than this save little, and hold up the logic thread for longer than a full batch does.
  */
-export const FOLD_BYTES = 8 << 20;
-export const FOLD_AGE_MS = 500;
+export const WRITE_BACK_BYTES = 8 << 20;
+export const WRITE_BACK_AGE_MS = 500;
 /**
- * A unit that applies this much while it waits is busy, and waits up to FOLD_AGE_MS more, so often
+ * A unit that applies this much while it waits is busy, and waits up to WRITE_BACK_AGE_MS more, so often
  * at the most. Some hundred rows with scattered ids or user data already make each commit rewrite whole
  * indexes.
  */
-export const FOLD_BUSY_BYTES = 64 << 10;
-export const FOLD_DELAYS_MAX = 3;
+export const WRITE_BACK_BUSY_BYTES = 64 << 10;
+export const WRITE_BACK_DELAYS_MAX = 3;
 /** The first of these waits takes only this much, because a small commit costs nearly as much as any. */
-export const FOLD_STEADY_BYTES = 2 << 10;
+export const WRITE_BACK_STEADY_BYTES = 2 << 10;
 /**
  * A far server's folds wait for a round of questions to all leaders (promotion/hold.ts). Rounds begin
  * at least HOLD_ROUND_MS_PER_UNIT apart for each unit, and HOLD_IDLE_ROUND_MS apart while no fold waits.
@@ -50,7 +50,7 @@ export const HOLD_IDLE_ROUND_MS = 250;
  */
 export const HOLD_STILL_ROUND_MS = 5_000;
 /**
- * If no round has ended for this long, a fold goes on without one once UNFOLDED_BYTES_SLOW are
+ * If no round has ended for this long, a fold goes on without one once DIRTY_BYTES_SLOW are
  * unfolded.
  */
 export const HOLD_STALL_MS = 5_000;
@@ -361,45 +361,45 @@ export const CAMPAIGN_REMOTE_MS = 100;
 export const ISOLATED_MS = 300;
 
 /** A server sends at most so many copies of books at a time, and receives as many, each in a thread. */
-export const COPIES_AT_ONCE_MAX = 4;
+export const SNAPSHOTS_AT_ONCE_MAX = 4;
 /** The default of `limits.snapshotBytesPerSecond`. */
-export const COPY_BYTES_PER_SECOND = 128 << 20;
+export const SNAPSHOT_BYTES_PER_SECOND = 128 << 20;
 /** A copy that waits for its limit goes on with the next heartbeat, so it may be this far ahead. */
-export const COPY_BURST_MS = 100;
+export const SNAPSHOT_BURST_MS = 100;
 /** The pause after a repair that has come to nothing doubles up to this, and is drawn up to twice as long. */
 export const REPAIR_AGAIN_MS_MAX = 1_800_000;
 /** Once that pause is this long, a repair that gets no further deletes what it has. */
 export const REPAIR_STUCK_MS = 40_000;
 /** The copies that a server sends have about this many chunks of 256 KiB under way, which makes 2 MiB. */
-export const COPY_WINDOW_CHUNKS = 8;
+export const SNAPSHOT_WINDOW_CHUNKS = 8;
 /** If nothing came of a copy for this long, the leader is asked again. */
-export const COPY_AGAIN_MS = 1_000;
+export const SNAPSHOT_RETRY_MS = 1_000;
 /**
  * A copy that was silent for this long is given up. Reading through a large table takes some
  * seconds.
  */
-export const COPY_SILENCE_MS_MAX = 20_000;
+export const SNAPSHOT_SILENCE_MS_MAX = 20_000;
 /**
  * A leader that refuses a copy is asked again after this time. Mostly another server has a copy
  * under way, perhaps for hours. A source that is out of touch is waited for no longer than this.
  */
-export const COPY_REFUSED_MS = 5_000;
+export const SNAPSHOT_REFUSED_MS = 5_000;
 /**
  * Rows that never change are copied in parts of this many, and each part stays whatever happens. At
  * most this many rows come with the last cut, which holds the WAL of the source's books and its log
  * as long as it takes.
  */
-export const COPY_PART_ROWS = 1_048_576;
+export const SNAPSHOT_PART_ROWS = 1_048_576;
 /**
  * A receiver whose parts don't gain on the sender asks for all that is left in one cut. That is given
  * up after this time, because log and WAL grow meanwhile.
  */
-export const COPY_WHOLE_MS_MAX = 900_000;
+export const SNAPSHOT_WHOLE_MS_MAX = 900_000;
 /**
  * The leader keeps its log for this long after a copy, so that the copying server can install the
  * books and get the entries that follow.
  */
-export const COPY_PIN_MS = 30_000;
+export const SNAPSHOT_PIN_MS = 30_000;
 
 /**
  * The default of `consensus.stallMs`: a server whose disk or event loop stands still for this long
@@ -423,13 +423,13 @@ export const BETTER_STALL_SHARE = 1 / 3;
  */
 export const CLOCK_OFF_MS_MAX = 500;
 /** A sick server may lead again when nothing was wrong for this long. */
-export const SICK_STEADY_MS = 3_000;
+export const UNHEALTHY_STEADY_MS = 3_000;
 /**
  * A group without a leader for this long accepts even a sick one. That server may be the only one
  * with all entries, for example if the other survivor is remote. The time is longer than a remote
  * server's own turn takes (CAMPAIGN_REMOTE_MS).
  */
-export const SICK_LEADERLESS_MS_MAX = 400;
+export const UNHEALTHY_LEADERLESS_MS_MAX = 400;
 /** A sick server resigns if its leadership transfer has not happened by then. */
 export const STEP_DOWN_GIVE_UP_MS = 100;
 /** A peer that was silent for longer neither counts as fit, nor as a witness of the time. */

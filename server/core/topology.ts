@@ -35,7 +35,7 @@ export interface Topology {
   readonly spareUnits?: number;
   /** Ids of removed servers are never used again. */
   readonly removed?: readonly ServerId[];
-  /** Each placed unit has this many copies that vote: 3 or 5. Without it COPIES_BY_DEFAULT. */
+  /** Each placed unit has this many copies that vote: 3 or 5. Without it REPLICAS_BY_DEFAULT. */
   readonly copies?: number;
   /** This is absent until the first entry about the layout. */
   readonly layout?: Layout;
@@ -44,7 +44,7 @@ export interface Topology {
 /** These decide which unit holds an account, and never change. */
 export type UnitCounts = Pick<Topology, 'units' | 'spareUnits'>;
 
-export const COPIES_BY_DEFAULT = 3;
+export const REPLICAS_BY_DEFAULT = 3;
 
 /** A commit outlives the loss of any one of these. */
 export type Survives = 'zone' | 'city';

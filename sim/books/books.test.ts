@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { type AuditedBooks, describeAudit } from '../../server/core/books/audit.conformance.ts';
 import { describeBooks } from '../../server/core/books/books.conformance.ts';
-import { emptyFold, FoldMaker } from '../../server/core/books/books.fixture.ts';
-import { describeCopies } from '../../server/core/books/copy.conformance.ts';
+import { emptyWriteBatch, WriteBatchMaker } from '../../server/core/books/books.fixture.ts';
 import { describeNotes } from '../../server/core/books/notes.conformance.ts';
+import { describeCopies } from '../../server/core/books/snapshot.conformance.ts';
 import { SimulatedBooks } from './books.ts';
 
 const make = (): AuditedBooks => {
@@ -41,9 +41,9 @@ describe('a crash', () => {
       calls.push(bytes);
       waiting.push(complete);
     });
-    books.commit(emptyFold(UNIT, 0, 3), (error) => calls.push(error));
+    books.commit(emptyWriteBatch(UNIT, 0, 3), (error) => calls.push(error));
     waiting.shift()!();
-    books.commit(emptyFold(UNIT, 3, 5), () => calls.push('told'));
+    books.commit(emptyWriteBatch(UNIT, 3, 5), () => calls.push('told'));
   });
 
   test.each([
@@ -58,7 +58,7 @@ describe('a crash', () => {
   });
 
   describe('of books that forget', () => {
-    let maker: FoldMaker;
+    let maker: WriteBatchMaker;
     const commit = () => {
       books.commit(maker.next({ accounts: 2, transfers: 3, burnt: 1 }), () => {});
       waiting.shift()!();
@@ -73,7 +73,7 @@ describe('a crash', () => {
     beforeEach(() => {
       books = new SimulatedBooks(UNIT, (_bytes, run) => waiting.push(run), { forgets: true });
       waiting.length = 0;
-      maker = new FoldMaker(UNIT, { mix: 'plain' });
+      maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
     });
 
     test('takes back what was not synced', () => {
@@ -107,7 +107,7 @@ describe('a crash', () => {
   test('opens the books to the next server, whose commits the old thread cannot complete', () => {
     books.crash();
     const late = waiting.shift()!;
-    books.commit(emptyFold(UNIT, 3, 4), (error) => calls.push(error));
+    books.commit(emptyWriteBatch(UNIT, 3, 4), (error) => calls.push(error));
     late();
     expect(books.index()).toBe(3);
     waiting.shift()!();
@@ -117,7 +117,7 @@ describe('a crash', () => {
 
   test('after a stop the books open again, but not while a commit is under way', () => {
     books.close();
-    expect(() => books.commit(emptyFold(UNIT, 5, 6), () => {})).toThrow('closed');
+    expect(() => books.commit(emptyWriteBatch(UNIT, 5, 6), () => {})).toThrow('closed');
     expect(() => books.reopen()).toThrow('under way');
     waiting.shift()!();
     books.reopen();
@@ -129,7 +129,7 @@ describe('a crash', () => {
 test('a commit is metered by the bytes it holds', () => {
   const metered: number[] = [];
   const books = new SimulatedBooks(1, (bytes) => metered.push(bytes));
-  const maker = new FoldMaker(1, { mix: 'plain' });
+  const maker = new WriteBatchMaker(1, { mix: 'plain' });
   books.commit(maker.next({ accounts: 3, transfers: 3, burnt: 1 }), () => {});
   expect(metered).toEqual([3 * 144 + 3 * 160 + 32 + 4 * 160]);
 });

@@ -1,4 +1,4 @@
-import { checkBooks } from '../../server/books/copy/check.ts';
+import { checkBooks } from '../../server/books/snapshot/check.ts';
 import type { BooksFolder } from './folder.ts';
 
 const CHECK_PART_ROWS = 256;

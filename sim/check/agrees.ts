@@ -1,9 +1,9 @@
 import { blockedBy } from '../../ledger/block.ts';
 import { ACCOUNT_ROW_WORDS, PendingState, TransferRowWord } from '../../ledger/layout.ts';
-import { isTransfer } from '../../ledger/leg.ts';
 import { AccountBit, type AccountFields } from '../../ledger/model/fields.ts';
 import type { ModelLedger } from '../../ledger/model/ledger.ts';
 import { unpackAccount, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { isTransfer } from '../../ledger/row-kind.ts';
 import { type CheckedHistory, type Checker, resultOf } from './checker.ts';
 import type { RunHistory } from './history-of-run.ts';
 import { judgementOf } from './judge.ts';

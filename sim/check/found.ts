@@ -1,4 +1,4 @@
-import { Leg, PendingState } from '../../ledger/layout.ts';
+import { PendingState, RowKind } from '../../ledger/layout.ts';
 import { unpackTransfer } from '../../ledger/model/unpack.ts';
 import type { Reading, SeenTransfer } from '../load/readings.ts';
 import { RequestKind } from '../load/requests.ts';
@@ -88,6 +88,6 @@ function isStored({ rowsById }: RunHistory, seen: SeenTransfer): boolean {
   return (rowsById.get(seen.id) ?? []).some(({ leg, words }) => {
     const { debit, credit, amount, timestamp } = unpackTransfer(words, 0);
     const isSame = debit === seen.debit && credit === seen.credit && amount === seen.amount;
-    return leg < Leg.far && isSame && timestamp === seen.timestamp;
+    return leg < RowKind.creditSide && isSame && timestamp === seen.timestamp;
   });
 }

@@ -1,5 +1,4 @@
-import { Leg, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
-import { isExpiry, isTransfer } from '../../ledger/leg.ts';
+import { RECORD_WORDS, RowKind, TransferWord } from '../../ledger/layout.ts';
 import {
   type AccountFields,
   Flag,
@@ -9,6 +8,7 @@ import {
   type TransferFields,
 } from '../../ledger/model/fields.ts';
 import { unpackAccount, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { isExpiry, isTransfer } from '../../ledger/row-kind.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import type { CheckedHistory } from './checker.ts';
 import { type Row, rowsOf, rowTimestampOf } from './rows.ts';
@@ -118,11 +118,12 @@ export class RunHistory implements History {
       (row) => isTransfer(row.words) && !this.senders.has(row),
     );
     for (const debit of rows) {
-      if (debit.leg === Leg.far || !isBookedAs(event, unpackTransfer(debit.words, 0))) continue;
+      if (debit.leg === RowKind.creditSide || !isBookedAs(event, unpackTransfer(debit.words, 0)))
+        continue;
       const credit =
-        debit.leg === Leg.both
+        debit.leg === RowKind.both
           ? debit
-          : rows.find((row) => row.leg === Leg.far && isSame(row, debit));
+          : rows.find((row) => row.leg === RowKind.creditSide && isSame(row, debit));
       if (credit !== undefined) return { debit, credit };
     }
     return null;
@@ -168,12 +169,12 @@ export class RunHistory implements History {
     if (!isExpiry(row.words)) return;
     const isOther = (other: Row) =>
       isExpiry(other.words) && other.leg !== row.leg && isSame(other, row);
-    const other = row.leg === Leg.expiry ? row : rows.find(isOther);
+    const other = row.leg === RowKind.expiry ? row : rows.find(isOther);
     const holdRow = this.holdRowOf(row.id, row);
     const sent = holdRow && this.senders.get(holdRow);
     if (other === undefined || sent === undefined)
       say('has expired on one side only, or was never held');
-    else if (row.leg !== Leg.farExpiry) {
+    else if (row.leg !== RowKind.creditSideExpiry) {
       const hold = unpackTransfer(holdRow!.words, 0);
       if (rowTimestampOf(row.words) < deadlineOf(hold)) say('has expired before its deadline');
       const waitMs = this.#timing.doClocksAgree ? hold.timeout * 1_000 - CLOCK_ERROR_MS : 0;

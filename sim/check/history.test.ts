@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   AccountWord,
-  Leg,
   PendingState,
+  RowKind,
   TransferRowWord,
   TransferWord,
 } from '../../ledger/layout.ts';
-import { legOf } from '../../ledger/leg.ts';
+import { rowKindOf } from '../../ledger/row-kind.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import type { ScanQuery } from '../../server/core/books/books.ts';
 import { contention } from '../drills/contention.ts';
@@ -43,7 +43,7 @@ function withRow(legs: readonly number[], change: (row: Uint32Array) => Uint32Ar
   const books = booksOfUnit1();
   const scan = (query: ScanQuery) => {
     const rows = books.scan(query);
-    const at = rows.findIndex((row) => legs.includes(legOf(row)));
+    const at = rows.findIndex((row) => legs.includes(rowKindOf(row)));
     return rows.toSpliced(at, 1, ...change(rows[at]!.slice()));
   };
   return withCopy(run, 1, 1, { books: changing(books, { scan }) });
@@ -111,19 +111,21 @@ describe('the checks of a history find', () => {
     ['a side that is booked twice', (row: Uint32Array) => [row, row]],
     ['sides with two amounts', (row: Uint32Array) => [row.with(TransferWord.amount, 1)]],
   ])('%s', (_, change) => {
-    expect(wrongIn(withRow([Leg.far], change))).toContain('is not one side of a whole transfer');
+    expect(wrongIn(withRow([RowKind.creditSide], change))).toContain(
+      'is not one side of a whole transfer',
+    );
   });
 
   it('an expiry before its time', () => {
     const timeWord = TransferRowWord.rowTimestamp + 1;
-    const early = withRow([Leg.expiry, Leg.homeExpiry], (row) => [
+    const early = withRow([RowKind.expiry, RowKind.debitSideExpiry], (row) => [
       row.with(timeWord, row[timeWord]! - 1),
     ]);
     expect(wrongIn(early)).toContain('has expired before its deadline');
   });
 
   it('a hold in another state', () => {
-    const posted = withRow([Leg.both], (row) => [
+    const posted = withRow([RowKind.both], (row) => [
       row.with(
         TransferRowWord.pendingState,
         row[TransferRowWord.pendingState] === PendingState.posted

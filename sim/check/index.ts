@@ -25,8 +25,8 @@ import {
   leadersStay,
   levelFirst,
   noGoingBack,
-  oneCopyAtATime,
   oneLeader,
+  oneSnapshotAtATime,
   sameLog,
 } from './watched.ts';
 
@@ -57,7 +57,7 @@ export const CHECKERS: readonly Checker[] = [
   bothIsTrue,
   levelFirst,
   deletedRemembers,
-  oneCopyAtATime,
+  oneSnapshotAtATime,
   members,
   nowhereElse,
   copies,

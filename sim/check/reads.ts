@@ -1,7 +1,7 @@
 import { TransferWord } from '../../ledger/layout.ts';
-import { isTransfer } from '../../ledger/leg.ts';
 import { AccountBit, type AccountFields, Flag, has } from '../../ledger/model/fields.ts';
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { isTransfer } from '../../ledger/row-kind.ts';
 import { STATEMENT_ROWS } from '../load/calls.ts';
 import type { SeenAccount } from '../load/readings.ts';
 import { RequestKind } from '../load/requests.ts';

@@ -1,6 +1,6 @@
 import { TransferRowWord, TransferWord } from '../../ledger/layout.ts';
-import { legOf } from '../../ledger/leg.ts';
 import { getWords } from '../../ledger/model/unpack.ts';
+import { rowKindOf } from '../../ledger/row-kind.ts';
 import type { CheckedHistory } from './checker.ts';
 import { allRowsOf, copiesOf, unitNumbers } from './unit-copies.ts';
 
@@ -38,7 +38,7 @@ export function rowsOf({ world, timing }: CheckedHistory): Row[] {
         const hintMs = timing.bookedMs(unit, timestamp);
         if (hintMs === null) continue;
         const id = getWords(words, TransferWord.id, 4);
-        rows.push({ words, unit, leg: legOf(words), id, hintMs, rank: 0 });
+        rows.push({ words, unit, leg: rowKindOf(words), id, hintMs, rank: 0 });
       }
       count = page.length;
     }

@@ -1,7 +1,7 @@
 import { TransferWord } from '../../ledger/layout.ts';
-import { clearsCredit, clearsDebit, isExpiry, isTransfer } from '../../ledger/leg.ts';
 import { BLOCKS, Flag, has, type TransferFields } from '../../ledger/model/fields.ts';
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { clearsCredit, clearsDebit, isExpiry, isTransfer } from '../../ledger/row-kind.ts';
 import type { Balances } from '../load/readings.ts';
 import type { RunHistory } from './history-of-run.ts';
 import type { Row } from './rows.ts';

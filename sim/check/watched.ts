@@ -96,7 +96,7 @@ export const deletedRemembers: Checker = {
 };
 
 /** Copies move only once all servers can read of it, and one at a time into and out of a server. */
-export const oneCopyAtATime: Checker = {
+export const oneSnapshotAtATime: Checker = {
   name: 'one copy at a time',
   appliesTo: ({ watch }) => watch.moves.made > 0,
   check({ watch: { moves }, hasOnlyOrders }) {

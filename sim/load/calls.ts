@@ -111,10 +111,10 @@ export class Calls {
   }
 
   #check(call: Call, attempt: Attempt, nowUs: number): void {
-    const { addresses, rhythm, world } = this.#options;
+    const { addresses, pauses, world } = this.#options;
     const host = world.host(attempt.to);
     if (!host.isPaused) attempt.heardUs = nowUs;
-    const isSilent = isDead(rhythm, attempt.to, nowUs - attempt.heardUs, nowUs);
+    const isSilent = isDead(pauses, attempt.to, nowUs - attempt.heardUs, nowUs);
     const isGone = host.server !== attempt.process || !addresses.includes(attempt.to);
     if (isGone || isSilent || nowUs >= attempt.endUs) {
       this.#failed(call, 0);

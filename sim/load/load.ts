@@ -1,5 +1,5 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { Rhythm } from '../../proto/flow/rhythm.ts';
+import { PauseHistory } from '../../proto/flow/pause-history.ts';
 import { slotOwners } from '../../server/core/topology.ts';
 import { isAboutCities, type Plan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
@@ -149,7 +149,7 @@ class Load implements RunningLoad {
       const addresses = nearestFirst(world.topology, zone, Math.floor(client / zonesWithClients));
       const options: ClientOptions = {
         peer: `client ${client}`,
-        rhythm: new Rhythm(),
+        pauses: new PauseHistory(),
         world,
         requests: this.requests,
         wire: this.wire,

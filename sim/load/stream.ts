@@ -2,7 +2,7 @@ import type { ServerId } from '../../consensus/types.ts';
 import { ResultWord } from '../../ledger/layout.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import { Pace } from '../../proto/flow/pace.ts';
-import type { Rhythm } from '../../proto/flow/rhythm.ts';
+import type { PauseHistory } from '../../proto/flow/pause-history.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
 import { hasResult, isAboutOne, routeOf } from '../../server/core/gateway/bundle.ts';
@@ -32,7 +32,7 @@ const COMPACT_AT = 4_096;
 export interface ClientOptions {
   /** Servers know a client's connections by this name. */
   readonly peer: string;
-  readonly rhythm: Rhythm<ServerId>;
+  readonly pauses: PauseHistory<ServerId>;
   readonly world: World;
   readonly requests: Requests;
   readonly wire: Wire;
@@ -162,7 +162,7 @@ export class Stream {
   }
 
   #checkConnection(connection: Connection, nowUs: number): void {
-    const { addresses, rhythm, world } = this.#options;
+    const { addresses, pauses, world } = this.#options;
     const host = world.host(connection.to);
     if (host.server !== connection.process || !addresses.includes(connection.to)) {
       this.#failed(0);
@@ -176,12 +176,12 @@ export class Stream {
     while (nowUs - connection.pingUs >= PING_US) {
       connection.pingUs += PING_US;
       const silentUs = connection.pingUs - connection.heardUs;
-      if (isDead(rhythm, connection.to, silentUs, nowUs)) {
+      if (isDead(pauses, connection.to, silentUs, nowUs)) {
         this.#failed(0);
         return;
       }
       if (host.isPaused) continue;
-      rhythm.heardAfter(connection.to, (silentUs - PING_US) / 1_000, nowUs / 1_000);
+      pauses.heardAfter(connection.to, (silentUs - PING_US) / 1_000, nowUs / 1_000);
       connection.heardUs = connection.pingUs;
     }
     const [oldest] = this.#sent;
@@ -410,13 +410,13 @@ export class Stream {
 
 /** A server that lives may have been silent for longer than a second, as often of late. */
 export function isDead(
-  rhythm: Rhythm<ServerId>,
+  pauses: PauseHistory<ServerId>,
   server: ServerId,
   silentUs: number,
   nowUs: number,
 ): boolean {
   if (silentUs <= SILENCE_TIMEOUT_US) return false;
-  return silentUs > SILENCE_TIMEOUT_US + rhythm.patienceMs(server, nowUs / 1_000) * 1_000;
+  return silentUs > SILENCE_TIMEOUT_US + pauses.patienceMs(server, nowUs / 1_000) * 1_000;
 }
 
 export function isBooked(status: number): boolean {

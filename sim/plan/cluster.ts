@@ -7,7 +7,7 @@ import { KEEPERS_MAX } from '../../server/core/placement/keepers.ts';
 import { Planner } from '../../server/core/placement/planner.ts';
 import type { LayoutChange } from '../../server/core/placement/request.ts';
 import { revised } from '../../server/core/placement/revision.ts';
-import { COPIES_BY_DEFAULT, sitesOf, type Topology } from '../../server/core/topology.ts';
+import { REPLICAS_BY_DEFAULT, sitesOf, type Topology } from '../../server/core/topology.ts';
 import { BUCKET_URL } from '../world/bucket.ts';
 import { type Cluster, foundingOf } from '../world/topologies.ts';
 import { CITY, NEW_ZONE, WEIGHT } from './faults.ts';
@@ -62,7 +62,7 @@ export function clusterOf({
   copies,
 }: Pick<Stage, 'topology' | 'weights' | 'copies'>): Cluster & { readonly copies?: number } {
   if (typeof topology === 'string') return foundingOf(topology, weights, copies);
-  return { ...topology, copies: copies ?? COPIES_BY_DEFAULT };
+  return { ...topology, copies: copies ?? REPLICAS_BY_DEFAULT };
 }
 
 /** Counts the servers of each zone, as in 2-2-1. */

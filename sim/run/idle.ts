@@ -60,7 +60,7 @@ function isQuiet({ isIdle, isPaused, server }: Host): boolean {
     !isPaused &&
     requests === 0 &&
     unanswered === 0 &&
-    server!.health.ailment === null &&
+    server!.health.problem === null &&
     server!.units.every(
       ({ machine, group, books }) =>
         machine.index === group.raft.status().lastIndex &&

@@ -1,21 +1,25 @@
 import { describe, expect, test } from 'vitest';
-import { FoldMaker } from '../../server/core/books/books.fixture.ts';
-import { COPY_CHUNK_BYTES } from '../../server/core/books/copy.ts';
+import { WriteBatchMaker } from '../../server/core/books/books.fixture.ts';
+import { SNAPSHOT_CHUNK_BYTES } from '../../server/core/books/snapshot.ts';
 import { decodeState, encodeState } from '../../server/core/catch-up/state-text.ts';
 import {
-  COPY_REFUSED_MS,
-  COPY_SILENCE_MS_MAX,
-  COPY_WHOLE_MS_MAX,
-  COPY_WINDOW_CHUNKS,
+  SNAPSHOT_REFUSED_MS,
+  SNAPSHOT_SILENCE_MS_MAX,
+  SNAPSHOT_WHOLE_MS_MAX,
+  SNAPSHOT_WINDOW_CHUNKS,
 } from '../../server/core/limits.ts';
-import { CopyKind, type CopyMessage } from '../../server/core/peers/messages.ts';
-import { CopyPair, type CopyPairOptions, someFolds } from '../testing/copy-pair.ts';
+import { SnapshotKind, type SnapshotMessage } from '../../server/core/peers/messages.ts';
 import { damageRow } from '../testing/damage-row.ts';
+import {
+  SnapshotPair,
+  type SnapshotPairOptions,
+  someWriteBatches,
+} from '../testing/snapshot-pair.ts';
 import { Random } from '../world/random.ts';
 
 /** Has the source send whole rows, and no sorted runs. */
-function withoutRuns(message: CopyMessage): CopyMessage[] {
-  const sent = message.kind === CopyKind.open ? decodeState(message.body) : null;
+function withoutRuns(message: SnapshotMessage): SnapshotMessage[] {
+  const sent = message.kind === SnapshotKind.open ? decodeState(message.body) : null;
   return [sent === null ? message : { ...message, body: encodeState({ ...sent, form: 'rows' }) }];
 }
 
@@ -25,27 +29,27 @@ describe('a copy of books', () => {
     [2, 3_000],
   ])('comes to its end whatever is lost or doubled on the way (seed %i)', (seed, partRows) => {
     const random = new Random(seed, 'channel');
-    const pair = new CopyPair({
+    const pair = new SnapshotPair({
       seed,
       partRows,
       disturb: (message) =>
         random.chance(0.15) ? [] : random.chance(0.1) ? [message, message] : [message],
     });
-    const made = someFolds(seed);
+    const made = someWriteBatches(seed);
     pair.book(...made);
-    pair.fold(pair.target, made.slice(0, 1));
+    pair.writeBatch(pair.target, made.slice(0, 1));
     pair.run(300);
     pair.expectSame();
-    expect(pair.windowMax).toBeLessThanOrEqual(COPY_WINDOW_CHUNKS);
+    expect(pair.windowMax).toBeLessThanOrEqual(SNAPSHOT_WINDOW_CHUNKS);
     expect(pair.windowMax).toBeGreaterThan(1);
   });
 
   test('with a damaged chunk is made again, and then it is sound', () => {
     let damaged = 0;
-    const pair = new CopyPair({
+    const pair = new SnapshotPair({
       seed: 4,
       disturb: (message) => {
-        if (message.kind !== CopyKind.chunk || message.sequence !== 3 || damaged > 0)
+        if (message.kind !== SnapshotKind.chunk || message.sequence !== 3 || damaged > 0)
           return [message];
         damaged += 1;
         const body = message.body.slice();
@@ -53,7 +57,7 @@ describe('a copy of books', () => {
         return [{ ...message, body }];
       },
     });
-    pair.book(...someFolds(4));
+    pair.book(...someWriteBatches(4));
     pair.run(30);
     expect(pair.lines.join('\n')).toContain('chunk 3 is damaged');
     pair.expectSame();
@@ -61,12 +65,12 @@ describe('a copy of books', () => {
 
   test('is made anew if it has begun without indexes, and the next source sends none', () => {
     let hasChanged = false;
-    const pair = new CopyPair({
+    const pair = new SnapshotPair({
       seed: 3,
       partRows: 2_000,
       disturb: (message) => (hasChanged ? withoutRuns(message) : [message]),
     });
-    pair.book(...someFolds(3));
+    pair.book(...someWriteBatches(3));
     pair.run(60, () => {
       if (hasChanged || !pair.lines.some((line) => line.includes('a part of the snapshot'))) return;
       hasChanged = true;
@@ -80,9 +84,9 @@ describe('a copy of books', () => {
     ['a follower in the same city', [1, 3], 3],
     ['the leader if only that is in the same city', [1], 1],
   ])('takes nearly all from %s', (_whom, near, source) => {
-    const pair = new CopyPair({ seed: 13, partRows: 2_000 });
+    const pair = new SnapshotPair({ seed: 13, partRows: 2_000 });
     pair.near = near;
-    pair.book(...someFolds(13));
+    pair.book(...someWriteBatches(13));
     pair.run(30);
     pair.expectSame();
     const all = [...pair.sentBytes.values()].reduce((sum, bytes) => sum + bytes);
@@ -95,9 +99,9 @@ describe('a copy of books', () => {
     ['lost a block', 'transfer_row', true],
     ['lost a part of an index', 'run_segment', true],
   ] as const)('is made from another source if the first has %s', (_what, table, isLost) => {
-    const pair = new CopyPair({ seed: 14, partRows: 2_000 });
+    const pair = new SnapshotPair({ seed: 14, partRows: 2_000 });
     pair.near = [1, 3];
-    pair.book(...someFolds(14));
+    pair.book(...someWriteBatches(14));
     damageRow(pair.booksOf(3), table, isLost);
     pair.run(60);
     pair.expectSame();
@@ -105,36 +109,36 @@ describe('a copy of books', () => {
   });
 
   test('keeps to its limit, and tells its rate and the time left', () => {
-    const pair = new CopyPair({ seed: 15, bytesPerSecond: 200_000 });
-    pair.book(...someFolds(15));
+    const pair = new SnapshotPair({ seed: 15, bytesPerSecond: 200_000 });
+    pair.book(...someWriteBatches(15));
     pair.run(8);
     const { bytesPerSecond, secondsLeft } = pair.progress!;
     expect(bytesPerSecond / 200_000).toBeCloseTo(1, 0);
     expect(secondsLeft).toBeGreaterThan(0);
     pair.run(120);
     pair.expectSame();
-    const allowed = (pair.nowMs / 1_000) * 200_000 + 2 * COPY_CHUNK_BYTES;
+    const allowed = (pair.nowMs / 1_000) * 200_000 + 2 * SNAPSHOT_CHUNK_BYTES;
     expect(pair.sentBytes.get(1)).toBeLessThan(allowed);
     expect(pair.sentBytes.get(1)).toBeGreaterThan(allowed / 2);
   });
 
   test('leaves the rows of a replica aside that lacks most of them', () => {
-    const pair = new CopyPair({ seed: 16, partRows: 2_000 });
-    const made = someFolds(16);
+    const pair = new SnapshotPair({ seed: 16, partRows: 2_000 });
+    const made = someWriteBatches(16);
     pair.book(...made);
-    pair.fold(pair.target, made.slice(0, 1));
+    pair.writeBatch(pair.target, made.slice(0, 1));
     pair.run(30);
     pair.expectSame();
     expect(pair.lines.join('\n')).toContain('received the sorted runs');
   });
 
   test('over own rows that are not those of the leader is made anew from nothing', () => {
-    const pair = new CopyPair({ seed: 5, partRows: 25_000 });
-    const made = someFolds(5);
+    const pair = new SnapshotPair({ seed: 5, partRows: 25_000 });
+    const made = someWriteBatches(5);
     pair.book(...made);
     const other = structuredClone(made[0]!);
     other.transfers[12]! ^= 1;
-    pair.fold(pair.target, [other]);
+    pair.writeBatch(pair.target, [other]);
     pair.run(30);
     expect(pair.lines.join('\n')).toContain(
       'the snapshot transfer is given up: copy_differs: sum of rows',
@@ -143,8 +147,8 @@ describe('a copy of books', () => {
   });
 
   test('waits for that of another server, and asks for it now and then', () => {
-    const pair = new CopyPair({ seed: 11 });
-    pair.book(...someFolds(11));
+    const pair = new SnapshotPair({ seed: 11 });
+    pair.book(...someWriteBatches(11));
     pair.copyToRival();
     pair.run(60, () => pair.copyToRival());
     expect(pair.installs).toBe(0);
@@ -152,19 +156,19 @@ describe('a copy of books', () => {
       line.includes('another snapshot transfer is under way'),
     );
     expect(asked.length).toBeGreaterThan(1);
-    expect(asked.length).toBeLessThanOrEqual(60_000 / COPY_REFUSED_MS);
-    pair.run(COPY_SILENCE_MS_MAX / 1_000 + 30);
+    expect(asked.length).toBeLessThanOrEqual(60_000 / SNAPSHOT_REFUSED_MS);
+    pair.run(SNAPSHOT_SILENCE_MS_MAX / 1_000 + 30);
     pair.expectSame();
   });
 
   test('breaks off at both ends when one falls silent, and at a leader that is none any more', () => {
-    const pair = new CopyPair({
+    const pair = new SnapshotPair({
       seed: 6,
-      disturb: (message) => (message.kind === CopyKind.chunk ? [] : [message]),
+      disturb: (message) => (message.kind === SnapshotKind.chunk ? [] : [message]),
     });
-    pair.book(...someFolds(6));
-    pair.fold(pair.target, someFolds(6).slice(0, 3));
-    pair.run(COPY_SILENCE_MS_MAX / 1_000 + 5);
+    pair.book(...someWriteBatches(6));
+    pair.writeBatch(pair.target, someWriteBatches(6).slice(0, 3));
+    pair.run(SNAPSHOT_SILENCE_MS_MAX / 1_000 + 5);
     expect(pair.lines.join('\n')).toContain('server 1 has stopped sending');
     expect(pair.installs).toBe(0);
     pair.leads = false;
@@ -177,17 +181,17 @@ describe('a copy of books', () => {
 /** Copying takes some 20 minutes, a minute a part. */
 const SLOW = { transfers: 4_000, partRows: 200, diskMs: 5_000 };
 /** These things happen now and then on the way. */
-const BREAKS: readonly [what: string, happen: (pair: CopyPair) => void][] = [
+const BREAKS: readonly [what: string, happen: (pair: SnapshotPair) => void][] = [
   ['the copying server dies', (pair) => pair.restartTarget()],
   ['the leader dies and comes back', (pair) => pair.restartSource()],
   ['another leads', (pair) => pair.changeLeader()],
 ];
 
 describe('a copy that takes longer than a quarter of an hour', () => {
-  const begun = (seed: number, more: Partial<CopyPairOptions> = {}) => {
+  const begun = (seed: number, more: Partial<SnapshotPairOptions> = {}) => {
     // A part without indexes has four times the rows that are configured.
-    const pair = new CopyPair({ seed, ...SLOW, partRows: SLOW.partRows / 4, ...more });
-    const maker = new FoldMaker(1, { seed });
+    const pair = new SnapshotPair({ seed, ...SLOW, partRows: SLOW.partRows / 4, ...more });
+    const maker = new WriteBatchMaker(1, { seed });
     pair.book(maker.next({ accounts: 50, transfers: SLOW.transfers }));
     return { pair, maker };
   };
@@ -201,7 +205,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
       pair.book(maker.next({ transfers: 10 }));
     });
     expect(pair.installs).toBe(1);
-    expect(pair.nowMs).toBeGreaterThan(COPY_WHOLE_MS_MAX);
+    expect(pair.nowMs).toBeGreaterThan(SNAPSHOT_WHOLE_MS_MAX);
     // The rest is little enough for a log.
     expect(pair.source.index() - pair.target.index()).toBeLessThan(20);
   });
@@ -233,14 +237,14 @@ describe('a copy that takes longer than a quarter of an hour', () => {
 
   const expectPartsKeptWhenLeaderLags = ({ pair, maker }: ReturnType<typeof begun>) => {
     const late = maker.next({ transfers: 1_000 });
-    pair.fold(pair.source, [late]);
+    pair.writeBatch(pair.source, [late]);
     let isLate = false;
     pair.run(7_200, () => {
       if (isLate || pair.sentTransfers < SLOW.transfers + 500) return;
       isLate = true;
       pair.changeLeader();
       pair.run(60);
-      pair.fold(pair.source, [late]);
+      pair.writeBatch(pair.source, [late]);
     });
     pair.expectSame();
     expect(pair.sentTransfers).toBeLessThanOrEqual(SLOW.transfers + 1_000 + 2 * SLOW.partRows);
@@ -252,8 +256,8 @@ describe('a copy that takes longer than a quarter of an hour', () => {
 
   // A source of release 0.4.0 does not wait until its books have the index that is asked for.
   test('keeps its parts when a leader sends from books that lag', () => {
-    const disturb = (message: CopyMessage): CopyMessage[] => {
-      const sent = message.kind === CopyKind.open ? decodeState(message.body) : null;
+    const disturb = (message: SnapshotMessage): SnapshotMessage[] => {
+      const sent = message.kind === SnapshotKind.open ? decodeState(message.body) : null;
       if (sent === null) return [message];
       const state = { ...sent.state, index: Math.min(sent.state.index, copy.pair.source.index()) };
       return [{ ...message, body: encodeState({ ...sent, state }) }];
@@ -265,7 +269,7 @@ describe('a copy that takes longer than a quarter of an hour', () => {
 
   test.each([
     ['under way', () => {}],
-    ['that broke off', (pair: CopyPair) => pair.restartTarget()],
+    ['that broke off', (pair: SnapshotPair) => pair.restartTarget()],
   ])('makes room when the disk is full: one %s', (_what, happen) => {
     const { pair } = begun(12);
     pair.run(300);
@@ -286,8 +290,8 @@ describe('a copy that takes longer than a quarter of an hour', () => {
     pair.leads = false;
     pair.run(60);
     expect(pair.target.hasBuild).toBe(true);
-    const log = new FoldMaker(1, { seed: 9 });
-    pair.fold(pair.target, [log.next({ accounts: 50, transfers: SLOW.transfers })]);
+    const log = new WriteBatchMaker(1, { seed: 9 });
+    pair.writeBatch(pair.target, [log.next({ accounts: 50, transfers: SLOW.transfers })]);
     pair.run(1);
     expect(pair.target.hasBuild).toBe(false);
   });

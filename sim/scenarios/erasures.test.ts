@@ -79,7 +79,7 @@ class Host {
     const options = { unit: 1, books, fatal, pinnedAt: () => state.pinned, sizes: () => sizes };
     this.#compaction = new Compaction(options, log, group as unknown as Group);
     const compactThrough = (index: number) => this.#compaction.dropThrough(index);
-    const unit = { unit: 1, books, hasUnfoldedErasure: false, compactThrough };
+    const unit = { unit: 1, books, hasDirtyErasure: false, compactThrough };
     this.erasures = new Erasures([unit], log, { log: () => {}, fatal });
   }
 

@@ -16,7 +16,7 @@ function announced(): LogRun {
   return run;
 }
 
-function findsRotInFirstFlush(run: LogRun): boolean {
+function findsCorruptFirstFlush(run: LogRun): boolean {
   run.drain();
   run.disk.flipBit(segmentName(1), RECORDS_OFFSET + 20, 0);
   return Log.open(run.disk, IDENTITY, OPTIONS).rot !== null;
@@ -49,11 +49,11 @@ it.each<[string, (run: LogRun) => void]>([
   const run = announced();
   run.drain();
   end(run);
-  expect(findsRotInFirstFlush(run)).toBe(true);
+  expect(findsCorruptFirstFlush(run)).toBe(true);
 });
 
 it('does so too if the announcement is withdrawn while the flush before is under way', () => {
   const run = announced();
   run.log.withdrawFlush();
-  expect(findsRotInFirstFlush(run)).toBe(true);
+  expect(findsCorruptFirstFlush(run)).toBe(true);
 });

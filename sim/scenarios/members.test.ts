@@ -357,11 +357,11 @@ describe('members', () => {
     const unit = groups(world, 4)[2]!;
     unit.raft.takeOver();
     pause(world, 15);
-    expect(world.host(3).server!.health.ailment).toBe('registry behind');
+    expect(world.host(3).server!.health.problem).toBe('registry behind');
     expect(unit.serving).toBe(true);
     world.network.heal();
     run(world, 'the way home again', isHome);
-    expect(world.host(3).server!.health.ailment).toBeNull();
+    expect(world.host(3).server!.health.problem).toBeNull();
   });
 
   it('a removed server stays out though a unit is led again by one that has not heard of the removal', () => {

@@ -27,8 +27,8 @@ it('a consistent read from far back begins again, and does not read all rows sin
   const unit = new DrivenUnit(new SimulatedBooks(1, (_bytes, complete) => complete()));
   const id = unit.accounts[0]!;
   unit.take({ kind: 'plain', debit: 0, credit: 0, amount: 1, pick: 1 });
-  const [row] = unit.machine.unfoldedAccountTransfers(id);
-  await new Promise<void>((resolve) => unit.fold(resolve));
+  const [row] = unit.machine.dirtyAccountTransfers(id);
+  await new Promise<void>((resolve) => unit.writeBatch(resolve));
   const head = headOf(ConsistentStep.read, 0, { lastRowTimestamp: 0n, accountCount: 1 });
   head[HeadWord.kind] = RequestKind.lookupAccounts;
   const outcome = () => new ConsistentReads().answer(unit, concat([head, id]), 0)[HeadWord.what];

@@ -88,7 +88,7 @@ test('a replica that is being repaired still votes, so that the unit survives th
   });
   const [victim, third] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
   corrupt(victim, 'run_block', true);
-  run(10, 'the repair to begin', () => world.host(victim).server!.copyProgressOf(1) !== null);
+  run(10, 'the repair to begin', () => world.host(victim).server!.snapshotProgressOf(1) !== null);
   world.kill(third);
   const from = load.answered;
   run(5, 'answers', () => load.answered > from + 50);

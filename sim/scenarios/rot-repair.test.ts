@@ -11,7 +11,7 @@ import { World } from '../world/world.ts';
 // server dies before or after.
 
 const SECOND_US = 1_000_000;
-const ROTTEN = 2;
+const CORRUPT = 2;
 const RECORDS_OFFSET = 12_288;
 /** More seeds run with EVENKEEL_ROT_SEEDS set. */
 const SEEDS = Number(process.env.EVENKEEL_ROT_SEEDS ?? 1);
@@ -39,22 +39,22 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     const load = new ScenarioLoad(world, seed, 30);
     run('accounts', () => load.isReady);
     load.start(800);
-    const rotten = world.host(ROTTEN);
+    const corrupt = world.host(CORRUPT);
     // The log is far ahead of the books, which would cover the loss.
-    rotten.booksSlowness = 500;
+    corrupt.booksSlowness = 500;
     book(300 + random.below(200));
-    world.kill(ROTTEN, random.chance(0.5) ? 'kept' : 'lost');
+    world.kill(CORRUPT, random.chance(0.5) ? 'kept' : 'lost');
     if (random.chance(0.5)) book(100);
-    damage(rotten, random);
-    rotten.booksSlowness = 1;
-    world.restart(ROTTEN);
+    damage(corrupt, random);
+    corrupt.booksSlowness = 1;
+    world.restart(CORRUPT);
     expect(lines.join('\n')).toContain('the lost entries are fetched from the other servers');
-    const groups = () => groupsOf(rotten);
+    const groups = () => groupsOf(corrupt);
     expect(groups().some(({ recovery }) => recovery !== null)).toBe(true);
     if (random.chance(0.5)) {
       scheduler.run(scheduler.nowUs + random.below(100_000));
       const leader = groups()[0]!.leader;
-      if (leader !== 0 && leader !== ROTTEN) {
+      if (leader !== 0 && leader !== CORRUPT) {
         world.kill(leader);
         scheduler.run(scheduler.nowUs + random.below(2 * SECOND_US));
         world.restart(leader);
@@ -65,7 +65,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     expect(lines.join('\n')).toContain('log is corrupt; ');
     expect(lines.flatMap(saidPaths)).toContain('log rotten, fetched from peers');
     expect(lines.join('\n')).toContain('log is repaired; all lost entries were fetched');
-    expect(rotten.server!.recovering).toEqual([]);
+    expect(corrupt.server!.recovering).toEqual([]);
     book(50);
     // The rotten server's vote, and what it holds, count again.
     world.kill(1);

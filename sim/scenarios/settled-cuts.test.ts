@@ -4,7 +4,6 @@ import { openRows, type Settlement, type Sums, settleCut } from '../../ledger/bo
 import type { TrialBalance } from '../../ledger/books/trial-balance.ts';
 import { kindOf } from '../../ledger/crossing-kind.ts';
 import { CrossingKind, OpenRowWord } from '../../ledger/layout.ts';
-import { balancesBoth } from '../../ledger/leg.ts';
 import {
   AccountBit,
   type AccountFields,
@@ -18,6 +17,7 @@ import {
   U128_MAX,
 } from '../../ledger/model/fields.ts';
 import { ModelLedger } from '../../ledger/model/ledger.ts';
+import { balancesBoth } from '../../ledger/row-kind.ts';
 import { readSeal } from '../../ledger/state/seals.ts';
 import { CREATED } from '../../ledger/status.ts';
 import { Random } from '../../ledger/testing/random.ts';

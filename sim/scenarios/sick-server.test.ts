@@ -30,7 +30,7 @@ describe('a server that can not be relied on', () => {
     expect(lines.some(({ server, text }) => server === 1 && text.includes('disk stalled'))).toBe(
       true,
     );
-    expect(world.host(1).server!.health.ailment).toBe('disk stalled');
+    expect(world.host(1).server!.health.problem).toBe('disk stalled');
     expect(world.host(2).server!.health.peers[0]).toMatchObject({ server: 1, isFit: false });
     runMs(1_000);
     expect(leads(2)).toBe(UNITS);
@@ -48,7 +48,7 @@ describe('a server that can not be relied on', () => {
     runMs(50);
     expect(leads(2)).toBe(0);
     expect(leads(1)).toBe(UNITS);
-    expect(world.host(2).server!.health.ailment).toBe('event loop stalled');
+    expect(world.host(2).server!.health.problem).toBe('event loop stalled');
     expectWhole(run);
   });
 
@@ -81,7 +81,7 @@ describe('a server that can not be relied on', () => {
     for (const host of world.hosts) host.pauseFor(STOP_US);
     runMs(400);
     expect(unit.group.serving).toBe(true);
-    expect(world.host(2).server!.health.ailment).toBe('event loop stalled');
+    expect(world.host(2).server!.health.problem).toBe('event loop stalled');
     const before = unit.transfersLed;
     load.start(800);
     runMs(500);
@@ -98,8 +98,8 @@ describe('a server that can not be relied on', () => {
     runMs(400);
     world.host(2).pauseFor(STOP_US);
     runMs(1_000);
-    expect(world.host(2).server!.health.ailment).toBe('event loop stalled');
-    expect(world.host(1).server!.health.ailment).toBe(null);
+    expect(world.host(2).server!.health.problem).toBe('event loop stalled');
+    expect(world.host(1).server!.health.problem).toBe(null);
     expect(leads(2)).toBe(UNITS / 2);
     expectWhole(run);
   });
@@ -122,8 +122,8 @@ describe('a server whose clock is off', () => {
     runMs(300);
     expect(leads(1)).toBe(0);
     expect(leads(2)).toBe(UNITS);
-    const { ailment, clockErrorMs } = world.host(1).server!.health;
-    expect(ailment).toBe('clock off');
+    const { problem, clockErrorMs } = world.host(1).server!.health;
+    expect(problem).toBe('clock off');
     expect(Math.round(clockErrorMs / 10)).toBe(-70);
     expect(lines.some(({ server, text }) => server === 1 && text.includes('clock off'))).toBe(true);
     world.host(1).clockOffsetMs = 0;
@@ -144,8 +144,8 @@ describe('a server whose clock is off', () => {
     runMs(1_000);
     expect(leads(1)).toBe(UNITS / 2);
     expect(leads(2)).toBe(UNITS / 2);
-    expect(world.host(1).server!.health.ailment).toBe(null);
-    expect(world.host(3).server!.health.ailment).toBe('clock off');
+    expect(world.host(1).server!.health.problem).toBe(null);
+    expect(world.host(3).server!.health.problem).toBe('clock off');
   });
 });
 
@@ -155,7 +155,7 @@ it('a server whose books another program has locked gives its groups away until 
   const books = world.host(1).books.get(1)!;
   books.isLocked = true;
   until('given away', () => leads(2) === UNITS);
-  expect(world.host(1).server!.health.ailment).toBe('books locked by another program');
+  expect(world.host(1).server!.health.problem).toBe('books locked by another program');
   books.isLocked = false;
   until('home again', () => leads(1) === UNITS / 2);
   expectWhole(run);
@@ -178,7 +178,7 @@ describe('a process that ends', () => {
     until('all with 1', () => leads(1) === UNITS);
     // The remote server has all entries by then, or only the sick one could lead.
     runMs(100);
-    expect(world.host(2).server!.health.ailment).toBe('event loop stalled');
+    expect(world.host(2).server!.health.problem).toBe('event loop stalled');
     world.kill(1);
     until('led again', () => leads(2) + leads(3) === UNITS);
     expect(leads(3)).toBe(UNITS);
@@ -193,7 +193,7 @@ describe('a process that ends', () => {
     until('all with 1', () => leads(1) === UNITS);
     load.start(800);
     runMs(500);
-    expect(world.host(2).server!.health.ailment).toBe('event loop stalled');
+    expect(world.host(2).server!.health.problem).toBe('event loop stalled');
     const lastAt = (id: number) =>
       world.host(id).server!.units.map(({ group }) => group.raft.status().lastIndex);
     expect(lastAt(3).some((last, i) => last < lastAt(2)[i]!)).toBe(true);
@@ -210,7 +210,7 @@ describe('a process that ends', () => {
     until('all with 1', () => leads(1) === UNITS);
     load.start(800);
     runMs(500);
-    expect(world.host(2).server!.health.ailment).toBe('event loop stalled');
+    expect(world.host(2).server!.health.problem).toBe('event loop stalled');
     world.host(1).pauseFor(1_500_000);
     expect(until('led again', () => leads(2) + leads(3) === UNITS)).toBeLessThan(850);
     runMs(1_500);

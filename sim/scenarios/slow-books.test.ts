@@ -11,7 +11,7 @@ import {
   WORD_BYTES,
 } from '../../ledger/layout.ts';
 import { TransferStatus } from '../../ledger/status.ts';
-import { IN_FLIGHT_ENTRIES_MAX, UNFOLDED_BYTES_SLOW } from '../../server/core/limits.ts';
+import { DIRTY_BYTES_SLOW, IN_FLIGHT_ENTRIES_MAX } from '../../server/core/limits.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import { SimBucket } from '../world/bucket.ts';
 import { Host } from '../world/host.ts';
@@ -25,7 +25,7 @@ const BATCH = EVENTS_PER_REQUEST_MAX;
 const LEDGER = 978;
 const DONE: (number | undefined)[] = [TransferStatus.created, TransferStatus.exists];
 /** More rows are booked than may wait for the books. */
-const BATCHES = Math.ceil((1.6 * UNFOLDED_BYTES_SLOW) / (BATCH * TRANSFER_ROW_WORDS * WORD_BYTES));
+const BATCHES = Math.ceil((1.6 * DIRTY_BYTES_SLOW) / (BATCH * TRANSFER_ROW_WORDS * WORD_BYTES));
 /**
  * Entries in flight add this to what waits when the leader takes no more, since rows are larger
  * than events.
@@ -36,7 +36,7 @@ const IN_FLIGHT_BYTES = IN_FLIGHT_ENTRIES_MAX * 1.3 * ENTRY_BYTES_MAX;
 class Load {
   readonly host: Host;
   /** This much waited for the books at the most. */
-  unfoldedMax = 0;
+  dirtyMax = 0;
   answered = 0;
   failed = 0;
   readonly #scheduler = new Scheduler(new Random(5, 'same-time order'));
@@ -72,7 +72,7 @@ class Load {
 
   run(seconds: number, what: string, until: () => boolean): void {
     const watched = (): boolean => {
-      this.unfoldedMax = Math.max(this.unfoldedMax, this.unit.machine.unfoldedBytes);
+      this.dirtyMax = Math.max(this.dirtyMax, this.unit.machine.dirtyBytes);
       return until();
     };
     this.#scheduler.run(this.#scheduler.nowUs + seconds * SECOND_US, watched);
@@ -143,7 +143,7 @@ it('books a hundred times as slow slow the writes down, keep memory under its li
   load.host.booksSlowness = SLOWNESS;
   load.send(8);
   const { machine, books } = load.unit;
-  load.run(60, 'no more is taken', () => machine.unfoldedBytes >= UNFOLDED_BYTES_SLOW);
+  load.run(60, 'no more is taken', () => machine.dirtyBytes >= DIRTY_BYTES_SLOW);
   const { answered } = load;
   expect(answered).toBeLessThan(BATCHES);
   // The load goes on at the pace of the books.
@@ -152,7 +152,7 @@ it('books a hundred times as slow slow the writes down, keep memory under its li
   load.run(300, 'all answered', () => load.answered === BATCHES);
   load.run(60, 'all in the books', () => books.index() === machine.index);
   expect(load.failed).toBe(0);
-  expect(load.unfoldedMax).toBeLessThan(UNFOLDED_BYTES_SLOW + IN_FLIGHT_BYTES);
+  expect(load.dirtyMax).toBeLessThan(DIRTY_BYTES_SLOW + IN_FLIGHT_BYTES);
   expect(load.lost()).toBe(0);
   expect(books.load().transferCount).toBe(BATCHES * BATCH);
 });

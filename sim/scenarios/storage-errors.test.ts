@@ -86,12 +86,12 @@ it('entries reach the log before a hard state that commits them', () => {
 it('a server whose books cannot be written asks for its end', () => {
   const { server, errors, tick } = setUp(1, (unit) => {
     const books = new SimulatedBooks(unit, () => {});
-    books.commit = (_fold, done) => done(new Error('no space left'));
+    books.commit = (_writeBatch, done) => done(new Error('no space left'));
     return books;
   });
   for (let i = 0; i < 400 && errors.length === 0; i++) {
     tick();
-    server.foldAll();
+    server.writeBackAll();
   }
   expect(errors).toEqual(['no space left']);
 });

@@ -2,8 +2,8 @@ import type { Entry, ServerId } from '../../consensus/types.ts';
 import type { Results } from '../../ledger/machine/machine.ts';
 import type { ArbiterHost, ArbiterRecord, Bucket } from '../../server/core/arbiter/records.ts';
 import type { Books } from '../../server/core/books/books.ts';
+import { AdmissionQueues } from '../../server/core/gateway/admission-queues.ts';
 import type { Gateway } from '../../server/core/gateway/api.ts';
-import { Doors } from '../../server/core/gateway/doors.ts';
 import { LATE_LOOK_MS } from '../../server/core/limits.ts';
 import { LOG_FORMAT_VERSION, Log, LogError } from '../../server/core/log/log.ts';
 import { messageProblem } from '../../server/core/peers/message-problem.ts';
@@ -110,7 +110,7 @@ export class Host {
   #process = 0;
   #server: Server | null = null;
   /** The process has doors once a client has come. */
-  #doors: Doors | null = null;
+  #doors: AdmissionQueues | null = null;
   /** Clients' streams have readers by their connection. */
   readonly #readers = new Map<string, StreamReader>();
   /** The process has closed its connections, and comes to its end. */
@@ -447,7 +447,7 @@ export class Host {
     this.#doors ??= this.#openDoors(gateway);
     return new ServedGateway({
       gateway,
-      doors: this.#doors,
+      queues: this.#doors,
       caller,
       reader: caller?.isStream === true ? this.#readerOf(caller.peer, this.#doors) : null,
       asked: (events) => {
@@ -459,7 +459,7 @@ export class Host {
     });
   }
 
-  #readerOf(peer: string, { writes }: Doors): StreamReader {
+  #readerOf(peer: string, { writes }: AdmissionQueues): StreamReader {
     let reader = this.#readers.get(peer);
     if (reader === undefined) {
       reader = new StreamReader(peer, writes, (run) =>
@@ -470,15 +470,15 @@ export class Host {
     return reader;
   }
 
-  #openDoors(gateway: Gateway): Doors {
-    const doors = new Doors(gateway, () => this.#clock.monotonicUs / 1_000);
+  #openDoors(gateway: Gateway): AdmissionQueues {
+    const queues = new AdmissionQueues(gateway, () => this.#clock.monotonicUs / 1_000);
     const look = () =>
       this.#later(LATE_LOOK_MS * 1_000, this.#whats.doors, () => {
-        this.#input(() => doors.step());
+        this.#input(() => queues.step());
         look();
       });
     look();
-    return doors;
+    return queues;
   }
 
   /**

@@ -1,6 +1,10 @@
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { AdmissionTicket } from '../../server/core/gateway/admission.ts';
 import type {
+  AdmissionQueue,
+  AdmissionQueues,
+} from '../../server/core/gateway/admission-queues.ts';
+import type {
   BundleProgress,
   CrossingsQuery,
   Done,
@@ -14,7 +18,6 @@ import type {
   StatementsDone,
   TrialBalanceDone,
 } from '../../server/core/gateway/api.ts';
-import type { Door, Doors } from '../../server/core/gateway/doors.ts';
 import type {
   AccountQuery,
   AccountTransfersRequest,
@@ -38,7 +41,7 @@ export interface Caller {
 
 export interface ServedOptions {
   readonly gateway: Gateway;
-  readonly doors: Doors;
+  readonly queues: AdmissionQueues;
   /** Null means that whoever asks need not wait for a turn, as an auditor. */
   readonly caller: Caller | null;
   /** Only a stream has a reader. */
@@ -124,7 +127,7 @@ export class ServedGateway implements Gateway {
     queries: readonly AccountTransfersRequest[],
     done: StatementsDone,
   ): RequestHandle {
-    return this.#ask(this.#options.doors.reads, 0, queries.length, [], done, (finish) =>
+    return this.#ask(this.#options.queues.reads, 0, queries.length, [], done, (finish) =>
       this.#gateway.consistentStatements(queries, finish),
     );
   }
@@ -168,11 +171,11 @@ export class ServedGateway implements Gateway {
   }
 
   #write(records: Uint32Array, count: number, done: GatewayDone, ask: Ask): RequestHandle {
-    return this.#ask(this.#options.doors.writes, records.byteLength, count, NO_WORDS, done, ask);
+    return this.#ask(this.#options.queues.writes, records.byteLength, count, NO_WORDS, done, ask);
   }
 
   #read(count: number, done: GatewayDone, ask: Ask): RequestHandle {
-    return this.#ask(this.#options.doors.reads, 0, count, NO_WORDS, done, ask);
+    return this.#ask(this.#options.queues.reads, 0, count, NO_WORDS, done, ask);
   }
 
   #readPage(done: PageDone, ask: (finish: PageDone) => RequestHandle): RequestHandle {
@@ -188,7 +191,7 @@ export class ServedGateway implements Gateway {
 
   /** `none` is the answer that goes with a refusal. */
   #ask<Answer>(
-    door: Door | null,
+    queue: AdmissionQueue | null,
     bytes: number,
     events: number,
     none: NoInfer<Answer>,
@@ -215,9 +218,9 @@ export class ServedGateway implements Gateway {
     const read = () => {
       if (cancelled) return;
       asked(events);
-      if (door === null || caller === null) begin(null);
+      if (queue === null || caller === null) begin(null);
       else
-        place = door.enter({ caller: caller.peer, connection: caller.peer }, bytes, begin, refuse);
+        place = queue.enter({ caller: caller.peer, connection: caller.peer }, bytes, begin, refuse);
     };
     if (reader === null) read();
     else reader.come(read);

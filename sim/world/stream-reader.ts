@@ -1,5 +1,5 @@
 import type { Asker } from '../../server/core/gateway/admission.ts';
-import type { Door } from '../../server/core/gateway/doors.ts';
+import type { AdmissionQueue } from '../../server/core/gateway/admission-queues.ts';
 
 /**
  * This many messages of one stream may wait for their turn, as by STREAM_WAITING_MAX of
@@ -13,15 +13,15 @@ const WAITING_MAX = 256;
  */
 export class StreamReader {
   readonly #asker: Asker;
-  readonly #door: Door;
+  readonly #door: AdmissionQueue;
   /** The function runs in a later round. */
   readonly #later: (run: () => void) => void;
   #unread: (() => void)[] = [];
   #willRead = false;
 
-  constructor(peer: string, door: Door, later: (run: () => void) => void) {
+  constructor(peer: string, queue: AdmissionQueue, later: (run: () => void) => void) {
     this.#asker = { caller: peer, connection: peer };
-    this.#door = door;
+    this.#door = queue;
     this.#later = later;
   }
 

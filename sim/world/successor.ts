@@ -2,8 +2,8 @@ import { votersOnly } from '../../consensus/membership.ts';
 import type { Cut } from '../../server/core/promotion/cut.ts';
 import {
   successionEntry,
-  successorFold,
   successorTopology,
+  successorWriteBatch,
 } from '../../server/core/promotion/successor.ts';
 import type { Survivor } from '../../server/core/promotion/survivor.ts';
 import { beginLog } from '../../server/core/registry/begin-log.ts';
@@ -34,5 +34,5 @@ export function foundSuccessor(world: World, survivor: Survivor, cut: Cut, done:
     world.succeed(self, topology);
     done();
   };
-  for (const unit of units) unit.books.commit(successorFold(self, unit), committed);
+  for (const unit of units) unit.books.commit(successorWriteBatch(self, unit), committed);
 }

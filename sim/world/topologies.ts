@@ -1,6 +1,6 @@
 import {
-  COPIES_BY_DEFAULT,
   type Layout,
+  REPLICAS_BY_DEFAULT,
   type ServerPlace,
   type Zone,
 } from '../../server/core/topology.ts';
@@ -121,7 +121,7 @@ export function isSpread(topology: TopologyName | Cluster): boolean {
 export function foundingOf(
   topology: TopologyName,
   weights: WeightsName,
-  copies = COPIES_BY_DEFAULT,
+  copies = REPLICAS_BY_DEFAULT,
 ) {
   return {
     servers: TOPOLOGIES[topology],
@@ -140,5 +140,5 @@ export function foundingWith(serversPerZone: readonly number[]): ReturnType<type
   const zones = serversPerZone.map((_, i) => ({ ...ALL_ZONES[i]!, leaderWeight: Number(i < 2) }));
   const places = zones.flatMap((zone, i) => Array<string>(serversPerZone[i]!).fill(zone.name));
   const servers = places.map((zone, i) => ({ id: i + 1, zone }));
-  return { servers, zones, copies: COPIES_BY_DEFAULT };
+  return { servers, zones, copies: REPLICAS_BY_DEFAULT };
 }

@@ -2,8 +2,8 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { timeZoneEntries } from '../../bank/control-records/entries.ts';
 import { closeArchivedDays } from '../../bank/days/restored.ts';
-import { timeZoneEntries } from '../../bank/diary/entries.ts';
 import { closeEndedDays, formatDay } from '../../bank/index.ts';
 import { EvenkeelClient, id, TransferFlag } from '../../client/index.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
@@ -274,7 +274,7 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
   await live(4_000_00n);
   await closeEndedDays([twin.institution], Date.now());
   const broken = await newBank(client, 7_003, fields);
-  await broken.institution.diary.enter(first, 'x', timeZoneEntries('Nowhere'));
+  await broken.institution.controlRecords.enter(first, 'x', timeZoneEntries('Nowhere'));
   const root = tempFolder(onTestFinished);
   const place = join(root, 'backup');
   await evenkeel(`backup ${place} ${servers}`);
@@ -335,7 +335,9 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
     `day close --institution bank-7001 --restored ${restored.addresses.join()} ${servers}`,
   );
   const booksOf = async ({ institution }: typeof twin) => {
-    const days = await Promise.all([0, 1, 2].map((i) => institution.diary.closed(first + i)));
+    const days = await Promise.all(
+      [0, 1, 2].map((i) => institution.controlRecords.closed(first + i)),
+    );
     const { creditsPosted } = await client.accountBalance(institution.own('interestIncome'));
     const balances = days.map((day) =>
       day.balances.filter(({ code }) => [1010, 1110, 2010].includes(code)),

@@ -58,7 +58,7 @@ test('a lender repays through a kill, and while another unit is down', async () 
   // Without the far server and this one, the unit of the control records is up and another is down.
   const { units } = (await views())[0]!;
   const votersOf = (unit: number) => units.find(({ id }) => id === unit)!.placement!.servers;
-  const home = institution.unitOf(institution.diary.accountId);
+  const home = institution.unitOf(institution.controlRecords.accountId);
   const victim = [1, 2].find((server) => !votersOf(home).includes(server))!;
   const down = units.find(({ id }) => votersOf(id).includes(victim))!.id;
   const survivors = [1, 2, 3, 4].filter((server) => server !== victim);

@@ -599,7 +599,7 @@ describe('the worker', () => {
     const kept = new Institutions(client, 3);
     const [first, second] = [await kept.get(a.ledger), await kept.get(b.ledger)];
     expect(await kept.get(a.ledger)).toBe(first);
-    await second.diary.closed(second.firstDay + 1);
+    await second.controlRecords.closed(second.firstDay + 1);
     expect(await kept.get(b.ledger)).toBe(second);
     expect(await kept.get(a.ledger)).not.toBe(first);
   });

@@ -1,6 +1,6 @@
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { timeZoneEntries } from '../../bank/diary/entries.ts';
+import { timeZoneEntries } from '../../bank/control-records/entries.ts';
 import {
   bookDraw,
   bookFee,
@@ -504,7 +504,7 @@ describe('the console of a bank', BUDGET, () => {
 
   test("lists an institution whose control records can't be read", async () => {
     const { institution } = await newBank(connect(defer, cluster.addresses), 9);
-    await institution.diary.enter(institution.firstDay, 'x', timeZoneEntries('Nowhere'));
+    await institution.controlRecords.enter(institution.firstDay, 'x', timeZoneEntries('Nowhere'));
     const page = await open('#/institutions');
     await seesRows(page, 'Institutions').toContainEqual(['Ledger 9', '9', '', '', "can't be read"]);
   });

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { diaryUnitOf } from '../../bank/diary/diary.ts';
+import { controlUnitOf } from '../../bank/control-records/control-records.ts';
 import { draw, openLoan } from '../../bank/index.ts';
 import { formatId, id } from '../../client/index.ts';
 import { until } from '../../live/until.ts';
@@ -24,7 +24,7 @@ test('a statement does without the unit of the business days, unless it needs th
   });
   const { units } = await client.topology();
   const serversOf = (unit: number) => units.find((one) => one.id === unit)!.placement!.servers;
-  const needed = serversOf(diaryUnitOf(units));
+  const needed = serversOf(controlUnitOf(units));
   const home = units.find((one) =>
     needed.some((server) => !serversOf(one.id).includes(server)),
   )!.id;

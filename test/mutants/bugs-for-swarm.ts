@@ -167,9 +167,9 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'leaves-memory-early',
       fault: 'Rows leave memory when they are given to the books, not when these hold them.',
-      in: 'AppliedState.fold',
-      find: 'this.#isFolding = true;',
-      replace: 'this.#isFolding = true; machine.folded(fold.throughIndex);',
+      in: 'AppliedState.writeBatch',
+      find: 'this.#isWritingBack = true;',
+      replace: 'this.#isWritingBack = true; machine.writtenBack(writeBatch.throughIndex);',
       quick: true,
     },
   ],
@@ -231,8 +231,8 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'open-is-booked',
       fault: 'Whoever repeats a transfer whose crossing is open is told that it is booked.',
       in: 'statusOfKnown',
-      find: 'known === Known.open) return InternalStatus.in_flight',
-      replace: 'known === Known.open) return TransferStatus.exists',
+      find: 'known === IdStatus.open) return InternalStatus.in_flight',
+      replace: 'known === IdStatus.open) return TransferStatus.exists',
     },
     {
       name: 'answer-without-epoch',
@@ -397,7 +397,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault:
         'An id that is only open in the far unit counts as taken, so two transfers refuse each other.',
       in: 'crossings/outcomeOf',
-      find: 'if (known === Known.open && state.isSerializable)',
+      find: 'if (known === IdStatus.open && state.isSerializable)',
       plans: 'contended',
     },
     {
@@ -412,7 +412,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'sweep-starves',
       fault: 'Who has to wait gets no turn, so a sweep of a busy account does not end.',
       in: 'waitsOn',
-      find: 'turns.claim(',
+      find: 'priorities.claim(',
       firstSeed: 39,
     },
   ],
@@ -483,8 +483,8 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'burnt-in-books-is-new',
       fault: 'A burnt id that has left memory is free again.',
       in: 'KnownIds.#locateInBooks',
-      find: 'return Known.burnt',
-      replace: 'return Known.none',
+      find: 'return IdStatus.failed',
+      replace: 'return IdStatus.none',
     },
     {
       name: 'index-loses-ids',
@@ -536,9 +536,9 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'events-of-some-commits',
       fault: 'Only every other commit of the books keeps what leaves no transfer row.',
       in: 'AppliedState.#commit',
-      find: '...fold, membership:',
+      find: '...writeBatch, membership:',
       replace:
-        '...fold, ...(fold.afterIndex % 2 === 0 ? {} : { events: fold.events.slice(0, 0) }), membership:',
+        '...writeBatch, ...(writeBatch.afterIndex % 2 === 0 ? {} : { events: writeBatch.events.slice(0, 0) }), membership:',
       quick: true,
     },
     {

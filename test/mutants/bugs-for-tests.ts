@@ -435,7 +435,7 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'half-built-of-another-state',
       fault:
         'A copy goes on from half-built books that are ahead of the state that the leader gives.',
-      in: 'IncomingCopy.#problemOf',
+      in: 'IncomingSnapshot.#problemOf',
       find: 'state.index < this.#has!.index',
       replace: 'false',
       test: 'keeps its parts when a leader sends from books that lag',
@@ -475,7 +475,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'copy-of-several-times',
       fault: 'A snapshot is read from several points in time.',
-      in: 'CopyReader.constructor',
+      in: 'SnapshotReader.constructor',
       find: "'BEGIN'",
       test: 'as of one index, while both go on folding',
       testFile: 'books.test.ts',
@@ -484,7 +484,7 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'copy-pins-nothing',
       fault:
         'The log is cut while a follower installs: it needs the next snapshot, and so on for ever.',
-      in: 'CopySender.#close',
+      in: 'SnapshotSender.#close',
       find: 'this.#pins.set(',
       test: 'keeps the log from the copied index on, until the copier had time to go on from there',
     },
@@ -549,7 +549,7 @@ export const TEST_BUGS = allOf<TestBug>({
       fault: 'A base lacks its unresolved pending transfers.',
       in: 'inFiles',
       find: 'chunk.rows.length > 0',
-      replace: 'chunk.rows.length > 0 && chunk.table !== CopyTable.pendings',
+      replace: 'chunk.rows.length > 0 && chunk.table !== SnapshotTable.pendings',
       test: 'leads to the very books of the cluster, and no cut before it is read',
     },
     {
@@ -566,7 +566,7 @@ export const TEST_BUGS = allOf<TestBug>({
       in: 'inFiles',
       find: 'file.push(chunk)',
       replace:
-        'file.push(chunk.table !== CopyTable.accounts ? chunk : { ...chunk, rows: chunk.rows.map((word, i) => i % COPY_ROW_WORDS[chunk.table] === 29 ? word & ~(1 << 21) : word) })',
+        'file.push(chunk.table !== SnapshotTable.accounts ? chunk : { ...chunk, rows: chunk.rows.map((word, i) => i % SNAPSHOT_ROW_WORDS[chunk.table] === 29 ? word & ~(1 << 21) : word) })',
       test: 'keeps closed accounts, holds and notes, and begins the backup of the restored cluster',
     },
   ],

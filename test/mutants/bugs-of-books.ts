@@ -21,7 +21,7 @@ export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'old-balances-over-snapshot',
     fault: "A replica's own newest balances stay, and hide those that a snapshot brings.",
-    in: 'CopyWriter.#dropChanging',
+    in: 'SnapshotWriter.#dropChanging',
     find: "[...CHANGING, 'account_block']",
     replace: '[...CHANGING]',
     plans: 'horizons',
@@ -30,7 +30,7 @@ export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
     name: 'blocks-of-accounts-not-copied',
     fault:
       'A replica that took its transfers as they are stored does not know which accounts are blocked.',
-    in: 'CopyWriter.#addBlocks',
+    in: 'SnapshotWriter.#addBlocks',
     find: 'block.hasBits(TransferWord.codeAndFlags, BLOCKING << 16)',
     replace: 'false',
     notes: true,

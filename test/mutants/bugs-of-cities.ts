@@ -21,7 +21,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'stop-passes-hold',
     fault: 'An orderly stop writes the folds that the hold keeps back.',
-    in: 'Server.foldAll',
+    in: 'Server.writeBackAll',
     find: '!this.#hold.holds(unit.unit)',
     replace: '(this.#hold.bypass(unit.unit), true)',
     plans: 'promotions',
@@ -29,7 +29,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'timer-passes-hold',
     fault: 'Folds go on when no round has ended for a while.',
-    in: 'FoldHold.step',
+    in: 'WriteBackHold.step',
     find: 'this.releaseIfFitting();',
     replace: 'for (const unit of this.#held.keys()) this.#release(unit);',
     plans: 'promotions',
@@ -38,7 +38,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'halves-fit',
     fault: 'Without a quorum folds go on, though the machines have half-finished crossings.',
-    in: 'FoldHold.releaseIfFitting',
+    in: 'WriteBackHold.releaseIfFitting',
     find: '|| brokenChannels(machines).length > 0',
     replace: '',
     plans: 'promotions',
@@ -60,7 +60,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'loss-stands-still',
     fault: 'The far server goes on showing the loss of its last round while no other ends.',
-    in: 'FoldHold.view',
+    in: 'WriteBackHold.view',
     find: '? ageMs : tookMs',
     replace: '? tookMs : tookMs',
     plans: 'promotions',
@@ -105,7 +105,7 @@ export const CITY_TEST_BUGS: readonly TestBug[] = [
   {
     name: 'round-before-fold',
     fault: 'A round that began before a fold was taken lets it go.',
-    in: 'FoldHold.admit',
+    in: 'WriteBackHold.admit',
     find: 'this.#rounds + 1',
     replace: 'this.#rounds',
     test: 'waits for a round that begins after it, and until the log has what the leaders had committed',

@@ -8,7 +8,7 @@ export const HORIZON_SWARM_BUGS: readonly SwarmBug[] = [
     in: 'KnownIds.locate',
     find: 'this.horizon.retires(words, at)',
     replace:
-      'this.horizon.retires(words, at) && this.#locate(hash, words, at, event, rules) === Known.none',
+      'this.horizon.retires(words, at) && this.#locate(hash, words, at, event, rules) === IdStatus.none',
     plans: 'horizons',
   },
   {
@@ -46,7 +46,7 @@ export const HORIZON_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'copy-across-a-gap',
     fault: 'A replica goes on from its own rows, although the leader has deleted the next ones.',
-    in: 'CopyTotals.#takeBase',
+    in: 'SnapshotTotals.#takeBase',
     find: 'throw differs(',
     plans: 'horizons',
   },

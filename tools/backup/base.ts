@@ -1,6 +1,6 @@
 /**
  * A base is a place to start from, so that nobody needs the cuts before it. For each unit it has a
- * snapshot (server/core/books/copy.ts) of books that end at a cut's seal and have archived all that
+ * snapshot (server/core/books/snapshot.ts) of books that end at a cut's seal and have archived all that
  * they may. Its folder also has the small files of that cut, and so stands alone.
  *
  * The signed seal covers balances and hashes. All else rests on the manifest, which is signed only
@@ -12,7 +12,11 @@ import { bytesOf } from '../../ledger/audit/sum-node.ts';
 import { withoutTexts } from '../../ledger/backup/notes.ts';
 import { fitsHash, isErased } from '../../ledger/note.ts';
 import { horizonSchema } from '../../server/audit/export/cut-about.ts';
-import { type BooksChunk, type BooksState, CopyTable } from '../../server/core/books/copy.ts';
+import {
+  type BooksChunk,
+  type BooksState,
+  SnapshotTable,
+} from '../../server/core/books/snapshot.ts';
 import { decodeState } from '../../server/core/catch-up/state-text.ts';
 import { parseJson } from '../../server/core/json-text.ts';
 import type { ClusterHorizon } from '../../server/core/registry/horizon.ts';
@@ -140,6 +144,6 @@ export function hashOf(chunks: readonly BooksChunk[]): string {
 }
 
 export function erasing(chunk: BooksChunk, isGone: (note: Uint32Array) => boolean): BooksChunk {
-  if (chunk.table !== CopyTable.keptNotes) return chunk;
+  if (chunk.table !== SnapshotTable.keptNotes) return chunk;
   return { ...chunk, rows: withoutTexts(chunk.rows, isGone) };
 }

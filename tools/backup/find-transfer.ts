@@ -4,7 +4,7 @@ import { TILE_HASHES } from '../../ledger/audit/hash-store.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord } from '../../ledger/audit-layout.ts';
 import { decodeBlock } from '../../ledger/backup/block.ts';
 import { blockFile } from '../../ledger/backup/cut.ts';
-import { Leg, TransferFlag, TransferWord } from '../../ledger/layout.ts';
+import { RowKind, TransferFlag, TransferWord } from '../../ledger/layout.ts';
 import { joinRows } from '../../ledger/state/seals.ts';
 import { isRecordOf } from '../../server/audit/export/transfer.ts';
 import { saltedEntries } from '../../server/audit/log/entries.ts';
@@ -140,14 +140,15 @@ async function findInUnit(
   const length = isWhole ? TILE_HASHES : 0;
   const tile = Buffer.concat(Array.from({ length }, (_, i) => leafHash(entryAt(tileOf(leaf) + i))));
   const leg = records[at(leaf) + AuditRecordWord.leg]!;
-  const hasOther = (leg & 0xff) !== Leg.both && !resolves(records, at(leaf));
+  const hasOther = (leg & 0xff) !== RowKind.both && !resolves(records, at(leaf));
   return { unit, leaf, entry: entryAt(leaf), tile, otherUnit: hasOther ? leg >>> 16 : 0 };
 }
 
 /** Holds and the far side of a post or void are not found by their ids, as in the books. */
 function isOf(transfer: bigint, records: Uint32Array, at: number): boolean {
   const leg = records[at + AuditRecordWord.leg]! & 0xff;
-  const isFound = leg < Leg.far || (leg === Leg.far && !resolves(records, at));
+  const isFound =
+    leg < RowKind.creditSide || (leg === RowKind.creditSide && !resolves(records, at));
   return isFound && isRecordOf(transfer, records, at);
 }
 

@@ -10,7 +10,7 @@ import {
   TURN_EVENTS_MAX,
 } from './limits.ts';
 import { type Position, positionAfter, type Target } from './target.ts';
-import { childOf, pause, retryMs, Turns } from './waiting.ts';
+import { childOf, pause, retryMs, Semaphore } from './waiting.ts';
 
 export interface ReadingOptions {
   readonly cluster: Cluster;
@@ -36,7 +36,7 @@ export class Reading {
   readonly #after: bigint;
   readonly #positions: Map<number, Position>;
   readonly #heardMs = new Map<number, number>();
-  readonly #turns = new Turns(STREAMS_MAX);
+  readonly #turns = new Semaphore(STREAMS_MAX);
   readonly #stopping: AbortController;
 
   constructor(

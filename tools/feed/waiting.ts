@@ -45,7 +45,7 @@ export function childOf(parent: AbortSignal): AbortController {
 }
 
 /** Lets so many work at a time, in the order in which they came. */
-export class Turns {
+export class Semaphore {
   readonly #waiting: (() => void)[] = [];
   #free: number;
 

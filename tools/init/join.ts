@@ -3,7 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { hostAndPort } from '../../client/connection/address.ts';
 import { SERVER_ID_MAX } from '../../consensus/types.ts';
 import { movedConsole } from '../../server/api/console/addresses.ts';
-import { COPIES_BY_DEFAULT } from '../../server/core/topology.ts';
+import { REPLICAS_BY_DEFAULT } from '../../server/core/topology.ts';
 import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { certNameOf as certNameOfRow } from '../../server/system/config/servers.ts';
@@ -63,7 +63,7 @@ export async function writeJoiner(root: string, model: Model, flags: JoinFlags):
     throw error;
   }
   const newZones = config.zones!.slice(model.config.zones!.length);
-  const canBalance = new Set(config.servers.map(({ zone }) => zone)).size >= COPIES_BY_DEFAULT;
+  const canBalance = new Set(config.servers.map(({ zone }) => zone)).size >= REPLICAS_BY_DEFAULT;
   return { row, folder, newZones, canBalance };
 }
 

@@ -21,7 +21,7 @@ import {
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { votersOnly } from '../../consensus/membership.ts';
-import type { Fold } from '../../ledger/fold.ts';
+import type { WriteBatch } from '../../ledger/write-batch.ts';
 import { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { openToWrite } from '../../server/books/file/connection.ts';
 import { nextGeneration, removeGeneration } from '../../server/books/file/generation.ts';
@@ -31,7 +31,7 @@ import { convertInPlace } from '../../server/books/storage/convert-in-place.ts';
 import { BooksWriter } from '../../server/books/write/writer.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { Log } from '../../server/core/log/log.ts';
-import { successorFold } from '../../server/core/promotion/successor.ts';
+import { successorWriteBatch } from '../../server/core/promotion/successor.ts';
 import { StoppedUnit } from '../../server/core/promotion/survivor.ts';
 import { beginLog } from '../../server/core/registry/begin-log.ts';
 import { decodeRegistryEntry } from '../../server/core/registry/entry.ts';
@@ -92,7 +92,7 @@ export interface Founding {
 export interface Remains {
   readonly log: Log;
   /** The last commits of the books that lack them. */
-  readonly folds: readonly Fold[];
+  readonly writeBatches: readonly WriteBatch[];
   /** Closes the files that were opened to be read. */
   close(): void;
 }
@@ -157,8 +157,8 @@ function leaveFormerCluster(founding: Founding, former: string, remains: Remains
   }
   for (const { unit } of plan.report.units) {
     onStep(`bringing the books of unit ${unit} to the cut`);
-    const fold = remains.folds.find((one) => one.unit === unit);
-    handOverBooks(founding, unit, fold);
+    const writeBatch = remains.writeBatches.find((one) => one.unit === unit);
+    handOverBooks(founding, unit, writeBatch);
   }
   handOverStores(founding);
   onStep('setting the former log aside');
@@ -177,16 +177,16 @@ function readRemains(path: string, report: Report): Remains {
   const stopped = new StoppedFolder(path, identity, () => {});
   try {
     const due = report.units.filter(({ unit, index }) => metaOf(path, unit)?.index !== index + 1);
-    const folds = due.map(({ unit, index, digest }) => {
+    const writeBatches = due.map(({ unit, index, digest }) => {
       const books = stopped.booksOf(unit);
       if (books === null) throw changedSince(path, unit);
       const replica = new StoppedUnit(unit, books, stopped.log);
       const { machine } = replica;
       while (machine.index < index && replica.next !== null) replica.applyNext();
       if (machine.index !== index || machine.digest !== digest) throw changedSince(path, unit);
-      return successorFold(report.server, replica);
+      return successorWriteBatch(report.server, replica);
     });
-    return { log: stopped.log, folds, close: () => stopped.close() };
+    return { log: stopped.log, writeBatches, close: () => stopped.close() };
   } catch (error) {
     stopped.close();
     throw error;
@@ -213,14 +213,18 @@ function keepRecords({ configFile, config, plan }: Founding, former: string, log
   syncPath(cutOff);
 }
 
-function handOverBooks({ folder, plan, onStep }: Founding, unit: number, fold?: Fold): void {
+function handOverBooks(
+  { folder, plan, onStep }: Founding,
+  unit: number,
+  writeBatch?: WriteBatch,
+): void {
   const file = booksFileOf(folder.path, unit);
   takeInWal(file);
   for (const _ of convertInPlace(file));
-  if (fold !== undefined) {
+  if (writeBatch !== undefined) {
     const writer = new BooksWriter(file, unit);
     try {
-      writer.commit(fold);
+      writer.commit(writeBatch);
     } finally {
       writer.close();
     }

@@ -9,7 +9,7 @@ import { openUntouched } from '../../server/books/file/untouched.ts';
 import { assertFreeSpace, planConversion } from '../../server/books/upgrade/plan.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { LOG_FORMAT_VERSION, type LogIdentity } from '../../server/core/log/log.ts';
-import { successorFold } from '../../server/core/promotion/successor.ts';
+import { successorWriteBatch } from '../../server/core/promotion/successor.ts';
 import { REGISTRY_UNIT } from '../../server/core/topology.ts';
 import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
 import {
@@ -116,7 +116,9 @@ async function promoteAnew(
       throw confirmationDiffers(configFile);
     assertSpaceToConvert(path, examined.findings);
     const plan = makePlan(examined, confirm.reason);
-    const folds = examined.survivor.units.map((unit) => successorFold(config.server, unit));
+    const writeBatches = examined.survivor.units.map((unit) =>
+      successorWriteBatch(config.server, unit),
+    );
     stopped.unlock();
     folder = lock(path, identity);
     if (says !== 'ignored') {
@@ -125,7 +127,7 @@ async function promoteAnew(
     }
     const founding = { configFile, config, keepConfig, folder, plan, onStep };
     begin(founding);
-    await finish(founding, { log: stopped.log, folds, close: () => stopped.close() });
+    await finish(founding, { log: stopped.log, writeBatches, close: () => stopped.close() });
     return outcomeOf('promoted', plan.report, configFile, path);
   } finally {
     stopped.close();

@@ -1,7 +1,7 @@
 import Sqlite, { type Statement } from 'better-sqlite3';
 import { isLinked } from '../../ledger/crossings/members.ts';
 import { EVENTS_PER_REQUEST_MAX, TransferWord } from '../../ledger/layout.ts';
-import { resolves } from '../../ledger/leg.ts';
+import { resolves } from '../../ledger/row-kind.ts';
 import { sameId } from '../../server/core/books/row.ts';
 import { asWords, joinWords, u64At } from '../../server/core/words.ts';
 import type { Pause } from './old-cluster.ts';

@@ -31,7 +31,7 @@ export class OldNotes {
     this.#units = units;
     for (const unit of units) {
       this.#readErasures(unit);
-      for (const notes of unit.machine.unfoldedNotes()) this.#readUnfolded(notes);
+      for (const notes of unit.machine.dirtyNotes()) this.#readDirty(notes);
     }
   }
 
@@ -66,7 +66,7 @@ export class OldNotes {
     }
   }
 
-  #readUnfolded(notes: Uint32Array): void {
+  #readDirty(notes: Uint32Array): void {
     for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
       const [key, note] = [noteKey(notes, at), notes.subarray(at, noteEnd(notes, at))];
       if (note[NoteWord.form] !== NoteForm.erasure) {

@@ -3,25 +3,25 @@ import { isLinked, sequenceOf } from '../../ledger/crossings/members.ts';
 import {
   CrossingKind,
   EVENTS_PER_REQUEST_MAX,
-  Leg,
   OpenFlag,
   OpenRowWord,
   PendingState,
   RECORD_WORDS,
+  RowKind,
   TransferFlag,
   TransferRowWord,
 } from '../../ledger/layout.ts';
+import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
+import { isNoted } from '../../ledger/note.ts';
 import {
   balances,
   isChained,
   isImported,
   isTransfer,
-  legOf,
   resolves,
+  rowKindOf,
   startsAtCredit,
-} from '../../ledger/leg.ts';
-import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
-import { isNoted } from '../../ledger/note.ts';
+} from '../../ledger/row-kind.ts';
 import { slotOf } from '../../ledger/slot.ts';
 import { creditHome, debitHome } from '../../ledger/spread.ts';
 import { requestedAmounts } from '../../server/core/feed/requested.ts';
@@ -273,5 +273,5 @@ function memberOf(parts: readonly Part[]): Member<AskedTransfer> {
 }
 
 function isLocal(row: Uint32Array): boolean {
-  return legOf(row) === Leg.both && !isChained(row);
+  return rowKindOf(row) === RowKind.both && !isChained(row);
 }

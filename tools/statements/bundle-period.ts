@@ -14,7 +14,7 @@ export async function endsOf(institution: Institution, from: string, to: string)
     const midnight = lastMomentOf(institution, day);
     if (day >= today && midnight !== null) return { timeNs: midnight };
     // A day that was closed before its midnight ends with the seal of that close.
-    const { cuts, epoch } = await institution.diary.closed(day);
+    const { cuts, epoch } = await institution.controlRecords.closed(day);
     const isAtMidnight = cuts.some(({ timestamp }) => timestamp === midnight);
     return isAtMidnight ? { timeNs: midnight! } : { epoch };
   };

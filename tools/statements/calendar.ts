@@ -1,8 +1,8 @@
 import { hasBankId } from '../../bank/basics/chart.ts';
 import { ClusterClock } from '../../bank/basics/clock.ts';
 import { DAY_MS } from '../../bank/basics/dates.ts';
-import { diaryUnitOf } from '../../bank/diary/diary.ts';
-import { pageKey, SET_UP_PAGE } from '../../bank/diary/entries.ts';
+import { controlUnitOf } from '../../bank/control-records/control-records.ts';
+import { pageKey, SET_UP_PAGE } from '../../bank/control-records/entries.ts';
 import { BankError, type Day, formatDay, Institution, parseDay } from '../../bank/index.ts';
 import { businessDay, MS_NS } from '../../bank/institution/calendar.ts';
 import { utcDayOf } from '../../bank/statements/line.ts';
@@ -58,7 +58,7 @@ export async function calendarOf(
   const what = 'whether the ledger has business days; dates are in UTC';
   return ifReadable(client, ledger.number, what, async (timeoutMs) => {
     // This read fails quickly if the unit of the control records is down.
-    const probe = { unit: diaryUnitOf(units), userData64: pageKey(ledger.number, SET_UP_PAGE) };
+    const probe = { unit: controlUnitOf(units), userData64: pageKey(ledger.number, SET_UP_PAGE) };
     await client.transferPage({ ...probe, reversed: true, limit: 1 }, { timeoutMs });
     return read().catch((error: unknown) => {
       if (!(error instanceof BankError)) throw error;
@@ -85,7 +85,7 @@ export async function periodOf(
     const present = businessDay(institution, today);
     if (day !== undefined) {
       const one = parseDay('--day', day);
-      if (one !== today) await institution.diary.closed(one);
+      if (one !== today) await institution.controlRecords.closed(one);
       return named(await businessDays(institution, account, today, one, one), one, one);
     }
     const { firstDay } = institution;

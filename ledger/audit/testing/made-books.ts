@@ -1,5 +1,5 @@
 import { RECORD_KIND } from '../../audit-layout.ts';
-import { Leg, LegFlag, TransferFlag } from '../../layout.ts';
+import { RowKind, RowKindFlag, TransferFlag } from '../../layout.ts';
 import type { Random } from '../../testing/random.ts';
 import { accountOf, packAccounts, packTransfers, transferOf } from '../../testing/records.ts';
 import { sha256 } from '../hash.ts';
@@ -106,10 +106,10 @@ export class MadeBooks {
     this.#push(RECORD_KIND.seal, 0, body);
   }
 
-  #push(kind: number, legWord: number, body: Uint32Array): void {
+  #push(kind: number, kindWord: number, body: Uint32Array): void {
     const record = new Uint32Array(40);
     record[0] = 1 | (kind << 8);
-    record[1] = legWord;
+    record[1] = kindWord;
     record[2] = this.#records.length;
     record.set(body, 4);
     this.#records.push(record);
@@ -128,7 +128,7 @@ export class MadeBooks {
 
   #transfer(): void {
     const flags = this.#random.pick([0, 0, F.pending, F.balancingDebit]);
-    const open = this.#open(Leg.both, flags);
+    const open = this.#open(RowKind.both, flags);
     const isPending = (flags & F.pending) !== 0;
     this.#move(RECORD_KIND.transfer, open, isPending ? { pending: 1n } : { posted: 1n });
     if (isPending) this.#pending.push(open);
@@ -141,9 +141,9 @@ export class MadeBooks {
     const ends = this.#random.pick(['post', 'void', 'expiry']);
     if (ends === 'expiry') {
       const leg = new Map<number, number>([
-        [Leg.both, Leg.expiry],
-        [Leg.home, Leg.homeExpiry],
-        [Leg.far, Leg.farExpiry],
+        [RowKind.both, RowKind.expiry],
+        [RowKind.debitSide, RowKind.debitSideExpiry],
+        [RowKind.creditSide, RowKind.creditSideExpiry],
       ]).get(pending.leg)!;
       this.#move(RECORD_KIND.transfer, { ...pending, leg }, { pending: -1n });
       return;
@@ -163,20 +163,20 @@ export class MadeBooks {
   #hold(): void {
     const balancing = this.#random.pick([0, F.balancingCredit]);
     const pending = this.#random.pick([0, F.pending]);
-    const starts = balancing === 0 ? Leg.home : Leg.far;
-    const goesOn = starts === Leg.home ? Leg.far : Leg.home;
+    const starts = balancing === 0 ? RowKind.debitSide : RowKind.creditSide;
+    const goesOn = starts === RowKind.debitSide ? RowKind.creditSide : RowKind.debitSide;
     const isHeld = this.#random.oneIn(2);
     const isChained = balancing === 0 && this.#random.oneIn(2);
     const leg = isHeld || isChained ? starts : goesOn;
     const open = this.#open(leg, balancing | pending);
     if (isHeld) {
-      this.#move(RECORD_KIND.transfer, { ...open, leg: Leg.hold }, { pending: 1n });
+      this.#move(RECORD_KIND.transfer, { ...open, leg: RowKind.reservation }, { pending: 1n });
       this.#held.push(open);
       return;
     }
-    const legWord = leg | (isChained ? LegFlag.chained : 0);
+    const kindWord = leg | (isChained ? RowKindFlag.chained : 0);
     const moves = pending === 0 ? { posted: 1n } : { pending: 1n };
-    this.#move(RECORD_KIND.transfer, { ...open, leg: legWord }, moves);
+    this.#move(RECORD_KIND.transfer, { ...open, leg: kindWord }, moves);
     if (pending !== 0) this.#pending.push(open);
   }
 
@@ -184,7 +184,7 @@ export class MadeBooks {
     const held = take(this.#random, this.#held);
     if (held === undefined) return;
     if (this.#random.oneIn(3)) {
-      this.#move(RECORD_KIND.transfer, { ...held, leg: Leg.release }, { pending: -1n });
+      this.#move(RECORD_KIND.transfer, { ...held, leg: RowKind.release }, { pending: -1n });
       return;
     }
     const isPending = (held.flags & F.pending) !== 0;
@@ -204,7 +204,7 @@ export class MadeBooks {
     const random = this.#random;
     const ledger = random.pick(LEDGERS);
     const own = this.accounts.filter((account) => account.ledger === ledger && account.unit === 0);
-    const otherUnit = leg === Leg.both ? 0 : random.pick(OTHER_UNITS);
+    const otherUnit = leg === RowKind.both ? 0 : random.pick(OTHER_UNITS);
     const clearing = this.accounts.find(
       (account) => account.ledger === ledger && account.unit === otherUnit,
     )!;
@@ -212,8 +212,8 @@ export class MadeBooks {
     const two = random.pick(own.filter((account) => account !== one));
     const bits = random.pick([8n, 31n, 32n, 33n, 64n, 100n]);
     return {
-      debit: leg === Leg.far ? clearing : one,
-      credit: leg === Leg.home ? clearing : two,
+      debit: leg === RowKind.creditSide ? clearing : one,
+      credit: leg === RowKind.debitSide ? clearing : two,
       leg,
       otherUnit,
       flags,

@@ -5,8 +5,8 @@ import type { EvenkeelError } from '../../core/error.ts';
 import type { LedgerGateway } from '../../core/gateway/api.ts';
 import { ScopedGateway } from '../../core/gateway/scoped-gateway.ts';
 import type { AccessState } from '../../core/registry/access-state.ts';
+import type { ConnectionInfo } from '../../system/net/connection-info.ts';
 import { hostAndPort } from '../../system/net/host-and-port.ts';
-import type { Line } from '../../system/net/line.ts';
 import type { TimedRequest } from '../latency/latency.ts';
 import { type Authority, rightsUnknown } from './authority.ts';
 import type { Issuers } from './issuers.ts';
@@ -27,7 +27,7 @@ export interface CallerDeps {
 
 /** Whoever has made one call, and what they may do by now. A caller who was refused stays so. */
 export class Caller {
-  readonly line: Line;
+  readonly line: ConnectionInfo;
   readonly rule: Rule;
   /** Ends the call when its caller is refused later on. A handler may put its own way here. */
   onRefused: (error: EvenkeelError) => void = () => {};
@@ -53,7 +53,7 @@ export class Caller {
   #rights = NO_RIGHTS;
   #gateway: LedgerGateway | null = null;
 
-  constructor(deps: CallerDeps, line: Line, rule: Rule) {
+  constructor(deps: CallerDeps, line: ConnectionInfo, rule: Rule) {
     this.#deps = deps;
     this.line = line;
     this.rule = rule;
@@ -197,7 +197,7 @@ const NO_ROLE =
 const NO_NAME = 'plaintext from another machine is anonymous: connect with TLS';
 
 /** No grant can be for a server's name. */
-function nameOf(line: Line): string {
+function nameOf(line: ConnectionInfo): string {
   const proof = line.proof();
   if (proof.kind === 'server') return `server:${proof.id}`;
   if (proof.kind === 'client') return proof.name;

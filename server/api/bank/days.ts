@@ -1,6 +1,6 @@
 import { daysFrom } from '../../../bank/basics/dates.ts';
 import { inParallel } from '../../../bank/basics/in-parallel.ts';
-import { GUARD_PRODUCT } from '../../../bank/diary/entries.ts';
+import { GUARD_PRODUCT } from '../../../bank/control-records/entries.ts';
 import {
   BankError,
   balanceSheet,
@@ -144,7 +144,7 @@ export const DAY_CALLS = {
     const day = asked ?? open;
     if (day === open) return { day: { day: formatDay(day) } };
     if (day >= institution.firstDay && day < open)
-      return { day: withBalances(await institution.diary.closed(day), unworked) };
+      return { day: withBalances(await institution.controlRecords.closed(day), unworked) };
     throw new BankError(
       day > open ? 'day_in_future' : 'day_not_closed',
       `day: ${formatDay(day)} is neither closed nor open; take one from ${formatDay(institution.firstDay)} to ${formatDay(open)}`,
@@ -160,7 +160,8 @@ export const DAY_CALLS = {
     const days = daysFrom(oldest, newest).reverse();
     const rows = days.map((day) => ({ day: formatDay(day) }));
     await inParallel([...days.entries()], DAYS_AT_ONCE, async ([i, day]) => {
-      if (day < open) rows[i] = closedMessage(await institution.diary.closed(day), unworked);
+      if (day < open)
+        rows[i] = closedMessage(await institution.controlRecords.closed(day), unworked);
     });
     return { days: rows, nextPageToken: oldest > institution.firstDay ? `${oldest - 1}` : '' };
   },
@@ -172,7 +173,7 @@ export const DAY_CALLS = {
     const wasClosed = day < (await institution.today()) && day >= institution.firstDay;
     const closing = { day, withMissed };
     const isNew = !wasClosed && (await closeDay([institution], closing).catch(reworded))[0]!.isNew;
-    const closed = await institution.diary.closed(day);
+    const closed = await institution.controlRecords.closed(day);
     return {
       status: statusOfWrite({ isNew }),
       day: withBalances(closed, await firstUnworkedDay(institution)),

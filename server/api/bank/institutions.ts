@@ -69,7 +69,7 @@ export class Institutions {
   /** The days that a call reads are counted when its institution is next used. */
   #keep(institution: Institution): Institution {
     const { number } = institution.ledger;
-    const days = 1 + institution.diary.keptDays;
+    const days = 1 + institution.controlRecords.keptDays;
     this.#drop(number);
     for (const oldest of this.#kept.keys()) {
       if (this.#days + days <= this.#daysMax) break;

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { status } from '@grpc/grpc-js';
+import type { ConnectionInfo } from '../../system/net/connection-info.ts';
 import type { Answer } from '../../system/net/http-port.ts';
-import type { Line } from '../../system/net/line.ts';
 import type { Gate } from '../services/gate.ts';
 import { type CallStatus, HTTP_STATUSES } from '../services/status.ts';
 import type { ConsoleCall } from './calls.ts';
@@ -27,7 +27,7 @@ export class Api {
     this.#calls = calls;
   }
 
-  async answer(name: string, request: IncomingMessage, line: Line): Promise<Answer> {
+  async answer(name: string, request: IncomingMessage, line: ConnectionInfo): Promise<Answer> {
     const call = this.#calls.get(name);
     if (call === undefined) {
       return refusal(404, 'unimplemented', 'the console only reads, and has no such call');

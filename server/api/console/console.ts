@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { ServerConfig } from '../../system/config/config.ts';
+import type { ConnectionInfo, Member } from '../../system/net/connection-info.ts';
 import { type Answer, serveHttp } from '../../system/net/http-port.ts';
-import type { Line, Member } from '../../system/net/line.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import type { AskTopology } from '../services/free-space.ts';
 import type { Gate } from '../services/gate.ts';
@@ -127,7 +127,7 @@ class Site {
   }
 
   /** A browser shows its certificate, or is `local`, for any site that makes it call. */
-  async #call(name: string, request: IncomingMessage, line: Line): Promise<Answer> {
+  async #call(name: string, request: IncomingMessage, line: ConnectionInfo): Promise<Answer> {
     const { origin, host } = request.headers;
     const scheme = schemeOf(line);
     // A proxy may change the header `host`. The browser's own word holds then, which no page can set.
@@ -159,7 +159,7 @@ class Site {
   }
 }
 
-function schemeOf({ isEncrypted }: Line): string {
+function schemeOf({ isEncrypted }: ConnectionInfo): string {
   return isEncrypted ? 'https' : 'http';
 }
 

@@ -4,16 +4,16 @@ import { JOBS_WORKER } from '../../../package/files.ts';
 import { ClusterHeader, Trailer } from '../../../proto/trailers.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
+import type { ConnectionInfo, ConnectionRules } from '../../system/net/connection-info.ts';
 import { type Answer, serveHttp } from '../../system/net/http-port.ts';
-import type { Line, LineRules } from '../../system/net/line.ts';
 import { pathOf } from '../../system/net/server-calls.ts';
 import type { Caller } from '../access/caller.ts';
 import { OPENAPI_RULE, type Rule, ruleOf } from '../access/rules.ts';
 import { isOwnHost } from '../console/addresses.ts';
 import { JobThread } from '../jobs/thread.ts';
+import { askerOf } from '../services/admission-queues.ts';
 import { assertMayOpen, OPENING } from '../services/bank-agent.ts';
 import { judgeCluster, type Lineage } from '../services/cluster-check.ts';
-import { askerOf } from '../services/doors.ts';
 import type { Gate } from '../services/gate.ts';
 import { CONNECTIONS_MAX } from '../services/limits.ts';
 import type { ServicesHandle } from '../services/register.ts';
@@ -34,7 +34,7 @@ import type { Translation } from './translate.ts';
 export interface JsonPortDeps {
   readonly config: ServerConfig;
   readonly version: string;
-  readonly lineRules: LineRules | null;
+  readonly lineRules: ConnectionRules | null;
   readonly gate: Gate;
   readonly lineage: Lineage;
   readonly services: Pick<ServicesHandle, 'handlerOf' | 'allowances'>;
@@ -193,7 +193,7 @@ class JsonApi {
   }
 
   /** A browser shows its certificate, or counts as `local`, for any site that makes it call. */
-  #checkSource({ headers }: IncomingMessage, line: Line): void {
+  #checkSource({ headers }: IncomingMessage, line: ConnectionInfo): void {
     if (headers.origin !== undefined) {
       const text = 'the header Origin: web pages may not call this port; call it from your server';
       throw refused('foreign_origin', text);
@@ -206,7 +206,10 @@ class JsonApi {
     }
   }
 
-  async #describe(request: IncomingMessage, line: Line): Promise<Uint8Array | CallStatus> {
+  async #describe(
+    request: IncomingMessage,
+    line: ConnectionInfo,
+  ): Promise<Uint8Array | CallStatus> {
     const nothing = Buffer.alloc(0);
     const outcome = await this.#serve(
       request,
@@ -223,7 +226,7 @@ class JsonApi {
   /** The body is read only once the gate has let its caller in. */
   async #serve(
     message: IncomingMessage,
-    line: Line,
+    line: ConnectionInfo,
     rule: Rule,
     read: (caller: Caller) => Promise<Buffer>,
     handler: handleUnaryCall<Buffer, Buffer>,

@@ -1,7 +1,7 @@
 import { parentPort } from 'node:worker_threads';
 import { EvenkeelError } from '../../core/error.ts';
+import { FairScheduler } from './fair-scheduler.ts';
 import type { FromWorker, ToWorker } from './messages.ts';
-import { Turns } from './turns.ts';
 
 /** Asks the logic thread. Once the job has ended or was cancelled, this rejects with `unavailable`. */
 export type Ask<Asked, Answer> = (asked: Asked) => Promise<Answer>;
@@ -15,7 +15,7 @@ export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHand
   const port = parentPort!;
   const handlers = new Map<string, Promise<JobHandler>>();
   const running = new Map<number, Questions>();
-  const turns = new Turns();
+  const turns = new FairScheduler();
   let lastQuestion = 0;
 
   const send = (message: FromWorker) => port.postMessage(message);

@@ -2,8 +2,12 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { status } from '@grpc/grpc-js';
 import { Registry } from '@prometheus-io/client';
+import {
+  type ConnectionInfo,
+  type ConnectionRules,
+  connectionInfoOf,
+} from '../../system/net/connection-info.ts';
 import type { Answer } from '../../system/net/http-port.ts';
-import { type Line, type LineRules, lineOf } from '../../system/net/line.ts';
 import type { AccessParts } from '../access/access.ts';
 import { CallRecord } from '../access/call-record.ts';
 import { Caller } from '../access/caller.ts';
@@ -11,12 +15,12 @@ import { SCRAPE_RULE } from '../access/rules.ts';
 import { type Figures, metricsText } from './metrics.ts';
 
 /** Scrapers are judged by this, as callers of the users' port are. */
-export interface ScrapeGate extends LineRules {
+export interface ScrapeGate extends ConnectionRules {
   readonly access: AccessParts;
 }
 
 /** A socket shows its certificate only once. */
-const lines = new WeakMap<Socket, Line>();
+const lines = new WeakMap<Socket, ConnectionInfo>();
 
 /** Answers a request for `/metrics`. Without a gate anybody may read them. */
 export async function scrape(
@@ -34,7 +38,7 @@ async function refusalOf(
   { socket, headers: { authorization } }: IncomingMessage,
   gate: ScrapeGate,
 ): Promise<Answer | null> {
-  const line = lines.get(socket) ?? lineOf(socket, gate);
+  const line = lines.get(socket) ?? connectionInfoOf(socket, gate);
   lines.set(socket, line);
   const caller = new Caller(gate.access, line, SCRAPE_RULE);
   if (authorization !== undefined) await caller.showToken(authorization);

@@ -22,8 +22,8 @@ import { detailsOfBankCall } from '../access/loan-log.ts';
 import { PairedLines } from '../access/paired-lines.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
+import { askerOf } from './admission-queues.ts';
 import { assertMayOpen, BankAgent, isWrite, OPENING, RelayedAgent } from './bank-agent.ts';
-import { askerOf } from './doors.ts';
 import { callerOf, headersFor } from './gate.ts';
 import {
   BANK_CALLS_MAX,

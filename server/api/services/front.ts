@@ -14,7 +14,11 @@ import type {
 } from '@grpc/grpc-js';
 import { EvenkeelError } from '../../core/error.ts';
 import { Acceptor } from '../../system/net/acceptor.ts';
-import { type Line, type LineRules, lineOf } from '../../system/net/line.ts';
+import {
+  type ConnectionInfo,
+  type ConnectionRules,
+  connectionInfoOf,
+} from '../../system/net/connection-info.ts';
 import { Places } from '../../system/net/places.ts';
 import {
   CALLS_MAX,
@@ -64,7 +68,7 @@ const HEADER_PAIR_BYTES = 32;
 interface Connection {
   readonly session: ServerHttp2Session;
   readonly socket: Socket;
-  readonly line: Line;
+  readonly line: ConnectionInfo;
   /** The gate has let the first call in under this name. */
   name: string | null;
   calls: number;
@@ -76,7 +80,7 @@ interface Connection {
 
 /** What HTTP/2 knows of a call, and grpc-js shows nobody. */
 export interface Arrival {
-  readonly line: Line;
+  readonly line: ConnectionInfo;
   readonly stream: Http2Stream;
   readonly headers: IncomingHttpHeaders;
 }
@@ -94,19 +98,19 @@ interface Taken {
  */
 export class Front {
   readonly #limits: FrontLimits;
-  readonly #rules: LineRules | null;
+  readonly #rules: ConnectionRules | null;
   readonly #acceptor: Acceptor | null;
   readonly #unfinished: Unfinished;
   readonly #connections = new Map<ServerHttp2Session, Connection>();
   /** Connections without a call are here, that which has been idle for longest first. */
   readonly #idle = new Set<Connection>();
-  readonly #openLines = new Map<Line, Connection>();
+  readonly #openLines = new Map<ConnectionInfo, Connection>();
   readonly #named: Places<Connection>;
   /**
    * With TLS, connections are here until the gate lets a call of theirs in, the oldest first.
    * Anybody can keep health checks open, so these give way when the server is full.
    */
-  readonly #strangers = new Map<Line, Connection>();
+  readonly #strangers = new Map<ConnectionInfo, Connection>();
   #calls = 0;
   /**
    * grpc-js runs its interceptors while HTTP/2 tells it of a stream. This front is told of the same
@@ -119,7 +123,7 @@ export class Front {
   #lookTimer: NodeJS.Timeout | undefined;
 
   /** `rules` is null on a server without TLS. */
-  constructor(limits: Partial<FrontLimits> = {}, rules: LineRules | null = null) {
+  constructor(limits: Partial<FrontLimits> = {}, rules: ConnectionRules | null = null) {
     this.#rules = rules;
     this.#acceptor = rules === null ? null : new Acceptor(rules.tls, 'users');
     this.#limits = { ...LIMITS, ...limits };
@@ -133,10 +137,10 @@ export class Front {
     return this.#arriving;
   }
 
-  readonly isOpen = (line: Line): boolean => this.#openLines.has(line);
+  readonly isOpen = (line: ConnectionInfo): boolean => this.#openLines.has(line);
 
   /** The caller at this line has proved who it is. */
-  readonly welcome = (line: Line, name: string): void => {
+  readonly welcome = (line: ConnectionInfo, name: string): void => {
     const connection = this.#openLines.get(line);
     if (connection?.name !== null) return;
     this.#strangers.delete(line);
@@ -201,7 +205,7 @@ export class Front {
   };
 
   #connected(session: ServerHttp2Session, socket: Socket): void {
-    const line = lineOf(socket, this.#rules);
+    const line = connectionInfoOf(socket, this.#rules);
     const connection: Connection = {
       session,
       socket,
@@ -318,7 +322,7 @@ function sendAwayIfRefused(connection: Connection): void {
   if (hasLapsed(line) || connection.refusedLooks > REFUSED_LOOKS_MAX) session.close();
 }
 
-function hasLapsed(line: Line): boolean {
+function hasLapsed(line: ConnectionInfo): boolean {
   const proof = line.proof();
   return proof.kind === 'refused' && proof.hasLapsed === true;
 }

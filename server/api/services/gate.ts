@@ -10,7 +10,11 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { TRACE_HEADER } from '../../../proto/trailers.ts';
-import { type Line, type LineRules, lineOf } from '../../system/net/line.ts';
+import {
+  type ConnectionInfo,
+  type ConnectionRules,
+  connectionInfoOf,
+} from '../../system/net/connection-info.ts';
 import { ConnectionLimits, Places } from '../../system/net/places.ts';
 import type { AccessParts } from '../access/access.ts';
 import { CallRecord } from '../access/call-record.ts';
@@ -50,7 +54,7 @@ const DENIALS = [status.PERMISSION_DENIED, status.UNAUTHENTICATED];
 
 /** A unary call that has come by another port than gRPC's. */
 export interface WholeCall {
-  readonly line: Line;
+  readonly line: ConnectionInfo;
   readonly rule: Rule;
   readonly authorization: string | undefined;
   readonly traceparent?: unknown;
@@ -71,9 +75,9 @@ export interface WholeCall {
 export class Gate {
   readonly front: Front;
   /** The open connections of other ports count against a grant's limit too. */
-  readonly #otherLines = new Set<Line>();
+  readonly #otherLines = new Set<ConnectionInfo>();
   /** A socket shows its certificate only once. */
-  readonly #lines = new WeakMap<Socket, Line>();
+  readonly #lines = new WeakMap<Socket, ConnectionInfo>();
   readonly #access: AccessParts;
   readonly #limits: CallLimits;
 
@@ -98,10 +102,10 @@ export class Gate {
   };
 
   /** Gives the line of a connection to another port. `rules` is null on a server without TLS. */
-  otherLineOf(socket: Socket, rules: LineRules | null): Line {
+  otherLineOf(socket: Socket, rules: ConnectionRules | null): ConnectionInfo {
     const known = this.#lines.get(socket);
     if (known !== undefined) return known;
-    const line = lineOf(socket, rules);
+    const line = connectionInfoOf(socket, rules);
     this.#lines.set(socket, line);
     this.#otherLines.add(line);
     socket.once('close', () => this.#otherLines.delete(line));
@@ -149,7 +153,7 @@ export class Gate {
     return promise;
   }
 
-  #open(line: Line, rule: Rule, refuse: (error: unknown) => void): CallGuard {
+  #open(line: ConnectionInfo, rule: Rule, refuse: (error: unknown) => void): CallGuard {
     const caller = new Caller(this.#access, line, rule);
     return new CallGuard(caller, new CallRecord(this.#access, caller), this.#limits, refuse);
   }

@@ -28,13 +28,13 @@ import { Allowances } from '../access/allowance.ts';
 import { JobThread } from '../jobs/thread.ts';
 import { accessHandlers } from './access.ts';
 import { accessLogHandlers } from './access-log.ts';
+import { openQueues } from './admission-queues.ts';
 import { archiveHandlers } from './archive.ts';
 import { auditHandlers } from './audit.ts';
 import { type BankDeps, bankHandlers, relayEventsHandler } from './bank.ts';
 import { clusterHandlers } from './cluster.ts';
 import { clusterCheck, type Lineage } from './cluster-check.ts';
 import { definitionOf } from './definitions.ts';
-import { openDoors } from './doors.ts';
 import { eraseNotesHandler } from './erase-notes.ts';
 import { codeErrors, codeUnknownMethods } from './error-codes.ts';
 import type { AskTopology } from './free-space.ts';
@@ -120,7 +120,7 @@ export interface ServicesHandle {
 export function registerServices(server: Server, deps: ServiceDeps): ServicesHandle {
   const { gateway, feeds, onDefect } = deps;
   const slab = new Slab();
-  const doors = openDoors(gateway, deps.onWritten);
+  const queues = openQueues(gateway, deps.onWritten);
   const allowances = new Allowances(deps.access.authority);
   const watches = new WatchStreams(feeds, gateway, onDefect);
   const jobs = new JobThread(JOBS_WORKER, onDefect);
@@ -133,13 +133,13 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     handlers.get(parent)![name] as handleUnaryCall<Buffer, Buffer>;
 
   serve(Ledger, {
-    ...unaryHandlers(doors, gateway, allowances, slab, onDefect),
+    ...unaryHandlers(queues, gateway, allowances, slab, onDefect),
     SubmitTransfers: (call: ServerDuplexStream<Buffer, Buffer>) => {
       new SubmitStream(call, {
         lookups: gateway,
         slab,
         slotOwners: deps.slotOwners,
-        door: doors.writes,
+        queue: queues.writes,
         allowances,
         report: onDefect,
       });

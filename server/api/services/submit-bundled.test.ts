@@ -6,7 +6,7 @@ import { TransferFlag } from '../../../ledger/layout.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { until, useTurnClock } from '../../../proto/testing/clock.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { Door } from '../../core/gateway/doors.ts';
+import { AdmissionQueue } from '../../core/gateway/admission-queues.ts';
 import { slotOwners } from '../../core/topology.ts';
 import { refusal } from '../access/refusals.ts';
 import { STREAM_BUNDLED_MAX, STREAM_WAITING_MAX } from './limits.ts';
@@ -266,7 +266,7 @@ it('cancels a shared request at the deadline', async () => {
 
 it('counts each message that waits for admission, and reads no further', async () => {
   const entering = vi
-    .spyOn(Door.prototype, 'enter')
+    .spyOn(AdmissionQueue.prototype, 'enter')
     .mockReturnValue({ leave: () => {}, shrink: () => {} });
   onTestFinished(() => entering.mockRestore());
   const one = message(1);

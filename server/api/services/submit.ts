@@ -29,8 +29,8 @@ import type { Allowance, Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
 import { isRefusal } from '../access/refusals.ts';
 import { withDecisionsLogged } from '../access/transfer-log.ts';
+import { type AdmissionQueue, askerOf } from './admission-queues.ts';
 import { type Lookups, withChainRetries } from './chain-retries.ts';
-import { askerOf, type Door } from './doors.ts';
 import { joinMessages } from './frames.ts';
 import { callerOf } from './gate.ts';
 import {
@@ -66,7 +66,7 @@ export interface SubmitDeps {
   readonly lookups: Lookups;
   readonly slab: Slab;
   readonly slotOwners: Uint16Array;
-  readonly door: Door;
+  readonly queue: AdmissionQueue;
   readonly allowances: Allowances;
   readonly report: Report;
 }
@@ -263,7 +263,7 @@ export class SubmitStream {
     for (const member of members) member.request = request;
     this.#moreWaiting += members.length - 1;
     const begin = (place: AdmissionTicket) => this.#begin(request, place);
-    request.place = this.#deps.door.enter(this.#asker, cost, begin, null);
+    request.place = this.#deps.queue.enter(this.#asker, cost, begin, null);
   }
 
   #mayBegin({ numbers, begunBy }: Pending): boolean {
@@ -554,7 +554,7 @@ export class SubmitStream {
     if (this.#closed) return;
     this.#closed = true;
     this.#leaveAllowance?.();
-    this.#deps.door.forget(this.#regulate);
+    this.#deps.queue.forget(this.#regulate);
     for (const pending of this.#waiting) {
       const { request } = pending;
       if (isOpen(pending)) this.#time(pending, 'cancelled');
@@ -571,13 +571,13 @@ export class SubmitStream {
     if (this.#closed) return;
     const unanswered = this.#waiting.size + this.#sending.length;
     const full = unanswered >= STREAM_REQUESTS_MAX || this.#recordBytes >= STREAM_RECORD_BYTES_MAX;
-    const { door } = this.#deps;
-    const waiting = door.waitingOf(this.#asker) + this.#moreWaiting;
+    const { queue } = this.#deps;
+    const waiting = queue.waitingOf(this.#asker) + this.#moreWaiting;
     if (full || this.#leaveAllowance !== null) {
       this.#input.pause();
-    } else if (waiting >= STREAM_WAITING_MAX || !door.hasRoomFor(this.#asker)) {
+    } else if (waiting >= STREAM_WAITING_MAX || !queue.hasRoomFor(this.#asker)) {
       this.#input.pause();
-      door.onRoom(this.#regulate);
+      queue.onRoom(this.#regulate);
     } else if (this.#input.isPaused()) {
       this.#input.resume();
     }

@@ -41,8 +41,8 @@ import { readStatements } from '../../core/gateway/statements.ts';
 import type { Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
 import { withDecisionsLogged } from '../access/transfer-log.ts';
+import { type AdmissionQueue, type AdmissionQueues, askerOf } from './admission-queues.ts';
 import { type Lookups, withChainRetries } from './chain-retries.ts';
-import { askerOf, type Door, type Doors } from './doors.ts';
 import { callerOf } from './gate.ts';
 import { ANSWER_BYTES_MAX } from './limits.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
@@ -56,21 +56,21 @@ type Start = (request: Buffer, reply: Reply, caller: Caller) => RequestHandle;
 type NoteReader = Pick<Gateway, 'readNotes'>;
 
 export function unaryHandlers(
-  doors: Doors,
+  queues: AdmissionQueues,
   gateway: NoteReader & Lookups,
   allowances: Allowances,
   slab: Slab,
   report: Report,
 ) {
   return {
-    CreateAccounts: handler(doors.writes, report, (request, reply, caller) => {
+    CreateAccounts: handler(queues.writes, report, (request, reply, caller) => {
       const { records, count } = decodeCreateAccounts(request);
       const answer = answerWith(reply, encodeAccountResults);
       return withChainRetries(gateway, 'lookupAccounts', { records, count }, answer, (done) =>
         caller.gateway().createAccounts(records, count, done),
       );
     }),
-    CreateTransfers: handler(doors.writes, report, (request, reply, caller) => {
+    CreateTransfers: handler(queues.writes, report, (request, reply, caller) => {
       const allowance = allowances.of(caller);
       allowance?.check();
       const { records, count, balances } = decodeCreateTransfers(request, slab);
@@ -83,13 +83,13 @@ export function unaryHandlers(
         ),
       );
     }),
-    LookupAccounts: handler(doors.reads, report, (request, reply, caller) => {
+    LookupAccounts: handler(queues.reads, report, (request, reply, caller) => {
       const { ids, count, consistent } = decodeLookup(request);
       return caller
         .gateway()
         .lookupAccounts(ids, count, answerWith(reply, encodeAccounts), consistent);
     }),
-    LookupTransfers: handler(doors.reads, report, (request, reply, caller) => {
+    LookupTransfers: handler(queues.reads, report, (request, reply, caller) => {
       const { ids, count, consistent, notes } = decodeTransferLookup(request);
       const read = new RowsRead(gateway, reply, notes);
       const done: GatewayDone = (error, words) =>
@@ -100,7 +100,7 @@ export function unaryHandlers(
         );
       return read.add(caller.gateway().lookupTransfers(ids, count, done, consistent));
     }),
-    GetAccountTransfers: handler(doors.reads, report, (request, reply, caller) => {
+    GetAccountTransfers: handler(queues.reads, report, (request, reply, caller) => {
       const query = decodeAccountTransfers(request);
       const balances = query.balances === true;
       const read = new RowsRead(gateway, reply, query.notes);
@@ -113,7 +113,7 @@ export function unaryHandlers(
         );
       return read.add(caller.gateway().accountTransfers(query, done));
     }),
-    GetStatements: handler(doors.reads, report, (request, reply, caller) => {
+    GetStatements: handler(queues.reads, report, (request, reply, caller) => {
       const { queries, consistent } = decodeStatements(request);
       const balances = queries[0]!.balances === true;
       const read = new RowsRead(gateway, reply, queries[0]!.notes);
@@ -129,7 +129,7 @@ export function unaryHandlers(
           : readStatements(caller.gateway(), queries, done),
       );
     }),
-    GetAccountBalance: handler(doors.reads, report, (request, reply, caller) => {
+    GetAccountBalance: handler(queues.reads, report, (request, reply, caller) => {
       const { accountId, timestamp } = decodeAccountBalance(request);
       return caller.gateway().accountBalance(accountId, timestamp, (error, words) => {
         if (error !== null) reply(error);
@@ -137,13 +137,13 @@ export function unaryHandlers(
         else reply(new EvenkeelError('account_not_found', `no such account${then(timestamp)}`));
       });
     }),
-    QueryAccounts: handler(doors.reads, report, (request, reply, caller) =>
+    QueryAccounts: handler(queues.reads, report, (request, reply, caller) =>
       caller.gateway().queryAccounts(decodeQueryAccounts(request), (error, words, token) => {
         if (error !== null) reply(error);
         else reply(null, () => encodeQueriedAccounts(words, token));
       }),
     ),
-    QueryTransfers: handler(doors.reads, report, (request, reply, caller) => {
+    QueryTransfers: handler(queues.reads, report, (request, reply, caller) => {
       const query = decodeQueryTransfers(request);
       const read = new RowsRead(gateway, reply, query.notes);
       const done: PageDone = (error, words, token) =>
@@ -213,7 +213,7 @@ function answerWith(reply: Reply, encode: (words: Uint32Array) => Buffer): Gatew
 }
 
 export function handler(
-  door: Door | null,
+  queue: AdmissionQueue | null,
   report: Report,
   start: Start,
 ): handleUnaryCall<Buffer, Buffer> {
@@ -261,11 +261,11 @@ export function handler(
         finish(error);
       }
     };
-    if (door === null) begin(null);
+    if (queue === null) begin(null);
     else {
       const leftMs = Number(call.getDeadline()) - Date.now();
       caller.begunMs = null;
-      place = door.enter(askerOf(caller), call.request.length, begin, finish, leftMs);
+      place = queue.enter(askerOf(caller), call.request.length, begin, finish, leftMs);
     }
   };
 }

@@ -16,7 +16,7 @@ import {
   signerKey,
 } from '../../../ledger/audit/key.ts';
 import { formatNote, parseNote } from '../../../ledger/audit/note.ts';
-import { Leg } from '../../../ledger/layout.ts';
+import { RowKind } from '../../../ledger/layout.ts';
 import { type Claimed, ForgedLog, forge, POLICY } from '../testing/forger.ts';
 import { clearingId, MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
@@ -189,9 +189,9 @@ it.each([
   const sent = { id: 555n, debit: 1n, credit: 9n, amount: 1n, moves: [0n, 1n] } as const;
   home.transfer({ ...sent, id: 10n, credit: 2n });
   far.transfer({ ...sent, id: 20n, debit: 8n });
-  home.transfer({ ...sent, leg: Leg.hold, otherUnit: 2, moves: [1n, 0n] });
-  home.transfer({ ...sent, leg: Leg.home, otherUnit: 2, moves: [-1n, 1n] });
-  far.transfer({ ...sent, id, leg: Leg.far, otherUnit: 1 });
+  home.transfer({ ...sent, leg: RowKind.reservation, otherUnit: 2, moves: [1n, 0n] });
+  home.transfer({ ...sent, leg: RowKind.debitSide, otherUnit: 2, moves: [-1n, 1n] });
+  far.transfer({ ...sent, id, leg: RowKind.creditSide, otherUnit: 1 });
   for (const unit of [home, far]) unit.seal(1);
   expect(await outcome(filesOf(madeUpLogs([home, far], 1), {}))).toBe(expected);
 });

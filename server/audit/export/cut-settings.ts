@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { AccessState } from '../../core/registry/access-state.ts';
-import { COPIES_BY_DEFAULT, type Topology } from '../../core/topology.ts';
+import { REPLICAS_BY_DEFAULT, type Topology } from '../../core/topology.ts';
 import { configFields, type ServerConfig } from '../../system/config/config.ts';
 
 /**
@@ -37,7 +37,7 @@ const LEFT_OUT: readonly string[] = [
 
 export function cutSettingsOf(
   config: ServerConfig,
-  { zones, copies = COPIES_BY_DEFAULT, layout }: Topology,
+  { zones, copies = REPLICAS_BY_DEFAULT, layout }: Topology,
   { isInForce, approvals }: Pick<AccessState, 'isInForce' | 'approvals'>,
   nowMs: number,
 ): CutSettings {

@@ -140,7 +140,7 @@ export class Exports {
     if (replica === undefined || !this.#options.repairs.isUsable(unit))
       throw new EvenkeelError('unavailable', `this server has no sound replica of unit ${unit}`);
     // The audit log follows the books, which may not have the newest seal yet.
-    replica.foldNow();
+    replica.writeBackNow();
     const thread = this.#takeSpare() ?? new ExportThread(hostOf(this.#options));
     thread.begin({ ...this.#own, unit, question: new Uint8Array(question) });
     const close = () => {

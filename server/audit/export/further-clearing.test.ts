@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { BundleScope } from '../../../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../../../ledger/audit/bundle/verify.mjs';
-import { Leg } from '../../../ledger/layout.ts';
+import { RowKind } from '../../../ledger/layout.ts';
 import { clearingId, MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory } from '../testing/small-bank.ts';
 
@@ -26,9 +26,9 @@ function fullBank(): MadeUpUnit[] {
     const { amount, clearing } = crossing;
     home.account(clearingId(1, 2, clearing), 1, 1);
     far.account(clearingId(1, 1, clearing), 1, 1);
-    home.transfer({ ...crossing, leg: Leg.hold, otherUnit: 2, moves: [amount, 0n] });
-    far.transfer({ ...crossing, leg: Leg.far, otherUnit: 1, moves: [0n, amount] });
-    home.transfer({ ...crossing, leg: Leg.home, otherUnit: 2, moves: [-amount, amount] });
+    home.transfer({ ...crossing, leg: RowKind.reservation, otherUnit: 2, moves: [amount, 0n] });
+    far.transfer({ ...crossing, leg: RowKind.creditSide, otherUnit: 1, moves: [0n, amount] });
+    home.transfer({ ...crossing, leg: RowKind.debitSide, otherUnit: 2, moves: [-amount, amount] });
   }
   home.seal(1);
   far.seal(1);

@@ -12,7 +12,7 @@ import {
 } from '../../../ledger/audit-layout.ts';
 import {
   EventRowWord,
-  Leg,
+  RowKind,
   TransferFlag,
   TransferWord,
   WORD_BYTES,
@@ -210,7 +210,7 @@ function* sumsOf(differences: readonly number[]): Generator<number> {
 function isHold(records: Uint32Array, at: number): boolean {
   return (
     kindAt(records, at) === RECORD_KIND.transfer &&
-    (records[at + AuditRecordWord.leg]! & 0xff) <= Leg.far &&
+    (records[at + AuditRecordWord.leg]! & 0xff) <= RowKind.creditSide &&
     (records[at + body + TransferWord.codeAndFlags]! & PENDING) !== 0
   );
 }

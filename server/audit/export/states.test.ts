@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { BundleRequest, BundleScope } from '../../../ledger/audit/bundle/request.ts';
-import { SUBTREE_STATES } from '../../../ledger/audit/seal-fold.ts';
+import { SUBTREE_STATES } from '../../../ledger/audit/seal-state.ts';
 import { StoreVersion } from '../log/store.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf } from '../testing/small-bank.ts';

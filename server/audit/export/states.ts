@@ -1,7 +1,7 @@
 import { rowsProof } from '../../../ledger/audit/bundle/files.ts';
 import type { BundlePart, BundleScope } from '../../../ledger/audit/bundle/request.ts';
 import { MemoryHashes } from '../../../ledger/audit/memory-hashes.ts';
-import { SUBTREE_STATES } from '../../../ledger/audit/seal-fold.ts';
+import { SUBTREE_STATES } from '../../../ledger/audit/seal-state.ts';
 import { groupEntry, SealedStates } from '../../../ledger/audit/sealed-states.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { addLeaves, rootsBeside } from '../../../ledger/audit/tree.ts';

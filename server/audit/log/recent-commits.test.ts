@@ -12,8 +12,8 @@ import { AuditReader } from '../../books/read/audit-reader.ts';
 import { type Commit, openFeed } from '../../books/storage/commit-feed.ts';
 import { StorageThread } from '../../books/storage/storage-thread.ts';
 import { commit } from '../../core/books/books.conformance.ts';
-import { FoldMaker } from '../../core/books/books.fixture.ts';
-import { someFolds } from '../../core/books/copy.conformance.ts';
+import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
+import { someWriteBatches } from '../../core/books/snapshot.conformance.ts';
 import { RecentCommits } from './recent-commits.ts';
 
 const UNIT = 6;
@@ -27,10 +27,14 @@ beforeAll(async () => {
   const { sender, receiver } = openFeed();
   const thread = new StorageThread({ feed: sender });
   const written = thread.open(UNIT, folder, 'c');
-  const maker = new FoldMaker(UNIT, { seed: 21 });
-  const folds = [...someFolds(maker), maker.next({ accounts: 3 }), maker.next({ transfers: 300 })];
-  for (const fold of folds) {
-    await commit(written, fold);
+  const maker = new WriteBatchMaker(UNIT, { seed: 21 });
+  const writeBatches = [
+    ...someWriteBatches(maker),
+    maker.next({ accounts: 3 }),
+    maker.next({ transfers: 300 }),
+  ];
+  for (const batch of writeBatches) {
+    await commit(written, batch);
     const received = receiveMessageOnPort(receiver.port);
     if (received !== undefined) commits.push(received.message as Commit);
   }

@@ -5,7 +5,7 @@ import type { HashStore } from '../../../ledger/audit/hash-store.ts';
 import { Hasher } from '../../../ledger/audit/hasher.ts';
 import { AuditLog } from '../../../ledger/audit/log.ts';
 import { MemoryHashes } from '../../../ledger/audit/memory-hashes.ts';
-import { SUBTREE_STATES } from '../../../ledger/audit/seal-fold.ts';
+import { SUBTREE_STATES } from '../../../ledger/audit/seal-state.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { addLeaves, rootAt } from '../../../ledger/audit/tree.ts';
 import {
@@ -100,7 +100,7 @@ export class SealStates {
     }
   }
 
-  /** Gives `SealFold.stateRoots`. */
+  /** Gives `SealState.stateRoots`. */
   roots(): Uint8Array {
     Array.from(this.#proveRoots(null));
     return this.#roots!;

@@ -2,7 +2,7 @@ import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { Database, Statement } from 'better-sqlite3';
 import { copyState } from '../../../ledger/audit/account-states.ts';
 import { AuditError } from '../../../ledger/audit/error.ts';
-import type { StateChunk } from '../../../ledger/audit/seal-fold.ts';
+import type { StateChunk } from '../../../ledger/audit/seal-state.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { STATE_WORDS } from '../../../ledger/audit-layout.ts';
 import { wordsOf } from '../../../ledger/words.ts';

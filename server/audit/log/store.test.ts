@@ -6,7 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { leafHash } from '../../../ledger/audit/hash.ts';
 import { formatVerifierKey, KEY_TYPE, signerKey } from '../../../ledger/audit/key.ts';
 import { MemoryHashes } from '../../../ledger/audit/memory-hashes.ts';
-import type { SealFold } from '../../../ledger/audit/seal-fold.ts';
+import type { SealState } from '../../../ledger/audit/seal-state.ts';
 import { addLeaves, rootAt } from '../../../ledger/audit/tree.ts';
 import { newestEpoch } from '../export/period.ts';
 import type { LoggedUnit } from './entries.ts';
@@ -22,7 +22,7 @@ const open = (file: string) => AuditStore.openToWrite(file, 'key');
 const leaves = (from: number, count: number) =>
   Buffer.concat(Array.from({ length: count }, (_, i) => leafHash(Buffer.from([from + i]))));
 
-function sealFold(epoch: number, leaf: number, accounts: readonly number[]): SealFold {
+function sealState(epoch: number, leaf: number, accounts: readonly number[]): SealState {
   const states = new Uint32Array(accounts.length * 32).fill(epoch);
   return {
     epoch,
@@ -112,8 +112,8 @@ describe('seals', () => {
   it('show each account as of the newest seal up to an epoch', () => {
     const store = open(newFile());
     expect(store.image()).toBeNull();
-    store.addSeal(sealFold(1, 10, [0, 1, 2]), 0);
-    store.addSeal(sealFold(4, 20, [1]), 1);
+    store.addSeal(sealState(1, 10, [0, 1, 2]), 0);
+    store.addSeal(sealState(4, 20, [1]), 1);
     expect(store.newestSeal()).toMatchObject({
       epoch: 4,
       leaf: 20,
@@ -140,14 +140,14 @@ describe('seals', () => {
     (version) => {
       const file = newFile();
       const store = open(file);
-      store.addSeal(sealFold(1, 10, [0, 1, 2]), 0);
+      store.addSeal(sealState(1, 10, [0, 1, 2]), 0);
       store.addCheckpoint({ size: 11, note: 'signed' });
       const reader = AuditStore.openToRead(file, 'key');
       const of = (epoch: number) =>
         [...reader.statesAt(epoch, 3)].flatMap((states) => [states[0], states[32], states[64]]);
       expect(of(1)).toEqual([1, 1, 1]);
       store.upgrade(version);
-      store.addSeal(sealFold(2, 20, [1]), 0);
+      store.addSeal(sealState(2, 20, [1]), 0);
       store.close();
       expect([of(1), of(2)]).toEqual([
         [1, 1, 1],
@@ -173,11 +173,11 @@ it('keeps for each seal the first checkpoint that covers it, and the newest two'
   };
   for (const size of [3, 5]) add(size);
   expect(sizes()).toEqual([3, 5]);
-  store.addSeal(sealFold(1, 7, []), 0);
+  store.addSeal(sealState(1, 7, []), 0);
   for (const size of [7, 9, 12, 14]) add(size);
   expect(sizes()).toEqual([9, 12, 14]);
   add(13);
-  store.addSeal(sealFold(2, 14, []), 0);
+  store.addSeal(sealState(2, 14, []), 0);
   for (const size of [15, 16]) add(size);
   expect(sizes()).toEqual([9, 15, 16]);
   expect(store.checkpointSize).toBe(16);
@@ -187,9 +187,9 @@ it('keeps for each seal the first checkpoint that covers it, and the newest two'
 it('has an epoch to export though a unit has yet to sign what the newest checkpoint of the epochs binds', () => {
   const [epochs, unit] = [open(newFile()), open(newFile())];
   const add = (store: AuditStore, size: number) => store.addCheckpoint({ size, note: '' });
-  unit.addSeal(sealFold(1, 7, []), 0);
+  unit.addSeal(sealState(1, 7, []), 0);
   add(unit, 8);
-  unit.addSeal(sealFold(2, 14, []), 0);
+  unit.addSeal(sealState(2, 14, []), 0);
   for (const size of [1, 2]) add(epochs, size);
   const newest = () => newestEpoch({ epochs, units: [{ store: unit } as LoggedUnit] });
   expect(newest()).toBe(1);
@@ -200,8 +200,8 @@ it('has an epoch to export though a unit has yet to sign what the newest checkpo
 
 it('finds the seals around a time: what was booked at that of a seal comes behind it', () => {
   const store = open(newFile());
-  store.addSeal({ ...sealFold(1, 7, []), timestamp: 100n }, 0);
-  store.addSeal({ ...sealFold(2, 14, []), timestamp: 200n }, 0);
+  store.addSeal({ ...sealState(1, 7, []), timestamp: 100n }, 0);
+  store.addSeal({ ...sealState(2, 14, []), timestamp: 200n }, 0);
   const around = (time: bigint) => [store.epochAround(time, 'from'), store.epochAround(time, 'to')];
   expect([99n, 100n, 101n, 200n].map(around)).toEqual([
     [0, 1],
@@ -242,7 +242,7 @@ it.each([
   const file = newFile();
   const store = open(file);
   store.upgrade(version);
-  store.addSeal(sealFold(1, 10, [0, 1, 2]), 0);
+  store.addSeal(sealState(1, 10, [0, 1, 2]), 0);
   store.close();
   const database = new Sqlite(file);
   expect(database.prepare('SELECT length(states) < 3 * 128 FROM states').pluck().get()).toBe(+is);

@@ -8,7 +8,7 @@ import { AuditError } from '../../../ledger/audit/error.ts';
 import { leafHash } from '../../../ledger/audit/hash.ts';
 import { parseVerifierKey } from '../../../ledger/audit/key.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
-import type { AuditImage, SealFold } from '../../../ledger/audit/seal-fold.ts';
+import type { AuditImage, SealState } from '../../../ledger/audit/seal-state.ts';
 import type { AuditCursor } from '../../../ledger/audit/source.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { rootAt, type TreeHead } from '../../../ledger/audit/tree.ts';
@@ -59,7 +59,7 @@ const WAL_BYTES_KEPT = 4 << 20;
  * - mark: the place in the books where the records from leaf `leaf` on begin, noted now and then.
  * - state: the STATE_WORDS of an account at the seals from `epoch` on, up to its next row. Only
  *   version 1 writes them here (state-store.ts).
- * - seal: the fields of `SealFold`, and the generation of the log's key at the seal.
+ * - seal: the fields of `SealState`, and the generation of the log's key at the seal.
  * - checkpoint: cosigned checkpoints. The newest ones stay, and the first one that covers each
  *   seal. No hash covers the signatures, so `timestamp` holds a checksum, which is negative. Older
  *   releases write a time there, and never read it.
@@ -102,7 +102,7 @@ const TABLES = `
   ) STRICT;
 `;
 
-/** A seal that has its states has `SealFold.stateRoots` here, unless it is older than the table. */
+/** A seal that has its states has `SealState.stateRoots` here, unless it is older than the table. */
 const ROOTS_TABLE =
   'CREATE TABLE state_roots (epoch INTEGER PRIMARY KEY, hashes BLOB NOT NULL) STRICT';
 
@@ -381,7 +381,7 @@ export class AuditStore {
   }
 
   /** Also writes the hashes that a log needs to continue from here. */
-  addSeal(seal: SealFold, generation: number): void {
+  addSeal(seal: SealState, generation: number): void {
     const { epoch, after, leaf, timestamp, accountCount, record, content, cursor, changed } = seal;
     this.#states.add(epoch, accountCount, changed, this.#version >= StoreVersion.compact);
     if (this.#version >= StoreVersion.thinned)

@@ -22,10 +22,10 @@ import {
   AccountWord,
   DECISION_ROW_WORDS,
   DecisionRowWord,
-  Leg,
   OPEN_ROW_WORDS,
   OpenRowWord,
   RECORD_WORDS,
+  RowKind,
   SEAL_HEADER_WORDS,
   SEAL_PART_WORDS,
   SealWord,
@@ -140,7 +140,13 @@ export class MadeUpUnit implements UnitBooks {
 
   transfer(transfer: MadeUpTransfer): void {
     this.#clock += 1n;
-    const { ledger = 1, leg = Leg.both, otherUnit = 0, clearing: number = 0, flags = 0 } = transfer;
+    const {
+      ledger = 1,
+      leg = RowKind.both,
+      otherUnit = 0,
+      clearing: number = 0,
+      flags = 0,
+    } = transfer;
     const record = this.#add(transfer.kind ?? RECORD_KIND.transfer);
     record[AuditRecordWord.leg] = leg | (number << 9) | (otherUnit << 16);
     record.set(
@@ -266,7 +272,7 @@ export class MadeUpUnit implements UnitBooks {
   rowOf(transfer: bigint): bigint | null {
     const isIt = (record: Uint32Array) =>
       kindOf(record) === RECORD_KIND.transfer &&
-      (record[AuditRecordWord.leg]! & 255) < Leg.hold &&
+      (record[AuditRecordWord.leg]! & 255) < RowKind.reservation &&
       Buffer.compare(bytesOf(record.subarray(body, body + 4)), bytesOf(u128(transfer))) === 0;
     const found = this.records.find(isIt);
     return found === undefined ? null : timeOf(found);

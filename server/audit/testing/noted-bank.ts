@@ -1,5 +1,5 @@
 import { create, toBinary } from '@bufbuild/protobuf';
-import { Leg, TransferFlag } from '../../../ledger/layout.ts';
+import { RowKind, TransferFlag } from '../../../ledger/layout.ts';
 import { NoteSchema } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { clearingId, MadeUpUnit, slotsOf } from './made-up-logs.ts';
 
@@ -43,10 +43,10 @@ export function notedBank(): [MadeUpUnit, MadeUpUnit] {
   home.note(22n, 22n, content(RENT), 20260131);
   const crossing = { id: 22n, timestamp: 22n, debit: 1n, credit: 9n, amount: 7n, flags: noted };
   home.account(clearingId(1, 2), 1, 1);
-  home.transfer({ ...crossing, leg: Leg.hold, otherUnit: 2, moves: [7n, 0n] });
+  home.transfer({ ...crossing, leg: RowKind.reservation, otherUnit: 2, moves: [7n, 0n] });
   far.account(clearingId(1, 1), 1, 1);
-  far.transfer({ ...crossing, leg: Leg.far, otherUnit: 1, moves: [0n, 7n] });
-  home.transfer({ ...crossing, leg: Leg.home, otherUnit: 2, moves: [-7n, 7n] });
+  far.transfer({ ...crossing, leg: RowKind.creditSide, otherUnit: 1, moves: [0n, 7n] });
+  home.transfer({ ...crossing, leg: RowKind.debitSide, otherUnit: 2, moves: [-7n, 7n] });
   home.note(23n, 23n, content({ text: 'refused' }));
   home.erase(23n, 23n, 1);
   book(23n, noted, [0n, 5n]);

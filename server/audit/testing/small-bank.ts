@@ -1,6 +1,6 @@
 import type { BundleRequest, BundleScope } from '../../../ledger/audit/bundle/request.ts';
 import type { BundleFiles } from '../../../ledger/audit/bundle/verify.mjs';
-import { Leg, TransferFlag } from '../../../ledger/layout.ts';
+import { RowKind, TransferFlag } from '../../../ledger/layout.ts';
 import { type ExportedLogs, exportBundle } from '../export/bundle.ts';
 import {
   clearingId,
@@ -40,13 +40,13 @@ export function smallBank(): [MadeUpUnit, MadeUpUnit] {
   // By the first seal the far unit has booked this crossing, and the home unit only holds the
   // amount.
   home.account(clearingId(1, 2), 1, 1);
-  home.transfer({ ...CROSSING, leg: Leg.hold, otherUnit: 2, moves: [30n, 0n] });
+  home.transfer({ ...CROSSING, leg: RowKind.reservation, otherUnit: 2, moves: [30n, 0n] });
   far.account(clearingId(1, 1), 1, 1);
-  far.transfer({ ...CROSSING, leg: Leg.far, otherUnit: 1, moves: [0n, 30n] });
+  far.transfer({ ...CROSSING, leg: RowKind.creditSide, otherUnit: 1, moves: [0n, 30n] });
   home.seal(1, [openRow(CROSSING, 2, 1)]);
   far.seal(1, [], [decidedRow(1, 1)]);
 
-  home.transfer({ ...CROSSING, leg: Leg.home, otherUnit: 2, moves: [-30n, 30n] });
+  home.transfer({ ...CROSSING, leg: RowKind.debitSide, otherUnit: 2, moves: [-30n, 30n] });
   home.transfer({
     id: 13n,
     debit: 2n,
@@ -59,7 +59,7 @@ export function smallBank(): [MadeUpUnit, MadeUpUnit] {
   home.account(6n);
   home.transfer({ id: 14n, debit: 6n, credit: 1n, amount: 3n, moves: [0n, 3n] });
   const waiting = { ...CROSSING, id: 51n, amount: 4n };
-  home.transfer({ ...waiting, leg: Leg.hold, otherUnit: 2, moves: [4n, 0n] });
+  home.transfer({ ...waiting, leg: RowKind.reservation, otherUnit: 2, moves: [4n, 0n] });
   home.seal(2, [openRow(waiting, 2, 2)]);
   far.seal(2);
   home.transfer({ id: 15n, debit: 1n, credit: 2n, amount: 1n, moves: [0n, 1n] });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { applyBalances, BALANCE_ROW_WORDS, BalanceRowWord } from '../../../ledger/balance-row.ts';
 import { ACCOUNT_ROW_WORDS } from '../../../ledger/layout.ts';
-import { emptyFold } from '../../core/books/books.fixture.ts';
+import { emptyWriteBatch } from '../../core/books/books.fixture.ts';
 import { Noise } from '../../core/books/random.fixture.ts';
 import { accountsIn, MadeBooks, rowsIn, UNIT } from '../testing/made-books.ts';
 import { verifyBooks } from '../verify/verify.ts';
@@ -53,11 +53,11 @@ test('balances of every width and the flag closed read as they were written, in 
     const handles = [...Array(300).keys()].filter(() => noise.below(5) >= i);
     const balances = anyBalances(noise, handles, wordsMax);
     applyAll(balances, expected);
-    books.writer.commit({ ...emptyFold(UNIT, i + 1, i + 2), balances });
+    books.writer.commit({ ...emptyWriteBatch(UNIT, i + 1, i + 2), balances });
     expect(same(accountsIn(books.file), expected)).toBe(true);
   }
   // These books have the same balances in account_row.
-  plain.writer.commit({ ...emptyFold(UNIT, 1, 2), accounts: expected });
+  plain.writer.commit({ ...emptyWriteBatch(UNIT, 1, 2), accounts: expected });
   expect(rowsIn(books.file, VIEW).join('\n')).toBe(rowsIn(plain.file, VIEW).join('\n'));
 });
 
@@ -74,7 +74,7 @@ test('old blocks go, and accounts that have not changed since keep their balance
     const balances = anyBalances(noise, handles, 1);
     applyAll(balances, expected);
     if (i % 40 === 39) books.reopen();
-    books.writer.commit({ ...emptyFold(UNIT, i + 1, i + 2), balances });
+    books.writer.commit({ ...emptyWriteBatch(UNIT, i + 1, i + 2), balances });
     if (i % 6 !== 5) continue;
     expect(same(accountsIn(books.file), expected)).toBe(true);
     expect(spanOf(books).entries).toBeLessThan(2.5 * accounts);
@@ -131,10 +131,10 @@ test('small commits fill up the newest block', () => {
 test('a commit that fails changes nothing', () => {
   const books = new MadeBooks(300);
   for (let i = 0; i < 8; i += 1) {
-    const fold = books.maker.next({ transfers: 100 });
-    const failing = { ...structuredClone(fold), closed: Uint32Array.of(99, 0, 1, 0) };
+    const batch = books.maker.next({ transfers: 100 });
+    const failing = { ...structuredClone(batch), closed: Uint32Array.of(99, 0, 1, 0) };
     expect(() => books.writer.commit(failing)).toThrow('no such crossing');
-    books.writer.commit(fold);
+    books.writer.commit(batch);
   }
   expect(spanOf(books).first).toBeGreaterThan(0);
   books.expectSound();

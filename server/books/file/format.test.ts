@@ -25,9 +25,9 @@ test('the views show rows that are alone in their blocks as they show single row
   const database = open(singles.file);
   for (let i = 0; i < 60; i += 1) {
     blocks.book(1);
-    const fold = singles.maker.next({ transfers: 1 });
-    insertSingleRow(database, fold.transfers);
-    singles.writer.commit({ ...fold, transfers: new Uint32Array(0) });
+    const batch = singles.maker.next({ transfers: 1 });
+    insertSingleRow(database, batch.transfers);
+    singles.writer.commit({ ...batch, transfers: new Uint32Array(0) });
   }
   expect(rowsIn(blocks.file, 'SELECT 1 FROM transfer_row WHERE length(row) = 208')).not.toEqual([]);
   for (const view of ['transfer', 'pending', 'expiry']) {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { FoldMaker } from '../../core/books/books.fixture.ts';
+import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { verifyBooks } from '../verify/verify.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { booksFile, prepareFile } from './connection.ts';
@@ -19,11 +19,11 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Writes books that consist of this many folds. */
-function write(path: string, folds: number): void {
+function write(path: string, writeBatches: number): void {
   prepareFile(path, UNIT, 'c');
   const writer = new BooksWriter(path, UNIT);
-  const maker = new FoldMaker(UNIT);
-  for (let fold = 0; fold < folds; fold++) {
+  const maker = new WriteBatchMaker(UNIT);
+  for (let batch = 0; batch < writeBatches; batch++) {
     writer.commit(maker.next({ accounts: 10, transfers: 100 }));
   }
   writer.close();
@@ -36,7 +36,7 @@ test('what is left of the former WAL, kept there by a reader, is never taken for
   reader.exec('BEGIN');
   reader.prepare('SELECT count(*) FROM transfer_row').get();
   const writer = new BooksWriter(file, UNIT);
-  const maker = new FoldMaker(UNIT);
+  const maker = new WriteBatchMaker(UNIT);
   maker.next({ accounts: 10, transfers: 100 });
   writer.commit(maker.next({ transfers: 500 }));
   writer.close();
@@ -54,9 +54,9 @@ test('what is left of the former WAL, kept there by a reader, is never taken for
 
 test('a start removes former generations and those that an older release has half built, and nothing else', () => {
   write(file, 1);
-  for (const folds of [2, 3]) {
+  for (const writeBatches of [2, 3]) {
     const next = nextGeneration(file);
-    write(next, folds);
+    write(next, writeBatches);
     switchGeneration(file, next);
   }
   const names = ['unit-1.generation-3.sqlite', 'unit-1.generation-30.sqlite'];

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { commit } from '../../core/books/books.conformance.ts';
-import { emptyFold, FoldMaker } from '../../core/books/books.fixture.ts';
+import { emptyWriteBatch, WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { StorageThread } from '../storage/storage-thread.ts';
 import { booksFile, openToRead, openToWrite } from './connection.ts';
 import { takeInWal } from './leftover-wal.ts';
@@ -29,7 +29,7 @@ beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'evenkeel-wal-'));
   const thread = new StorageThread();
   const books = thread.open(1, folder, 'c');
-  await commit(books, new FoldMaker(1).next({ accounts: 3 }));
+  await commit(books, new WriteBatchMaker(1).next({ accounts: 3 }));
   file = join(folder, 'left.sqlite');
   wal = `${file}-wal`;
   copyFileSync(booksFile(folder, 1), file);
@@ -86,7 +86,7 @@ test('who locks the books behind that wait does not keep them from being opened'
   const other = openToWrite(opened);
   other.prepare('SELECT * FROM meta').get();
   const thread = new StorageThread();
-  await commit(thread.open(1, folder, 'c'), emptyFold(1, 1, 2));
+  await commit(thread.open(1, folder, 'c'), emptyWriteBatch(1, 1, 2));
   await thread.close();
   const takenIn = await waitForLocks([opened], () => {});
   expect(existsSync(`${opened}-wal`)).toBe(true);

@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
-import { EMPTY_DIGEST } from '../../../ledger/fold.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
+import { EMPTY_DIGEST } from '../../../ledger/write-batch.ts';
 import { corruptBooks } from '../../core/books/corruption.ts';
 import { NO_ROW_SUMS, type RowSums } from '../../core/books/sum.ts';
 import { EvenkeelError } from '../../core/error.ts';

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Fold } from '../../../ledger/fold.ts';
 import { ACCOUNT_ROW_WORDS, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
-import { emptyFold } from '../../core/books/books.fixture.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
+import { emptyWriteBatch } from '../../core/books/books.fixture.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { prepareFile } from './connection.ts';
 
@@ -20,7 +20,7 @@ beforeAll(() => {
   prepareFile(file, 1, 'c');
   const writer = new BooksWriter(file, 1);
   const rows = { accounts: accounts(), transfers: transfers(), pendings: pendings() };
-  writer.commit({ ...emptyFold(1, 0, 1), ...rows } as Fold);
+  writer.commit({ ...emptyWriteBatch(1, 0, 1), ...rows } as WriteBatch);
   writer.close();
 });
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -1,7 +1,7 @@
 import {
   AccountWord,
-  Leg,
   PendingState,
+  RowKind,
   TransferRowWord,
   TransferWord,
   WORD_BYTES,
@@ -48,7 +48,7 @@ function accountView(rows: string): string {
   return view('account', columns, rows);
 }
 
-const legBytes = (leg: number): string => `x'0${leg}'`;
+const kindBytes = (leg: number): string => `x'0${leg}'`;
 
 /** Gives the word for a pending state, and NULL where there is none. */
 const STATE = `CASE pending_row.state ${Object.entries(PendingState)
@@ -76,18 +76,18 @@ function transferView(table: string): string {
     `${integer(TransferWord.codeAndFlags, 2)} AS code`,
     `${integer(TransferWord.codeAndFlags, 2, 2)} AS flags`,
     `${u64(TransferWord.timestamp)} AS timestamp`,
-    `${integer(TransferRowWord.leg, 1)} AS leg`,
-    `${integer(TransferRowWord.leg, 2, 2)} AS other_unit`,
+    `${integer(TransferRowWord.kind, 1)} AS leg`,
+    `${integer(TransferRowWord.kind, 2, 2)} AS other_unit`,
     `${STATE} AS pending_state`,
     `${table}.timestamp AS row_timestamp`,
   ];
   const states = `LEFT JOIN pending_row ON pending_row.timestamp = ${table}.timestamp`;
-  const legs = [Leg.both, Leg.home, Leg.far].map(legBytes).join(', ');
+  const legs = [RowKind.both, RowKind.debitSide, RowKind.creditSide].map(kindBytes).join(', ');
   return view(
     'transfer',
     columns,
     table,
-    `${states} WHERE ${cut(TransferRowWord.leg, 0)} IN (${legs})`,
+    `${states} WHERE ${cut(TransferRowWord.kind, 0)} IN (${legs})`,
   );
 }
 
@@ -110,8 +110,10 @@ function expiryView(table: string): string {
     ...transferColumns(),
     `${u64(TransferWord.timestamp)} AS pending_timestamp`,
   ];
-  const legs = [Leg.expiry, Leg.homeExpiry, Leg.farExpiry].map(legBytes).join(', ');
-  return view('expiry', columns, table, `WHERE ${cut(TransferRowWord.leg, 0)} IN (${legs})`);
+  const legs = [RowKind.expiry, RowKind.debitSideExpiry, RowKind.creditSideExpiry]
+    .map(kindBytes)
+    .join(', ');
+  return view('expiry', columns, table, `WHERE ${cut(TransferRowWord.kind, 0)} IN (${legs})`);
 }
 
 function view(name: string, columns: string[], table: string, rest = ''): string {

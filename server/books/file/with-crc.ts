@@ -1,4 +1,4 @@
-import { BurntRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { FailedIdRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { copyWords, wordsOf } from '../../../ledger/words.ts';
 import { crc32OfWords } from './crc32.ts';
 
@@ -24,11 +24,11 @@ export function stripCrc(blob: Uint8Array, rowWords: number): Uint32Array | null
 }
 
 /** The checksum covers the id and the timestamp of a burnt row. */
-const BURNT_CRC_WORDS = BurntRowWord.timestamp + 2;
+const FAILED_ID_CRC_WORDS = FailedIdRowWord.timestamp + 2;
 
 /** Gives the value of transfer_id.burnt for the burnt row at `at`. */
-export function burntCrc(rows: Uint32Array, at: number): number {
-  return 2 ** 32 + crc32OfWords(rows, at, BURNT_CRC_WORDS);
+export function failedIdCrc(rows: Uint32Array, at: number): number {
+  return 2 ** 32 + crc32OfWords(rows, at, FAILED_ID_CRC_WORDS);
 }
 
-export type BurntColumns = [id: Buffer, timestamp: bigint, burnt: bigint];
+export type FailedIdColumns = [id: Buffer, timestamp: bigint, burnt: bigint];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { AUDIT_RECORD_WORDS } from '../../../ledger/audit-layout.ts';
-import { FoldMaker } from '../../core/books/books.fixture.ts';
+import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { BooksWriter } from '../write/writer.ts';
@@ -22,7 +22,9 @@ beforeEach(() => {
   file = booksFile(folder, UNIT);
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
-  writer.commit(new FoldMaker(UNIT, { seed: 9 }).next({ accounts: 5, transfers: 200, burnt: 2 }));
+  writer.commit(
+    new WriteBatchMaker(UNIT, { seed: 9 }).next({ accounts: 5, transfers: 200, burnt: 2 }),
+  );
   writer.close();
 });
 afterEach(() => rmSync(folder, { recursive: true }));
@@ -56,7 +58,7 @@ test.each([
 ])('%i seals of %i transfers each cost about one reading of the books', (seals, transfers) => {
   const path = booksFile(folder, UNIT + 1);
   prepareFile(path, UNIT + 1, 'c');
-  const [writer, maker] = [new BooksWriter(path, UNIT + 1), new FoldMaker(UNIT + 1)];
+  const [writer, maker] = [new BooksWriter(path, UNIT + 1), new WriteBatchMaker(UNIT + 1)];
   for (let i = 0; i < seals; i += 1)
     writer.commit(maker.next({ accounts: i === 0 ? 5 : 0, transfers }));
   writer.close();

@@ -1,4 +1,4 @@
-import type { BooksImage } from '../../../ledger/fold.ts';
+import type { BooksImage } from '../../../ledger/write-batch.ts';
 import type {
   AccountTransfersQuery,
   HistoryBalances,

@@ -7,10 +7,10 @@ import { TransferRowWord } from '../../../ledger/layout.ts';
 import {
   channelRow,
   decisionRow,
-  FoldMaker,
   OTHER_UNIT,
   openRow,
   sealRows,
+  WriteBatchMaker,
 } from '../../core/books/books.fixture.ts';
 import { u64At } from '../../core/words.ts';
 import { booksFile, openToWrite, prepareFile } from '../file/connection.ts';
@@ -28,7 +28,7 @@ import { walkTransfers } from './walk.ts';
 const UNIT = 2;
 let folder: string;
 let file: string;
-let maker: FoldMaker;
+let maker: WriteBatchMaker;
 let rows: Uint32Array;
 
 beforeEach(() => {
@@ -36,11 +36,11 @@ beforeEach(() => {
   file = booksFile(folder, UNIT);
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
-  maker = new FoldMaker(UNIT, { mix: 'plain' });
-  const fold = maker.next({ accounts: 6, transfers: 300 });
-  rows = fold.transfers.slice();
+  maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
+  const batch = maker.next({ accounts: 6, transfers: 300 });
+  rows = batch.transfers.slice();
   writer.commit({
-    ...fold,
+    ...batch,
     opened: openRow(OTHER_UNIT, 1n),
     decisions: decisionRow(OTHER_UNIT, 4n),
     channels: channelRow(OTHER_UNIT, 6n, 2n),

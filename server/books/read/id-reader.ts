@@ -4,7 +4,7 @@ import type { CheckedFile } from '../file/checked-file.ts';
 import type { Table } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { idColumn, idWords, keyOf } from '../file/columns.ts';
-import type { BurntColumns } from '../file/with-crc.ts';
+import type { FailedIdColumns } from '../file/with-crc.ts';
 import { IDS, keyAfter, swapOrder } from '../runs/entries.ts';
 import { RunReader } from '../runs/reader.ts';
 
@@ -27,7 +27,7 @@ export class IdReader {
   /** Gives 0 if no id is taken. */
   greatest(): Uint32Array {
     const file = this.#file;
-    const stored = file.reading('transfer_id', () => this.#burnt.last<BurntColumns>());
+    const stored = file.reading('transfer_id', () => this.#burnt.last<FailedIdColumns>());
     const burnt = stored === undefined ? new Uint32Array(ID_WORDS) : idWords(stored[0]);
     const spans = file.reading('run_list', () => this.#runs.reading(() => this.#runs.spans(IDS)));
     const lasts = spans.map(({ last }) => last.slice(0, ID_WORDS).reverse());
@@ -41,7 +41,7 @@ export class IdReader {
       // Burnt ids beyond a full page of the runs would be read for nothing, and again with each page.
       const isFull = limit > 0 && inRuns.length === limit * ID_WORDS;
       const last = isFull ? keyOf(inRuns, inRuns.length - ID_WORDS) : LAST_KEY;
-      return merged(inRuns, this.#burntAfter(id, last, limit), limit);
+      return merged(inRuns, this.#failedIdsAfter(id, last, limit), limit);
     };
     return this.#file.reading('transfer_id', () => this.#runs.reading(read));
   }
@@ -78,9 +78,9 @@ export class IdReader {
     return ids.subarray(0, to);
   }
 
-  #burntAfter(id: Uint32Array | null, last: Uint8Array, limit: number): Uint32Array {
+  #failedIdsAfter(id: Uint32Array | null, last: Uint8Array, limit: number): Uint32Array {
     const after = id === null ? undefined : [keyOf(id, 0)];
-    const rows = this.#burnt.rows<BurntColumns>({ after, end: [last], limit });
+    const rows = this.#burnt.rows<FailedIdColumns>({ after, end: [last], limit });
     // Turning all bytes of an id round is its own inverse.
     return idColumn(wordsOf(Buffer.concat(rows.map(([key]) => key))), ID_WORDS);
   }

@@ -1,6 +1,5 @@
 import type { Database } from 'better-sqlite3';
 import { isBlocking } from '../../../ledger/block.ts';
-import type { BooksImage } from '../../../ledger/fold.ts';
 import {
   ACCOUNT_ROW_WORDS,
   AccountRowWord,
@@ -14,6 +13,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { joinRows } from '../../../ledger/state/seals.ts';
 import { wordsOf } from '../../../ledger/words.ts';
+import type { BooksImage } from '../../../ledger/write-batch.ts';
 import { sameId } from '../../core/books/row.ts';
 import { BaseReader } from '../file/base.ts';
 import { readBlockingRows } from '../file/blocking-rows.ts';

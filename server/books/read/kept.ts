@@ -1,10 +1,15 @@
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { noteEnd } from '../../../ledger/note.ts';
 import { KEPT_ID_WORDS } from '../../core/books/base.ts';
-import { type BooksChunk, CopyTable, chunksOf, copyRowsMax } from '../../core/books/copy.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { type BaseExtent, Retention } from '../../core/books/retention.ts';
 import { pick } from '../../core/books/row.ts';
+import {
+  type BooksChunk,
+  chunksOf,
+  copyRowsMax,
+  SnapshotTable,
+} from '../../core/books/snapshot.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { requestedAt } from '../file/requested-rows.ts';
@@ -32,25 +37,29 @@ export class Kept extends Retention {
       const rows = pick(entries, KEPT_ID_WORDS, (at) => {
         return u64At(entries, at + 4) <= this.base.horizon.row && this.hasId(entries, at);
       });
-      yield* rows.length > 0 ? chunksOf(CopyTable.keptIds, rows) : [empty(CopyTable.keptIds)];
+      yield* rows.length > 0
+        ? chunksOf(SnapshotTable.keptIds, rows)
+        : [empty(SnapshotTable.keptIds)];
     }
     for (const notes of this.notes()) {
       const rows = pick(notes, 1, (at) => this.hasNote(notes, at));
-      yield* rows.length > 0 ? chunksOf(CopyTable.keptNotes, rows) : [empty(CopyTable.keptNotes)];
+      yield* rows.length > 0
+        ? chunksOf(SnapshotTable.keptNotes, rows)
+        : [empty(SnapshotTable.keptNotes)];
     }
   }
 
   *transfers(): Generator<BooksChunk> {
     const stored = new StoredRows(this.#file);
-    const limit = copyRowsMax(CopyTable.keptTransfers);
+    const limit = copyRowsMax(SnapshotTable.keptTransfers);
     for (let from = 0n; ; ) {
       const all = stored.within({ from, to: this.base.horizon.row, limit });
       if (all.length === 0) return;
       from = u64At(all, all.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp) + 1n;
       const rows = pick(all, TRANSFER_ROW_WORDS, (at) => this.hasRow(all, at));
       const requested = this.#requestedOf(rows);
-      yield { table: CopyTable.keptTransfers, rows };
-      if (requested.length > 0) yield { table: CopyTable.keptRequested, rows: requested };
+      yield { table: SnapshotTable.keptTransfers, rows };
+      if (requested.length > 0) yield { table: SnapshotTable.keptRequested, rows: requested };
     }
   }
 

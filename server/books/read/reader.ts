@@ -1,7 +1,7 @@
 import { PART_STATES, PartKind } from '../../../ledger/audit/base.ts';
 import { STATE_WORDS, StateWord } from '../../../ledger/audit-layout.ts';
-import type { BooksImage } from '../../../ledger/fold.ts';
 import { BALANCES_WORDS } from '../../../ledger/layout.ts';
+import type { BooksImage } from '../../../ledger/write-batch.ts';
 import type {
   AccountTransfersQuery,
   HistoryBalances,

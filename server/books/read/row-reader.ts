@@ -37,7 +37,7 @@ export class RowReader {
   lookUp(ids: Uint32Array): LookUp[] {
     const results: LookUp[] = new Array(ids.length / 4).fill(null);
     const read = (): void => {
-      this.#lookUpBurnt(ids, results);
+      this.#lookUpFailedId(ids, results);
       this.#lookUpInRuns(ids, results);
     };
     this.#file.reading('transfer_id', () => this.runs.reading(read));
@@ -57,7 +57,7 @@ export class RowReader {
     }
   }
 
-  #lookUpBurnt(ids: Uint32Array, results: LookUp[]): void {
+  #lookUpFailedId(ids: Uint32Array, results: LookUp[]): void {
     const burnt = tableOf(this.#file.database, 'transfer_id');
     const key = new Uint32Array(4);
     const bytes = Buffer.from(key.buffer);

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { FoldMaker } from '../../core/books/books.fixture.ts';
-import { CopyReader } from '../copy/reader.ts';
-import { CopyWriter } from '../copy/writer.ts';
+import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { openToWrite, prepareFile } from '../file/connection.ts';
 import { BooksReader } from '../read/reader.ts';
+import { SnapshotReader } from '../snapshot/reader.ts';
+import { SnapshotWriter } from '../snapshot/writer.ts';
 import { answersOf } from '../testing/answers.ts';
 import { verifyBooks } from '../verify/verify.ts';
 import { BooksWriter } from '../write/writer.ts';
@@ -30,7 +30,7 @@ function newBooks() {
   onTestFinished(() => {
     for (const each of [reader, database, writer]) each.close();
   });
-  const maker = new FoldMaker(UNIT, { seed: 4, randomIds: true });
+  const maker = new WriteBatchMaker(UNIT, { seed: 4, randomIds: true });
   writer.commit(maker.next({ accounts: ACCOUNTS }));
   const commit = (transfers: number): void => writer.commit(maker.next({ transfers, burnt: 1 }));
   return { file, reader, database, commit };
@@ -40,10 +40,10 @@ test('a copy is whole though its source merges runs between its pieces', async (
   const { file, commit, database, reader } = newBooks();
   for (let i = 0; i < 8; i++) commit(1_300);
   const task = { kind: 'build', file: newFile(), unit: UNIT, clusterId: 'c', own: null } as const;
-  const copy = await CopyWriter.begin(task);
+  const copy = await SnapshotWriter.begin(task);
   let merging = 0;
   for (let isPart = true; isPart; ) {
-    const source = new CopyReader(file, copy.has, 4_000);
+    const source = new SnapshotReader(file, copy.has, 4_000);
     ({ isPart } = source.offer);
     for (const chunk of source.chunks()) {
       copy.add(chunk);

@@ -2,13 +2,13 @@ import {
   BALANCES_WORDS,
   HISTORY_ROW_WORDS,
   HistoryRowWord,
-  Leg,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { isZero } from '../../../ledger/u128.ts';
-import { hasOwnId, legOf } from '../../core/books/row.ts';
+import { hasOwnId, rowKindOf } from '../../core/books/row.ts';
 
 /**
  * An entry of an index has a value, the timestamp of a row, and perhaps more words. Value and
@@ -126,7 +126,7 @@ export function transferEntries(rows: Uint32Array): [Index, Uint32Array][] {
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
     if (!hasOwnId(rows, at)) continue;
     ids.add(rows, at);
-    if (legOf(rows, at) === Leg.far) continue;
+    if (rowKindOf(rows, at) === RowKind.creditSide) continue;
     if (!isZero(rows, at + userData128)) wide.add(rows, at);
     if ((rows[at + userData64]! | rows[at + userData64 + 1]!) !== 0) middle.add(rows, at);
     if (rows[at + userData32] !== 0) narrow.add(rows, at);

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { LogLine } from '../../core/log-line.ts';
-import { MAY_PAUSE } from '../copy/messages.ts';
+import { MAY_PAUSE } from '../snapshot/messages.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 
 /** A server that has just started, or has just received books, has more urgent work for this long. */

@@ -1,13 +1,13 @@
 import { receiveMessageOnPort } from 'node:worker_threads';
 import { expect, test } from 'vitest';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
-import { FoldMaker } from '../../core/books/books.fixture.ts';
+import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { type Commit, FEED_ROWS_MIN, handOn, openFeed, release } from './commit-feed.ts';
 import { SharedRows } from './shared-rows.ts';
 
 test('small commits are left out, and so are all while the receiver holds too much', () => {
   const { sender, receiver } = openFeed(100_000);
-  const maker = new FoldMaker(1, { mix: 'plain' });
+  const maker = new WriteBatchMaker(1, { mix: 'plain' });
   const handed = (transfers: number) => {
     handOn(sender, maker.next({ accounts: 2, transfers }));
     return receiveMessageOnPort(receiver.port)?.message as Commit | undefined;
@@ -28,14 +28,17 @@ const SHARED = [
 test.each(SHARED)('shared %s stay untouched until the receiver has released them', (sent, got) => {
   const { sender, receiver } = openFeed();
   const pool = new SharedRows();
-  const fold = new FoldMaker(1, { mix: 'plain' }).next({ accounts: 1_000, transfers: 1_000 });
-  const { length } = fold[sent];
+  const batch = new WriteBatchMaker(1, { mix: 'plain' }).next({
+    accounts: 1_000,
+    transfers: 1_000,
+  });
+  const { length } = batch[sent];
   const room = pool.take(length);
-  room.set(fold[sent]);
-  expect(handOn(sender, { ...fold, [sent]: room })).toBe(true);
+  room.set(batch[sent]);
+  expect(handOn(sender, { ...batch, [sent]: room })).toBe(true);
   const held = receiveMessageOnPort(receiver.port)!.message as Commit;
   pool.take(length).fill(0);
-  expect(Buffer.compare(bytesOf(held[got]), bytesOf(fold[sent]))).toBe(0);
+  expect(Buffer.compare(bytesOf(held[got]), bytesOf(batch[sent]))).toBe(0);
   release(receiver, held);
   expect(pool.take(length).buffer).toBe(room.buffer);
   sender.port.close();

@@ -1,7 +1,7 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import type { BookedAfter } from '../../../ledger/audit/merge.ts';
-import type { Fold } from '../../../ledger/fold.ts';
 import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { freeRows } from './shared-rows.ts';
 
 // The storage thread gives the rows that it has committed to the audit thread (shared-rows.ts). Any
@@ -35,8 +35,8 @@ export function openFeed(bytesMax = FEED_BYTES_MAX): {
 }
 
 /** The fold must be committed. The result is true if its rows and events are the receiver's now. */
-export function handOn({ port, freeBytes }: FeedEnd, fold: Fold): boolean {
-  const { unit, transfers: rows, requested, events } = fold;
+export function handOn({ port, freeBytes }: FeedEnd, batch: WriteBatch): boolean {
+  const { unit, transfers: rows, requested, events } = batch;
   if (rows.length < FEED_ROWS_MIN * TRANSFER_ROW_WORDS) return false;
   const bytes = rows.buffer.byteLength + requested.byteLength + events.buffer.byteLength;
   if (bytes > Atomics.load(freeBytes, 0)) return false;

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { BURNT_ROW_WORDS, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import { FAILED_ID_ROW_WORDS, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { accountsOf, idsOf, transferIdsOf } from '../../core/books/books.conformance.ts';
-import { FoldMaker } from '../../core/books/books.fixture.ts';
+import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { booksFile, openToRead } from '../file/connection.ts';
 import { readList } from '../runs/list.ts';
 import { WRITE_SIZES } from '../runs/sizes.ts';
-import { CLUSTER, nextFold, UNIT } from '../testing/committing-child.ts';
+import { CLUSTER, nextWriteBatch, UNIT } from '../testing/committing-child.ts';
 import { verifyBooks } from '../verify/verify.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 import { StorageThread } from './storage-thread.ts';
@@ -88,21 +88,21 @@ test('kill -9 in the middle of a merge loses no entry, and the merge goes on aft
 });
 
 function assertWhole(books: SqliteBooks, index: number): void {
-  const maker = new FoldMaker(UNIT, { randomIds: true });
+  const maker = new WriteBatchMaker(UNIT, { randomIds: true });
   let transferCount = 0;
   for (let at = 1; at <= index; at++) {
-    const fold = nextFold(maker, at);
-    transferCount += fold.transfers.length / TRANSFER_ROW_WORDS;
+    const batch = nextWriteBatch(maker, at);
+    transferCount += batch.transfers.length / TRANSFER_ROW_WORDS;
     if (at < index - 1) continue;
-    const found = books.lookUp(transferIdsOf(fold.transfers));
+    const found = books.lookUp(transferIdsOf(batch.transfers));
     expect(found.every((row) => row instanceof Uint32Array)).toBe(true);
-    const burnt = books.lookUp(idsOf(fold.burnt, BURNT_ROW_WORDS));
+    const burnt = books.lookUp(idsOf(batch.failedIds, FAILED_ID_ROW_WORDS));
     expect(burnt.every((answer) => answer === 'burnt')).toBe(true);
   }
   const image = books.load();
   expect(image).toMatchObject({ index, transferCount });
   expect(accountsOf(image)).toEqual(maker.accountRows());
-  const next = nextFold(maker, index + 1);
+  const next = nextWriteBatch(maker, index + 1);
   const found = books.lookUp(transferIdsOf(next.transfers));
   expect(found.every((row) => row === null)).toBe(true);
 }

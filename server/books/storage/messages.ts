@@ -1,5 +1,5 @@
-import type { Fold } from '../../../ledger/fold.ts';
-import type { BooksChunk } from '../../core/books/copy.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
+import type { BooksChunk } from '../../core/books/snapshot.ts';
 import type { FeedEnd } from './commit-feed.ts';
 import type { Throttle } from './throttle.ts';
 
@@ -12,7 +12,12 @@ export interface StorageTask {
 /** The main thread sends these to the storage thread, which handles them in order. */
 export type ToStorage =
   | { readonly kind: 'open'; readonly unit: number; readonly file: string }
-  | { readonly kind: 'commit'; readonly id: number; readonly unit: number; readonly fold: Fold }
+  | {
+      readonly kind: 'commit';
+      readonly id: number;
+      readonly unit: number;
+      readonly batch: WriteBatch;
+    }
   | { readonly kind: 'sync'; readonly id: number; readonly unit: number; readonly file: string }
   | { readonly kind: 'scrub'; readonly id: number; readonly unit: number }
   | { readonly kind: 'hold'; readonly id: number; readonly unit: number; readonly below: number }

@@ -3,15 +3,15 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NoteWord } from '../../../ledger/note.ts';
 import { packNote } from '../../../ledger/testing/notes.ts';
-import { CopyTable } from '../../core/books/copy.ts';
-import { CopyTotals } from '../../core/books/copy-totals.ts';
 import { erasureOf, field, keyed, madeNote } from '../../core/books/notes.fixture.ts';
 import { Noise } from '../../core/books/random.fixture.ts';
+import { SnapshotTable } from '../../core/books/snapshot.ts';
+import { SnapshotTotals } from '../../core/books/snapshot-totals.ts';
 import { joinWords } from '../../core/words.ts';
-import { CopyReader, readState } from '../copy/reader.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { openToRead } from '../file/connection.ts';
 import { PART_SEQUENCES, readEntries } from '../notes/references.ts';
+import { readState, SnapshotReader } from '../snapshot/reader.ts';
 import { MadeBooks, rowsIn } from '../testing/made-books.ts';
 
 function bytesBeside(file: string): Buffer {
@@ -72,12 +72,12 @@ test('a copy is refused if a note is missing, or is not that of its event', () =
   const has = readState(file);
   file.database.close();
   books.writer.commit(books.maker.next({ notes: [madeNote(1, 1n, 'R', 'text')] }));
-  const reader = new CopyReader(books.file, has, null);
+  const reader = new SnapshotReader(books.file, has, null);
   const chunks = [...reader.chunks()];
   const copy = (change: (notes: Uint32Array) => Uint32Array) => () => {
-    const totals = new CopyTotals(has);
+    const totals = new SnapshotTotals(has);
     for (const { table, rows } of chunks) {
-      totals.add({ table, rows: table === CopyTable.notes ? change(rows) : rows });
+      totals.add({ table, rows: table === SnapshotTable.notes ? change(rows) : rows });
     }
     totals.finish(reader.offer.state);
   };

@@ -15,10 +15,10 @@ import {
 } from '../../../ledger/layout.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
 import { until } from '../../../proto/testing/clock.ts';
-import { IN_FLIGHT_ENTRIES_MAX, UNFOLDED_BYTES_SLOW } from '../../core/limits.ts';
+import { DIRTY_BYTES_SLOW, IN_FLIGHT_ENTRIES_MAX } from '../../core/limits.ts';
 import { RELEASE } from '../../core/release.ts';
 import { Server } from '../../core/server/server.ts';
-import { Turns } from '../../node/process/turns.ts';
+import { EventLoopDriver } from '../../node/process/event-loop-driver.ts';
 import { TOLERANT } from '../../system/config/testing/stalls.ts';
 import { NodeDisk } from '../../system/files/disk.ts';
 import { verifyBooks } from '../verify/verify.ts';
@@ -31,7 +31,7 @@ const LEDGER = 978;
 const CLUSTER = '0123456789abcdef0123456789abcdef';
 const DONE: (number | undefined)[] = [TransferStatus.created, TransferStatus.exists];
 /** These batches hold more rows than may wait for the books. */
-const BATCHES = Math.ceil((1.6 * UNFOLDED_BYTES_SLOW) / (BATCH * TRANSFER_ROW_WORDS * WORD_BYTES));
+const BATCHES = Math.ceil((1.6 * DIRTY_BYTES_SLOW) / (BATCH * TRANSFER_ROW_WORDS * WORD_BYTES));
 
 /**
  * Entries in flight are still applied after the leader stops taking new ones, and their rows are
@@ -44,7 +44,7 @@ let folder: string;
 let storage: StorageThread;
 let disk: NodeDisk;
 let server: Server;
-let turns: Turns;
+let turns: EventLoopDriver;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'evenkeel-slow-'));
   storage = new StorageThread({ throttle });
@@ -64,7 +64,7 @@ afterEach(async () => {
 /** One server alone is its own majority. */
 function startServer(): Server {
   let started: Server | null = null;
-  turns = new Turns({
+  turns = new EventLoopDriver({
     tickDueMs: () => started!.tickDueMs,
     poll: () => {},
     tick: () => started?.tick(),
@@ -176,23 +176,23 @@ test('a storage thread a hundred times as slow slows the writes down, keeps memo
   await createAccounts();
   let answered = 0;
   let failed = 0;
-  let unfoldedMax = 0;
+  let dirtyMax = 0;
   const watch = setInterval(() => {
-    unfoldedMax = Math.max(unfoldedMax, machine.unfoldedBytes);
+    dirtyMax = Math.max(dirtyMax, machine.dirtyBytes);
   }, 1);
   send(8, (count) => {
     answered += 1;
     failed += count;
-    unfoldedMax = Math.max(unfoldedMax, machine.unfoldedBytes);
+    dirtyMax = Math.max(dirtyMax, machine.dirtyBytes);
   });
-  await until(() => machine.unfoldedBytes >= UNFOLDED_BYTES_SLOW);
+  await until(() => machine.dirtyBytes >= DIRTY_BYTES_SLOW);
   expect(answered).toBeLessThan(BATCHES);
   setSlowness(throttle, 1);
   await until(() => answered === BATCHES);
   await until(() => books.index() === machine.index);
   clearInterval(watch);
   expect(failed).toBe(0);
-  expect(unfoldedMax).toBeLessThan(UNFOLDED_BYTES_SLOW + IN_FLIGHT_BYTES);
+  expect(dirtyMax).toBeLessThan(DIRTY_BYTES_SLOW + IN_FLIGHT_BYTES);
   expect(books.load().transferCount).toBe(BATCHES * BATCH);
   expect(books).toHaveProperty('transferCount', BATCHES * BATCH);
   const verified = verifyBooks(join(folder, 'unit-1.sqlite'), () => {});

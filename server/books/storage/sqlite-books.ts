@@ -1,30 +1,30 @@
 import { existsSync, statSync } from 'node:fs';
-import type { Fold } from '../../../ledger/fold.ts';
 import { Horizon } from '../../../ledger/horizon.ts';
 import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { sealIndexOf } from '../../core/books/base.ts';
 import type { Books } from '../../core/books/books.ts';
+import { corruptBooks, DIFFERS } from '../../core/books/corruption.ts';
+import { hasAskedErasure } from '../../core/books/notes.ts';
 import type {
   BooksBuild,
   BooksChunk,
   BooksReading,
   BooksState,
-  CopyForm,
-} from '../../core/books/copy.ts';
-import { corruptBooks, DIFFERS } from '../../core/books/corruption.ts';
-import { hasAskedErasure } from '../../core/books/notes.ts';
-import { SqliteBuild } from '../copy/build.ts';
-import { type ReadTask, SqliteReading } from '../copy/thread.ts';
+  SnapshotForm,
+} from '../../core/books/snapshot.ts';
 import { dropOtherGenerations, nextGeneration } from '../file/generation.ts';
 import { type LastCheck, readLastCheck } from '../file/last-check.ts';
 import type { Pages } from '../file/pages.ts';
 import { BooksReads } from '../read/books-reads.ts';
 import { BooksReader } from '../read/reader.ts';
+import { SqliteBuild } from '../snapshot/build.ts';
+import { type ReadTask, SqliteReading } from '../snapshot/thread.ts';
 
 /** What the storage thread does for one unit. */
 export interface UnitStorage {
   roomForRows(words: number): Uint32Array;
-  commit(fold: Fold, done: (error: Error | null) => void): void;
+  commit(batch: WriteBatch, done: (error: Error | null) => void): void;
   /** Makes all commits durable. */
   sync(done: (error: Error | null) => void): void;
   scrub: Books['scrub'];
@@ -140,14 +140,14 @@ export class SqliteBooks extends BooksReads implements Books {
     return this.#storage.roomForRows(words);
   }
 
-  commit(fold: Fold, done: (error: Error | null) => void): void {
+  commit(batch: WriteBatch, done: (error: Error | null) => void): void {
     if (this.#state !== 'idle')
       throw new Error(`the books of unit ${this.unit} are ${this.#state}`);
     this.#state = 'committing';
-    const { throughIndex, horizon } = fold;
-    const erases = fold.notes.length > 0 && hasAskedErasure(fold.events);
-    const transferCount = this.#transferCount + fold.transfers.length / TRANSFER_ROW_WORDS;
-    this.#storage.commit(fold, (error) => {
+    const { throughIndex, horizon } = batch;
+    const erases = batch.notes.length > 0 && hasAskedErasure(batch.events);
+    const transferCount = this.#transferCount + batch.transfers.length / TRANSFER_ROW_WORDS;
+    this.#storage.commit(batch, (error) => {
       if (this.#state === 'committing') this.#state = 'idle';
       if (error === null) {
         this.#index = throughIndex;
@@ -216,7 +216,11 @@ export class SqliteBooks extends BooksReads implements Books {
     return this.#index;
   }
 
-  copy(have: BooksState | null, partRows: number | null, form: CopyForm = 'rows'): BooksReading {
+  copy(
+    have: BooksState | null,
+    partRows: number | null,
+    form: SnapshotForm = 'rows',
+  ): BooksReading {
     this.#reading?.close();
     this.#reading = this.read({ kind: 'read', file: this.file, have, partRows, form });
     return this.#reading;

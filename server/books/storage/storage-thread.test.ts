@@ -8,7 +8,7 @@ import Sqlite from 'better-sqlite3';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { until } from '../../../proto/testing/clock.ts';
 import { commit } from '../../core/books/books.conformance.ts';
-import { emptyFold, FoldMaker } from '../../core/books/books.fixture.ts';
+import { emptyWriteBatch, WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { booksFile, openToWrite } from '../file/connection.ts';
 import { FORMAT_VERSION, readMeta, writeMeta } from '../file/schema.ts';
 import { verifyBooks } from '../verify/verify.ts';
@@ -97,33 +97,33 @@ describe('open', () => {
 
 test('what is under way is counted until it is done', async () => {
   const [one, two] = [thread.open(1, folder, 'c'), thread.open(2, folder, 'c')];
-  const fold = new FoldMaker(1).next({ accounts: 3 });
-  const bytes = fold.accounts.byteLength + fold.events.byteLength;
-  const all = [commit(one, fold), commit(two, emptyFold(2, 0, 1))];
-  expect(thread).toMatchObject({ pendingFolds: 2, pendingBytes: bytes });
+  const batch = new WriteBatchMaker(1).next({ accounts: 3 });
+  const bytes = batch.accounts.byteLength + batch.events.byteLength;
+  const all = [commit(one, batch), commit(two, emptyWriteBatch(2, 0, 1))];
+  expect(thread).toMatchObject({ pendingBatches: 2, pendingBytes: bytes });
   await Promise.all(all);
-  expect(thread).toMatchObject({ pendingFolds: 0, pendingBytes: 0 });
+  expect(thread).toMatchObject({ pendingBatches: 0, pendingBytes: 0 });
 });
 
 test('close waits for commits under way, takes the WAL in, and ends the thread', async () => {
   const books = thread.open(1, folder, 'c');
   let error: Error | null | undefined;
-  books.commit(new FoldMaker(1).next({ accounts: 5_000, transfers: 20_000 }), (answer) => {
+  books.commit(new WriteBatchMaker(1).next({ accounts: 5_000, transfers: 20_000 }), (answer) => {
     error = answer;
   });
   await thread.close();
   expect(error).toBe(null);
   expect(existsSync(`${booksFile(folder, 1)}-wal`)).toBe(false);
   expect(() => thread.open(1, folder, 'c')).toThrow('the storage thread is closed');
-  expect(() => books.commit(emptyFold(1, 1, 2), () => {})).toThrow('closed');
+  expect(() => books.commit(emptyWriteBatch(1, 1, 2), () => {})).toThrow('closed');
 });
 
 test('a unit whose commit failed leaves the others alone', async () => {
   const [one, two] = [thread.open(1, folder, 'c'), thread.open(2, folder, 'c')];
   const text = `${booksFile(folder, 1)}: the books can't be written: the fold of entries 6..9`;
-  await expect(commit(one, emptyFold(1, 5, 9))).rejects.toThrow(text);
-  await expect(commit(one, emptyFold(1, 0, 1))).rejects.toThrow(text);
-  await commit(two, emptyFold(2, 0, 1));
+  await expect(commit(one, emptyWriteBatch(1, 5, 9))).rejects.toThrow(text);
+  await expect(commit(one, emptyWriteBatch(1, 0, 1))).rejects.toThrow(text);
+  await commit(two, emptyWriteBatch(2, 0, 1));
 });
 
 test('the books are opened so that commits are whole, and synced by our own checkpoints', () => {
@@ -166,10 +166,10 @@ describe('another program that locks the books', () => {
         const [one, two] = [told.open(1, folder, 'c'), told.open(2, folder, 'c')];
         await lock(one.file, begin);
         let isDone = false;
-        const waiting = commit(one, emptyFold(1, 0, 1)).then(() => {
+        const waiting = commit(one, emptyWriteBatch(1, 0, 1)).then(() => {
           isDone = true;
         });
-        await commit(two, emptyFold(2, 0, 1));
+        await commit(two, emptyWriteBatch(2, 0, 1));
         await until(() => one.isLocked);
         expect([isDone, two.isLocked, one.index()]).toEqual([false, false, 0]);
         const text = `another program has locked ${one.file}, so the books of unit 1 wait`;
@@ -177,7 +177,7 @@ describe('another program that locks the books', () => {
         holder.stdin!.end();
         await waiting;
         await until(() => !one.isLocked);
-        await commit(one, emptyFold(1, 1, 2));
+        await commit(one, emptyWriteBatch(1, 1, 2));
         expect(log).toHaveBeenLastCalledWith(
           'info',
           'the books of unit 1 are being written again',
@@ -193,10 +193,10 @@ describe('another program that locks the books', () => {
     const books = thread.open(1, folder, 'c');
     await lock(books.file, 'BEGIN IMMEDIATE');
     const done = vi.fn();
-    books.commit(emptyFold(1, 0, 1), done);
+    books.commit(emptyWriteBatch(1, 0, 1), done);
     await thread.close();
     expect(done).not.toHaveBeenCalled();
-    expect(thread.pendingFolds).toBe(0);
+    expect(thread.pendingBatches).toBe(0);
   });
 });
 
@@ -212,9 +212,9 @@ describe('a storage thread that dies', () => {
       script: new URL(`data:text/javascript,${encodeURIComponent(script)}`),
     });
     const books = dying.open(1, folder, 'c');
-    await expect(commit(books, emptyFold(1, 0, 1))).rejects.toThrow(text);
-    expect(dying).toMatchObject({ pendingFolds: 0, pendingBytes: 0 });
-    await expect(commit(books, emptyFold(1, 0, 1))).rejects.toThrow(text);
+    await expect(commit(books, emptyWriteBatch(1, 0, 1))).rejects.toThrow(text);
+    expect(dying).toMatchObject({ pendingBatches: 0, pendingBytes: 0 });
+    await expect(commit(books, emptyWriteBatch(1, 0, 1))).rejects.toThrow(text);
     await dying.close();
   });
 });
@@ -222,10 +222,10 @@ describe('a storage thread that dies', () => {
 describe('the room of committed rows', () => {
   async function committedRoom() {
     const books = thread.open(1, folder, 'c');
-    const fold = new FoldMaker(1, { mix: 'plain' }).next({ accounts: 2, transfers: 1_000 });
-    const transfers = books.roomForRows(fold.transfers.length);
-    transfers.set(fold.transfers);
-    await commit(books, { ...fold, transfers });
+    const batch = new WriteBatchMaker(1, { mix: 'plain' }).next({ accounts: 2, transfers: 1_000 });
+    const transfers = books.roomForRows(batch.transfers.length);
+    transfers.set(batch.transfers);
+    await commit(books, { ...batch, transfers });
     return { isNextRoom: () => books.roomForRows(transfers.length).buffer === transfers.buffer };
   }
 

@@ -1,10 +1,10 @@
 import { Worker } from 'node:worker_threads';
 import type { Database } from 'better-sqlite3';
-import type { Fold } from '../../../ledger/fold.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { STORAGE_WORKER } from '../../../package/files.ts';
-import type { BooksChunk } from '../../core/books/copy.ts';
 import { corruptBooks } from '../../core/books/corruption.ts';
-import { foldBytes } from '../../core/books/fold.ts';
+import type { BooksChunk } from '../../core/books/snapshot.ts';
+import { writeBackBytes } from '../../core/books/write-batch.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import {
   assertWritable,
@@ -124,7 +124,7 @@ export class StorageThread {
   }
 
   /** Counts the commits of all units that are posted and not done. */
-  get pendingFolds(): number {
+  get pendingBatches(): number {
     return this.#outstanding.size;
   }
 
@@ -159,7 +159,7 @@ export class StorageThread {
       const books = new SqliteBooks(unit, clusterId, file, open, {
         noteCheck: (corruption) => noteCheck(file, corruption),
         roomForRows: (words) => this.#rows.take(words),
-        commit: (fold, done) => this.#commit(unit, fold, done),
+        commit: (batch, done) => this.#commit(unit, batch, done),
         sync: (done) => this.#sync(unit, file, done),
         scrub: (done) => this.#scrub(unit, done),
         holdRuns: (below, done) => this.#holdRuns(unit, below, done),
@@ -231,12 +231,12 @@ export class StorageThread {
     await this.#exited;
   }
 
-  #commit(unit: number, fold: Fold, done: Done): void {
-    const bytes = foldBytes(fold);
+  #commit(unit: number, batch: WriteBatch, done: Done): void {
+    const bytes = writeBackBytes(batch);
     this.#commits += 1;
     this.#committedBytes += bytes;
     const id = this.#begin(unit, bytes, done);
-    if (id !== null) this.#post({ kind: 'commit', id, unit, fold });
+    if (id !== null) this.#post({ kind: 'commit', id, unit, batch });
   }
 
   #sync(unit: number, file: string, done: Done): void {

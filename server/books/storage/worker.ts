@@ -1,5 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import type { Fold } from '../../../ledger/fold.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { workInBackground } from '../../system/priority.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { switchGeneration, syncWal } from '../file/generation.ts';
@@ -70,7 +70,7 @@ function handle(message: ToStorage): void {
       open(message.unit, message.file);
       break;
     case 'commit':
-      commit(message.unit, message.id, message.fold);
+      commit(message.unit, message.id, message.batch);
       break;
     case 'sync':
       sync(message.id, message.file);
@@ -110,24 +110,24 @@ function open(unit: number, file: string): void {
   }
 }
 
-function commit(unit: number, id: number, fold: Fold): void {
+function commit(unit: number, id: number, batch: WriteBatch): void {
   const writer = writers.get(unit);
   try {
     if (writer === undefined) throw corruptions.get(unit) ?? new Error('its file is not open');
     const startMs = performance.now();
-    writer.commit(fold);
+    writer.commit(batch);
     if (throttle !== null) waitAsSlow(throttle, performance.now() - startMs);
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
-    for (const rows of [fold.balances, fold.notes, fold.transfers, fold.events]) freeRows(rows);
+    for (const rows of [batch.balances, batch.notes, batch.transfers, batch.events]) freeRows(rows);
     post({ kind: 'done', id, error: describe(error), isCorrupt: tellIfCorrupt(unit, error) });
     return;
   }
-  freeRows(fold.balances);
-  freeRows(fold.notes);
-  if (feed === null || !handOn(feed, fold)) {
-    freeRows(fold.transfers);
-    freeRows(fold.events);
+  freeRows(batch.balances);
+  freeRows(batch.notes);
+  if (feed === null || !handOn(feed, batch)) {
+    freeRows(batch.transfers);
+    freeRows(batch.events);
   }
   post({ kind: 'done', id, error: null });
   keepUpWal(unit, writer);

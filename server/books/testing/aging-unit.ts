@@ -23,12 +23,12 @@ import {
   type TransferFields,
   transferOf,
 } from '../../../ledger/testing/records.ts';
-import { newBase } from '../copy/new-base.ts';
-import { CopyReader } from '../copy/reader.ts';
-import { CopyWriter } from '../copy/writer.ts';
 import { prepareFile } from '../file/connection.ts';
 import { AuditReader } from '../read/audit-reader.ts';
 import { BooksReader } from '../read/reader.ts';
+import { newBase } from '../snapshot/new-base.ts';
+import { SnapshotReader } from '../snapshot/reader.ts';
+import { SnapshotWriter } from '../snapshot/writer.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { newFile } from './made-books.ts';
 
@@ -69,8 +69,8 @@ export class Replica {
     const statuses = results.subBatches.flatMap(({ count, offset }) =>
       Array.from({ length: count }, (_, i) => results.words[offset + i * RESULT_WORDS]!),
     );
-    this.writer.commit(machine.takeFold()!);
-    machine.folded(machine.index);
+    this.writer.commit(machine.takeWriteBatch()!);
+    machine.writtenBack(machine.index);
     return statuses;
   }
 
@@ -93,9 +93,9 @@ export class Replica {
   async copy(own: Replica | null, partRows: number | null): Promise<Replica> {
     const file = newFile();
     const task = { kind: 'build', file, unit: 1, clusterId: 'c', own: own?.file ?? null } as const;
-    const writer = await CopyWriter.begin(task);
+    const writer = await SnapshotWriter.begin(task);
     for (;;) {
-      const reader = new CopyReader(this.file, writer.has, partRows);
+      const reader = new SnapshotReader(this.file, writer.has, partRows);
       for (const chunk of reader.chunks()) writer.add(chunk);
       reader.close();
       if (reader.offer.isPart) writer.keep(reader.offer.state);

@@ -1,5 +1,10 @@
-import { ACCOUNT_ROW_WORDS, Leg, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
-import { legOf } from '../../../ledger/leg.ts';
+import {
+  ACCOUNT_ROW_WORDS,
+  RowKind,
+  TransferRowWord,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { rowKindOf } from '../../../ledger/row-kind.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { BooksReader } from '../read/reader.ts';
 
@@ -22,7 +27,7 @@ export function answersOf(reader: BooksReader): Record<string, string> {
       const source = { kind: 'userData', bits, value } as const;
       const found = reader.scan({ ...EVER, source, reversed: i % 2 === 0 });
       // The callers of a scan list a crossing in its home unit alone.
-      return found.filter((one) => legOf(one) !== Leg.far);
+      return found.filter((one) => rowKindOf(one) !== RowKind.creditSide);
     });
   const history = Array.from({ length: Math.min(9, image.accountCount) }, (_, handle) =>
     times.flatMap((time) => [

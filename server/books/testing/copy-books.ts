@@ -4,7 +4,7 @@ import type {
   BooksOffer,
   BooksReading,
   BooksState,
-} from '../../core/books/copy.ts';
+} from '../../core/books/snapshot.ts';
 import type { SqliteBooks } from '../storage/sqlite-books.ts';
 
 /**

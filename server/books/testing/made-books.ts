@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { expect, onTestFinished } from 'vitest';
-import { FoldMaker } from '../../core/books/books.fixture.ts';
+import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { concat } from '../../core/words.ts';
-import { CopyReader } from '../copy/reader.ts';
-import { CopyWriter } from '../copy/writer.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { prepareFile } from '../file/connection.ts';
 import { readAccounts } from '../read/image-reader.ts';
+import { SnapshotReader } from '../snapshot/reader.ts';
+import { SnapshotWriter } from '../snapshot/writer.ts';
 import { verifyBooks } from '../verify/verify.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { bless } from './bless.ts';
@@ -26,11 +26,11 @@ export function newFile(): string {
 /** Books on disk for one test. The same calls give the same books. */
 export class MadeBooks {
   readonly file = newFile();
-  readonly maker: FoldMaker;
+  readonly maker: WriteBatchMaker;
   writer: BooksWriter;
 
   constructor(accounts: number, mix: 'plain' | 'all' = 'plain') {
-    this.maker = new FoldMaker(UNIT, { seed: 5, mix });
+    this.maker = new WriteBatchMaker(UNIT, { seed: 5, mix });
     prepareFile(this.file, UNIT, 'c');
     this.writer = new BooksWriter(this.file, UNIT);
     onTestFinished(() => this.writer.close());
@@ -58,8 +58,14 @@ export class MadeBooks {
   /** Gives the path of a copy of these books that has begun from the file `own`. */
   async copyOver(own: string): Promise<string> {
     const file = newFile();
-    const copy = await CopyWriter.begin({ kind: 'build', file, unit: UNIT, clusterId: 'c', own });
-    const reader = new CopyReader(this.file, copy.has, null);
+    const copy = await SnapshotWriter.begin({
+      kind: 'build',
+      file,
+      unit: UNIT,
+      clusterId: 'c',
+      own,
+    });
+    const reader = new SnapshotReader(this.file, copy.has, null);
     for (const chunk of reader.chunks()) copy.add(chunk);
     copy.finish(reader.offer.state);
     return file;

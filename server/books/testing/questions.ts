@@ -4,9 +4,9 @@ import { noteEnd, referenceOf } from '../../../ledger/note.ts';
 import { NOTE_KEY_WORDS } from '../../core/books/notes.ts';
 import { sideOf } from '../../core/books/row.ts';
 import { concat, u64At } from '../../core/words.ts';
-import { CopyReader } from '../copy/reader.ts';
 import { AuditReader } from '../read/audit-reader.ts';
 import { BooksReader } from '../read/reader.ts';
+import { SnapshotReader } from '../snapshot/reader.ts';
 
 const EVER = { fromTimestamp: 0n, toTimestamp: 2n ** 63n - 1n, limit: 99_999, reversed: false };
 
@@ -65,7 +65,10 @@ export function questionsAbout(file: string): Questions {
         ),
       ]),
     snapshot: (reader) =>
-      closing(new CopyReader(reader.file, null, null), (copy) => [copy.offer, ...copy.chunks()]),
+      closing(new SnapshotReader(reader.file, null, null), (copy) => [
+        copy.offer,
+        ...copy.chunks(),
+      ]),
   };
 }
 

@@ -16,11 +16,11 @@ import { ERASURE_WORDS } from '../../../ledger/note.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
 import { unpackNotes } from '../../../ledger/testing/notes.ts';
 import { packTransfers, putWords, transferOf } from '../../../ledger/testing/records.ts';
-import type { BooksChunk, BooksOffer } from '../../core/books/copy.ts';
-import { CopyWriter } from '../copy/writer.ts';
+import type { BooksChunk, BooksOffer } from '../../core/books/snapshot.ts';
 import { openToRead, prepareFile } from '../file/connection.ts';
 import { openUntouched } from '../file/untouched.ts';
 import { BooksReader } from '../read/reader.ts';
+import { SnapshotWriter } from '../snapshot/writer.ts';
 import { convertInPlace } from '../storage/convert-in-place.ts';
 import { Replica } from '../testing/aging-unit.ts';
 import { answersOf } from '../testing/answers.ts';
@@ -161,7 +161,13 @@ test('a snapshot that release 0.3.0 has sent from old rows needs no conversion',
     chunks: BooksChunk[];
   }[];
   const file = newFile();
-  const copy = await CopyWriter.begin({ kind: 'build', file, unit: 1, clusterId: 'c', own: null });
+  const copy = await SnapshotWriter.begin({
+    kind: 'build',
+    file,
+    unit: 1,
+    clusterId: 'c',
+    own: null,
+  });
   for (const { offer, chunks } of parts) {
     for (const { table, rows } of chunks) copy.add({ table, rows: rows.slice() });
     if (offer.isPart) copy.keep(offer.state);

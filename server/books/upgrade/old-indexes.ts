@@ -2,13 +2,13 @@ import { crc32 } from 'node:zlib';
 import {
   HISTORY_ROW_WORDS,
   HistoryRowWord,
-  Leg,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { wordsOf, writeU64 } from '../../../ledger/words.ts';
-import { isTransfer, legOf } from '../../core/books/row.ts';
+import { isTransfer, rowKindOf } from '../../core/books/row.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { keyOf } from '../file/columns.ts';
@@ -160,7 +160,7 @@ function* listFarSides(file: CheckedFile, { transferCount }: Meta, last: bigint)
     const rows = stored.within({ from, to: last, limit: SCANNED_ROWS });
     if (rows.length === 0) return;
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
-      if (legOf(rows, at) !== Leg.far || !isTransfer(rows, at)) continue;
+      if (rowKindOf(rows, at) !== RowKind.creditSide || !isTransfer(rows, at)) continue;
       for (const { bits, word } of USER_DATA_FIELDS) {
         const value = rows.slice(at + word, at + word + bits / 32);
         if (!value.some(Boolean)) continue;

@@ -11,9 +11,9 @@ import {
 } from '../../../ledger/layout.ts';
 import { fitsHash, isErased, noteEnd } from '../../../ledger/note.ts';
 import { type BooksBase, KeptTotals } from '../../core/books/base.ts';
-import { COPY_ROW_WORDS, CopyTable } from '../../core/books/copy.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { hasOwnId, isExpiry, isPendingTransfer, resolvesPending } from '../../core/books/row.ts';
+import { SNAPSHOT_ROW_WORDS, SnapshotTable } from '../../core/books/snapshot.ts';
 import { u64At } from '../../core/words.ts';
 import { type BaseReader, keptEntries } from '../file/base.ts';
 import { blockingRowsOf } from '../file/blocking-rows.ts';
@@ -56,9 +56,9 @@ export function checkBase(
   const reading = new RowReader(file);
   let entries = 0;
   for (const { table, rows } of new Kept(file, base).chunks()) {
-    totals.add(rows, COPY_ROW_WORDS[table]!);
-    if (table === CopyTable.keptNotes) checkNotes(rows);
-    if (table === CopyTable.keptTransfers) entries += checkRows(file, reading, rows, horizon);
+    totals.add(rows, SNAPSHOT_ROW_WORDS[table]!);
+    if (table === SnapshotTable.keptNotes) checkNotes(rows);
+    if (table === SnapshotTable.keptTransfers) entries += checkRows(file, reading, rows, horizon);
   }
   mustEqual('archive', 'number of kept rows, ids and notes', base.keptCount, totals.keptCount);
   mustEqual('archive', 'sum of kept rows, ids and notes', base.keptSum, totals.keptSum);

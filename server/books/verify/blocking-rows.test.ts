@@ -5,10 +5,10 @@ import Sqlite from 'better-sqlite3';
 import { expect, onTestFinished, test } from 'vitest';
 import { AccountBit, accountOf, Flag, spreadId, transferOf } from '../../../ledger/model/fields.ts';
 import { ComparedUnit } from '../../../ledger/testing/compared-unit.ts';
-import { CopyReader } from '../copy/reader.ts';
-import { CopyWriter } from '../copy/writer.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { BooksReader } from '../read/reader.ts';
+import { SnapshotReader } from '../snapshot/reader.ts';
+import { SnapshotWriter } from '../snapshot/writer.ts';
 import { bless } from '../testing/bless.ts';
 import { BooksWriter } from '../write/writer.ts';
 import { verifyBooks } from './verify.ts';
@@ -20,7 +20,7 @@ test('books and their copy give the blocks that stand, and verify finds a wrong 
   prepareFile(file, 1, 'c');
   const writer = new BooksWriter(file, 1);
   const unit = new ComparedUnit(0);
-  unit.onFold = (fold) => writer.commit(structuredClone(fold));
+  unit.onWriteBatch = (batch) => writer.commit(structuredClone(batch));
   const credit = spreadId(0);
   const accounts = [accountOf({ id: 1n }), accountOf({ id: credit, flags: AccountBit.spread })];
   unit.apply({ kind: 'accounts', events: accounts, balances: false });
@@ -32,7 +32,7 @@ test('books and their copy give the blocks that stand, and verify finds a wrong 
     transferOf({ ...block, id: 4n, pendingId: 1n, flags: Flag.void | Flag.blockingDebit }),
   ];
   unit.apply({ kind: 'transfers', events, balances: false });
-  unit.fold();
+  unit.batch();
   writer.close();
 
   const standing = (path = file) => {
@@ -51,8 +51,8 @@ test('books and their copy give the blocks that stand, and verify finds a wrong 
   expect(differsAfter('SELECT 1')).toBeUndefined();
 
   const copy = join(folder, 'copy.sqlite');
-  const from = new CopyReader(file, null, null);
-  const to = await CopyWriter.begin({
+  const from = new SnapshotReader(file, null, null);
+  const to = await SnapshotWriter.begin({
     kind: 'build',
     file: copy,
     unit: 1,

@@ -1,12 +1,12 @@
 import {
-  Leg,
   RECORD_WORDS,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { isChained } from '../../../ledger/leg.ts';
-import { legOf } from '../../core/books/row.ts';
+import { isChained } from '../../../ledger/row-kind.ts';
+import { rowKindOf } from '../../core/books/row.ts';
 import { addSums, transfersSum } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
@@ -68,8 +68,8 @@ export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
  * Names of rows are made only for a difference, for making one costs more than checking the row.
  */
 function checkRow(rows: Uint32Array, at: number): void {
-  const leg = legOf(rows, at);
-  if ((leg !== Leg.both && leg !== Leg.hold) || isChained(rows, at)) return;
+  const leg = rowKindOf(rows, at);
+  if ((leg !== RowKind.both && leg !== RowKind.reservation) || isChained(rows, at)) return;
   const own = at + TransferWord.timestamp;
   const key = at + TransferRowWord.rowTimestamp;
   if (rows[own] === rows[key] && rows[own + 1] === rows[key + 1]) return;

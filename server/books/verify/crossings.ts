@@ -5,15 +5,15 @@ import {
   CrossingKind,
   DECISION_ROW_WORDS,
   DecisionRowWord,
-  Leg,
   OPEN_ROW_WORDS,
   OpenRowWord,
   RECORD_WORDS,
+  RowKind,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { hadHold, isChained, otherUnitOf } from '../../../ledger/leg.ts';
-import { isTransfer, legOf, resolvesPending } from '../../core/books/row.ts';
+import { hadHold, isChained, otherUnitOf } from '../../../ledger/row-kind.ts';
+import { isTransfer, resolvesPending, rowKindOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
@@ -57,19 +57,20 @@ export class CrossingCheck {
 
   /** Takes one row of any leg. */
   check(rows: Uint32Array, at: number): void {
-    const leg = legOf(rows, at);
-    const otherUnit = rows[at + TransferRowWord.leg]! >>> 16;
+    const leg = rowKindOf(rows, at);
+    const otherUnit = rows[at + TransferRowWord.kind]! >>> 16;
     // A chain has a path of its own through the units, without a channel between each two of them.
     if (otherUnit !== 0 && !isChained(rows, at)) this.#otherUnits.add(otherUnit);
-    const endsPending = leg === Leg.home && resolvesPending(rows, at) && !isChained(rows, at);
-    if (leg === Leg.hold || leg === Leg.homeExpiry || endsPending) {
+    const endsPending =
+      leg === RowKind.debitSide && resolvesPending(rows, at) && !isChained(rows, at);
+    if (leg === RowKind.reservation || leg === RowKind.debitSideExpiry || endsPending) {
       this.#opened.set(otherUnit, (this.#opened.get(otherUnit) ?? 0) + 1);
     }
-    if (leg === Leg.hold) {
+    if (leg === RowKind.reservation) {
       const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
       this.#open.set(timestamp, { farUnit: otherUnit, record: recordOf(rows, at).slice() });
     }
-    if (hadHold(rows, at) || leg === Leg.release) this.#settle(rows, at, otherUnit);
+    if (hadHold(rows, at) || leg === RowKind.release) this.#settle(rows, at, otherUnit);
   }
 
   finish(decisionCount: number): void {
@@ -152,8 +153,8 @@ export class CrossingCheck {
     const [row] = this.#rows.rowsAt(record.slice(timestamp, timestamp + 2));
     const expected = `the end of a pending transfer in row ${u64At(record, timestamp)}`;
     if (row === undefined || row === null) differ('opened', name, expected, 'no such row');
-    const leg = isExpiry ? Leg.homeExpiry : Leg.home;
-    const isSo = legOf(row) === leg && (isExpiry || resolvesPending(row));
+    const leg = isExpiry ? RowKind.debitSideExpiry : RowKind.debitSide;
+    const isSo = rowKindOf(row) === leg && (isExpiry || resolvesPending(row));
     const isSame = firstUnequal(record, 0, row, 0, timestamp) < 0;
     if (isSo && isSame && otherUnitOf(row) === opened[OpenRowWord.farUnit]) return;
     differ('opened', name, expected, 'another row');
@@ -210,7 +211,7 @@ function checkCredit(rows: RowReader, decision: Uint32Array, name: string): void
   const [row] = rows.rowsAt(decision.slice(timestamp, timestamp + 2));
   const isOfUnit = (found: Uint32Array) =>
     otherUnitOf(found) === decision[DecisionRowWord.homeUnit] &&
-    (legOf(found) === Leg.farExpiry || (isTransfer(found) && !hadHold(found)));
+    (rowKindOf(found) === RowKind.creditSideExpiry || (isTransfer(found) && !hadHold(found)));
   if (row !== undefined && row !== null && isOfUnit(row)) return;
   const time = u64At(decision, timestamp);
   differ('decision', name, `a credit from that unit in row ${time}`, 'none');

@@ -5,7 +5,6 @@ import Sqlite from 'better-sqlite3';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { BalanceRowWord } from '../../../ledger/balance-row.ts';
-import type { Fold } from '../../../ledger/fold.ts';
 import {
   DECISION_ROW_WORDS,
   DecisionRowWord,
@@ -16,7 +15,8 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { FoldMaker, sealRows } from '../../core/books/books.fixture.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
+import { sealRows, WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { bless } from '../testing/bless.ts';
 import { BooksWriter } from '../write/writer.ts';
@@ -34,11 +34,11 @@ const file = booksFile(folder, UNIT);
 const sound = join(folder, 'sound.sqlite');
 
 /** Writes books of two folds. `spoil` may change the second one. */
-function write(spoil: (fold: Fold) => void): void {
+function write(spoil: (batch: WriteBatch) => void): void {
   rmSync(file, { force: true });
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
-  const maker = new FoldMaker(UNIT, { seed: 3 });
+  const maker = new WriteBatchMaker(UNIT, { seed: 3 });
   writer.commit(maker.next({ accounts: 9, transfers: 500, burnt: 2 }));
   const second = maker.next({ transfers: 500, burnt: 2 });
   spoil(second);
@@ -68,7 +68,7 @@ describe('rows that a wrong program wrote, each with the right checksum', () => 
   const last = (rows: Uint32Array, rowWords: number, word: number): void => {
     rows[rows.length - rowWords + word]! ^= 1;
   };
-  const cases: [string, string, string, (fold: Fold) => void][] = [
+  const cases: [string, string, string, (batch: WriteBatch) => void][] = [
     [
       'a balance',
       'account_row',
@@ -116,7 +116,7 @@ describe('rows that a wrong program wrote, each with the right checksum', () => 
       'transfer_row',
       'leg',
       (f) => {
-        f.transfers[f.transfers.length - 40 + TransferRowWord.leg] = 9;
+        f.transfers[f.transfers.length - 40 + TransferRowWord.kind] = 9;
       },
     ],
     [
@@ -164,13 +164,13 @@ describe('rows that a wrong program wrote, each with the right checksum', () => 
   });
 
   test('a seal that does not follow the one before it is named', () => {
-    write((fold) => fold.seals.set(sealRows(2, 0)));
+    write((batch) => batch.seals.set(sealRows(2, 0)));
     expect(verify()).toMatchObject({ table: 'seal', row: 'before 2' });
   });
 
   test('a resolution that never happened is named', () => {
-    write((fold) => {
-      const rows = fold.pendings;
+    write((batch) => {
+      const rows = batch.pendings;
       for (let at = rows.length - 8; at >= 0; at -= 8) {
         if (rows[at + PendingRowWord.state] === 1) continue;
         rows[at + PendingRowWord.resolved]! ^= 1;

@@ -1,9 +1,9 @@
 import { RECORD_KIND, SealBodyWord } from '../../../ledger/audit-layout.ts';
 import {
   AccountWord,
-  BurntRowWord,
   EVENT_ROW_WORDS,
   EventRowWord,
+  FailedIdRowWord,
 } from '../../../ledger/layout.ts';
 import type { BooksBase } from '../../core/books/base.ts';
 import { addSums, burntSum, eventsSum } from '../../core/books/sum.ts';
@@ -16,7 +16,7 @@ import { differ, mustEqual } from './difference.ts';
 import { NoteCheck } from './notes.ts';
 
 const TABLE = 'event';
-const BURNT_WORDS = BurntRowWord.timestamp + 4;
+const FAILED_ID_WORDS = FailedIdRowWord.timestamp + 4;
 
 /**
  * Checks that events are whole, without a gap and in the order of the transfer rows, and that the
@@ -52,7 +52,7 @@ export function checkEvents(
         break;
       }
       case RECORD_KIND.burnt:
-        burnt = addSums(burnt, burntSum(body.subarray(0, BURNT_WORDS)));
+        burnt = addSums(burnt, burntSum(body.subarray(0, FAILED_ID_WORDS)));
         break;
       case RECORD_KIND.seal:
         mustEqual(TABLE, `row ${count} epoch before`, epoch, body[SealBodyWord.after]!);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { FoldMaker } from '../../core/books/books.fixture.ts';
+import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { madeNote } from '../../core/books/notes.fixture.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
@@ -23,7 +23,7 @@ let checked: CheckedFile;
 beforeAll(() => {
   prepareFile(file, UNIT, 'c');
   const writer = new BooksWriter(file, UNIT);
-  const maker = new FoldMaker(UNIT, { seed: 6 });
+  const maker = new WriteBatchMaker(UNIT, { seed: 6 });
   writer.commit(maker.next({ accounts: 6, transfers: 40, burnt: 2 }));
   for (const transfers of [30, 8]) writer.commit(maker.next({ transfers }));
   writer.commit(

@@ -1,6 +1,6 @@
 import {
-  BURNT_ROW_WORDS,
-  BurntRowWord,
+  FAILED_ID_ROW_WORDS,
+  FailedIdRowWord,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   TransferWord,
@@ -11,7 +11,7 @@ import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { idWords } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
-import { burntCrc } from '../file/with-crc.ts';
+import { failedIdCrc } from '../file/with-crc.ts';
 import { IDS, putKey } from '../runs/entries.ts';
 import type { RowChunk } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
@@ -21,7 +21,7 @@ import { idText } from './words.ts';
 const TABLE = 'transfer_id';
 
 /** Burnt ids have no transfer. Sound books have few of them. */
-const BURNT = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id
+const FAILED_IDS = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id
   WHERE id > ? ORDER BY id LIMIT ${NUMBERS}`;
 
 /** Checks that every transfer is found by its id, and that the index has no other. */
@@ -51,22 +51,22 @@ export class IdCheck {
 }
 
 /** Gives the sum of the burnt ids' checksums. */
-export function checkBurntIds(file: CheckedFile, burntCount: number): number {
+export function checkFailedIds(file: CheckedFile, burntCount: number): number {
   let sum = 0;
-  const next = file.database.prepare(BURNT).raw();
-  const withCrc = new Uint32Array(BURNT_ROW_WORDS);
+  const next = file.database.prepare(FAILED_IDS).raw();
+  const withCrc = new Uint32Array(FAILED_ID_ROW_WORDS);
   let count = 0;
   let last: Uint8Array = new Uint8Array(0);
   for (;;) {
     const all = file.reading(TABLE, () => next.all(last)) as [Uint8Array, number, number, number][];
     if (all.length === 0) break;
     for (const [id, burnt, lo, hi] of all) {
-      withCrc.set(idWords(id), BurntRowWord.id);
-      withCrc.set([lo, hi], BurntRowWord.timestamp);
+      withCrc.set(idWords(id), FailedIdRowWord.id);
+      withCrc.set([lo, hi], FailedIdRowWord.timestamp);
       mustEqual(
         TABLE,
         `burnt id ${Buffer.from(id).toString('hex')} CRC-32`,
-        burntCrc(withCrc, 0),
+        failedIdCrc(withCrc, 0),
         burnt,
       );
       sum = addSums(sum, burntSum(withCrc));

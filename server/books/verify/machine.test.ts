@@ -17,7 +17,7 @@ function differenceAfter(file: string, worldSeed: number, steps: number[]): Diff
   prepareFile(file, 1, 'c');
   const writer = new BooksWriter(file, 1);
   const world = new RandomWorld(worldSeed, false);
-  world.unit.onFold = (fold) => writer.commit(structuredClone(fold));
+  world.unit.onWriteBatch = (batch) => writer.commit(structuredClone(batch));
   for (const step of steps) world.step(step);
   world.end();
   writer.close();

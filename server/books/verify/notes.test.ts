@@ -70,12 +70,12 @@ test('the notes of a commit that is rolled back leave nothing in the index', () 
   const length = PART_SEQUENCES / 2;
   for (let round = 0; round < 5; round += 1) {
     const ids = Array.from({ length }, (_, i) => round * length + i);
-    const fold = books.maker.next({ notes: ids.map((id) => madeNote(id, BigInt(id), `R${id}`)) });
+    const batch = books.maker.next({ notes: ids.map((id) => madeNote(id, BigInt(id), `R${id}`)) });
     if (round === 2 || round === 3) {
-      const events = fold.events.with(-1, 9);
-      expect(() => books.writer.commit({ ...fold, events })).toThrow('differs from its event');
+      const events = batch.events.with(-1, 9);
+      expect(() => books.writer.commit({ ...batch, events })).toThrow('differs from its event');
     }
-    books.writer.commit(fold);
+    books.writer.commit(batch);
   }
   books.expectSound();
 });

@@ -1,8 +1,8 @@
 import {
-  Leg,
   PendingRowWord,
   PendingState,
   RECORD_WORDS,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferFlag,
   TransferRowWord,
@@ -11,8 +11,8 @@ import {
 import {
   isExpiry,
   isPendingTransfer,
-  legOf,
   resolvesPending,
+  rowKindOf,
   sameId,
 } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
@@ -97,7 +97,8 @@ export class PendingCheck {
     const name = rowName(rows, at);
     if (pending === null) differ(TABLE, name, 'the state of a pending transfer', 'no row');
     // A pending transfer from another unit expires in that unit.
-    const seconds = legOf(rows, at) === Leg.far ? 0n : BigInt(rows[at + TransferWord.timeout]!);
+    const seconds =
+      rowKindOf(rows, at) === RowKind.creditSide ? 0n : BigInt(rows[at + TransferWord.timeout]!);
     const booked = u64At(rows, at + TransferWord.timestamp);
     const deadline = seconds === 0n ? 0n : booked + seconds * NS_PER_SECOND;
     mustEqual(TABLE, `${name} deadline`, deadline, u64At(pending, PendingRowWord.deadline));

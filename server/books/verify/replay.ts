@@ -1,14 +1,14 @@
 import { writeClearingId } from '../../../ledger/clearing-id.ts';
 import type { AccountHandle } from '../../../ledger/handle.ts';
 import {
-  Leg,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferFlag,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { clearsCredit, clearsDebit, hadHold } from '../../../ledger/leg.ts';
-import { legOf } from '../../core/books/row.ts';
+import { clearsCredit, clearsDebit, hadHold } from '../../../ledger/row-kind.ts';
+import { rowKindOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import { Column, type VerifiedAccounts } from './accounts.ts';
 import { type RowChunk, rowName } from './chunk.ts';
@@ -65,7 +65,7 @@ export class Replay {
 
   #clearing(rows: Uint32Array, at: number): Uint32Array {
     const ledger = rows[at + TransferWord.ledger]!;
-    writeClearingId(rows[at + TransferRowWord.leg]!, ledger, this.#clearingId, 0);
+    writeClearingId(rows[at + TransferRowWord.kind]!, ledger, this.#clearingId, 0);
     return this.#clearingId;
   }
 
@@ -102,10 +102,10 @@ export class Replay {
       const debitHere = clearsDebit(rows, at) ? null : debit;
       this.#close(record, from, debitHere, clearsCredit(rows, at) ? null : credit, closed);
     };
-    switch (legOf(rows, at)) {
-      case Leg.both:
-      case Leg.home:
-      case Leg.far:
+    switch (rowKindOf(rows, at)) {
+      case RowKind.both:
+      case RowKind.debitSide:
+      case RowKind.creditSide:
         if (resolved !== null) {
           move(true, -1, resolved, TransferWord.amount);
           if ((flags & TransferFlag.postPendingTransfer) !== 0) move(false, 1);
@@ -116,19 +116,19 @@ export class Replay {
         move((flags & TransferFlag.pending) !== 0, 1);
         close(rows, at, true);
         break;
-      case Leg.hold:
+      case RowKind.reservation:
         move(true, 1);
         close(rows, at, true);
         break;
-      case Leg.release:
-      case Leg.expiry:
-      case Leg.homeExpiry:
-      case Leg.farExpiry:
+      case RowKind.release:
+      case RowKind.expiry:
+      case RowKind.debitSideExpiry:
+      case RowKind.creditSideExpiry:
         move(true, -1);
         close(rows, at, false);
         break;
       default:
-        differ('transfer_row', `${rowName(rows, at)} leg`, 'a known leg', legOf(rows, at));
+        differ('transfer_row', `${rowName(rows, at)} leg`, 'a known leg', rowKindOf(rows, at));
     }
   }
 

@@ -1,12 +1,12 @@
 import {
-  Leg,
   RequestedRowWord,
+  RowKind,
   TransferFlag,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { isChained, isEarmarked, startedHere } from '../../../ledger/leg.ts';
-import { legOf, resolvesPending } from '../../core/books/row.ts';
+import { isChained, isEarmarked, startedHere } from '../../../ledger/row-kind.ts';
+import { resolvesPending, rowKindOf } from '../../core/books/row.ts';
 import { addSums, requestedSum } from '../../core/books/sum.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { u64Of } from '../file/columns.ts';
@@ -95,11 +95,11 @@ export class RequestedCheck {
  */
 function mayDiffer(rows: Uint32Array, at: number): boolean {
   const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
-  const leg = legOf(rows, at);
+  const leg = rowKindOf(rows, at);
   const isFirst =
-    leg === Leg.both ||
-    leg === Leg.hold ||
-    (leg === Leg.home && resolvesPending(rows, at)) ||
+    leg === RowKind.both ||
+    leg === RowKind.reservation ||
+    (leg === RowKind.debitSide && resolvesPending(rows, at)) ||
     (isChained(rows, at) && !resolvesPending(rows, at)) ||
     (startedHere(rows, at) && isEarmarked(rows, at));
   return isFirst && (flags & ASKS_FOR_ANOTHER) !== 0;

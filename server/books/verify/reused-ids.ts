@@ -1,7 +1,7 @@
 import { IDS_NAMED_MAX, repeatedKeys } from '../../../ledger/audit/bundle/verify.mjs';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
-import { Leg, TRANSFER_ROW_WORDS, WORD_BYTES } from '../../../ledger/layout.ts';
-import { legOf } from '../../../ledger/leg.ts';
+import { RowKind, TRANSFER_ROW_WORDS, WORD_BYTES } from '../../../ledger/layout.ts';
+import { rowKindOf } from '../../../ledger/row-kind.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { openToRead } from '../file/connection.ts';
 import { convertTemporarily, needsConversion, withTempFiles } from '../upgrade/convert.ts';
@@ -31,7 +31,7 @@ export async function reusedIds(
       for (const rows of rowsOf(file)) {
         const bytes = bytesOf(rows);
         for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS, read += 1) {
-          if (legOf(rows, at) > Leg.home) continue;
+          if (rowKindOf(rows, at) > RowKind.debitSide) continue;
           look(bytes.subarray(at * WORD_BYTES, at * WORD_BYTES + ID_BYTES), unit);
         }
         onRows(read);

@@ -1,5 +1,5 @@
-import { Leg, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
-import { isTransfer, legOf } from '../../core/books/row.ts';
+import { RowKind, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import { isTransfer, rowKindOf } from '../../core/books/row.ts';
 import { compare, putKey, USER_DATA, USER_DATA_FIELDS } from '../runs/entries.ts';
 import { type RowChunk, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
@@ -22,7 +22,7 @@ export class UserDataCheck {
       const index = USER_DATA[bits];
       const key = new Uint32Array(index.keyWords);
       for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
-        if (!isTransfer(rows, at) || legOf(rows, at) === Leg.far) continue;
+        if (!isTransfer(rows, at) || rowKindOf(rows, at) === RowKind.creditSide) continue;
         putKey(index, rows, at, word, key, 0);
         if (compare(key, 0, ZERO, 0, index.valueWords) === 0) continue;
         this.#expected += 1;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { commit } from '../../core/books/books.conformance.ts';
-import { FoldMaker } from '../../core/books/books.fixture.ts';
+import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { StorageThread } from '../storage/storage-thread.ts';
 import { BooksWriter } from '../write/writer.ts';
@@ -23,13 +23,13 @@ const verify = (): ReturnType<typeof verifyBooks> => verifyBooks(file, () => {})
 
 test('sound books verify, whatever they hold', () => {
   const size = fc.record({ accounts: fc.nat(3), transfers: fc.nat(200), burnt: fc.nat(3) });
-  const folds = fc.array(size, { maxLength: 4 });
+  const writeBatches = fc.array(size, { maxLength: 4 });
   fc.assert(
-    fc.property(fc.nat(), folds, fc.boolean(), (seed, sizes, randomIds) => {
+    fc.property(fc.nat(), writeBatches, fc.boolean(), (seed, sizes, randomIds) => {
       rmSync(file, { force: true });
       prepareFile(file, UNIT, 'c');
       const writer = new BooksWriter(file, UNIT);
-      const maker = new FoldMaker(UNIT, { seed, randomIds });
+      const maker = new WriteBatchMaker(UNIT, { seed, randomIds });
       writer.commit(maker.next({ accounts: 3 }));
       for (const each of sizes) writer.commit(maker.next(each));
       writer.close();
@@ -56,7 +56,7 @@ test('empty books verify', () => {
 test('books verify at one state while their server goes on', async () => {
   const thread = new StorageThread();
   const books = thread.open(UNIT, folder, 'c');
-  const maker = new FoldMaker(UNIT);
+  const maker = new WriteBatchMaker(UNIT);
   await commit(books, maker.next({ accounts: 20, transfers: 2_000 }));
   let under = commit(books, maker.next({ transfers: 10_000 }));
   const indexes = new Set<number>();

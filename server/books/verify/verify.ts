@@ -20,7 +20,7 @@ import { CrossingCheck } from './crossings.ts';
 import { type Difference, DifferenceError, differ, mustEqual } from './difference.ts';
 import { checkEvents } from './events.ts';
 import { HistoryCheck } from './history.ts';
-import { checkBurntIds, IdCheck } from './ids.ts';
+import { checkFailedIds, IdCheck } from './ids.ts';
 import { PendingCheck } from './pendings.ts';
 import { Replay } from './replay.ts';
 import { RequestedCheck } from './requested.ts';
@@ -160,7 +160,7 @@ export function* checkContents(
   }
   onProgress('tables', 0, 0);
   if (!runs.fitRows) lookUpRows(file, runs);
-  const burntSum = checkBurntIds(file, meta.burntCount);
+  const burntSum = checkFailedIds(file, meta.burntCount);
   pendings.finish();
   blocking.finish();
   requested.finish(meta.requestedCount - (base?.requestedCount ?? 0));

@@ -1,9 +1,9 @@
 import Sqlite from 'better-sqlite3';
 import { expect, test } from 'vitest';
-import { CLOSED_ROW_WORDS } from '../../../ledger/fold.ts';
 import { OPEN_ROW_WORDS, OpenRowWord } from '../../../ledger/layout.ts';
 import { joinRows } from '../../../ledger/state/seals.ts';
 import { Random } from '../../../ledger/testing/random.ts';
+import { CLOSED_ROW_WORDS } from '../../../ledger/write-batch.ts';
 import { openRow } from '../../core/books/books.fixture.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
 import { createSchema } from '../file/schema.ts';

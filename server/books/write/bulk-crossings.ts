@@ -1,11 +1,11 @@
 import type { Database } from 'better-sqlite3';
-import { CLOSED_ROW_WORDS } from '../../../ledger/fold.ts';
 import {
   DECISION_ROW_WORDS,
   DecisionRowWord,
   OPEN_ROW_WORDS,
   OpenRowWord,
 } from '../../../ledger/layout.ts';
+import { CLOSED_ROW_WORDS } from '../../../ledger/write-batch.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
 import type { Table } from '../file/checksums/table.ts';

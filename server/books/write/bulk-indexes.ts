@@ -1,13 +1,17 @@
 import type { Database } from 'better-sqlite3';
 import type { Horizon } from '../../../ledger/horizon.ts';
-import { BURNT_ROW_WORDS, BurntRowWord, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import {
+  FAILED_ID_ROW_WORDS,
+  FailedIdRowWord,
+  TRANSFER_ROW_WORDS,
+} from '../../../ledger/layout.ts';
 import { KEPT_ID_WORDS } from '../../core/books/base.ts';
 import { hasOwnId, pick } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { keyOf } from '../file/columns.ts';
-import { burntCrc } from '../file/with-crc.ts';
+import { failedIdCrc } from '../file/with-crc.ts';
 import { HISTORY, historyEntries, IDS, swapOrder, transferEntries } from '../runs/entries.ts';
 import type { WriteSizes } from '../runs/sizes.ts';
 import { RunWriter, taken } from '../runs/writer.ts';
@@ -54,12 +58,16 @@ export class BulkIndexes {
     this.#runs.add(HISTORY, historyEntries(rows));
   }
 
-  insertBurnt(rows: Uint32Array): void {
+  insertFailedId(rows: Uint32Array): void {
     if (rows.length === 0) return;
     const burnt = tableOf(this.#database, 'transfer_id');
-    const entries = new Uint32Array((rows.length / BURNT_ROW_WORDS) * IDS.entryWords);
-    for (let at = 0, to = 0; at < rows.length; at += BURNT_ROW_WORDS, to += IDS.entryWords) {
-      burnt.insert(keyOf(rows, at), u64At(rows, at + BurntRowWord.timestamp), burntCrc(rows, at));
+    const entries = new Uint32Array((rows.length / FAILED_ID_ROW_WORDS) * IDS.entryWords);
+    for (let at = 0, to = 0; at < rows.length; at += FAILED_ID_ROW_WORDS, to += IDS.entryWords) {
+      burnt.insert(
+        keyOf(rows, at),
+        u64At(rows, at + FailedIdRowWord.timestamp),
+        failedIdCrc(rows, at),
+      );
       for (let word = 0; word < IDS.valueWords; word++) entries[to + word] = rows[at + 3 - word]!;
     }
     this.#runs.assertNew(IDS, entries);

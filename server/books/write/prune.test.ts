@@ -9,9 +9,9 @@ import { TransferStatus as S } from '../../../ledger/status.ts';
 import { unpackNotes } from '../../../ledger/testing/notes.ts';
 import { idWords, putWords, transferOf } from '../../../ledger/testing/records.ts';
 import { AccountHistory } from '../../core/reads/account-history.ts';
-import { CopyReader } from '../copy/reader.ts';
-import { CopyWriter } from '../copy/writer.ts';
 import { TIMESTAMP_MAX } from '../read/stored-rows.ts';
+import { SnapshotReader } from '../snapshot/reader.ts';
+import { SnapshotWriter } from '../snapshot/writer.ts';
 import { AgingUnit, KEPT, Replica } from '../testing/aging-unit.ts';
 import { bless } from '../testing/bless.ts';
 import { newFile } from '../testing/made-books.ts';
@@ -131,7 +131,7 @@ test('no id books twice, and what is left is what the horizon keeps', () => {
 
 test('a part of a snapshot that a newer base overtakes fails as that, and not as damage', () => {
   const { unit, replica } = archived(1, 50);
-  const reader = new CopyReader(replica.file, null, 10);
+  const reader = new SnapshotReader(replica.file, null, 10);
   const chunks = reader.chunks();
   expect(reader.offer.isPart).toBe(true);
   chunks.next();
@@ -217,9 +217,9 @@ describe('a snapshot', () => {
     const next = unit.seal();
     unit.book(50);
     const task = { kind: 'build', file: newFile(), unit: 1, clusterId: 'c', own: null } as const;
-    const writer = await CopyWriter.begin(task);
+    const writer = await SnapshotWriter.begin(task);
     const send = (partRows: number | null) => {
-      const reader = new CopyReader(replica.file, writer.has, partRows);
+      const reader = new SnapshotReader(replica.file, writer.has, partRows);
       for (const chunk of reader.chunks()) writer.add(chunk);
       reader.close();
       return reader.offer.state;

@@ -11,8 +11,8 @@
 import type { Database } from 'better-sqlite3';
 import { invariant } from '../../../ledger/invariant.ts';
 import {
-  BURNT_ROW_WORDS,
-  BurntRowWord,
+  FAILED_ID_ROW_WORDS,
+  FailedIdRowWord,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
@@ -69,7 +69,7 @@ export function* pruneSteps(
   yield* pruneTable(walk, 'base_part', ofOthers, () => true);
   const isIdGone = (id: Uint32Array, at: number, timestamp: bigint): boolean =>
     !kept.hasId(id, at) && isGone(timestamp);
-  yield* pruneBurntIds(walk, isIdGone);
+  yield* pruneFailedIds(walk, isIdGone);
   for (const index of INDEXES) {
     const stays = (entries: Uint32Array, at: number): boolean => {
       const timestamp = timestampOf(index, entries, at);
@@ -139,14 +139,14 @@ function* pruneTable(
 type IsIdGone = (id: Uint32Array, at: number, timestamp: bigint) => boolean;
 
 /** Burnt ids are counted in `meta`, and each step takes off those that it has deleted. */
-function* pruneBurntIds(walk: TableWalk, isIdGone: IsIdGone): Steps {
+function* pruneFailedIds(walk: TableWalk, isIdGone: IsIdGone): Steps {
   const { database } = walk;
   const burnt: Uint32Array[] = [];
   const isGone = ([key, timestamp]: unknown[]): boolean => {
-    const row = new Uint32Array(BURNT_ROW_WORDS);
+    const row = new Uint32Array(FAILED_ID_ROW_WORDS);
     row.set(idWords(key as Uint8Array));
-    if (!isIdGone(row, BurntRowWord.id, timestamp as bigint)) return false;
-    writeU64(row, BurntRowWord.timestamp, timestamp as bigint);
+    if (!isIdGone(row, FailedIdRowWord.id, timestamp as bigint)) return false;
+    writeU64(row, FailedIdRowWord.timestamp, timestamp as bigint);
     burnt.push(row);
     return true;
   };

@@ -1,28 +1,28 @@
 import type { Database } from 'better-sqlite3';
-import type { Fold } from '../../../ledger/fold.ts';
 import { Horizon } from '../../../ledger/horizon.ts';
 import {
-  BURNT_ROW_WORDS,
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
   DECISION_ROW_WORDS,
   EVENT_ROW_WORDS,
+  FAILED_ID_ROW_WORDS,
   REQUESTED_ROW_WORDS,
   SEAL_ROW_WORDS,
   SEALS_KEPT,
   SealRowWord,
   TRANSFER_ROW_WORDS,
 } from '../../../ledger/layout.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { decodeBase, partsIn } from '../../core/books/base.ts';
-import { type BooksChunk, CopyTable } from '../../core/books/copy.ts';
+import { hasAskedErasure } from '../../core/books/notes.ts';
+import { type BooksChunk, SnapshotTable } from '../../core/books/snapshot.ts';
+import { addSums, burntSum, historySum, requestedSum } from '../../core/books/sum.ts';
 import {
   assertDenseEvents,
   assertDenseHandles,
-  assertFold,
+  assertWriteBatch,
   wrongIndex,
-} from '../../core/books/fold.ts';
-import { hasAskedErasure } from '../../core/books/notes.ts';
-import { addSums, burntSum, historySum, requestedSum } from '../../core/books/sum.ts';
+} from '../../core/books/write-batch.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader, indexKeptRows, putBase, putHorizon, putParts } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
@@ -93,10 +93,10 @@ export class BooksWriter {
    * Nothing of the fold is written if this throws. The fold is used up, unless the error is
    * `BooksLocked`.
    */
-  commit(fold: Fold): void {
-    assertFold(fold, this.#unit);
-    this.#transaction(() => this.#write(fold));
-    tablesOf(this.#database).indexMin = fold.throughIndex;
+  commit(batch: WriteBatch): void {
+    assertWriteBatch(batch, this.#unit);
+    this.#transaction(() => this.#write(batch));
+    tablesOf(this.#database).indexMin = batch.throughIndex;
   }
 
   /** Takes a chunk of `newBase`. */
@@ -104,8 +104,8 @@ export class BooksWriter {
     const database = this.#database;
     this.#endPruning();
     this.#transaction(() => {
-      if (table === CopyTable.base) putBase(database, decodeBase(rows));
-      else if (table === CopyTable.baseParts) putParts(database, partsIn(rows));
+      if (table === SnapshotTable.base) putBase(database, decodeBase(rows));
+      else if (table === SnapshotTable.baseParts) putParts(database, partsIn(rows));
       // A horizon that has come since keeps the same rows up to the former one.
       else indexKeptRows(database, rows, new Horizon(new BaseReader(database).horizon!));
     });
@@ -169,56 +169,56 @@ export class BooksWriter {
     this.#pruning = null;
   }
 
-  #write(fold: Fold): void {
+  #write(batch: WriteBatch): void {
     const meta = readMeta(this.#database);
-    if (meta.index !== fold.afterIndex) throw wrongIndex(fold, meta.index);
+    if (meta.index !== batch.afterIndex) throw wrongIndex(batch, meta.index);
     const known = countAccounts(this.#database);
-    assertDenseHandles(fold, known);
+    assertDenseHandles(batch, known);
     this.#balances ??= new BalanceBlocks(this.#database);
-    this.#balances.put(fold.balances, known);
-    this.#bulk.putAccounts(fold.accounts);
-    const sum = this.#rows.insert(fold.transfers);
-    const transferCount = meta.transferCount + fold.transfers.length / TRANSFER_ROW_WORDS;
+    this.#balances.put(batch.balances, known);
+    this.#bulk.putAccounts(batch.accounts);
+    const sum = this.#rows.insert(batch.transfers);
+    const transferCount = meta.transferCount + batch.transfers.length / TRANSFER_ROW_WORDS;
     const indexes = new BulkIndexes(this.#database, this.#sizes, this.runsHeldBelow);
-    indexes.insertTransfers(fold.transfers);
-    indexes.insertBurnt(fold.burnt);
-    indexes.insertHistory(fold.history);
+    indexes.insertTransfers(batch.transfers);
+    indexes.insertFailedId(batch.failedIds);
+    indexes.insertHistory(batch.history);
     indexes.save(transferCount);
-    this.#pending.putPendings(fold.pendings);
-    insertRequested(this.#database, fold.requested);
-    const decisions = this.#writeCrossings(fold);
-    const { seals, slots } = fold;
+    this.#pending.putPendings(batch.pendings);
+    insertRequested(this.#database, batch.requested);
+    const decisions = this.#writeCrossings(batch);
+    const { seals, slots } = batch;
     if (seals.length > 0) this.#writeSeals(seals);
-    assertDenseEvents(fold, meta.eventCount);
-    const eventsSum = this.#bulk.insertEvents(fold.events);
-    if (fold.notes.length > 0) {
-      this.#notes.put(fold.notes, fold.events);
-      if (hasAskedErasure(fold.events)) putErasedIndex(this.#database, fold.throughIndex);
+    assertDenseEvents(batch, meta.eventCount);
+    const eventsSum = this.#bulk.insertEvents(batch.events);
+    if (batch.notes.length > 0) {
+      this.#notes.put(batch.notes, batch.events);
+      if (hasAskedErasure(batch.events)) putErasedIndex(this.#database, batch.throughIndex);
     }
-    if (fold.horizon !== undefined) putHorizon(this.#database, fold.horizon);
+    if (batch.horizon !== undefined) putHorizon(this.#database, batch.horizon);
     writeMeta(this.#database, {
       ...meta,
-      index: fold.throughIndex,
-      term: fold.throughTerm,
-      lastTimestamp: fold.lastTimestamp,
-      digest: fold.digest,
-      ruleVersion: fold.ruleVersion,
+      index: batch.throughIndex,
+      term: batch.throughTerm,
+      lastTimestamp: batch.lastTimestamp,
+      digest: batch.digest,
+      ruleVersion: batch.ruleVersion,
       transferCount,
-      requestedCount: meta.requestedCount + fold.requested.length / REQUESTED_ROW_WORDS,
-      burntCount: meta.burntCount + fold.burnt.length / BURNT_ROW_WORDS,
+      requestedCount: meta.requestedCount + batch.requested.length / REQUESTED_ROW_WORDS,
+      burntCount: meta.burntCount + batch.failedIds.length / FAILED_ID_ROW_WORDS,
       decisionCount: meta.decisionCount + decisions,
-      eventCount: meta.eventCount + fold.events.length / EVENT_ROW_WORDS,
-      keyGeneration: fold.keyGeneration,
+      eventCount: meta.eventCount + batch.events.length / EVENT_ROW_WORDS,
+      keyGeneration: batch.keyGeneration,
       epoch: seals.at(SealRowWord.epoch - SEAL_ROW_WORDS) ?? meta.epoch,
       rowSum: addSums(
         meta.rowSum,
         sum,
-        requestedSum(fold.requested),
-        historySum(fold.history),
+        requestedSum(batch.requested),
+        historySum(batch.history),
         eventsSum,
       ),
-      burntSum: addSums(meta.burntSum, burntSum(fold.burnt)),
-      membership: fold.membership ?? meta.membership,
+      burntSum: addSums(meta.burntSum, burntSum(batch.failedIds)),
+      membership: batch.membership ?? meta.membership,
       slots: slots ? new Uint8Array(slots.buffer, slots.byteOffset, slots.byteLength) : meta.slots,
     });
   }
@@ -237,7 +237,7 @@ export class BooksWriter {
   }
 
   /** Writes the rows of crossings, and gives by how much the number of decisions has changed. */
-  #writeCrossings({ opened, closed, decisions, channels }: Fold): number {
+  #writeCrossings({ opened, closed, decisions, channels }: WriteBatch): number {
     let added = decisions.length / DECISION_ROW_WORDS;
     this.#crossings.dropClosed(closed);
     this.#crossings.insertOpened(opened);

@@ -6,11 +6,11 @@ import {
   EntryBuilder,
   unitInitSubBatch,
 } from '../../../ledger/entry-builder.ts';
-import { emptyImage } from '../../../ledger/fold.ts';
 import { AccountWord, RECORD_WORDS, RuleVersion, TransferWord } from '../../../ledger/layout.ts';
 import { Machine } from '../../../ledger/machine/machine.ts';
+import { emptyImage } from '../../../ledger/write-batch.ts';
 import { Noise } from '../../core/books/random.fixture.ts';
-import { FOLD_BYTES } from '../../core/limits.ts';
+import { WRITE_BACK_BYTES } from '../../core/limits.ts';
 import { slotOwners } from '../../core/topology.ts';
 import { openToWrite, prepareFile } from '../file/connection.ts';
 import { newFile, rowsIn } from '../testing/made-books.ts';
@@ -51,15 +51,15 @@ class Unit {
       const words = records((at, i) => [at + AccountWord.id, first + i]);
       this.#apply(createAccountsSubBatch(words, BATCH));
     }
-    this.fold(0);
+    this.batch(0);
   }
 
   /** Books transfers until a fold has this size, and commits it. */
-  fold(bytes: number): void {
-    while (this.#machine.unfoldedBytes < bytes) this.#pay();
-    const fold = this.#machine.takeFold()!;
-    this.#writer.commit(fold);
-    this.#machine.folded(fold.throughIndex);
+  batch(bytes: number): void {
+    while (this.#machine.dirtyBytes < bytes) this.#pay();
+    const batch = this.#machine.takeWriteBatch()!;
+    this.#writer.commit(batch);
+    this.#machine.writtenBack(batch.throughIndex);
   }
 
   #pay(): void {
@@ -105,12 +105,12 @@ test(`the books write at most ${BYTES_MAX} bytes a transfer, with folds as of a 
   const dropped = (): number =>
     Number(rowsIn(unit.file, 'SELECT min(place) FROM account_block')[0]);
   // Old blocks are dropped at their lasting rate only once the table has been full for a while.
-  while (dropped() < ACCOUNTS) unit.fold(FOLD_BYTES / 4);
+  while (dropped() < ACCOUNTS) unit.batch(WRITE_BACK_BYTES / 4);
   const database = openToWrite(unit.file);
   onTestFinished(() => void database.close());
   database.pragma('wal_checkpoint(TRUNCATE)');
   const before = unit.transfers;
-  for (let i = 0; i < 8; i += 1) unit.fold(FOLD_BYTES / SCALE);
+  for (let i = 0; i < 8; i += 1) unit.batch(WRITE_BACK_BYTES / SCALE);
   // Checkpoints write each page of the WAL again at most once.
   const written = 2 * statSync(`${unit.file}-wal`).size;
   expect(rowsIn(unit.file, 'SELECT transfer_count FROM meta').map(Number)).toEqual([

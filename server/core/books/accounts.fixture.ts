@@ -1,5 +1,4 @@
 import { BALANCE_ROW_WORDS, BalanceRowWord, withClosedBit } from '../../../ledger/balance-row.ts';
-import type { Fold } from '../../../ledger/fold.ts';
 import {
   ACCOUNT_ROW_WORDS,
   AccountFlag,
@@ -10,6 +9,7 @@ import {
   HistoryRowWord,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { putU64, u64At } from '../words.ts';
 import { sameId } from './row.ts';
 
@@ -85,7 +85,7 @@ export class MadeAccounts {
     return rows;
   }
 
-  takeChanged(): Pick<Fold, 'accounts' | 'balances'> {
+  takeChanged(): Pick<WriteBatch, 'accounts' | 'balances'> {
     const changed = [...this.#changed];
     const older = changed.filter((handle) => handle < this.#firstNew);
     const accounts = this.rowsOf(changed.filter((handle) => handle >= this.#firstNew));

@@ -6,7 +6,6 @@ import {
   RECORD_KIND,
   SealBodyWord,
 } from '../../../ledger/audit-layout.ts';
-import type { Fold } from '../../../ledger/fold.ts';
 import {
   EVENT_ROW_WORDS,
   EventRowWord,
@@ -16,11 +15,12 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { u64At } from '../words.ts';
 import { type BooksUnderTest, commit } from './books.conformance.ts';
-import { FoldMaker } from './books.fixture.ts';
+import { WriteBatchMaker } from './books.fixture.ts';
 import type { Books } from './books.ts';
-import { copyBooks, someFolds } from './copy.conformance.ts';
+import { copyBooks, someWriteBatches } from './snapshot.conformance.ts';
 
 const UNIT = 6;
 const BEGINNING: AuditCursor = { row: 0n, event: 0 };
@@ -49,9 +49,9 @@ export function describeAudit(name: string, make: () => AuditedBooks): void {
     });
 
     test('every row and every event is there, in order, wherever the reads are cut', async () => {
-      const folds = someFolds(new FoldMaker(UNIT, { seed: 21 }));
-      const expected = folds.flatMap((fold) => expectedOf(fold));
-      for (const fold of folds) await commit(books, fold);
+      const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 21 }));
+      const expected = writeBatches.flatMap((batch) => expectedOf(batch));
+      for (const batch of writeBatches) await commit(books, batch);
       for (const limit of [1, 7, 300, 100_000]) {
         const { records, sizes } = readAll(source, limit);
         expect(records).toEqual(expected);
@@ -62,10 +62,10 @@ export function describeAudit(name: string, make: () => AuditedBooks): void {
     });
 
     test('a seal comes with its content, whose hash the record has', async () => {
-      const maker = new FoldMaker(UNIT, { seed: 22 });
-      const fold = maker.next({ accounts: 5, transfers: 10 });
-      const seals = fold.seals.slice();
-      await commit(books, fold);
+      const maker = new WriteBatchMaker(UNIT, { seed: 22 });
+      const batch = maker.next({ accounts: 5, transfers: 10 });
+      const seals = batch.seals.slice();
+      await commit(books, batch);
       const { records, contents } = source.read(BEGINNING, 1_000);
       const last = records.subarray(-AUDIT_RECORD_WORDS);
       expect(last[AuditRecordWord.head]! >>> 8).toBe(RECORD_KIND.seal);
@@ -77,25 +77,25 @@ export function describeAudit(name: string, make: () => AuditedBooks): void {
     });
 
     test('what is committed later follows, and nothing comes before it is', async () => {
-      const maker = new FoldMaker(UNIT, { seed: 23 });
+      const maker = new WriteBatchMaker(UNIT, { seed: 23 });
       await commit(books, maker.next({ accounts: 5, transfers: 20, burnt: 1 }));
       const first = readAll(source, 9);
       expect(source.read(first.cursor, 9).cursor).toEqual(first.cursor);
-      const fold = maker.next({ accounts: 2, transfers: 30, burnt: 2 });
-      const expected = expectedOf(fold);
-      await commit(books, fold);
+      const batch = maker.next({ accounts: 2, transfers: 30, burnt: 2 });
+      const expected = expectedOf(batch);
+      await commit(books, batch);
       expect(readAll(source, 9, first.cursor).records).toEqual(expected);
     });
 
     test('books that were copied from another server have the same, and go on from any cursor', async () => {
-      const folds = someFolds(new FoldMaker(UNIT, { seed: 24 }));
+      const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 24 }));
       const other = make();
       hosts.push(other);
       const target = other.open(UNIT);
-      await commit(target, structuredClone(folds[0]!));
+      await commit(target, structuredClone(writeBatches[0]!));
       const copied = other.audit(UNIT);
       const before = readAll(copied, 50);
-      for (const fold of folds) await commit(books, fold);
+      for (const batch of writeBatches) await commit(books, batch);
       await copyBooks(books, target, 'own');
       const after = readAll(copied, 50, before.cursor);
       const all = readAll(source, 50);
@@ -143,7 +143,7 @@ function readAll(
 }
 
 /** States the expectation in the plainest way: everything that the fold brings, sorted. */
-function expectedOf({ transfers, requested, events }: Fold): string[] {
+function expectedOf({ transfers, requested, events }: WriteBatch): string[] {
   const asked = new Map<bigint, Uint32Array>();
   for (let at = 0; at < requested.length; at += REQUESTED_ROW_WORDS) {
     const amount = requested.slice(at + RequestedRowWord.amount, at + REQUESTED_ROW_WORDS);
@@ -154,7 +154,7 @@ function expectedOf({ transfers, requested, events }: Fold): string[] {
     const time = u64At(transfers, at + TransferRowWord.rowTimestamp);
     const text = recordText(
       RECORD_KIND.transfer,
-      transfers[at + TransferRowWord.leg]!,
+      transfers[at + TransferRowWord.kind]!,
       time,
       transfers.subarray(at, at + RECORD_WORDS),
       asked.get(time),

@@ -1,8 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { BooksImage, Fold } from '../../../ledger/fold.ts';
 import {
   ACCOUNT_ROW_WORDS,
-  BURNT_ROW_WORDS,
+  FAILED_ID_ROW_WORDS,
   PendingState,
   RECORD_WORDS,
   SEALS_KEPT,
@@ -10,20 +9,21 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
+import type { BooksImage, WriteBatch } from '../../../ledger/write-batch.ts';
 import { u64At } from '../words.ts';
 import {
   channelRow,
   clearingAccountId,
   closedRow,
   decisionRow,
-  emptyFold,
-  FoldMaker,
+  emptyWriteBatch,
   LEDGER,
   OTHER_UNIT,
   openRow,
   pendingRow,
   requestedRow,
   sealRows,
+  WriteBatchMaker,
 } from './books.fixture.ts';
 import type { AccountTransfersQuery, Books } from './books.ts';
 import { hasOwnId } from './row.ts';
@@ -80,7 +80,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
     });
 
     test('load gives what was folded, before and after a restart', async () => {
-      const maker = new FoldMaker(UNIT);
+      const maker = new WriteBatchMaker(UNIT);
       const slots = Uint16Array.from({ length: SLOT_COUNT }, (_, slot) => (slot * 7) % 65_536);
       const membership = Uint8Array.of(3, 1, 4, 1, 5);
       await commit(books, { ...maker.next({ accounts: 50 }), slots, membership });
@@ -102,7 +102,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         new Promise((resolve, reject) =>
           books.sync((error, index) => (error === null ? resolve(index) : reject(error))),
         );
-      const maker = new FoldMaker(UNIT);
+      const maker = new WriteBatchMaker(UNIT);
       expect(await synced()).toBe(0);
       await commit(books, maker.next({ accounts: 5 }));
       expect(await synced()).toBe(1);
@@ -113,14 +113,14 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
     });
 
     test('accounts come whole and in handle order, however many', async () => {
-      const maker = new FoldMaker(UNIT);
+      const maker = new WriteBatchMaker(UNIT);
       await commit(books, maker.next({ accounts: 20_000 }));
       await commit(books, maker.next({ accounts: 20_000, transfers: 100 }));
       expect(accountsOf(books.load())).toEqual(maker.accountRows());
     });
 
     test('accounts are of one index: after a commit what is left of them is refused', async () => {
-      const maker = new FoldMaker(UNIT);
+      const maker = new WriteBatchMaker(UNIT);
       await commit(books, maker.next({ accounts: 5 }));
       const { accounts } = books.load();
       await commit(books, maker.next({ transfers: 2 }));
@@ -128,24 +128,24 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
     });
 
     test('rows stay as they were committed, though later ones get the same room', async () => {
-      const maker = new FoldMaker(UNIT, { mix: 'plain' });
+      const maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
       const firsts: Uint32Array[] = [];
       for (let i = 0; i < 3; i += 1) {
-        const fold = maker.next({ accounts: 2, transfers: 1_000 });
-        firsts.push(fold.transfers.slice(0, RECORD_WORDS));
-        const transfers = books.roomForRows(fold.transfers.length);
-        transfers.set(fold.transfers);
-        await commit(books, { ...fold, transfers });
+        const batch = maker.next({ accounts: 2, transfers: 1_000 });
+        firsts.push(batch.transfers.slice(0, RECORD_WORDS));
+        const transfers = books.roomForRows(batch.transfers.length);
+        transfers.set(batch.transfers);
+        await commit(books, { ...batch, transfers });
       }
       const found = firsts.map((record) => books.lookUp(record.subarray(0, 4))[0]);
       expect(found.map((row) => row?.slice(0, RECORD_WORDS))).toEqual(firsts);
     });
 
     test('a second commit before the first is done is an error of the caller', async () => {
-      const done = commit(books, emptyFold(UNIT, 0, 1));
-      expect(() => books.commit(emptyFold(UNIT, 1, 2), () => {})).toThrow('committing');
+      const done = commit(books, emptyWriteBatch(UNIT, 0, 1));
+      expect(() => books.commit(emptyWriteBatch(UNIT, 1, 2), () => {})).toThrow('committing');
       await done;
-      await commit(books, emptyFold(UNIT, 1, 2));
+      await commit(books, emptyWriteBatch(UNIT, 1, 2));
       expect(books.index()).toBe(2);
     });
 
@@ -154,13 +154,13 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       [6, 7],
       [0, 6],
     ])('a fold from %i to %i is refused by books that stand at 5', async (after, through) => {
-      await commit(books, emptyFold(UNIT, 0, 5));
-      const fold = { ...emptyFold(UNIT, after, through), digest: 'ffffffffffffffff' };
-      await expect(commit(books, fold)).rejects.toThrow('stand at 5');
+      await commit(books, emptyWriteBatch(UNIT, 0, 5));
+      const batch = { ...emptyWriteBatch(UNIT, after, through), digest: 'ffffffffffffffff' };
+      await expect(commit(books, batch)).rejects.toThrow('stand at 5');
       expect(books.load()).toMatchObject({ index: 5, digest: '0123456789abcdef' });
     });
 
-    const broken: [string, Partial<Fold>][] = [
+    const broken: [string, Partial<WriteBatch>][] = [
       ['another unit', { unit: UNIT + 1 }],
       ['no advance', { throughIndex: 0 }],
       ['half an account', { accounts: new Uint32Array(ACCOUNT_ROW_WORDS - 1) }],
@@ -176,27 +176,27 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       ['a short slot table', { slots: new Uint16Array(SLOT_COUNT - 1) }],
     ];
     test.each(broken)('a fold with %s is refused', async (_, part) => {
-      const fold = { ...emptyFold(UNIT, 0, 1), ...part };
-      await expect(commit(books, fold)).rejects.toThrow('the fold of entries');
+      const batch = { ...emptyWriteBatch(UNIT, 0, 1), ...part };
+      await expect(commit(books, batch)).rejects.toThrow('the fold of entries');
       expect(books.index()).toBe(0);
     });
 
     test('a fold that leaves out a handle is refused', async () => {
-      const accounts = new FoldMaker(UNIT).next({ accounts: 3 }).accounts;
+      const accounts = new WriteBatchMaker(UNIT).next({ accounts: 3 }).accounts;
       accounts.copyWithin(ACCOUNT_ROW_WORDS, 2 * ACCOUNT_ROW_WORDS);
       const gap = accounts.slice(0, 2 * ACCOUNT_ROW_WORDS);
-      await expect(commit(books, { ...emptyFold(UNIT, 0, 1), accounts: gap })).rejects.toThrow(
-        'has account 2, where 1 is the next',
-      );
+      await expect(
+        commit(books, { ...emptyWriteBatch(UNIT, 0, 1), accounts: gap }),
+      ).rejects.toThrow('has account 2, where 1 is the next');
     });
 
     describe('a fold that fails at its last row', () => {
-      let maker: FoldMaker;
+      let maker: WriteBatchMaker;
       let before: BooksImage;
       let taken: Uint32Array;
       let account: Uint32Array;
       beforeEach(async () => {
-        maker = new FoldMaker(UNIT, { mix: 'plain' });
+        maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
         const first = maker.next({ accounts: 10, transfers: 20, burnt: 1 });
         account = maker.accountId(4);
         taken = first.transfers.slice(0, TRANSFER_ROW_WORDS);
@@ -214,38 +214,41 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         });
         before = books.load();
       });
-      const spoiled: [string, (fold: Fold) => Fold][] = [
-        ['a transfer id of the books', (fold) => withLastId(fold, taken)],
-        ['an id it has already', (fold) => withLastId(fold, fold.transfers)],
-        ['balances of no account', (fold) => ({ ...fold, balances: fold.balances.with(0, 10) })],
-        ['an account id of the books', (fold) => withLastAccountId(fold, account)],
-        ['a timestamp of the books', (fold) => withFirstTimestamp(fold, taken)],
+      const spoiled: [string, (batch: WriteBatch) => WriteBatch][] = [
+        ['a transfer id of the books', (batch) => withLastId(batch, taken)],
+        ['an id it has already', (batch) => withLastId(batch, batch.transfers)],
+        ['balances of no account', (batch) => ({ ...batch, balances: batch.balances.with(0, 10) })],
+        ['an account id of the books', (batch) => withLastAccountId(batch, account)],
+        ['a timestamp of the books', (batch) => withFirstTimestamp(batch, taken)],
         [
           'a pending transfer booked twice',
-          (fold) => ({ ...fold, pendings: pendingRow(11n, PendingState.pending) }),
+          (batch) => ({ ...batch, pendings: pendingRow(11n, PendingState.pending) }),
         ],
         [
           'a pending transfer resolved twice',
-          (fold) => ({ ...fold, pendings: pendingRow(12n, PendingState.posted, 0n, 99n) }),
+          (batch) => ({ ...batch, pendings: pendingRow(12n, PendingState.posted, 0n, 99n) }),
         ],
         [
           'an unknown pending transfer',
-          (fold) => ({ ...fold, pendings: pendingRow(13n, PendingState.voided, 0n, 99n) }),
+          (batch) => ({ ...batch, pendings: pendingRow(13n, PendingState.voided, 0n, 99n) }),
         ],
         [
           'another deadline',
-          (fold) => ({ ...fold, pendings: pendingRow(11n, PendingState.voided, 5n, 99n) }),
+          (batch) => ({ ...batch, pendings: pendingRow(11n, PendingState.voided, 5n, 99n) }),
         ],
-        ['two amounts asked for', (fold) => ({ ...fold, requested: requestedRow(14n, [1]) })],
-        ['two history entries at once', (fold) => ({ ...fold, history: new Uint32Array(20) })],
-        ['an open crossing', (fold) => ({ ...fold, opened: openRow(OTHER_UNIT, 1n) })],
-        ['a decision made twice', (fold) => ({ ...fold, decisions: decisionRow(OTHER_UNIT, 3n) })],
-        ['a crossing not open', (fold) => ({ ...fold, closed: closedRow(OTHER_UNIT, 2n) })],
+        ['two amounts asked for', (batch) => ({ ...batch, requested: requestedRow(14n, [1]) })],
+        ['two history entries at once', (batch) => ({ ...batch, history: new Uint32Array(20) })],
+        ['an open crossing', (batch) => ({ ...batch, opened: openRow(OTHER_UNIT, 1n) })],
+        [
+          'a decision made twice',
+          (batch) => ({ ...batch, decisions: decisionRow(OTHER_UNIT, 3n) }),
+        ],
+        ['a crossing not open', (batch) => ({ ...batch, closed: closedRow(OTHER_UNIT, 2n) })],
       ];
       test.each(spoiled)('for %s leaves nothing behind', async (_, spoil) => {
-        const fold = spoil(maker.next({ accounts: 5, transfers: 20, burnt: 1 }));
-        const ids = transferIdsOf(fold.transfers);
-        await expect(commit(books, fold)).rejects.toThrow();
+        const batch = spoil(maker.next({ accounts: 5, transfers: 20, burnt: 1 }));
+        const ids = transferIdsOf(batch.transfers);
+        await expect(commit(books, batch)).rejects.toThrow();
         for (const restarted of [false, true]) {
           if (restarted) await reopen();
           expect({ ...books.load(), ...PIECES }).toEqual({ ...before, ...PIECES });
@@ -255,11 +258,11 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       });
 
       test('no commit is taken after it, until a restart', async () => {
-        await expect(commit(books, emptyFold(UNIT, 7, 8))).rejects.toThrow();
-        await expect(commit(books, emptyFold(UNIT, 1, 2))).rejects.toThrow();
+        await expect(commit(books, emptyWriteBatch(UNIT, 7, 8))).rejects.toThrow();
+        await expect(commit(books, emptyWriteBatch(UNIT, 1, 2))).rejects.toThrow();
         expect(books.index()).toBe(1);
         await reopen();
-        await commit(books, emptyFold(UNIT, 1, 2));
+        await commit(books, emptyWriteBatch(UNIT, 1, 2));
       });
     });
 
@@ -267,12 +270,12 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       test.each([false, true])(
         'answer row, burnt or nothing in the order asked; random ids: %s',
         async (randomIds) => {
-          const maker = new FoldMaker(UNIT, { randomIds, mix: 'plain' });
+          const maker = new WriteBatchMaker(UNIT, { randomIds, mix: 'plain' });
           await commit(books, maker.next({ accounts: 10 }));
-          const folds = [1, 2].map(() => maker.next({ transfers: 9_000, burnt: 50 }));
-          const rows = folds.map((fold) => fold.transfers.slice());
-          const burnt = folds.map((fold) => idsOf(fold.burnt, BURNT_ROW_WORDS));
-          for (const fold of folds) await commit(books, fold);
+          const writeBatches = [1, 2].map(() => maker.next({ transfers: 9_000, burnt: 50 }));
+          const rows = writeBatches.map((batch) => batch.transfers.slice());
+          const burnt = writeBatches.map((batch) => idsOf(batch.failedIds, FAILED_ID_ROW_WORDS));
+          for (const batch of writeBatches) await commit(books, batch);
 
           const asked: number[] = [];
           const expected: unknown[] = [];
@@ -296,10 +299,10 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       );
 
       test('may ask for one id several times, and for none', async () => {
-        const maker = new FoldMaker(UNIT, { mix: 'plain' });
-        const fold = maker.next({ accounts: 3, transfers: 1 });
-        const row = fold.transfers.slice();
-        await commit(books, fold);
+        const maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
+        const batch = maker.next({ accounts: 3, transfers: 1 });
+        const row = batch.transfers.slice();
+        await commit(books, batch);
         const id = row.slice(0, 4);
         expect(books.lookUp(Uint32Array.of(...id, 0, 0, 0, 1, ...id))).toEqual([row, null, row]);
         expect(books.lookUp(new Uint32Array(0))).toEqual([]);
@@ -316,11 +319,11 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         [a, b],
         [b, a],
       ]) {
-        const maker = new FoldMaker(UNIT, { mix: 'plain' });
-        const fold = maker.next({ accounts: 3, transfers: 1, burnt: 1 });
-        fold.transfers.set(first!);
-        fold.burnt.set(second!);
-        await commit(books, fold);
+        const maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
+        const batch = maker.next({ accounts: 3, transfers: 1, burnt: 1 });
+        batch.transfers.set(first!);
+        batch.failedIds.set(second!);
+        await commit(books, batch);
         expect([...books.load().maxTransferId]).toEqual([a, b][larger]);
         await host.dispose();
         host = make();
@@ -331,16 +334,16 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
     describe('crossings', () => {
       const rows = (...parts: Uint32Array[]): Uint32Array =>
         Uint32Array.from(parts.flatMap((part) => [...part]));
-      const fold = (after: number, part: Partial<Fold>): Fold => ({
-        ...emptyFold(UNIT, after, after + 1),
+      const batch = (after: number, part: Partial<WriteBatch>): WriteBatch => ({
+        ...emptyWriteBatch(UNIT, after, after + 1),
         ...part,
       });
 
       test('opened ones stay until closed, and load in order of far unit and sequence', async () => {
         const big = 2n ** 53n + 1n;
-        await commit(books, fold(0, { opened: rows(openRow(9, 2n), openRow(10, 1n)) }));
-        await commit(books, fold(1, { opened: rows(openRow(9, 1n), openRow(2, big)) }));
-        await commit(books, fold(2, { closed: closedRow(9, 2n), opened: openRow(9, 11n) }));
+        await commit(books, batch(0, { opened: rows(openRow(9, 2n), openRow(10, 1n)) }));
+        await commit(books, batch(1, { opened: rows(openRow(9, 1n), openRow(2, big)) }));
+        await commit(books, batch(2, { closed: closedRow(9, 2n), opened: openRow(9, 11n) }));
         const expected = rows(openRow(2, big), openRow(9, 1n), openRow(9, 11n), openRow(10, 1n));
         expect(books.load().opened).toEqual(expected);
         await reopen();
@@ -349,17 +352,17 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
 
       test('decisions stay until their home unit has finished them', async () => {
         const decisions = rows(decisionRow(8, 1n), decisionRow(9, 1n), decisionRow(9, 10n));
-        await commit(books, fold(0, { decisions, channels: channelRow(9, 0n, 0n) }));
+        await commit(books, batch(0, { decisions, channels: channelRow(9, 0n, 0n) }));
         expect(books.load().decisions).toEqual(decisions);
         const more = rows(decisionRow(9, 2n), decisionRow(9, 11n));
-        await commit(books, fold(1, { decisions: more, channels: channelRow(9, 0n, 10n) }));
+        await commit(books, batch(1, { decisions: more, channels: channelRow(9, 0n, 10n) }));
         expect(books.load().decisions).toEqual(rows(decisionRow(8, 1n), decisionRow(9, 11n)));
       });
 
       test('channels stand as last folded, in order of the other unit', async () => {
         const channels = rows(channelRow(10, 5n, 1n), channelRow(2, 2n ** 60n, 3n));
-        await commit(books, fold(0, { channels }));
-        await commit(books, fold(1, { channels: channelRow(10, 6n, 2n) }));
+        await commit(books, batch(0, { channels }));
+        await commit(books, batch(1, { channels: channelRow(10, 6n, 2n) }));
         await reopen();
         const expected = rows(channelRow(2, 2n ** 60n, 3n), channelRow(10, 6n, 2n));
         expect(books.load().channels).toEqual(expected);
@@ -368,11 +371,11 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       test('seals load whole and in order, and only the newest stay', async () => {
         const epochs = Array.from({ length: SEALS_KEPT + 2 }, (_, i) => i + 1);
         const first = rows(sealRows(1), sealRows(2));
-        await commit(books, fold(0, { seals: first.slice() }));
+        await commit(books, batch(0, { seals: first.slice() }));
         expect(books.load().seals).toEqual(first);
         await commit(
           books,
-          fold(1, { seals: rows(...epochs.slice(2).map((one) => sealRows(one))) }),
+          batch(1, { seals: rows(...epochs.slice(2).map((one) => sealRows(one))) }),
         );
         await reopen();
         expect(books.load().seals).toEqual(rows(...epochs.slice(2).map((one) => sealRows(one))));
@@ -381,7 +384,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
 
     describe("an account's transfers", () => {
       const COUNT = 3_000;
-      let maker: FoldMaker;
+      let maker: WriteBatchMaker;
       let all: Uint32Array[];
       /** Each row has the handles of its two sides here. */
       let sides: [debit: number, credit: number][];
@@ -395,13 +398,13 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         ...part,
       });
       beforeEach(async () => {
-        maker = new FoldMaker(UNIT, { seed: 5 });
+        maker = new WriteBatchMaker(UNIT, { seed: 5 });
         await commit(books, maker.next({ accounts: 8 }));
         all = [];
         for (let part = 0; part < 3; part++) {
-          const fold = maker.next({ transfers: COUNT / 3 });
-          all.push(...split(fold.transfers));
-          await commit(books, fold);
+          const batch = maker.next({ transfers: COUNT / 3 });
+          all.push(...split(batch.transfers));
+          await commit(books, batch);
         }
         all = all.map((row) => maker.withState(row));
         sides = all.map((row) => [debitHandle(maker, row), creditHandle(maker, row)]);
@@ -438,7 +441,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       test('of a clearing account are the legs of its crossings', () => {
         const found = books.accountTransfers(query(0, {}));
         expect(maker.accountId(0)).toEqual(clearingAccountId(LEDGER, OTHER_UNIT));
-        const crossings = all.filter((row) => row[TransferRowWord.leg]! >>> 16 === OTHER_UNIT);
+        const crossings = all.filter((row) => row[TransferRowWord.kind]! >>> 16 === OTHER_UNIT);
         expect(found).toEqual(crossings);
         expect(found.length).toBeGreaterThan(200);
       });
@@ -474,9 +477,9 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
 }
 
 /** Commits a copy of the fold; rejects if the books refuse it. */
-export function commit(books: Books, fold: Fold): Promise<void> {
+export function commit(books: Books, batch: WriteBatch): Promise<void> {
   return new Promise((resolve, reject) => {
-    books.commit(structuredClone(fold), (error) => (error === null ? resolve() : reject(error)));
+    books.commit(structuredClone(batch), (error) => (error === null ? resolve() : reject(error)));
   });
 }
 
@@ -491,20 +494,20 @@ export function accountsOf(image: BooksImage): Uint32Array {
   return all;
 }
 
-function withLastId(fold: Fold, id: Uint32Array): Fold {
-  fold.transfers.set(id.slice(0, 4), fold.transfers.length - TRANSFER_ROW_WORDS);
-  return fold;
+function withLastId(batch: WriteBatch, id: Uint32Array): WriteBatch {
+  batch.transfers.set(id.slice(0, 4), batch.transfers.length - TRANSFER_ROW_WORDS);
+  return batch;
 }
 
-function withLastAccountId(fold: Fold, id: Uint32Array): Fold {
-  fold.accounts.set(id, fold.accounts.length - ACCOUNT_ROW_WORDS);
-  return fold;
+function withLastAccountId(batch: WriteBatch, id: Uint32Array): WriteBatch {
+  batch.accounts.set(id, batch.accounts.length - ACCOUNT_ROW_WORDS);
+  return batch;
 }
 
-function withFirstTimestamp(fold: Fold, row: Uint32Array): Fold {
+function withFirstTimestamp(batch: WriteBatch, row: Uint32Array): WriteBatch {
   const word = TransferRowWord.rowTimestamp;
-  fold.transfers.set(row.subarray(word, word + 2), word);
-  return fold;
+  batch.transfers.set(row.subarray(word, word + 2), word);
+  return batch;
 }
 
 /** Each row has its id at word 0. */
@@ -537,12 +540,12 @@ function timestampOf(row: Uint32Array): bigint {
 }
 
 /** The handle is found by hand, not by the code under test. Handle 0 is the clearing account. */
-function debitHandle(maker: FoldMaker, row: Uint32Array): number {
-  const far = [2, 7].includes(row[TransferRowWord.leg]! & 0xffff);
+function debitHandle(maker: WriteBatchMaker, row: Uint32Array): number {
+  const far = [2, 7].includes(row[TransferRowWord.kind]! & 0xffff);
   return far ? 0 : maker.accounts.handleOf(row.subarray(4, 8));
 }
 
-function creditHandle(maker: FoldMaker, row: Uint32Array): number {
-  const homes = [1, 3, 4, 6].includes(row[TransferRowWord.leg]! & 0xffff);
+function creditHandle(maker: WriteBatchMaker, row: Uint32Array): number {
+  const homes = [1, 3, 4, 6].includes(row[TransferRowWord.kind]! & 0xffff);
   return homes ? 0 : maker.accounts.handleOf(row.subarray(8, 12));
 }

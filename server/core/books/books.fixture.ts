@@ -1,18 +1,18 @@
-import type { Fold } from '../../../ledger/fold.ts';
 import {
   AccountFlag,
   AccountRowWord,
-  BURNT_ROW_WORDS,
-  BurntRowWord,
   CrossingKind,
-  Leg,
+  FAILED_ID_ROW_WORDS,
+  FailedIdRowWord,
   PendingState,
   RECORD_WORDS,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferFlag,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { concat, putU64, u64At } from '../words.ts';
 import { MadeAccounts } from './accounts.fixture.ts';
 import {
@@ -23,8 +23,8 @@ import {
 } from './crossings.fixture.ts';
 import { MadeEvents } from './events.fixture.ts';
 import { Noise } from './random.fixture.ts';
-import { isPendingTransfer, legOf } from './row.ts';
-import { clearingAccountId, emptyFold, FIRST_TIMESTAMP, sealRows } from './rows.fixture.ts';
+import { isPendingTransfer, rowKindOf } from './row.ts';
+import { clearingAccountId, emptyWriteBatch, FIRST_TIMESTAMP, sealRows } from './rows.fixture.ts';
 
 export * from './rows.fixture.ts';
 
@@ -32,7 +32,7 @@ export const LEDGER = 7;
 /** Every crossing in these tests has its other end in this unit. */
 export const OTHER_UNIT = 9;
 
-export interface FoldSize {
+export interface WriteBatchSize {
   readonly accounts?: number;
   readonly transfers?: number;
   readonly burnt?: number;
@@ -40,7 +40,7 @@ export interface FoldSize {
   readonly notes?: readonly Uint32Array[];
 }
 
-export interface FoldMakerOptions {
+export interface WriteBatchMakerOptions {
   readonly seed?: number;
   readonly randomIds?: boolean;
   /** 'plain' makes only transfers between two accounts of the unit, without user data. */
@@ -52,7 +52,7 @@ export interface FoldMakerOptions {
  * two-phase transfers and crossings. Accounts and amounts are chosen at random, so no limit is
  * kept.
  */
-export class FoldMaker {
+export class WriteBatchMaker {
   readonly unit: number;
   readonly accounts = new MadeAccounts();
   readonly pendings = new MadePendings();
@@ -69,7 +69,7 @@ export class FoldMaker {
   #timestamp = FIRST_TIMESTAMP;
   #nextId = 1;
 
-  constructor(unit: number, options: FoldMakerOptions = {}) {
+  constructor(unit: number, options: WriteBatchMakerOptions = {}) {
     this.unit = unit;
     this.#noise = new Noise(options.seed ?? 1);
     this.#randomIds = options.randomIds ?? false;
@@ -89,7 +89,7 @@ export class FoldMaker {
     return u64At(this.accounts.row(handle), AccountRowWord.latestTransfer);
   }
 
-  next(size: FoldSize): Fold {
+  next(size: WriteBatchSize): WriteBatch {
     const firstNew = this.accounts.count;
     for (let i = 0; i < (size.accounts ?? 0); i++) this.#addAccount();
     const added = Array.from({ length: size.accounts ?? 0 }, (_, i) =>
@@ -101,12 +101,12 @@ export class FoldMaker {
       this.#addRow(transfers.subarray(at, at + TRANSFER_ROW_WORDS));
       this.#lastRow = rowTimestamp(transfers.subarray(at, at + TRANSFER_ROW_WORDS));
     }
-    const burnt = new Uint32Array((size.burnt ?? 0) * BURNT_ROW_WORDS);
-    for (let at = 0; at < burnt.length; at += BURNT_ROW_WORDS) {
-      burnt.set(this.#newId(), at + BurntRowWord.id);
-      putU64(burnt, at + BurntRowWord.timestamp, this.#newTimestamp());
+    const burnt = new Uint32Array((size.burnt ?? 0) * FAILED_ID_ROW_WORDS);
+    for (let at = 0; at < burnt.length; at += FAILED_ID_ROW_WORDS) {
+      burnt.set(this.#newId(), at + FailedIdRowWord.id);
+      putU64(burnt, at + FailedIdRowWord.timestamp, this.#newTimestamp());
     }
-    this.#events.addBurnt(this.#lastRow, burnt);
+    this.#events.addFailedId(this.#lastRow, burnt);
     for (const note of size.notes ?? []) this.#events.addNote(this.#lastRow, note);
     const afterIndex = this.#index;
     this.#index += 1;
@@ -114,14 +114,14 @@ export class FoldMaker {
     const seals = isSealed ? this.#seal() : new Uint32Array(0);
     this.#events.addSeal(this.#lastRow, seals, this.accounts.count);
     return {
-      ...emptyFold(this.unit, afterIndex, this.#index),
+      ...emptyWriteBatch(this.unit, afterIndex, this.#index),
       throughTerm: 3,
       lastTimestamp: this.#timestamp,
       digest: this.#index.toString(16).padStart(16, '0'),
       ...this.accounts.takeChanged(),
       transfers,
       history: this.accounts.takeHistory(),
-      burnt,
+      failedIds: burnt,
       ...this.pendings.take(),
       ...this.#crossings.take(),
       seals,
@@ -139,7 +139,7 @@ export class FoldMaker {
   /** Copies the row with its current pending state, as the books return it. */
   withState(row: Uint32Array): Uint32Array {
     const copy = row.slice();
-    const transfer = (row[TransferRowWord.leg]! & 0xffff) <= Leg.far;
+    const transfer = (row[TransferRowWord.kind]! & 0xffff) <= RowKind.creditSide;
     const state = transfer ? this.pendings.states.get(rowTimestamp(row)) : undefined;
     copy[TransferRowWord.pendingState] = state ?? PendingState.none;
     return copy;
@@ -225,7 +225,7 @@ export class FoldMaker {
   #hold(row: Uint32Array): void {
     const [debit] = this.#fillCrossing(row);
     row.set(this.#noise.id(), TransferWord.creditAccountId);
-    row[TransferRowWord.leg] = Leg.hold | (OTHER_UNIT << 16);
+    row[TransferRowWord.kind] = RowKind.reservation | (OTHER_UNIT << 16);
     this.accounts.book(row, debit, 0, { pending: row[TransferWord.amount]!, posted: 0 });
     this.#crossings.add(row, CrossingKind.transfer);
   }
@@ -238,26 +238,26 @@ export class FoldMaker {
       this.#hold(row);
       return;
     }
-    const leg = this.#noise.below(3) === 0 ? Leg.release : Leg.home;
+    const leg = this.#noise.below(3) === 0 ? RowKind.release : RowKind.debitSide;
     row.set(hold.row.subarray(0, RECORD_WORDS));
-    row[TransferRowWord.leg] = leg | (OTHER_UNIT << 16);
+    row[TransferRowWord.kind] = leg | (OTHER_UNIT << 16);
     this.#stamp(row, this.#newTimestamp(), rowTimestamp(hold.row));
     const amount = row[TransferWord.amount]!;
     const debit = this.accounts.handleOf(row.subarray(4, 8));
     this.#crossings.settle(hold);
-    if (leg === Leg.home && isPendingTransfer(row)) {
+    if (leg === RowKind.debitSide && isPendingTransfer(row)) {
       this.accounts.book(row, debit, 0, { pending: 0, posted: 0 });
       this.pendings.book(row);
       return;
     }
-    const posted = leg === Leg.home ? amount : 0;
+    const posted = leg === RowKind.debitSide ? amount : 0;
     this.accounts.book(row, debit, 0, { pending: -amount, posted });
   }
 
   #far(row: Uint32Array): void {
     const [, credit] = this.#fillCrossing(row);
     row.set(this.#noise.id(), TransferWord.debitAccountId);
-    row[TransferRowWord.leg] = Leg.far | (OTHER_UNIT << 16);
+    row[TransferRowWord.kind] = RowKind.creditSide | (OTHER_UNIT << 16);
     this.#stamp(row, rowTimestamp(row), rowTimestamp(row) - 5n);
     const amount = row[TransferWord.amount]!;
     const isPending = isPendingTransfer(row);
@@ -296,12 +296,12 @@ export class FoldMaker {
     row[TransferWord.timeout] = 0;
     row[TransferWord.codeAndFlags] = 20 | (flag << 16);
     if (post) row[TransferWord.amount] = this.#noise.below(reserved + 1);
-    row[TransferRowWord.leg] = pending.row[TransferRowWord.leg]!;
+    row[TransferRowWord.kind] = pending.row[TransferRowWord.kind]!;
     this.#stamp(row, this.#newTimestamp());
     const posted = post ? row[TransferWord.amount]! : 0;
     this.#bookResolution(row, pending, posted, !post);
     this.#passOn(row, CrossingKind.resolution);
-    if (post && posted === reserved && legOf(row) !== Leg.far) {
+    if (post && posted === reserved && rowKindOf(row) !== RowKind.creditSide) {
       this.pendings.request(rowTimestamp(row), new Uint32Array(4).fill(0xffff_ffff));
     }
     const state = post ? PendingState.posted : PendingState.voided;
@@ -310,16 +310,16 @@ export class FoldMaker {
 
   #expire(row: Uint32Array): void {
     const pending = this.pendings.open.find(
-      ({ row: { [TransferRowWord.leg]: leg }, deadline }) =>
-        deadline > 0n || (leg! & 0xffff) === Leg.far,
+      ({ row: { [TransferRowWord.kind]: leg }, deadline }) =>
+        deadline > 0n || (leg! & 0xffff) === RowKind.creditSide,
     );
     if (pending === undefined) {
       this.#pend(row);
       return;
     }
     row.set(pending.row.subarray(0, RECORD_WORDS));
-    const leg = EXPIRIES.get(legOf(pending.row))!;
-    row[TransferRowWord.leg] = leg | (pending.row[TransferRowWord.leg]! & 0xffff_0000);
+    const leg = EXPIRIES.get(rowKindOf(pending.row))!;
+    row[TransferRowWord.kind] = leg | (pending.row[TransferRowWord.kind]! & 0xffff_0000);
     if (this.#timestamp < pending.deadline) this.#timestamp = pending.deadline;
     this.#stamp(row, this.#newTimestamp(), u64At(pending.row, TransferWord.timestamp));
     this.#bookResolution(row, pending, 0, true);
@@ -332,19 +332,19 @@ export class FoldMaker {
    * unit has decided as it was told.
    */
   #passOn(row: Uint32Array, kind: number): void {
-    const leg = legOf(row);
-    if (leg === Leg.home || leg === Leg.homeExpiry) {
+    const leg = rowKindOf(row);
+    if (leg === RowKind.debitSide || leg === RowKind.debitSideExpiry) {
       const told = row.slice();
       putU64(told, TransferWord.timestamp, rowTimestamp(row));
       this.#crossings.add(told, kind);
     }
-    if (leg === Leg.far || leg === Leg.farExpiry) this.#crossings.decide(row);
+    if (leg === RowKind.creditSide || leg === RowKind.creditSideExpiry) this.#crossings.decide(row);
   }
 
   #bookResolution(row: Uint32Array, pending: OpenPending, posted: number, reopens: boolean): void {
-    const leg = legOf(pending.row);
-    const debit = leg === Leg.far ? 0 : this.accounts.handleOf(row.subarray(4, 8));
-    const credit = leg === Leg.home ? 0 : this.accounts.handleOf(row.subarray(8, 12));
+    const leg = rowKindOf(pending.row);
+    const debit = leg === RowKind.creditSide ? 0 : this.accounts.handleOf(row.subarray(4, 8));
+    const credit = leg === RowKind.debitSide ? 0 : this.accounts.handleOf(row.subarray(8, 12));
     const flags = pending.row[TransferWord.codeAndFlags]! >>> 16;
     if (reopens && (flags & TransferFlag.closingDebit) !== 0) {
       this.accounts.setClosed(debit, false);
@@ -371,9 +371,9 @@ export class FoldMaker {
 
 /** The leg of an expiry follows from the leg of the pending transfer's own row. */
 const EXPIRIES = new Map<number, number>([
-  [Leg.both, Leg.expiry],
-  [Leg.home, Leg.homeExpiry],
-  [Leg.far, Leg.farExpiry],
+  [RowKind.both, RowKind.expiry],
+  [RowKind.debitSide, RowKind.debitSideExpiry],
+  [RowKind.creditSide, RowKind.creditSideExpiry],
 ]);
 
 /** There are this many kinds of rows beside plain transfers (#addRow). */

@@ -5,11 +5,11 @@
  * contract and the checks of folds and snapshots. server/books/ implements it on SQLite, driven
  * by threads in a server and by sim/books/ in the simulator. Both must pass the *.conformance.ts here.
  *
- * The books follow the machine, and no client waits for them. They take folds (ledger/fold.ts),
+ * The books follow the machine, and no client waits for them. They take folds (ledger/write-batch.ts),
  * each with all that a run of whole entries has changed, and each beginning where the last one
  * ended. A commit is atomic but need not be durable: after a power cut the books stand at some
  * earlier fold, and the log replays the rest. So the caller owes them one commit at a time, and may
- * drop entries from the log only up to the index that `sync` has reported. fold.ts refuses a fold
+ * drop entries from the log only up to the index that `sync` has reported. write-batch.ts refuses a fold
  * that no sound machine can have made, before anything is changed.
  *
  * Writes end in a callback, but reads answer at once, because apply needs its look-ups before it
@@ -17,7 +17,7 @@
  * A read or commit that meets damage sets `corruption`, and fails as corruption.ts says.
  *
  * Transfers, their history and events are only ever appended. A replica that copies another's books
- * (copy.ts) therefore needs only the newer ones of these rows, and the other tables whole. Counts
+ * (snapshot.ts) therefore needs only the newer ones of these rows, and the other tables whole. Counts
  * and sums of checksums that don't depend on the borders of folds (sum.ts) then show whether the
  * result equals the source. catch-up/ has the protocol.
  *
@@ -27,10 +27,10 @@
  * those has some resolved state. So callers must go by the machine's horizon, which is never older.
  */
 
-import type { BooksImage, Fold } from '../../../ledger/fold.ts';
 import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
-import type { BooksBuild, BooksReading, BooksState, CopyForm } from './copy.ts';
+import type { BooksImage, WriteBatch } from '../../../ledger/write-batch.ts';
 import type { ReferencePage, ReferenceQuery } from './notes.ts';
+import type { BooksBuild, BooksReading, BooksState, SnapshotForm } from './snapshot.ts';
 
 /**
  * The durable books of one unit. A commit holds whole entries and the index that the books then
@@ -51,11 +51,11 @@ export interface Books {
   roomForRows(words: number): Uint32Array;
   /**
    * Adds applied entries to the books, later. A unit has one commit at a time, and
-   * `fold.afterIndex` must be the index of the books. `done` comes once the reads below see the
+   * `batch.afterIndex` must be the index of the books. `done` comes once the reads below see the
    * commit, which need not be durable by then: a power cut may take whole commits back, and the log
    * replays their entries. So the log may only drop what a sync of the books has made durable.
    */
-  commit(fold: Fold, done: (error: Error | null) => void): void;
+  commit(batch: WriteBatch, done: (error: Error | null) => void): void;
   /**
    * Makes everything committed durable, later. No power cut takes back the entries up to `index`,
    * so the log may drop them.
@@ -130,7 +130,7 @@ export interface Books {
    * Reads the current books for a replica that has those of `have`, or none if that is null.
    * `partRows` is explained at `isPartNext`.
    */
-  copy(have: BooksState | null, partRows: number | null, form?: CopyForm): BooksReading;
+  copy(have: BooksState | null, partRows: number | null, form?: SnapshotForm): BooksReading;
   /**
    * Sorted runs with a number below this one are neither merged nor pruned until the next call, so
    * that a copy can read them at leisure. `done` comes later, once that holds.

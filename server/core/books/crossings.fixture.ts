@@ -1,14 +1,14 @@
-import type { Fold } from '../../../ledger/fold.ts';
 import {
-  Leg,
   OpenRowWord,
   PendingState,
   RECORD_WORDS,
+  RowKind,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { u64At } from '../words.ts';
-import { legOf } from './row.ts';
+import { rowKindOf } from './row.ts';
 import {
   channelRow,
   closedRow,
@@ -40,7 +40,7 @@ export class MadePendings {
   book(row: Uint32Array): void {
     const timestamp = rowTimestamp(row);
     // A pending transfer that came from another unit expires there.
-    const seconds = legOf(row) === Leg.far ? 0n : BigInt(row[TransferWord.timeout]!);
+    const seconds = rowKindOf(row) === RowKind.creditSide ? 0n : BigInt(row[TransferWord.timeout]!);
     const booked = u64At(row, TransferWord.timestamp);
     const deadline = seconds === 0n ? 0n : booked + seconds * NS_PER_SECOND;
     this.open.push({ row: row.slice(), deadline });
@@ -60,7 +60,7 @@ export class MadePendings {
     this.#requested.push(...requestedRow(timestamp, amount));
   }
 
-  take(): Pick<Fold, 'pendings' | 'requested'> {
+  take(): Pick<WriteBatch, 'pendings' | 'requested'> {
     const taken = {
       pendings: Uint32Array.from(this.#pendings),
       requested: Uint32Array.from(this.#requested),
@@ -116,7 +116,7 @@ export class MadeCrossings {
     this.#changed = true;
   }
 
-  take(): Pick<Fold, 'opened' | 'closed' | 'decisions' | 'channels'> {
+  take(): Pick<WriteBatch, 'opened' | 'closed' | 'decisions' | 'channels'> {
     const opened = this.#opened.flatMap(({ row, sequence, kind }) => {
       const open = openRow(this.#otherUnit, sequence);
       open[OpenRowWord.kindAndFlags] = kind;

@@ -1,8 +1,8 @@
 import { BODY_WORDS, RECORD_KIND, SealBodyWord } from '../../../ledger/audit-layout.ts';
 import {
-  BURNT_ROW_WORDS,
   EVENT_ROW_WORDS,
   EventRowWord,
+  FAILED_ID_ROW_WORDS,
   RECORD_WORDS,
   SEAL_PART_WORDS,
   SEAL_ROW_WORDS,
@@ -23,9 +23,9 @@ export class MadeEvents {
     for (const record of records) this.#add(rowTimestamp, RECORD_KIND.account, [record]);
   }
 
-  addBurnt(rowTimestamp: bigint, rows: Uint32Array): void {
-    for (let at = 0; at < rows.length; at += BURNT_ROW_WORDS) {
-      this.#add(rowTimestamp, RECORD_KIND.burnt, [rows.subarray(at, at + BURNT_ROW_WORDS)]);
+  addFailedId(rowTimestamp: bigint, rows: Uint32Array): void {
+    for (let at = 0; at < rows.length; at += FAILED_ID_ROW_WORDS) {
+      this.#add(rowTimestamp, RECORD_KIND.burnt, [rows.subarray(at, at + FAILED_ID_ROW_WORDS)]);
     }
   }
 

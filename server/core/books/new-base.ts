@@ -11,10 +11,15 @@ import {
 import { readSeal } from '../../../ledger/state/seals.ts';
 import { u64At } from '../words.ts';
 import { type BooksBase, encodeBase, encodeParts, KeptTotals } from './base.ts';
-import { type BooksChunk, COPY_CHUNK_BYTES, COPY_ROW_WORDS, CopyTable } from './copy.ts';
-import { CopyTotals } from './copy-totals.ts';
 import type { BaseExtent } from './retention.ts';
 import { pick } from './row.ts';
+import {
+  type BooksChunk,
+  SNAPSHOT_CHUNK_BYTES,
+  SNAPSHOT_ROW_WORDS,
+  SnapshotTable,
+} from './snapshot.ts';
+import { SnapshotTotals } from './snapshot-totals.ts';
 
 /** Books that have a horizon, and not its base yet. */
 export interface BaseSource {
@@ -38,7 +43,7 @@ export function* computeBase(books: BaseSource): Generator<BooksChunk> {
   const seal = yield* partChunks(makeBase(books, books.stored, horizon));
   const extent = { horizon, eventCount: seal.cursor.event, notesFrom: oldestOpen(seal.content) };
   const none = { transferCount: 0, requestedCount: 0, eventCount: 0, rowSum: 0 };
-  const totals = new CopyTotals({
+  const totals = new SnapshotTotals({
     ...(former ?? none),
     lastRowTimestamp: former?.horizon.row ?? 0n,
   });
@@ -48,15 +53,15 @@ export function* computeBase(books: BaseSource): Generator<BooksChunk> {
   }
   const kept = new KeptTotals();
   for (const chunk of books.kept(extent)) {
-    kept.add(chunk.rows, COPY_ROW_WORDS[chunk.table]!);
+    kept.add(chunk.rows, SNAPSHOT_ROW_WORDS[chunk.table]!);
     const isNew = (at: number) => former?.horizon.covers(chunk.rows, at) !== true;
-    const isRows = chunk.table === CopyTable.keptTransfers;
+    const isRows = chunk.table === SnapshotTable.keptTransfers;
     yield isRows ? { ...chunk, rows: pick(chunk.rows, TRANSFER_ROW_WORDS, isNew) } : nothing();
   }
   const { epoch: sealEpoch, accountCount, generation: keyGeneration } = seal;
   const counts = { keptCount: kept.keptCount, keptSum: kept.keptSum, accountCount };
   const base = { ...totals.rows, ...extent, ...counts, sealEpoch, keyGeneration };
-  yield { table: CopyTable.base, rows: encodeBase(base) };
+  yield { table: SnapshotTable.base, rows: encodeBase(base) };
 }
 
 /** Joins parts to chunks. Where no part comes, an empty chunk shows that the work goes on. */
@@ -68,8 +73,8 @@ export function* partChunks<T>(groups: Iterator<BasePart[], T>): Generator<Books
       parts.push(part);
       bytes += part.words.byteLength;
     }
-    if (next.done || next.value.length === 0 || bytes >= COPY_CHUNK_BYTES / 2) {
-      yield { table: CopyTable.baseParts, rows: encodeParts(parts.splice(0)) };
+    if (next.done || next.value.length === 0 || bytes >= SNAPSHOT_CHUNK_BYTES / 2) {
+      yield { table: SnapshotTable.baseParts, rows: encodeParts(parts.splice(0)) };
       bytes = 0;
     }
     if (next.done) return next.value;
@@ -88,5 +93,5 @@ function oldestOpen(content: Uint32Array): bigint {
 }
 
 function nothing(): BooksChunk {
-  return { table: CopyTable.baseParts, rows: new Uint32Array(0) };
+  return { table: SnapshotTable.baseParts, rows: new Uint32Array(0) };
 }

@@ -3,11 +3,11 @@ import { EventRowWord } from '../../../ledger/layout.ts';
 import { ErasureReason, NoteWord } from '../../../ledger/note.ts';
 import { concat, u64At } from '../words.ts';
 import { type BooksUnderTest, commit } from './books.conformance.ts';
-import { FoldMaker } from './books.fixture.ts';
+import { WriteBatchMaker } from './books.fixture.ts';
 import type { Books } from './books.ts';
-import { copyBooks } from './copy.conformance.ts';
 import { erasureOf, headOf, keyOf, madeNote } from './notes.fixture.ts';
 import { NOTE_KEY_WORDS, type ReferenceQuery } from './notes.ts';
+import { copyBooks } from './snapshot.conformance.ts';
 
 const UNIT = 8;
 const ALL = Number.MAX_SAFE_INTEGER;
@@ -17,11 +17,11 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
   describe(`${name} keep notes`, () => {
     let hosts: BooksUnderTest[];
     let books: Books;
-    let maker: FoldMaker;
+    let maker: WriteBatchMaker;
     beforeEach(() => {
       hosts = [make()];
       books = hosts[0]!.open(UNIT);
-      maker = new FoldMaker(UNIT);
+      maker = new WriteBatchMaker(UNIT);
     });
     afterEach(() => Promise.all(hosts.map((host) => host.dispose())));
     const put = (notes: Uint32Array[]) => commit(books, maker.next({ notes }));
@@ -124,15 +124,17 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
         return room;
       };
       for (let from = 0; from < notes.length; from += 1_200) {
-        const fold = maker.next({ notes: notes.slice(from, from + 1_200) });
-        await commit(books, { ...fold, events: inRoom(fold.events), notes: inRoom(fold.notes) });
+        const batch = maker.next({ notes: notes.slice(from, from + 1_200) });
+        await commit(books, { ...batch, events: inRoom(batch.events), notes: inRoom(batch.notes) });
       }
       expect(books.notesBetween(0, ALL, ALL).join()).toBe(notes.join());
     });
 
     test('a fold is refused if a note lacks its event', async () => {
-      const fold = maker.next({ notes: [madeNote(1, 1n, 'a')] });
-      await expect(commit(books, { ...fold, events: new Uint32Array(0) })).rejects.toThrow('event');
+      const batch = maker.next({ notes: [madeNote(1, 1n, 'a')] });
+      await expect(commit(books, { ...batch, events: new Uint32Array(0) })).rejects.toThrow(
+        'event',
+      );
     });
   });
 }

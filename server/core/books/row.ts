@@ -1,12 +1,18 @@
 import { writeClearingId } from '../../../ledger/clearing-id.ts';
 import { TransferFlag, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
-import { clearsCredit, clearsDebit, isTransfer } from '../../../ledger/leg.ts';
 import { noteEnd } from '../../../ledger/note.ts';
+import { clearsCredit, clearsDebit, isTransfer } from '../../../ledger/row-kind.ts';
 import { concat } from '../words.ts';
 
 const clearingId = new Uint32Array(4);
 
-export { hasOwnId, isExpiry, isTransfer, legOf, resolvesPending } from '../../../ledger/leg.ts';
+export {
+  hasOwnId,
+  isExpiry,
+  isTransfer,
+  resolvesPending,
+  rowKindOf,
+} from '../../../ledger/row-kind.ts';
 
 /** True if the row books a pending transfer, which has a PendingState. */
 export function isPendingTransfer(rows: Uint32Array, at = 0): boolean {
@@ -39,7 +45,7 @@ export function sideOf(row: Uint32Array, accountId: Uint32Array): 'debit' | 'cre
 }
 
 function isClearingAccount(row: Uint32Array, accountId: Uint32Array): boolean {
-  writeClearingId(row[TransferRowWord.leg]!, row[TransferWord.ledger]!, clearingId, 0);
+  writeClearingId(row[TransferRowWord.kind]!, row[TransferWord.ledger]!, clearingId, 0);
   return sameId(clearingId, 0, accountId, 0);
 }
 

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
-  BURNT_ROW_WORDS,
+  FAILED_ID_ROW_WORDS,
   HISTORY_ROW_WORDS,
   HistoryRowWord,
-  Leg,
   PENDING_ROW_WORDS,
   PendingState,
   RECORD_WORDS,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferFlag,
   TransferRowWord,
@@ -14,7 +14,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { putU64, u64At } from '../words.ts';
 import { type BooksUnderTest, commit } from './books.conformance.ts';
-import { emptyFold, FoldMaker, pendingRow } from './books.fixture.ts';
+import { emptyWriteBatch, pendingRow, WriteBatchMaker } from './books.fixture.ts';
 import type { Books, ScanQuery } from './books.ts';
 
 const UNIT = 3;
@@ -29,7 +29,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
   describe(`rows of all legs in ${name}`, () => {
     let host: BooksUnderTest;
     let books: Books;
-    let maker: FoldMaker;
+    let maker: WriteBatchMaker;
     /** Rows have their pending states after the last fold. */
     let rows: Uint32Array[];
     let history: Uint32Array[];
@@ -37,25 +37,25 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     beforeEach(async () => {
       host = make();
       books = host.open(UNIT);
-      maker = new FoldMaker(UNIT, { seed: 11 });
+      maker = new WriteBatchMaker(UNIT, { seed: 11 });
       await commit(books, maker.next({ accounts: 12 }));
       const made: Uint32Array[] = [];
       history = [];
       burnt = [];
       for (let part = 0; part < 3; part++) {
-        const fold = maker.next({ transfers: COUNT / 3, burnt: 5 });
-        made.push(...split(fold.transfers, TRANSFER_ROW_WORDS));
-        history.push(...split(fold.history, HISTORY_ROW_WORDS));
-        burnt.push(...split(fold.burnt, BURNT_ROW_WORDS));
-        await commit(books, fold);
+        const batch = maker.next({ transfers: COUNT / 3, burnt: 5 });
+        made.push(...split(batch.transfers, TRANSFER_ROW_WORDS));
+        history.push(...split(batch.history, HISTORY_ROW_WORDS));
+        burnt.push(...split(batch.failedIds, FAILED_ID_ROW_WORDS));
+        await commit(books, batch);
       }
       rows = made.map((row) => maker.withState(row));
     });
     afterEach(() => host.dispose());
 
     test('stand for every leg and every pending state here', () => {
-      const legs = new Set(rows.map(legOf));
-      expect(legs).toEqual(new Set(Object.values(Leg)));
+      const legs = new Set(rows.map(rowKindOf));
+      expect(legs).toEqual(new Set(Object.values(RowKind)));
       const states = new Set(rows.map((row) => row[TransferRowWord.pendingState]));
       expect(states).toEqual(new Set(Object.values(PendingState)));
     });
@@ -67,7 +67,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     });
 
     test('of a hold that was given back have no id', () => {
-      const released = rows.filter((row) => legOf(row) === Leg.release);
+      const released = rows.filter((row) => rowKindOf(row) === RowKind.release);
       expect(released.length).toBeGreaterThan(10);
       for (const row of released) expect(books.lookUp(row.slice(0, 4))).toEqual([null]);
     });
@@ -96,7 +96,9 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
       values.delete(0n);
       expect(values.size).toBeGreaterThan(4);
       for (const value of values) {
-        const own = rows.filter((row) => legOf(row) < Leg.far && userData(row, width) === value);
+        const own = rows.filter(
+          (row) => rowKindOf(row) < RowKind.creditSide && userData(row, width) === value,
+        );
         const source = { kind: 'userData', bits: width, value } as const;
         expect(books.scan({ source, ...ALL })).toEqual(own);
         expectScans(source, own);
@@ -132,7 +134,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
       const pendings = new Uint32Array(2 * PENDING_ROW_WORDS);
       pendings.set(pendingRow(timestamp, PendingState.pending, 9n));
       pendings.set(pendingRow(timestamp, PendingState.expired, 9n, timestamp + 1n), 8);
-      await commit(books, { ...emptyFold(UNIT, 4, 5), transfers: row, pendings });
+      await commit(books, { ...emptyWriteBatch(UNIT, 4, 5), transfers: row, pendings });
       row[TransferRowWord.pendingState] = PendingState.expired;
       expect(books.rowsAt(u64s([timestamp]))).toEqual([row]);
     });
@@ -229,20 +231,20 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
   });
 }
 
-function legOf(row: Uint32Array): number {
-  return row[TransferRowWord.leg]! & 0xffff;
+function rowKindOf(row: Uint32Array): number {
+  return row[TransferRowWord.kind]! & 0xffff;
 }
 
 function isTransfer(row: Uint32Array): boolean {
-  const legs: number[] = [Leg.both, Leg.home, Leg.far];
-  return legs.includes(legOf(row));
+  const legs: number[] = [RowKind.both, RowKind.debitSide, RowKind.creditSide];
+  return legs.includes(rowKindOf(row));
 }
 
 /** The far side of a post or void has no id of its own, because the id belongs to its home unit. */
 function hasOwnId(row: Uint32Array): boolean {
   const flags = row[TransferWord.codeAndFlags]! >>> 16;
   const resolves = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
-  return isTransfer(row) && !(legOf(row) === Leg.far && (flags & resolves) !== 0);
+  return isTransfer(row) && !(rowKindOf(row) === RowKind.creditSide && (flags & resolves) !== 0);
 }
 
 function timestampOf(row: Uint32Array): bigint {

@@ -1,4 +1,3 @@
-import { CLOSED_ROW_WORDS, type Fold } from '../../../ledger/fold.ts';
 import {
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
@@ -18,12 +17,17 @@ import {
   SealRowWord,
   SealWord,
 } from '../../../ledger/layout.ts';
+import { CLOSED_ROW_WORDS, type WriteBatch } from '../../../ledger/write-batch.ts';
 import { putU64 } from '../words.ts';
 
 export const FIRST_TIMESTAMP = 1_800_000_000_000_000_000n;
 
 /** This fold changes nothing but the index. */
-export function emptyFold(unit: number, afterIndex: number, throughIndex: number): Fold {
+export function emptyWriteBatch(
+  unit: number,
+  afterIndex: number,
+  throughIndex: number,
+): WriteBatch {
   return {
     unit,
     afterIndex,
@@ -40,7 +44,7 @@ export function emptyFold(unit: number, afterIndex: number, throughIndex: number
     pendings: new Uint32Array(0),
     requested: new Uint32Array(0),
     history: new Uint32Array(0),
-    burnt: new Uint32Array(0),
+    failedIds: new Uint32Array(0),
     opened: new Uint32Array(0),
     closed: new Uint32Array(0),
     decisions: new Uint32Array(0),

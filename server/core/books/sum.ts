@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
 import {
-  BURNT_ROW_WORDS,
-  BurntRowWord,
   EVENT_ROW_WORDS,
+  FAILED_ID_ROW_WORDS,
+  FailedIdRowWord,
   HISTORY_ROW_WORDS,
   REQUESTED_ROW_WORDS,
   TRANSFER_ROW_WORDS,
@@ -15,7 +15,7 @@ const SUM_END = 2 ** 48;
 
 /** The CRC-32 of a row covers this many words, as the books store it. */
 const TRANSFER_CRC_WORDS = TransferRowWord.crc;
-const BURNT_CRC_WORDS = BurntRowWord.timestamp + 2;
+const FAILED_ID_CRC_WORDS = FailedIdRowWord.timestamp + 2;
 
 /**
  * Tells whether two books have the same rows of the kinds that never change, by the sum of their
@@ -55,7 +55,7 @@ export function eventsSum(rows: Uint32Array): number {
 }
 
 export function burntSum(rows: Uint32Array): number {
-  return sumOf(rows, BURNT_ROW_WORDS, BURNT_CRC_WORDS);
+  return sumOf(rows, FAILED_ID_ROW_WORDS, FAILED_ID_CRC_WORDS);
 }
 
 function sumOf(rows: Uint32Array, rowWords: number, crcWords: number): number {

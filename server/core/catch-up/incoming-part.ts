@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
-import { COPY_ROW_WORDS } from '../books/copy.ts';
-import type { CopyMessage } from '../peers/messages.ts';
+import { SNAPSHOT_ROW_WORDS } from '../books/snapshot.ts';
+import type { SnapshotMessage } from '../peers/messages.ts';
 import type { SentState } from './state-text.ts';
 
 /**
@@ -10,11 +10,11 @@ import type { SentState } from './state-text.ts';
 export class IncomingPart {
   readonly id: number;
   /** The request for this part is kept, so that it can be repeated. */
-  asked: CopyMessage | null = null;
+  asked: SnapshotMessage | null = null;
   opened: SentState | null = null;
   #expected = 0;
   #added = 0;
-  #waiting: CopyMessage[] = [];
+  #waiting: SnapshotMessage[] = [];
   #isAdding = false;
   /** The number of chunks is null until the sender tells it. */
   #total: number | null = null;
@@ -55,10 +55,10 @@ export class IncomingPart {
    * A chunk that comes twice, or after a lost one, is ignored; the missing ones are asked for
    * again.
    */
-  take(message: CopyMessage): 'taken' | 'ignored' | 'damaged' {
+  take(message: SnapshotMessage): 'taken' | 'ignored' | 'damaged' {
     if (message.sequence !== this.#expected) return 'ignored';
     const { table, body } = message;
-    const rowBytes = (COPY_ROW_WORDS[table] ?? 0) * 4;
+    const rowBytes = (SNAPSHOT_ROW_WORDS[table] ?? 0) * 4;
     const crc = crc32(body, this.#crc);
     if (crc !== message.crc || rowBytes === 0 || body.byteLength % rowBytes !== 0) return 'damaged';
     this.#crc = crc;
@@ -68,7 +68,7 @@ export class IncomingPart {
   }
 
   /** The sender says here that all chunks were sent. */
-  end({ sequence, crc }: CopyMessage): 'taken' | 'ignored' | 'damaged' {
+  end({ sequence, crc }: SnapshotMessage): 'taken' | 'ignored' | 'damaged' {
     if (sequence !== this.#expected || this.isAllSent) return 'ignored';
     if (crc !== this.#crc) return 'damaged';
     this.#total = sequence;
@@ -76,7 +76,7 @@ export class IncomingPart {
   }
 
   /** The next chunk for the new books; undefined if none waits, or one is still being added. */
-  startAdding(): CopyMessage | undefined {
+  startAdding(): SnapshotMessage | undefined {
     if (this.#isAdding) return undefined;
     const message = this.#waiting.shift();
     this.#isAdding = message !== undefined;

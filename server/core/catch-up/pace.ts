@@ -1,4 +1,4 @@
-import { COPY_BURST_MS } from '../limits.ts';
+import { SNAPSHOT_BURST_MS } from '../limits.ts';
 
 /** Keeps one copy to its share of the server's limit of bytes a second. */
 export class Pace {
@@ -6,7 +6,7 @@ export class Pace {
   #paidMs = Number.NEGATIVE_INFINITY;
 
   allows(nowMs: number): boolean {
-    return this.#paidMs <= nowMs + COPY_BURST_MS;
+    return this.#paidMs <= nowMs + SNAPSHOT_BURST_MS;
   }
 
   spend(bytes: number, bytesPerSecond: number, nowMs: number): void {

@@ -1,6 +1,6 @@
 import type { ServerId, Snapshot } from '../../../consensus/types.ts';
 import type { Books } from '../books/books.ts';
-import type { BooksBuild } from '../books/copy.ts';
+import type { BooksBuild } from '../books/snapshot.ts';
 
 /** A replica that lags too far for the log, or whose books are corrupt, as a copy needs it. */
 export interface ReceivingUnit {

@@ -1,6 +1,6 @@
 import { isUpToDate } from '../../../consensus/log.ts';
 import { decodeMembership } from '../../../consensus/membership.ts';
-import type { BooksImage } from '../../../ledger/fold.ts';
+import type { BooksImage } from '../../../ledger/write-batch.ts';
 import { EvenkeelError } from '../error.ts';
 import type { Log } from '../log/log.ts';
 import type { UnitLog } from '../log/unit-log.ts';

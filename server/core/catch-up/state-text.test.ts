@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { encodeMembership, votersOnly } from '../../../consensus/membership.ts';
 import { SLOT_COUNT } from '../../../ledger/layout.ts';
-import type { BooksState } from '../books/copy.ts';
+import type { BooksState } from '../books/snapshot.ts';
 import { asciiBytes, asciiText, decodeState, encodeState } from './state-text.ts';
 
 const STATE: BooksState = {

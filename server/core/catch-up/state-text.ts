@@ -1,7 +1,7 @@
 import { decodeMembership } from '../../../consensus/membership.ts';
 import { HORIZON_WORDS } from '../../../ledger/horizon.ts';
 import { SLOT_COUNT } from '../../../ledger/layout.ts';
-import { type BooksState, COPY_FORMS, type CopyForm } from '../books/copy.ts';
+import { type BooksState, SNAPSHOT_FORMS, type SnapshotForm } from '../books/snapshot.ts';
 
 const U64S = ['lastTimestamp', 'lastRowTimestamp'] as const;
 const COUNTS = [
@@ -25,7 +25,7 @@ export interface SentState {
   /** In a question this says that the receiver takes rows in parts; in an answer, that this is one. */
   readonly parts: boolean;
   /** A question says what the receiver takes. */
-  readonly form?: CopyForm | undefined;
+  readonly form?: SnapshotForm | undefined;
   /** An answer gives the size of the source's books. */
   readonly bytes?: number | undefined;
 }
@@ -93,7 +93,7 @@ export function decodeState(bytes: Uint8Array): SentState | null {
   return {
     state,
     parts: found.parts === true,
-    form: COPY_FORMS.find((form) => form === found.form),
+    form: SNAPSHOT_FORMS.find((form) => form === found.form),
     bytes: Number.isSafeInteger(found.bytes) ? (found.bytes as number) : undefined,
   };
 }

@@ -67,7 +67,7 @@ export class Erasures {
       this.#add(safeIntegerAt(row, EventRowWord.sequence), row.subarray(EventRowWord.body));
     }
     if (rows.length === FEED_EVENTS_MAX) return;
-    for (const notes of machine.unfoldedNotes()) {
+    for (const notes of machine.dirtyNotes()) {
       for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
         if (notes[at + NoteWord.form] !== NoteForm.erasure) continue;
         if (notes[at + ERASURE_REASON_WORD] !== ErasureReason.asked) continue;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { AccountWord, Leg, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
-import { flagsOf, legOf, rowTimestampOf } from '../reads/row.ts';
+import { AccountWord, RowKind, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
+import { flagsOf, rowKindOf, rowTimestampOf } from '../reads/row.ts';
 import { models, steps } from '../reads/testing/arbitrary.ts';
 import { type Booked, ModelUnit } from '../reads/testing/model.ts';
 import { fourOf } from '../reads/testing/query.ts';
@@ -22,8 +22,8 @@ function takeAll(feed: Feed): FeedEvent[] {
 
 /** Works out by brute force what the event must say. */
 function expected(unit: ModelUnit, { row, debitAfter, creditAfter, resolves }: Booked): object {
-  const leg = legOf(row);
-  const isExpiry = leg >= Leg.expiry;
+  const leg = rowKindOf(row);
+  const isExpiry = leg >= RowKind.expiry;
   const flags = isExpiry ? 0 : flagsOf(row);
   const kind = isExpiry
     ? EventKind.expired
@@ -69,7 +69,8 @@ function plain(event: FeedEvent): object {
   };
 }
 
-const isListed = ({ row }: Booked) => legOf(row) <= Leg.far || legOf(row) >= Leg.expiry;
+const isListed = ({ row }: Booked) =>
+  rowKindOf(row) <= RowKind.creditSide || rowKindOf(row) >= RowKind.expiry;
 
 describe('a feed', () => {
   it('tells all that happened in order, with exact balances, however little it may remember', () => {
@@ -105,7 +106,7 @@ describe('a feed', () => {
         const cut = at % (events.length + 1);
         const cursor = events[cut - 1]?.cursor;
         const from = cursor === undefined ? START : decodeCursor(UNIT, cursor);
-        const rest = takeAll(new Feed(UNIT, unit.foldTo(at), from, LIMITS));
+        const rest = takeAll(new Feed(UNIT, unit.writeBackTo(at), from, LIMITS));
         expect(rest).toEqual(events.slice(cut));
       }),
       { numRuns: 100 },
@@ -132,7 +133,7 @@ describe('a feed', () => {
         return { kind: 'plain' as const, debit: 0, credit: 0, amount: 5, pick: 0 };
       }),
     );
-    const events = takeAll(new Feed(UNIT, unit.foldTo(2), START, { events: 3, rows: 9 }));
+    const events = takeAll(new Feed(UNIT, unit.writeBackTo(2), START, { events: 3, rows: 9 }));
     const T = EventKind.transfer;
     const A = EventKind.accountCreated;
     expect(events.map(({ kind }) => kind)).toEqual([A, T, A, T, T, A, T, A]);
@@ -147,7 +148,7 @@ describe('a feed', () => {
     const taken = Array.from({ length: 300 }, (_, debit) => {
       return { kind: 'plain' as const, debit, credit: 0, amount: 5, pick: 0 };
     });
-    const unit = new ModelUnit().run(taken).foldTo(300);
+    const unit = new ModelUnit().run(taken).writeBackTo(300);
     const from = { account: 9_999n, row: 0n };
     const oneAccount = { events: 10, rows: 1, accounts: 1 };
     const cold = new Feed(UNIT, unit, from, oneAccount);

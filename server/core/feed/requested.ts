@@ -1,6 +1,6 @@
-import { Leg, TransferFlag, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
-import { hadHold, isChained, resolvesPending, startedHere } from '../../../ledger/leg.ts';
-import { flagsOf, legOf, rowTimestampOf } from '../reads/row.ts';
+import { RowKind, TransferFlag, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
+import { hadHold, isChained, resolvesPending, startedHere } from '../../../ledger/row-kind.ts';
+import { flagsOf, rowKindOf, rowTimestampOf } from '../reads/row.ts';
 import type { Source } from '../reads/source.ts';
 import { concat, u64At } from '../words.ts';
 
@@ -23,7 +23,7 @@ export function requestedAmounts(
   const others: Uint32Array[] = [];
   for (const row of rows) {
     if (!isAskedHere(row) || (flagsOf(row) & ADJUSTED) === 0) continue;
-    const amount = machine.unfoldedRequested(u64At(row, keyWordOf(row)));
+    const amount = machine.dirtyRequested(u64At(row, keyWordOf(row)));
     if (amount === null) others.push(row);
     else amounts.set(rowTimestampOf(row), amount);
   }
@@ -39,8 +39,8 @@ export function requestedAmounts(
 }
 
 function isAskedHere(row: Uint32Array): boolean {
-  if (legOf(row) === Leg.both || startedHere(row)) return true;
-  return resolvesPending(row) ? legOf(row) === Leg.home : isChained(row);
+  if (rowKindOf(row) === RowKind.both || startedHere(row)) return true;
+  return resolvesPending(row) ? rowKindOf(row) === RowKind.debitSide : isChained(row);
 }
 
 /**

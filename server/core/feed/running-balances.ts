@@ -1,5 +1,5 @@
 import { BALANCES_WORDS, TransferWord } from '../../../ledger/layout.ts';
-import { clearsCredit, clearsDebit } from '../../../ledger/leg.ts';
+import { clearsCredit, clearsDebit } from '../../../ledger/row-kind.ts';
 import { FEED_ACCOUNTS_MAX } from '../limits.ts';
 import { AccountHistory } from '../reads/account-history.ts';
 import { applyEffect } from '../reads/effects.ts';

@@ -3,7 +3,7 @@ import { Pace, type PaceOptions } from '../../../proto/flow/pace.ts';
 import { EvenkeelError } from '../error.ts';
 import { ADMISSION_HELD_MS_MAX, ADMISSION_WAIT_MS_MAX, CALLER_PRESENT_MS } from '../limits.ts';
 import { renewed } from '../renewed.ts';
-import { Turns, type TurnTaker } from './turns.ts';
+import { DeficitRoundRobin, type RoundRobinFlow } from './deficit-round-robin.ts';
 
 export interface AdmissionOptions {
   nowMs(): number;
@@ -59,15 +59,15 @@ interface Entry extends AdmissionTicket {
 }
 
 /** What one connection has waiting. */
-interface Queue extends TurnTaker {
+interface Queue extends RoundRobinFlow {
   entries: Entry[];
 }
 
 /** What one caller holds. */
-interface Share extends TurnTaker {
+interface Share extends RoundRobinFlow {
   readonly caller: string;
   readonly queues: Map<string, Queue>;
-  readonly turns: Turns<Queue>;
+  readonly turns: DeficitRoundRobin<Queue>;
   /** The cost of all its requests that have not left, whatever their state. */
   cost: number;
   waitingCost: number;
@@ -89,7 +89,7 @@ export class Admission {
   readonly #options: AdmissionOptions;
   /** Callers are here while they have requests, and for CALLER_PRESENT_MS after they asked. */
   readonly #shares = new Map<string, Share>();
-  readonly #turns: Turns<Share>;
+  readonly #turns: DeficitRoundRobin<Share>;
   #costUnderWay = 0;
   #costInReserve = 0;
   /** Requests are in the order in which they began. */
@@ -103,7 +103,7 @@ export class Admission {
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
-    this.#turns = new Turns(options.quantum);
+    this.#turns = new DeficitRoundRobin(options.quantum);
     this.#pace = new Pace({ ...options.underWay, answerMsMax: options.answerMsMax });
   }
 
@@ -229,7 +229,7 @@ export class Admission {
     const share: Share = {
       caller,
       queues: new Map(),
-      turns: new Turns(this.#options.quantum),
+      turns: new DeficitRoundRobin(this.#options.quantum),
       waiting: 0,
       credit: 0,
       isInLine: false,

@@ -19,7 +19,7 @@ import type { EvenkeelError } from '../error.ts';
 import { ADMISSION_HELD_MS_MAX, PART_PAUSE_MS_MAX } from '../limits.ts';
 import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
 import type { Router, RouterDone } from '../peers/router.ts';
-import { LOCATED_BURNT } from '../reads/look-ups.ts';
+import { LOCATED_FAILED } from '../reads/look-ups.ts';
 import type { GatewayContext } from './context.ts';
 import { EventRequest } from './event-request.ts';
 import { Slab } from './slab.ts';
@@ -378,7 +378,7 @@ describe('a request of more than plain transfers', () => {
     ]);
     // The last one was refused before, when nobody knew its pending transfer.
     const answers = [
-      [0, LOCATED_BURNT | 1],
+      [0, LOCATED_FAILED | 1],
       [0, 0],
       [0, 0],
       [1, 1],
@@ -480,7 +480,7 @@ describe('a request of more than plain transfers', () => {
     const answers = [
       [0, 0, 0],
       [0, 0, 0],
-      [0, LOCATED_BURNT | 2, 0],
+      [0, LOCATED_FAILED | 2, 0],
       [3, 3, 0],
       [0, 0, 0],
     ];

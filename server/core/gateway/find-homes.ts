@@ -1,7 +1,7 @@
 import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { equal, isZero } from '../../../ledger/u128.ts';
 import { RequestKind } from '../peers/messages.ts';
-import { LOCATED_ARCHIVED, LOCATED_BURNT } from '../reads/look-ups.ts';
+import { LOCATED_ARCHIVED, LOCATED_FAILED } from '../reads/look-ups.ts';
 import { concat } from '../words.ts';
 import type { RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
@@ -13,7 +13,7 @@ const UNIT = 0xffff;
 export interface Home {
   readonly unit: number;
   /** The event's own id is burnt in these units. */
-  readonly burntIn: readonly number[];
+  readonly failedIdsIn: readonly number[];
   readonly isPendingKnown: boolean;
   /** If different transfers have the pending id, these are the holds among them that the event may mean. */
   readonly holds: readonly Side[];
@@ -42,7 +42,7 @@ export function findHomes(
     // If no unit knows either id, every unit gives the same answer. Older rules burn the event's id
     // only in the unit that is asked, so it must always be the same.
     const unit = own.unitOf(i) || holds[0]?.unit || pending.unitOf(i) || units[0]!;
-    return { unit, burntIn: own.burntIn(i), isPendingKnown: pending.isKnown(i), holds };
+    return { unit, failedIdsIn: own.failedIdsIn(i), isPendingKnown: pending.isKnown(i), holds };
   };
   const ask = (unit: number, word: number, located: Located): RequestHandle =>
     context.router.request(unit, RequestKind.locateTransfers, idsAt(word), (_outcome, answer) => {
@@ -98,9 +98,10 @@ class Located {
   add(answer: Uint32Array): void {
     for (const [i, word] of answer.entries()) {
       const known = this.#words[i]!;
-      if ((word & LOCATED_BURNT) !== 0) this.#burntIn.set(i, [...this.burntIn(i), word & UNIT]);
-      this.isDisputed ||= this.isKnown(i) && word !== 0 && word < LOCATED_BURNT && word !== known;
-      const isBetter = word < LOCATED_BURNT || (known & LOCATED_BURNT && word & LOCATED_ARCHIVED);
+      if ((word & LOCATED_FAILED) !== 0)
+        this.#burntIn.set(i, [...this.failedIdsIn(i), word & UNIT]);
+      this.isDisputed ||= this.isKnown(i) && word !== 0 && word < LOCATED_FAILED && word !== known;
+      const isBetter = word < LOCATED_FAILED || (known & LOCATED_FAILED && word & LOCATED_ARCHIVED);
       if (known === 0 || (word !== 0 && isBetter)) this.#words[i] = word;
     }
   }
@@ -112,10 +113,10 @@ class Located {
   /** True if there is such a transfer, or one is on its way. */
   isKnown(i: number): boolean {
     const word = this.#words[i]!;
-    return word !== 0 && word < LOCATED_BURNT;
+    return word !== 0 && word < LOCATED_FAILED;
   }
 
-  burntIn(i: number): readonly number[] {
+  failedIdsIn(i: number): readonly number[] {
     return this.#burntIn.get(i) ?? [];
   }
 }

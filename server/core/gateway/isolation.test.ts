@@ -607,12 +607,12 @@ describe('a chain over units', () => {
     cluster.run(100);
     cluster.down.clear();
     cluster.runUntil(() => cluster.of(1).plain.openCrossingCount > 0);
-    cluster.of(1).fold();
+    cluster.of(1).batch();
     cluster.failOver(1);
     expect(names(cluster.finish(doomed))?.[0]).toMatch(/exceeds_credits|id_already_failed/);
     cluster.settle();
     const call = stall(pay(b, c, 150n), pay(a, b, 100n));
-    cluster.of(1).fold();
+    cluster.of(1).batch();
     cluster.failOver(1);
     cluster.down.clear();
     expect(names(cluster.finish(call))?.[0]).toBe('exceeds_credits');

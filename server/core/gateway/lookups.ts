@@ -1,19 +1,19 @@
 import { isUnnamed } from '../../../ledger/doubt.ts';
 import {
   AccountWord,
-  Leg,
   PendingState,
   RECORD_WORDS,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { legOf, otherUnitOf, resolves } from '../../../ledger/leg.ts';
+import { otherUnitOf, resolves, rowKindOf } from '../../../ledger/row-kind.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { sameId } from '../books/row.ts';
 import { RequestKind } from '../peers/messages.ts';
 import { ArchivedError } from '../reads/archived.ts';
-import { ARCHIVED_LEG } from '../reads/look-ups.ts';
+import { ARCHIVED_KIND } from '../reads/look-ups.ts';
 import { rowTimestampOf } from '../reads/row.ts';
 import { concat } from '../words.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
@@ -214,7 +214,7 @@ function unitsOfTransfers(context: ReadContext, records: Uint32Array): readonly 
   return context.units().filter((unit) => units.has(unit));
 }
 
-/** `done` gets for each id the rows that units have given, ascending by unit, and those with ARCHIVED_LEG. */
+/** `done` gets for each id the rows that units have given, ascending by unit, and those with ARCHIVED_KIND. */
 export function findSides(
   context: ReadContext,
   ids: Uint32Array,
@@ -233,8 +233,8 @@ export function findSides(
       for (const sides of all)
         if (sides.length > 1 && homesOf(sides).length > 1) context.countReusedId?.();
       done(
-        all.map((sides) => sides.filter(({ row }) => legOf(row) !== ARCHIVED_LEG)),
-        all.map((sides) => sides.filter(({ row }) => legOf(row) === ARCHIVED_LEG)),
+        all.map((sides) => sides.filter(({ row }) => rowKindOf(row) !== ARCHIVED_KIND)),
+        all.map((sides) => sides.filter(({ row }) => rowKindOf(row) === ARCHIVED_KIND)),
       );
     }),
   );
@@ -264,7 +264,7 @@ function sidesIn(
 
 /** Gives one side for each transfer with the id. */
 export function homesOf(sides: readonly Side[]): Side[] {
-  return sides.filter(({ row }) => legOf(row) <= Leg.home);
+  return sides.filter(({ row }) => rowKindOf(row) <= RowKind.debitSide);
 }
 
 /**
@@ -311,7 +311,7 @@ function otherSideOf(row: Uint32Array, sides: readonly Side[]): Uint32Array | un
 }
 
 function isFar(row: Uint32Array): boolean {
-  return legOf(row) === Leg.far;
+  return rowKindOf(row) === RowKind.creditSide;
 }
 
 function isPostedOrVoided(row: Uint32Array): boolean {

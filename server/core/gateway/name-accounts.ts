@@ -49,8 +49,8 @@ export function nameAccounts(
       const early: number[] = [];
       let from = 0;
       for (const [i, event] of unnamed.entries()) {
-        const { burntIn, isPendingKnown, holds } = homes[i]!;
-        const burnt = searched?.has(event) === true ? [] : burntIn;
+        const { failedIdsIn, isPendingKnown, holds } = homes[i]!;
+        const burnt = searched?.has(event) === true ? [] : failedIdsIn;
         if (from === rows.length || !sameId(rows, from, ids, i * 4)) {
           if (burnt.length === 0 && isPendingKnown) early.push(event);
           continue;

@@ -1,6 +1,5 @@
 import { eraseNotesSubBatch } from '../../../ledger/entry-builder.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
-import { hasOwnId } from '../../../ledger/leg.ts';
 import {
   ERASURE_REASON_WORD,
   ERASURE_WORDS,
@@ -9,6 +8,7 @@ import {
   isNoted,
   NoteWord,
 } from '../../../ledger/note.ts';
+import { hasOwnId } from '../../../ledger/row-kind.ts';
 import { NOTE_KEY_WORDS } from '../books/notes.ts';
 import { sameId } from '../books/row.ts';
 import { EvenkeelError } from '../error.ts';

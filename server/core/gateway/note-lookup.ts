@@ -4,9 +4,9 @@
  * others for what it lacks. A note is never left out: the read fails if its unit does not answer,
  * and one that is archived says so.
  */
-import { Leg, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
-import { isImported, legOf, resolves, startsAtCredit } from '../../../ledger/leg.ts';
+import { RowKind, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { isErased, isNoted, NOTE_HEAD_WORDS, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { isImported, resolves, rowKindOf, startsAtCredit } from '../../../ledger/row-kind.ts';
 import { creditHome, debitHome } from '../../../ledger/spread.ts';
 import { copy } from '../../../ledger/u128.ts';
 import { copyWords } from '../../../ledger/words.ts';
@@ -15,7 +15,7 @@ import { sameId } from '../books/row.ts';
 import { EvenkeelError } from '../error.ts';
 import { NOTE_KEYS_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
-import { ARCHIVED_LEG } from '../reads/look-ups.ts';
+import { ARCHIVED_KIND } from '../reads/look-ups.ts';
 import { archivedNote, hasKey, isArchived } from '../reads/notes.ts';
 import { OLD_NOTES_HEADS_WORD, OldNotesWord } from '../reads/old-notes.ts';
 import { concat, putU64, u64At } from '../words.ts';
@@ -63,7 +63,7 @@ export function readNotes(
       let next = 0;
       const noteOf = (owner: Uint32Array) => {
         if (isNoted(owner, 0)) return found[next++]!.note;
-        return legOf(owner) === ARCHIVED_LEG ? archivedNote() : null;
+        return rowKindOf(owner) === ARCHIVED_KIND ? archivedNote() : null;
       };
       done(error, error !== null ? [] : owners.map(noteOf));
     };
@@ -133,7 +133,10 @@ function withHolds(
   const posts = [...rows.keys()].filter((i) => resolves(rows[i]!) && !isNoted(rows[i]!, 0));
   const byUnit = Map.groupBy(posts, (i) => {
     const row = rows[i]!;
-    return context.unitOf(row, (legOf(row) === Leg.far ? creditHome : debitHome)(row, 0));
+    return context.unitOf(
+      row,
+      (rowKindOf(row) === RowKind.creditSide ? creditHome : debitHome)(row, 0),
+    );
   });
   let unanswered = byUnit.size;
   for (const [unit, own] of byUnit) {

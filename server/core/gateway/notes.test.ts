@@ -7,8 +7,8 @@ import {
   TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { isTransfer } from '../../../ledger/leg.ts';
 import { contentOf, isErased } from '../../../ledger/note.ts';
+import { isTransfer } from '../../../ledger/row-kind.ts';
 import { CREATED, InternalStatus, TransferStatus as S } from '../../../ledger/status.ts';
 import { packNote, unpackNotes } from '../../../ledger/testing/notes.ts';
 import { Random } from '../../../ledger/testing/random.ts';
@@ -86,7 +86,7 @@ const idOf = (row: Uint32Array) => getWords(row, TransferWord.id, 4);
 /** Gives the rows of all sides of all transfers. */
 const rowsIn = (cluster: BareCluster) =>
   cluster.units
-    .flatMap(({ plain }) => plain.unfoldedRows(0n, TIMESTAMP_MAX, false, 9_999))
+    .flatMap(({ plain }) => plain.dirtyRows(0n, TIMESTAMP_MAX, false, 9_999))
     .filter((row) => isTransfer(row));
 
 function textsOf(cluster: BareCluster, rows: readonly Uint32Array[]): (string | undefined)[] {
@@ -332,7 +332,7 @@ describe('in entries of older rules', () => {
     units.of(2).commit(concat([header, body]));
     expect(units.of(2).openCrossings()).toHaveLength(2);
     units.settle();
-    const notes = [1, 2].flatMap((unit) => units.of(unit).plain.unfoldedNotes());
+    const notes = [1, 2].flatMap((unit) => units.of(unit).plain.dirtyNotes());
     expect(notes.flatMap(unpackNotes)).toEqual([]);
   });
 

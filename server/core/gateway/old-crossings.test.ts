@@ -125,7 +125,7 @@ function eventsOf(fields: readonly Partial<TransferFields>[], past: bigint): Tra
 }
 
 function restart(unit: UnitUnderTest): void {
-  unit.fold();
+  unit.batch();
   unit.restart();
 }
 
@@ -181,6 +181,6 @@ function riseAt(
   }
   for (const unit of cluster.units) {
     expect(unit.plain.ruleVersion).toBe(RuleVersion.last);
-    unit.fold();
+    unit.batch();
   }
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Leg, RECORD_WORDS, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
+import { RECORD_WORDS, RowKind, TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../error.ts';
 import {
   FilterWord,
@@ -9,7 +9,7 @@ import {
   packTransferQuery,
 } from '../reads/filter.ts';
 import type { AccountQuery, AccountsRequest } from '../reads/query.ts';
-import { legOf, rowTimestampOf } from '../reads/row.ts';
+import { rowKindOf, rowTimestampOf } from '../reads/row.ts';
 import { steps } from '../reads/testing/arbitrary.ts';
 import type { ModelUnit } from '../reads/testing/model.ts';
 import { ALL, accountIdOf } from '../reads/testing/query.ts';
@@ -44,7 +44,7 @@ function keysOf({ words }: Page): bigint[] {
 const listed = (units: readonly ModelUnit[]): bigint[] =>
   units
     .flatMap(({ booked }) => booked.map(({ row }) => row))
-    .filter((row) => legOf(row) === Leg.both || legOf(row) === Leg.home)
+    .filter((row) => rowKindOf(row) === RowKind.both || rowKindOf(row) === RowKind.debitSide)
     .map(rowTimestampOf)
     .sort((a, b) => Number(a - b));
 

@@ -1,5 +1,5 @@
 import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
-import { resolves } from '../../../ledger/leg.ts';
+import { resolves } from '../../../ledger/row-kind.ts';
 
 const W = TransferWord;
 /** With any of these flags a transfer may make later ones wait. */

@@ -3,7 +3,7 @@ import { type Clock, wallMs } from '../clock.ts';
 import { BETTER_STALL_SHARE } from '../limits.ts';
 import type { EnvelopeMessage } from '../peers/messages.ts';
 import { PeerViews } from './peer-views.ts';
-import { type Ailment, isStall, type Symptoms, Watchdog } from './watchdog.ts';
+import { type HealthProblem, isStall, type Symptoms, Watchdog } from './watchdog.ts';
 
 export interface HealthOptions {
   readonly stallMs: number;
@@ -18,7 +18,7 @@ export interface HealthView {
    * This names what was wrong lately, so that this server does not lead if it can help it; it is
    * null if nothing was.
    */
-  readonly ailment: Ailment | null;
+  readonly problem: HealthProblem | null;
   /** The longest recent stall of disk or event loop. */
   readonly stallMs: number;
   /** How far this server's clock is off the median of all servers in touch. */
@@ -40,7 +40,7 @@ export class Health {
   readonly #options: HealthOptions;
   readonly #peers = new PeerViews();
   readonly #watchdog: Watchdog;
-  #wasAiling = false;
+  #hadProblem = false;
 
   constructor(options: HealthOptions) {
     this.#options = options;
@@ -48,8 +48,8 @@ export class Health {
   }
 
   /** This names what was wrong with this server lately; it is null if the server may lead. */
-  get ailment(): Ailment | null {
-    return this.#watchdog.ailment(this.#nowMs());
+  get problem(): HealthProblem | null {
+    return this.#watchdog.problem(this.#nowMs());
   }
 
   /** The longest recent stall of disk or event loop. */
@@ -86,9 +86,9 @@ export class Health {
     const nowMs = this.#nowMs();
     const stalled = this.#watchdog.tick(nowMs, this.#peers.clockErrorMs(nowMs), symptoms);
     if (stalled) this.#peers.expireAll(nowMs);
-    const isAiling = this.ailment !== null;
-    const isNews = stalled || this.#wasAiling !== isAiling;
-    this.#wasAiling = isAiling;
+    const hasProblem = this.problem !== null;
+    const isNews = stalled || this.#hadProblem !== hasProblem;
+    this.#hadProblem = hasProblem;
     return isNews;
   }
 
@@ -121,7 +121,7 @@ export class Health {
   get view(): HealthView {
     const nowMs = this.#nowMs();
     return {
-      ailment: this.ailment,
+      problem: this.problem,
       stallMs: this.stallMs,
       clockErrorMs: this.#peers.clockErrorMs(nowMs),
       peers: this.#peers.all.map(({ server, heardMs, rttMs, clockOffsetMs, logEnd }) => ({
@@ -140,7 +140,7 @@ export class Health {
    * Near ones come first.
    */
   betterPeers(): readonly ServerId[] {
-    const stall = isStall(this.ailment);
+    const stall = isStall(this.problem);
     const stallMsMax = stall ? this.stallMs * BETTER_STALL_SHARE : Number.POSITIVE_INFINITY;
     const far = (server: ServerId) => Number(this.#options.isRemote(server));
     return this.#peers.all

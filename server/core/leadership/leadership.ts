@@ -69,9 +69,9 @@ export class Leadership {
   /** Call this every step. `topology` is null while the registry is unknown. */
   step(nowMs: number, topology: Topology | null): void {
     const { health, units } = this.#options;
-    const { ailment } = health;
-    if (ailment !== null && !this.#isSick) this.#fellSick(ailment);
-    else if (ailment === null && this.#isSick) this.#recovered();
+    const { problem } = health;
+    if (problem !== null && !this.#isSick) this.#becameUnhealthy(problem);
+    else if (problem === null && this.#isSick) this.#recovered();
     this.#transfers.endDone();
     if (this.#isSick) this.#stepDown.step(nowMs, health.betterPeers());
     else if (topology !== null)
@@ -122,12 +122,12 @@ export class Leadership {
     }
   }
 
-  #fellSick(ailment: string): void {
+  #becameUnhealthy(problem: string): void {
     this.#isSick = true;
     this.#balance.stop();
     const { units, log, health } = this.#options;
     const leads = units.filter(({ group }) => group.raft.role === 'leader').length;
-    const text = `unhealthy: ${ailment}; handing leadership to a healthier server`;
+    const text = `unhealthy: ${problem}; handing leadership to a healthier server`;
     log('warn', text, { leads, stoodMs: Math.round(health.stallMs) });
   }
 

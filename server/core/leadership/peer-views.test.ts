@@ -15,7 +15,7 @@ const answer = (offMs: number, other: Partial<EnvelopeMessage> = {}): EnvelopeMe
   echoUs: (NOW_MS - RTT_MS) * 1_000,
   wallMs: WALL_MS + offMs - RTT_MS / 2,
   logEnd: 0,
-  isSick: false,
+  isUnhealthy: false,
   stoodMs: 0,
   ruleVersion: 3,
   beats: [],
@@ -91,7 +91,7 @@ describe('a peer', () => {
       false,
       true,
     ]);
-    peers.heard(2, answer(0, { isSick: true }), NOW_MS, WALL_MS);
+    peers.heard(2, answer(0, { isUnhealthy: true }), NOW_MS, WALL_MS);
     expect(peers.isFit(2, NOW_MS)).toBe(false);
     expect(peers.isFit(3, NOW_MS + PEER_FRESH_MS)).toBe(false);
   });

@@ -15,7 +15,7 @@ export interface PeerView {
   /** The peer's last answer came at this time, however long it took. */
   answeredMs: number;
   /** The peer itself says that its disk, event loop or clock can't be relied on. */
-  isSick: boolean;
+  isUnhealthy: boolean;
   /** The peer's longest recent stall of disk or event loop. */
   stallMs: number;
   /** How far the peer's log is durable. */
@@ -48,7 +48,7 @@ export class PeerViews {
     const view = this.#view(from) ?? this.#add(from);
     const isAnother = view.epoch !== 0 && view.epoch !== message.epoch;
     view.epoch = message.epoch;
-    view.isSick = message.isSick;
+    view.isUnhealthy = message.isUnhealthy;
     view.stallMs = message.stoodMs;
     view.ruleVersion = message.ruleVersion;
     view.isMemoryFull = message.isMemoryFull ?? view.isMemoryFull;
@@ -122,7 +122,7 @@ export class PeerViews {
   /** True if the peer is in touch, well, and has a clock near the median, so that it may lead. */
   isFit(peer: ServerId, nowMs: number): boolean {
     const view = this.#view(peer);
-    if (view === undefined || view.isSick || !isFresh(view, nowMs)) return false;
+    if (view === undefined || view.isUnhealthy || !isFresh(view, nowMs)) return false;
     if (view.clockOffsetMs === null) return true;
     return Math.abs(view.clockOffsetMs - this.#medianOffsetMs(nowMs)) <= CLOCK_OFF_MS_MAX;
   }
@@ -155,7 +155,7 @@ export class PeerViews {
       epoch: 0,
       heardMs: Number.NEGATIVE_INFINITY,
       answeredMs: Number.NEGATIVE_INFINITY,
-      isSick: false,
+      isUnhealthy: false,
       stallMs: 0,
       logEnd: 0,
       ruleVersion: 0,

@@ -1,7 +1,7 @@
 import { invariant } from '../../../consensus/invariant.ts';
 import { votes } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
-import { CAUGHT_UP_ENTRIES, SICK_LEADERLESS_MS_MAX, STEP_DOWN_GIVE_UP_MS } from '../limits.ts';
+import { CAUGHT_UP_ENTRIES, STEP_DOWN_GIVE_UP_MS, UNHEALTHY_LEADERLESS_MS_MAX } from '../limits.ts';
 import type { Group } from '../replication/group.ts';
 import type { LeadershipTransfers, LedUnit } from './leadership-transfers.ts';
 
@@ -40,7 +40,7 @@ export class StepDown {
       if (raft.role === 'leader' && mustGo) this.#leave(unit, next, nowMs);
       else this.#stay(unit);
       const leaderlessMs = this.#leaderlessMs(unit.group, nowMs);
-      raft.setEligible(!mustGo || leaderlessMs >= SICK_LEADERLESS_MS_MAX);
+      raft.setEligible(!mustGo || leaderlessMs >= UNHEALTHY_LEADERLESS_MS_MAX);
     }
   }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SICK_STEADY_MS, STALL_LOOK_BACK_MS, STALL_MS } from '../limits.ts';
+import { STALL_LOOK_BACK_MS, STALL_MS, UNHEALTHY_STEADY_MS } from '../limits.ts';
 import { Watchdog } from './watchdog.ts';
 
 const TICK_MS = 5;
@@ -25,16 +25,16 @@ it('finds nothing wrong while ticks and flushes take their usual time', () => {
     if (ms % 100 === 0) watchdog.flushStarted(ms);
     if (ms % 100 === 95) watchdog.flushEnded();
   }
-  expect(watchdog.ailment(5_000)).toBe(null);
+  expect(watchdog.problem(5_000)).toBe(null);
 });
 
 it('sees a flush that does not end while the ticks go on', () => {
   const watchdog = new Watchdog(STALL_MS);
   watchdog.flushStarted(1_000);
   tick(watchdog, 1_000, 1_000 + STALL_MS - TICK_MS);
-  expect(watchdog.ailment(1_000 + STALL_MS - TICK_MS)).toBe(null);
+  expect(watchdog.problem(1_000 + STALL_MS - TICK_MS)).toBe(null);
   tick(watchdog, 1_000 + STALL_MS, 1_000 + STALL_MS);
-  expect(watchdog.ailment(1_000 + STALL_MS)).toBe('disk stalled');
+  expect(watchdog.problem(1_000 + STALL_MS)).toBe('disk stalled');
 });
 
 it('takes a pause for one of the process, not of the disk whose answer could not be heard', () => {
@@ -42,7 +42,7 @@ it('takes a pause for one of the process, not of the disk whose answer could not
   tick(watchdog, 0, 1_000);
   watchdog.flushStarted(1_000);
   expect(watchdog.tick(1_000 + STALL_MS + TICK_MS, 0, late(STALL_MS))).toBe(true);
-  expect(watchdog.ailment(1_200)).toBe('event loop stalled');
+  expect(watchdog.problem(1_200)).toBe('event loop stalled');
   expect(watchdog.stallMs(1_200)).toBe(STALL_MS);
 });
 
@@ -53,10 +53,10 @@ it('does not blame the disk for the time in which the process was busy', () => {
   watchdog.flushStarted(0);
   for (let ms = roundMs; ms <= 10 * roundMs; ms += roundMs)
     watchdog.tick(ms, 0, late(roundMs - TICK_MS));
-  expect(watchdog.ailment(10 * roundMs)).toBe(null);
+  expect(watchdog.problem(10 * roundMs)).toBe(null);
   // The disk now really hangs.
   tick(watchdog, 10 * roundMs + TICK_MS, 11 * roundMs + STALL_MS);
-  expect(watchdog.ailment(11 * roundMs + STALL_MS)).toBe('disk stalled');
+  expect(watchdog.problem(11 * roundMs + STALL_MS)).toBe('disk stalled');
 });
 
 it('bears longer stalls of the process and of the disk if it is told to', () => {
@@ -65,9 +65,9 @@ it('bears longer stalls of the process and of the disk if it is told to', () => 
   expect(watchdog.tick(5_000, 0, late(4_995))).toBe(false);
   watchdog.flushStarted(5_000);
   tick(watchdog, 5_005, 9_995);
-  expect(watchdog.ailment(9_995)).toBe(null);
+  expect(watchdog.problem(9_995)).toBe(null);
   tick(watchdog, 10_000, 10_000);
-  expect(watchdog.ailment(10_000)).toBe('disk stalled');
+  expect(watchdog.problem(10_000)).toBe('disk stalled');
   expect(watchdog.tick(15_005, 0, late(5_000))).toBe(true);
 });
 
@@ -75,9 +75,9 @@ it('is well again only after a steady time', () => {
   const watchdog = new Watchdog(STALL_MS);
   watchdog.tick(0, 0, WELL);
   watchdog.tick(1_000, 0, late(995));
-  tick(watchdog, 1_005, 1_000 + SICK_STEADY_MS - TICK_MS);
-  expect(watchdog.ailment(1_000 + SICK_STEADY_MS - 1)).not.toBe(null);
-  expect(watchdog.ailment(1_000 + SICK_STEADY_MS)).toBe(null);
+  tick(watchdog, 1_005, 1_000 + UNHEALTHY_STEADY_MS - TICK_MS);
+  expect(watchdog.problem(1_000 + UNHEALTHY_STEADY_MS - 1)).not.toBe(null);
+  expect(watchdog.problem(1_000 + UNHEALTHY_STEADY_MS)).toBe(null);
 });
 
 it('remembers the longest stop for a while', () => {
@@ -87,7 +87,7 @@ it('remembers the longest stop for a while', () => {
   tick(watchdog, 1_005, 1_080);
   watchdog.flushEnded();
   tick(watchdog, 1_085, 2_000);
-  expect(watchdog.ailment(2_000)).toBe(null);
+  expect(watchdog.problem(2_000)).toBe(null);
   expect(watchdog.stallMs(2_000)).toBe(80);
   tick(watchdog, 2_005, 2_000 + STALL_LOOK_BACK_MS);
   expect(watchdog.stallMs(2_000 + STALL_LOOK_BACK_MS)).toBe(0);

@@ -1,6 +1,6 @@
-import { CLOCK_OFF_MS_MAX, SICK_STEADY_MS, STALL_LOOK_BACK_MS } from '../limits.ts';
+import { CLOCK_OFF_MS_MAX, STALL_LOOK_BACK_MS, UNHEALTHY_STEADY_MS } from '../limits.ts';
 
-export type Ailment =
+export type HealthProblem =
   | 'event loop stalled'
   | 'disk stalled'
   | 'disk full'
@@ -23,8 +23,8 @@ export interface Symptoms {
 }
 
 /** A stall has a length, so servers can be compared by it. */
-export function isStall(ailment: Ailment | null): boolean {
-  return ailment === 'event loop stalled' || ailment === 'disk stalled';
+export function isStall(problem: HealthProblem | null): boolean {
+  return problem === 'event loop stalled' || problem === 'disk stalled';
 }
 
 /** The time looked back on, STALL_LOOK_BACK_MS, is kept in this many parts. */
@@ -40,7 +40,7 @@ export class Watchdog {
   readonly #stallLimitMs: number;
   #flushSinceMs: number | null = null;
   #wellFromMs = Number.NEGATIVE_INFINITY;
-  #ailment: Ailment = 'event loop stalled';
+  #ailment: HealthProblem = 'event loop stalled';
   /**
    * Each part of the time looked back on has its longest stall in one array, and its number in the
    * other.
@@ -85,8 +85,8 @@ export class Watchdog {
     this.#flushSinceMs = null;
   }
 
-  /** What was wrong within the last SICK_STEADY_MS, or null if nothing was. */
-  ailment(nowMs: number): Ailment | null {
+  /** What was wrong within the last UNHEALTHY_STEADY_MS, or null if nothing was. */
+  problem(nowMs: number): HealthProblem | null {
     return nowMs < this.#wellFromMs ? this.#ailment : null;
   }
 
@@ -110,8 +110,8 @@ export class Watchdog {
     this.#part[at] = part;
   }
 
-  #fellIll(ailment: Ailment, nowMs: number): void {
-    this.#ailment = ailment;
-    this.#wellFromMs = nowMs + SICK_STEADY_MS;
+  #fellIll(problem: HealthProblem, nowMs: number): void {
+    this.#ailment = problem;
+    this.#wellFromMs = nowMs + UNHEALTHY_STEADY_MS;
   }
 }

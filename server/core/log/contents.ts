@@ -7,7 +7,7 @@ import {
   checkInstalling,
   checkReset,
 } from './checks.ts';
-import { type LogError, rotten } from './error.ts';
+import { corrupt, type LogError } from './error.ts';
 import { segmentName, viewOf } from './format.ts';
 import type { SegmentHeader } from './header.ts';
 import type { UnitEnd } from './mark.ts';
@@ -73,7 +73,7 @@ export class Contents {
 
   begin(header: SegmentHeader): void {
     this.segments.begin(header.segment);
-    this.#afterRot = header.afterRot;
+    this.#afterRot = header.afterCorruption;
     this.holdsOnlyStates = true;
   }
 
@@ -85,7 +85,7 @@ export class Contents {
     const { type, term, index, kind, payloadBytes } = head;
     this.holdsOnlyStates = type === RecordType.state;
     const unit = this.unit(head.unit);
-    const error = (what: string) => rotten(segmentName(position.segment), position.offset, what);
+    const error = (what: string) => corrupt(segmentName(position.segment), position.offset, what);
     const from = position.offset + RECORD_HEADER_BYTES;
     const payload = file.subarray(from, from + payloadBytes);
     if (type === RecordType.entry) {
@@ -137,7 +137,7 @@ export class Contents {
     for (const unit of this.units()) {
       const index = unit.firstMissing();
       if (index !== 0)
-        return rotten(
+        return corrupt(
           segmentName(this.segments.oldest),
           0,
           `entry ${index} of unit ${unit.id} lay in a segment before it, which is gone`,

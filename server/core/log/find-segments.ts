@@ -1,5 +1,5 @@
 import type { Disk } from '../disk.ts';
-import { type LogError, rotten } from './error.ts';
+import { corrupt, type LogError } from './error.ts';
 import {
   BLOCK_BYTES,
   type LogIdentity,
@@ -44,7 +44,7 @@ export function findSegments(disk: Disk, identity: LogIdentity): FoundSegments {
   numbers.length -= unfinished.length;
   const newest = numbers.at(-1);
   const good = newest === undefined || valid.has(newest);
-  const rot = good ? null : rotten(segmentName(newest), 0, 'bad header');
+  const rot = good ? null : corrupt(segmentName(newest), 0, 'bad header');
   return { headers: chainOf(valid), numbers, unfinished, rot };
 }
 

@@ -20,7 +20,7 @@ const PLAIN_BYTES_AT = 96;
 export const ZONE_BYTES_MAX = 32;
 const MAGIC = new TextEncoder().encode('evenkeel');
 
-const AFTER_ROT = 1;
+const AFTER_CORRUPTION = 1;
 
 export interface SegmentHeader {
   readonly identity: LogIdentity;
@@ -30,7 +30,7 @@ export interface SegmentHeader {
   /**
    * Records behind `previous` were lost. Without a loss `segment` is the previous number plus one.
    */
-  readonly afterRot: boolean;
+  readonly afterCorruption: boolean;
   /** The segment's first record is seeded with this CRC. */
   readonly chain: number;
 }
@@ -40,7 +40,7 @@ export function encodeHeader(
   identity: LogIdentity,
   segment: number,
   previous: LogEnd,
-  afterRot: boolean,
+  afterCorruption: boolean,
 ): Uint8Array {
   const zone = new TextEncoder().encode(identity.zone);
   check(/^[0-9a-f]{32}$/.test(identity.clusterId), 'a cluster id has 32 hexadecimal digits');
@@ -59,7 +59,7 @@ export function encodeHeader(
   setU53(view, 72, previous.offset);
   view.setUint32(80, previous.chain, true);
   view.setUint32(84, previous.segment, true);
-  view.setUint32(88, afterRot ? AFTER_ROT : 0, true);
+  view.setUint32(88, afterCorruption ? AFTER_CORRUPTION : 0, true);
   view.setUint32(CRC_AT, crc32(bytes.subarray(0, CRC_AT)), true);
   return bytes;
 }
@@ -89,7 +89,7 @@ export function decodeHeader(bytes: Uint8Array): SegmentHeader | null {
       offset: getU53(view, 72),
       chain: view.getUint32(80, true),
     },
-    afterRot: view.getUint32(88, true) === AFTER_ROT,
+    afterCorruption: view.getUint32(88, true) === AFTER_CORRUPTION,
     chain,
   };
 }

@@ -123,10 +123,10 @@ export class Log {
     this.#contents = contents;
     this.#segmentBytes = options.segmentBytes;
     const { found } = this.#votes;
-    const { lost: rotten, newerInFile } = mergeVotes(contents, found, recovered);
+    const { lost: corrupt, newerInFile } = mergeVotes(contents, found, recovered);
     if (options.hasPeers === true) markInDoubt(contents, torn?.ends ?? []);
     else for (const unit of contents.units()) if (!unit.recovering) unit.held = null;
-    this.rot = rotten;
+    this.rot = corrupt;
     const lost = this.rot !== null;
     this.#isNew = !lost && (tailRewrite?.after ?? end).segment === 0;
     const after = lost ? end : (tailRewrite?.after ?? end);
@@ -470,8 +470,8 @@ export class Log {
   }
 
   /** Each segment begins with the state of all units. */
-  #beginSegment(afterRot: boolean): void {
-    this.#buffer.beginSegment(afterRot);
+  #beginSegment(afterCorruption: boolean): void {
+    this.#buffer.beginSegment(afterCorruption);
     const { segments } = this.#contents;
     segments.begin(this.#buffer.end.segment);
     for (const state of this.#contents.unitStates()) this.#buffer.addAtStart(state);

@@ -1,4 +1,4 @@
-import { type LogError, rotten } from './error.ts';
+import { corrupt, type LogError } from './error.ts';
 import { type LogEnd, MARK_OFFSETS, RECORDS_OFFSET, segmentName } from './format.ts';
 import { recordsStart, type SegmentHeader } from './header.ts';
 import type { ChainedOffset, Mark, Slots, UnitEnd } from './mark.ts';
@@ -12,9 +12,9 @@ export function durableEnd(slots: Slots, header: SegmentHeader): ChainedOffset |
   const [first, second] = slots;
   const name = segmentName(header.segment);
   if (first === 'bad' && second === 'bad')
-    return rotten(name, MARK_OFFSETS[0], 'both marks are damaged');
+    return corrupt(name, MARK_OFFSETS[0], 'both marks are damaged');
   if (first === 'blank' && second !== 'blank')
-    return rotten(name, MARK_OFFSETS[0], 'the first mark is gone');
+    return corrupt(name, MARK_OFFSETS[0], 'the first mark is gone');
   const newest = newestMark(slots, Number.POSITIVE_INFINITY);
   if (newest === null) return recordsStart(header);
   return first === 'bad' || second === 'bad' ? newest.end : newest.synced;

@@ -1,7 +1,7 @@
 import { isUpToDate } from '../../../consensus/log.ts';
 import type { HardState, LogPosition } from '../../../consensus/types.ts';
 import type { Contents } from './contents.ts';
-import { LogError, rotten } from './error.ts';
+import { corrupt, LogError } from './error.ts';
 import { segmentName } from './format.ts';
 import type { UnitEnd } from './mark.ts';
 import type { Recovered } from './recovery.ts';
@@ -96,9 +96,9 @@ function further(a: LogPosition | null, b: LogPosition | null): LogPosition {
 
 function lossOf(found: readonly UnitVote[] | null, hasSegments: boolean): LogError | null {
   // The votes file is durable before the first segment is, so beside a segment it must be there.
-  if (found === null) return hasSegments ? rotten(VOTES_FILE, 0, 'all copies are damaged') : null;
+  if (found === null) return hasSegments ? corrupt(VOTES_FILE, 0, 'all copies are damaged') : null;
   const isLost = !hasSegments && found.length > 0;
-  return isLost ? rotten(segmentName(1), 0, 'all segments are missing') : null;
+  return isLost ? corrupt(segmentName(1), 0, 'all segments are missing') : null;
 }
 
 function newer(log: HardState, votes: { term: number; vote: number }): HardState {

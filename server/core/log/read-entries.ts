@@ -1,6 +1,6 @@
 import type { Entry } from '../../../consensus/types.ts';
 import type { Disk } from '../disk.ts';
-import { rotten } from './error.ts';
+import { corrupt } from './error.ts';
 import { READ_GAP_BYTES, READ_SPAN_BYTES, segmentName, viewOf } from './format.ts';
 import type { Positions } from './positions.ts';
 import { decodeRecord, RECORD_HEADER_BYTES, RecordType, recordBytes } from './record.ts';
@@ -58,7 +58,7 @@ function decodeEntry(
     head.payloadBytes === positions.payloadBytes(index);
   if (!fits) {
     const name = segmentName(positions.segment(index));
-    throw rotten(
+    throw corrupt(
       name,
       offset,
       `entry ${index} of unit ${unit} is corrupt on disk; restart this server: it keeps the earlier entries, and fetches the rest from its peers`,

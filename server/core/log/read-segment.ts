@@ -1,6 +1,6 @@
 import type { Disk } from '../disk.ts';
 import type { Contents } from './contents.ts';
-import { LogError, rotten } from './error.ts';
+import { corrupt, LogError } from './error.ts';
 import { readSkippingBadBlocks } from './find-segments.ts';
 import { type LogEnd, nextBlock, segmentName, viewOf } from './format.ts';
 import { recordsStart, type SegmentHeader } from './header.ts';
@@ -31,7 +31,7 @@ export function readSealed(
   const file = readSkippingBadBlocks(disk, name, end.offset);
   const found = readRecords(file, header, contents, end, null);
   const short = found.end.offset !== end.offset || found.end.chain !== end.chain;
-  const rot = short ? rotten(name, found.end.offset, 'bad record in a sealed segment') : null;
+  const rot = short ? corrupt(name, found.end.offset, 'bad record in a sealed segment') : null;
   return { rot: found.rot ?? rot, end: found.end, tailRewrite: null, uncertain: NO_BYTES };
 }
 
@@ -96,7 +96,7 @@ function readRecords(
     chain = head.crc;
     vouched ||= offset === durable.offset && chain === durable.chain;
   }
-  if (!vouched) rot ??= rotten(segmentName(segment), offset, 'bad record below the mark');
+  if (!vouched) rot ??= corrupt(segmentName(segment), offset, 'bad record below the mark');
   return { end: { segment, offset, chain }, rot };
 }
 
@@ -107,5 +107,5 @@ function isBlank(file: Uint8Array, offset: number): boolean {
 }
 
 export function missingSegment(segment: number): LogError {
-  return rotten(segmentName(segment), 0, 'the segment is missing');
+  return corrupt(segmentName(segment), 0, 'the segment is missing');
 }

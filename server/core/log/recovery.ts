@@ -1,6 +1,6 @@
 import type { Disk } from '../disk.ts';
 import { Contents } from './contents.ts';
-import { type LogError, rotten } from './error.ts';
+import { corrupt, type LogError } from './error.ts';
 import { findSegments, readSkippingBadBlocks } from './find-segments.ts';
 import {
   LOG_START,
@@ -81,7 +81,7 @@ export function recover(
   identity: LogIdentity,
   reached: LogPlace = LOG_START,
 ): Recovered {
-  const { headers, numbers, unfinished, rot: headerRot } = findSegments(disk, identity);
+  const { headers, numbers, unfinished, rot: corruptHeader } = findSegments(disk, identity);
   const first = readSegments(disk, headers, 0);
   let read = first;
   let from = 0;
@@ -101,10 +101,10 @@ export function recover(
   const lacksStates = !isFirst && read.contents.holdsOnlyStates && mayBeCutShort;
   const whole = read.rot === null && missing === null && !lacksStates;
   if (!whole) [read, from] = [first, 0];
-  const statesRot = lacksStates ? missingSegment(front!.segment - 1) : null;
+  const statesCorruption = lacksStates ? missingSegment(front!.segment - 1) : null;
   const rot = whole
-    ? (headerRot ?? shortOf(reached, read.end))
-    : (read.rot ?? missing ?? statesRot);
+    ? (corruptHeader ?? shortOf(reached, read.end))
+    : (read.rot ?? missing ?? statesCorruption);
   if (rot !== null) read.contents.cutAtMissing();
   const kept = headers.slice(from, read.at + 1).map(({ segment }) => segment);
   const { contents, end, tailRewrite, uncertain } = read;
@@ -128,7 +128,7 @@ export function recover(
 function shortOf({ segment, offset }: LogPlace, end: LogEnd): LogError | null {
   if (end.segment > segment || (end.segment === segment && end.offset >= offset)) return null;
   const what = end.segment === 0 ? 'all segments are missing' : 'the log ends before this place';
-  return rotten(segmentName(segment), offset, what);
+  return corrupt(segmentName(segment), offset, what);
 }
 
 function slotsOf(disk: Disk, segment: number): Slots {

@@ -19,7 +19,7 @@ import { recordBytes } from './record.ts';
 import type { Segments } from './segments.ts';
 import { TermRuns } from './term-runs.ts';
 import type { UnitState } from './unit-state.ts';
-import type { CopyState } from './votes.ts';
+import type { ReplicaState } from './votes.ts';
 import type { RecordPosition } from './write-buffer.ts';
 
 /** An entry whose segment is gone has this position until a later record says where it lies now. */
@@ -41,7 +41,7 @@ export class UnitLog implements LogStore, CachedUnit {
    */
   held: LogPosition | null = null;
   /** A unit whose copy is not simply here is `recovering` too, though nothing is damaged. */
-  copy: CopyState = 'here';
+  copy: ReplicaState = 'here';
   readonly #disk: Disk;
   readonly #segments: Segments;
   #positions = new Positions();

@@ -16,7 +16,7 @@ import {
  * A server that no longer holds a unit has `deleted` its copy, or is about to. If the unit comes
  * back, it is `returning` until its log is as long as it was.
  */
-export type CopyState = 'here' | 'deleted' | 'returning';
+export type ReplicaState = 'here' | 'deleted' | 'returning';
 
 /** A unit must keep what it has promised in elections, whatever becomes of its log. */
 export interface UnitVote {
@@ -27,7 +27,7 @@ export interface UnitVote {
   readonly recovering: boolean;
   /** As `UnitLog.held`. */
   readonly held: LogPosition | null;
-  readonly copy: CopyState;
+  readonly copy: ReplicaState;
 }
 
 export const VOTES_FILE = 'votes';
@@ -41,7 +41,7 @@ const UNITS_MAX = Math.floor((VOTES_SLOT_BYTES - HEAD_BYTES - REACHED_BYTES) / V
 const MAGIC = 0x65746f76;
 const RECOVERING = 1;
 /** The bits above RECOVERING hold the place in this list. */
-const COPY_STATES: readonly CopyState[] = ['here', 'deleted', 'returning'];
+const REPLICA_STATES: readonly ReplicaState[] = ['here', 'deleted', 'returning'];
 const NO_SLOT = -1;
 
 interface Slot {
@@ -184,7 +184,7 @@ function readSlot(disk: Disk, slot: number): Slot | null {
       term: getU53(view, at + 8),
       recovering: (flags & RECOVERING) !== 0,
       held: held.get(unit) ?? null,
-      copy: COPY_STATES[flags >> 1]!,
+      copy: REPLICA_STATES[flags >> 1]!,
     };
   });
   const reached =
@@ -214,7 +214,11 @@ function encodeSlot({ sequence, votes, reached }: Slot): Uint8Array {
     view.setUint32(at, unit, true);
     view.setUint32(at + 4, vote, true);
     setU53(view, at + 8, term);
-    view.setUint32(at + 16, (recovering ? RECOVERING : 0) | (COPY_STATES.indexOf(copy) << 1), true);
+    view.setUint32(
+      at + 16,
+      (recovering ? RECOVERING : 0) | (REPLICA_STATES.indexOf(copy) << 1),
+      true,
+    );
   }
   for (const [i, { unit, held }] of lost.entries()) {
     const at = HEAD_BYTES + VOTE_BYTES * (votes.length + i);

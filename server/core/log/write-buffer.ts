@@ -84,12 +84,12 @@ export class WriteBuffer {
     return this.#isAtStart || start + recordBytes(payloadBytes) <= this.#segmentBytes;
   }
 
-  /** `afterRot` says that records on disk behind the current end are damaged. */
-  beginSegment(afterRot: boolean): void {
+  /** `afterCorruption` says that records on disk behind the current end are damaged. */
+  beginSegment(afterCorruption: boolean): void {
     this.#close();
     this.#highestNumber += 1;
     const segment = this.#highestNumber;
-    const header = encodeHeader(this.#identity, segment, this.#end, afterRot);
+    const header = encodeHeader(this.#identity, segment, this.#end, afterCorruption);
     this.#end = { segment, offset: RECORDS_OFFSET, chain: headerChain(header) };
     this.#open = this.#begin(header);
     this.#isAtStart = true;

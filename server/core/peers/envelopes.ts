@@ -9,7 +9,7 @@ export type EnvelopeHead = Pick<
   | 'sentUs'
   | 'wallMs'
   | 'logEnd'
-  | 'isSick'
+  | 'isUnhealthy'
   | 'stoodMs'
   | 'ruleVersion'
   | 'isMemoryFull'

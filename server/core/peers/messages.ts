@@ -10,7 +10,7 @@ export type PeerMessage =
   | RequestMessage
   | ReplyMessage
   | RelayMessage
-  | CopyMessage;
+  | SnapshotMessage;
 
 /**
  * A consensus message of one unit's group. Heartbeats and their replies travel in envelopes
@@ -46,7 +46,7 @@ export interface EnvelopeMessage {
   /** How far the sender's log is durable, as `Log.promisedEnd` counts. */
   readonly logEnd: number;
   /** True if the sender's disk, event loop or clock could not be relied on lately. */
-  readonly isSick: boolean;
+  readonly isUnhealthy: boolean;
   /** The longest recent stall of the sender's disk or event loop, in whole ms. */
   readonly stoodMs: number;
   /** The newest rules that the sender can apply (Release). */
@@ -192,7 +192,7 @@ export interface RelayMessage {
   readonly message: RequestMessage | ReplyMessage;
 }
 
-export const CopyKind = {
+export const SnapshotKind = {
   /**
    * Asks the sender of the books for a copy. The body is the state that the receiver has already
    * (state-text.ts).
@@ -224,7 +224,7 @@ export const CopyKind = {
 } as const;
 
 /** A step in copying a unit's books to a replica that lags too far for the log (catch-up/). */
-export interface CopyMessage {
+export interface SnapshotMessage {
   readonly type: 'copy';
   readonly unit: number;
   readonly kind: number;
@@ -232,7 +232,7 @@ export interface CopyMessage {
   readonly session: number;
   /** Chunks are numbered from 0. */
   readonly sequence: number;
-  /** A chunk names its CopyTable here. */
+  /** A chunk names its SnapshotTable here. */
   readonly table: number;
   /** A chunk, and the end, carry the CRC-32 of the bodies of all chunks so far. */
   readonly crc: number;

@@ -5,12 +5,12 @@ import { wallMs } from '../clock.ts';
 import { ISOLATED_MS, PEER_FRESH_MS } from '../limits.ts';
 import { type EnvelopeHead, Envelopes, eachAck, eachBeat } from './envelopes.ts';
 import type {
-  CopyMessage,
   EnvelopeMessage,
   PeerMessage,
   RelayMessage,
   ReplyMessage,
   RequestMessage,
+  SnapshotMessage,
 } from './messages.ts';
 import { Relay, type RelayOptions } from './relay.ts';
 import { Silences } from './silences.ts';
@@ -38,7 +38,7 @@ export interface PeerHandlers {
   receiveRaft(unit: number, message: Message): void;
   request(from: ServerId, message: RequestMessage): void;
   reply(from: ServerId, message: ReplyMessage): void;
-  copy(from: ServerId, message: CopyMessage): void;
+  copy(from: ServerId, message: SnapshotMessage): void;
 }
 
 /** All messages between this server and its peers pass through here. */

@@ -1,5 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
-import { Rhythm } from '../../../proto/flow/rhythm.ts';
+import { PauseHistory } from '../../../proto/flow/pause-history.ts';
 import type { Clock } from '../clock.ts';
 import { HEARD_MS } from '../limits.ts';
 
@@ -11,7 +11,7 @@ export class Silences {
   readonly #self: ServerId;
   readonly #clock: Clock;
   readonly #heardMs = new Map<ServerId, number>();
-  readonly #rhythm = new Rhythm<ServerId>();
+  readonly #rhythm = new PauseHistory<ServerId>();
   /**
    * When each peer that was never heard was first asked about. It was added then, or this server
    * started.

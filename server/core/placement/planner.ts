@@ -1,9 +1,9 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import {
-  COPIES_BY_DEFAULT,
   type Placement,
   placementOf,
   preferredLeader,
+  REPLICAS_BY_DEFAULT,
   type SiteOf,
   type Survives,
   type Topology,
@@ -244,7 +244,7 @@ export class Planner {
 
   /** With too few servers a unit has fewer copies, but never four. */
   #sizeOf(unit: number): number {
-    const size = Math.min(this.#topology.copies ?? COPIES_BY_DEFAULT, this.#allowed(unit).length);
+    const size = Math.min(this.#topology.copies ?? REPLICAS_BY_DEFAULT, this.#allowed(unit).length);
     return size === 4 ? 3 : size;
   }
 

@@ -9,10 +9,10 @@ import {
   RECORD_WORDS,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { isImported } from '../../../ledger/leg.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
 import { brokenChannels } from '../../../ledger/promotion/halves.ts';
 import { Replay } from '../../../ledger/promotion/rests-on.ts';
+import { isImported } from '../../../ledger/row-kind.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { readU64 } from '../../../ledger/words.ts';

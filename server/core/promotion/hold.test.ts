@@ -3,7 +3,7 @@ import { votersOnly } from '../../../consensus/membership.ts';
 import { TwoUnits } from '../../../ledger/testing/two-units.ts';
 import { HOLD_IDLE_ROUND_MS, HOLD_STALL_MS } from '../limits.ts';
 import type { Topology } from '../topology.ts';
-import { FoldHold, type HoldOptions } from './hold.ts';
+import { type HoldOptions, WriteBackHold } from './hold.ts';
 
 const TOPOLOGY: Topology = {
   zones: [
@@ -20,9 +20,9 @@ const TOPOLOGY: Topology = {
 
 /** The server has a crossing's decision and not its opening, so that only a round lets a fold go. */
 class FarServer {
-  readonly hold: FoldHold;
+  readonly hold: WriteBackHold;
   readonly units = new TwoUnits();
-  isFolded = false;
+  isWrittenBack = false;
   nowMs = 0;
   stillUntilMs = 0;
   readonly #askers: ((index: number) => void)[] = [];
@@ -35,7 +35,7 @@ class FarServer {
 
   constructor(limits?: HoldOptions['limits']) {
     this.units.of(2).applyEntry(new TwoUnits().book(1n).decide().lastEntry(2));
-    this.hold = new FoldHold({
+    this.hold = new WriteBackHold({
       ...{ self: 3, limits, topology: () => TOPOLOGY, arbiter: () => null },
       units: this.units.machines.map((machine) => ({
         machine,
@@ -67,9 +67,9 @@ class FarServer {
     this.run(5);
   }
 
-  fold(): void {
+  writeBatch(): void {
     this.hold.admit(2, () => {
-      this.isFolded = true;
+      this.isWrittenBack = true;
     });
   }
 }
@@ -78,33 +78,33 @@ describe('a fold of the far server', () => {
   it('waits for a round that begins after it, and until the log has what the leaders had committed', () => {
     const far = new FarServer();
     far.run(HOLD_IDLE_ROUND_MS);
-    far.fold();
+    far.writeBatch();
     far.answer();
     far.run(50);
     far.answer(7);
-    expect(far.isFolded).toBe(false);
+    expect(far.isWrittenBack).toBe(false);
     far.logged(7);
-    expect(far.isFolded).toBe(true);
+    expect(far.isWrittenBack).toBe(true);
   });
 
   it('goes on without a round only once the machines fit together, however long it waits', () => {
     const far = new FarServer();
-    far.fold();
+    far.writeBatch();
     far.run(10 * HOLD_STALL_MS);
-    expect([far.hold.releaseIfFitting(), far.isFolded]).toEqual([false, false]);
+    expect([far.hold.releaseIfFitting(), far.isWrittenBack]).toEqual([false, false]);
     far.units.book(1n);
     far.run(HOLD_IDLE_ROUND_MS);
-    expect([far.hold.view.state, far.isFolded]).toEqual(['promotable', true]);
+    expect([far.hold.view.state, far.isWrittenBack]).toEqual(['promotable', true]);
   });
 
   it('gives way to memory, and the server is not promotable until a later round has ended', () => {
     const far = new FarServer({ bytes: 1, stallMs: 100 });
-    far.fold();
+    far.writeBatch();
     far.run(95);
-    expect([far.hold.view.state, far.isFolded]).toEqual(['promotable', false]);
+    expect([far.hold.view.state, far.isWrittenBack]).toEqual(['promotable', false]);
     far.run(5);
     far.answer();
-    expect([far.hold.view.state, far.isFolded]).toEqual(['catching_up', true]);
+    expect([far.hold.view.state, far.isWrittenBack]).toEqual(['catching_up', true]);
     far.run(HOLD_IDLE_ROUND_MS);
     far.answer();
     expect(far.hold.view.state).toBe('promotable');

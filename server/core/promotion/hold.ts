@@ -2,15 +2,15 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { brokenChannels } from '../../../ledger/promotion/halves.ts';
 import type { ArbiterView } from '../arbiter/arbiter.ts';
 import {
+  DIRTY_BYTES_SLOW,
   HOLD_IDLE_ROUND_MS,
   HOLD_ROUND_MS_PER_UNIT,
   HOLD_STALL_MS,
   HOLD_STILL_ROUND_MS,
-  UNFOLDED_BYTES_SLOW,
 } from '../limits.ts';
 import type { Group } from '../replication/group.ts';
 import { holdersOf, isRemote, type SiteOf, type Topology } from '../topology.ts';
-import type { FoldGate } from '../unit/applied-state.ts';
+import type { WriteBackGate } from '../unit/applied-state.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
 import { hasEveryCommit } from './two-cities.ts';
 
@@ -39,7 +39,7 @@ export interface HoldOptions {
   readonly limits?: { readonly bytes: number; readonly stallMs: number } | undefined;
 }
 
-const LIMITS = { bytes: UNFOLDED_BYTES_SLOW, stallMs: HOLD_STALL_MS };
+const LIMITS = { bytes: DIRTY_BYTES_SLOW, stallMs: HOLD_STALL_MS };
 
 interface Round {
   readonly number: number;
@@ -51,7 +51,7 @@ interface Round {
   hasFailed: boolean;
 }
 
-interface HeldFold {
+interface HeldWriteBatch {
   /** The first round that begins after the fold was taken has this number. */
   readonly round: number;
   readonly commit: () => void;
@@ -69,10 +69,10 @@ interface HeldFold {
  * are. Time alone never lets a fold go. Memory does, and so does a copy of books that is installed;
  * the server is then not promotable until the next whole round. formal/cut.pml models the hold.
  */
-export class FoldHold implements FoldGate {
+export class WriteBackHold implements WriteBackGate {
   readonly #options: HoldOptions;
   /** The map is by unit, and a unit has one fold at a time. */
-  readonly #held = new Map<number, HeldFold>();
+  readonly #held = new Map<number, HeldWriteBatch>();
   #place: {
     readonly topology: Topology;
     readonly isFar: boolean;
@@ -157,7 +157,7 @@ export class FoldHold implements FoldGate {
     for (const unit of this.#held.keys()) {
       const { machine, leads } = this.#options.units[unit - 1]!;
       // A follower that stops applying for a while holds up no client, but a leader would.
-      if (machine.unfoldedBytes >= bytes && (leads || hasWaitedEnough)) {
+      if (machine.dirtyBytes >= bytes && (leads || hasWaitedEnough)) {
         this.bypass(unit);
       }
     }
@@ -177,10 +177,10 @@ export class FoldHold implements FoldGate {
       ({ initialised, untracedIndex }, i) => initialised && untracedIndex <= (applied?.[i] ?? 0),
     );
     if (!isTraced || brokenChannels(machines).length > 0) return false;
-    const hadFolds = this.#held.size > 0;
+    const hadWriteBatches = this.#held.size > 0;
     this.#neededRound = 0;
     for (const unit of this.#held.keys()) this.#release(unit);
-    return hadFolds;
+    return hadWriteBatches;
   }
 
   get #ownPlace(): { readonly isFar: boolean; readonly isFull: boolean } {

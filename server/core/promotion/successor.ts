@@ -1,6 +1,6 @@
 import { encodeMembership, votersOnly } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
-import type { Fold } from '../../../ledger/fold.ts';
+import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import type { RegistryEntry } from '../registry/entry.ts';
 import type { Former } from '../registry/former.ts';
 import { type Topology, zoneOfServer } from '../topology.ts';
@@ -10,10 +10,10 @@ import type { StoppedUnit, Survivor } from './survivor.ts';
  * Takes the last commit of a unit's books, which brings them to the machine's index and one further.
  * That entry is in no log: it stands for the change to a single member, and has a term of its own.
  */
-export function successorFold(self: ServerId, { machine, books }: StoppedUnit): Fold {
+export function successorWriteBatch(self: ServerId, { machine, books }: StoppedUnit): WriteBatch {
   machine.skip(machine.index + 1, machine.term + 1);
-  const fold = machine.takeFold((words) => books.roomForRows(words))!;
-  return { ...fold, membership: encodeMembership(votersOnly([self])) };
+  const writeBatch = machine.takeWriteBatch((words) => books.roomForRows(words))!;
+  return { ...writeBatch, membership: encodeMembership(votersOnly([self])) };
 }
 
 /**

@@ -54,7 +54,7 @@ describe('the history of an account', () => {
     fc.assert(
       fc.property(steps(700), fc.nat({ max: 699 }), (taken, at) => {
         const unit = new ModelUnit().run(taken);
-        unit.foldTo(unit.booked.length);
+        unit.writeBackTo(unit.booked.length);
         const rows = unit.historyOf(1);
         const one = rows[at % (rows.length || 1)];
         if (one === undefined) return;

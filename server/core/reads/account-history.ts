@@ -51,7 +51,7 @@ export class AccountHistory {
     this.#accountId = accountId;
     this.#handle = handle;
     this.#pendings = new PendingRows(source);
-    const [oldest] = source.machine.unfoldedRows(0n, TIMESTAMP_MAX, false, 1);
+    const [oldest] = source.machine.dirtyRows(0n, TIMESTAMP_MAX, false, 1);
     this.#memoryFrom = oldest === undefined ? TIMESTAMP_MAX + 1n : rowTimestampOf(oldest);
   }
 
@@ -168,7 +168,7 @@ export class AccountHistory {
     const { machine } = this.#source;
     const from = AccountWord.debitsPending;
     const balances = this.#presentRecord().slice(from, from + BALANCES_WORDS);
-    machine.visitUnfolded(this.#accountId, (words, at, isDebit) => {
+    machine.visitDirty(this.#accountId, (words, at, isDebit) => {
       if (u64At(words, at + TransferRowWord.rowTimestamp) <= timestamp) return false;
       const resolved = resolvesPending(words, at) ? this.resolvedBy(words, at) : null;
       undoEffect(balances, words, at, isDebit ? 'debit' : 'credit', resolved);
@@ -187,7 +187,7 @@ export class AccountHistory {
   #newestInMemory(from: bigint, to: bigint, limit: number): Uint32Array[] {
     if (to < this.#memoryFrom || limit <= 0) return [];
     const bounds = { from, to, reversed: true, limit };
-    return this.#source.machine.unfoldedAccountTransfers(this.#accountId, bounds);
+    return this.#source.machine.dirtyAccountTransfers(this.#accountId, bounds);
   }
 
   #oldestInMemory(from: bigint, to: bigint, limit: number): Uint32Array[] {
@@ -196,7 +196,7 @@ export class AccountHistory {
     let rows = ahead.filter((row) => rowTimestampOf(row) >= from);
     if (rows.length < limit) {
       const bounds = { from, to, reversed: false, limit: Math.max(limit, MEMORY_ROWS) };
-      rows = this.#source.machine.unfoldedAccountTransfers(this.#accountId, bounds);
+      rows = this.#source.machine.dirtyAccountTransfers(this.#accountId, bounds);
     }
     this.#ahead = { rows: rows.slice(limit), to };
     return rows.slice(0, limit);
@@ -206,7 +206,7 @@ export class AccountHistory {
     const last = to < this.#memoryFrom ? to : this.#memoryFrom - 1n;
     if (last < from || limit <= 0) return [];
     const { machine, books } = this.#source;
-    this.#newestInBooks ??= machine.newestFoldedRow(this.#accountId);
+    this.#newestInBooks ??= machine.newestStoredRow(this.#accountId);
     if (this.#newestInBooks === 0n || this.#newestInBooks < from) return [];
     const rows = books.accountTransfers({
       newestRowTimestamp: this.#newestInBooks,

@@ -2,7 +2,7 @@
  * A unit's part of consistent reads. gateway/consistent-read.ts describes the whole. There are four
  * requests, and each is answered like any read, once the leader is confirmed.
  */
-import { Leg, OpenRowWord, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { OpenRowWord, RowKind, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
 import { writeSafeU64 } from '../../../ledger/words.ts';
 import { NEWER_ROWS_MAX, READ_ROWS_MAX, READ_WAIT_MS_MAX, REPORT_BYTES_MAX } from '../limits.ts';
@@ -13,7 +13,7 @@ import { CrossingJournal } from './crossing-journal.ts';
 import { packReport } from './crossing-report.ts';
 import { FilterWord, filterProblem } from './filter.ts';
 import { archivedRowOf, findUnarchived } from './look-ups.ts';
-import { legOf } from './row.ts';
+import { rowKindOf } from './row.ts';
 import { Runs } from './runs.ts';
 import type { Source } from './source.ts';
 import { type Position, positionOf, UnitView } from './unit-view.ts';
@@ -241,7 +241,7 @@ function answerOf(
   }
   return findUnarchived(source, query).flatMap((row, i) => {
     if (row === 'archived') return archivedRowOf(source.machine, query, i * 4);
-    if (!(row instanceof Uint32Array) || legOf(row) === Leg.far) return [];
+    if (!(row instanceof Uint32Array) || rowKindOf(row) === RowKind.creditSide) return [];
     return historyOf(row, TransferWord.debitAccountId)?.shown(row) ?? [];
   });
 }

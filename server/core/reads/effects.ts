@@ -1,7 +1,7 @@
-import { Leg, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
-import { hadHold } from '../../../ledger/leg.ts';
+import { RowKind, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import { hadHold } from '../../../ledger/row-kind.ts';
 import { add, subtract } from '../../../ledger/u128.ts';
-import { flagsOf, legOf, type Side } from './row.ts';
+import { flagsOf, rowKindOf, type Side } from './row.ts';
 
 /** These are word offsets inside balances (BALANCES_WORDS). */
 const COLUMNS = {
@@ -50,14 +50,14 @@ function move(
 ): void {
   const { pending, posted } = COLUMNS[side];
   const amount = at + TransferWord.amount;
-  switch (legOf(words, at)) {
-    case Leg.hold:
+  switch (rowKindOf(words, at)) {
+    case RowKind.reservation:
       give(balances, pending, words, amount);
       return;
-    case Leg.release:
-    case Leg.expiry:
-    case Leg.homeExpiry:
-    case Leg.farExpiry:
+    case RowKind.release:
+    case RowKind.expiry:
+    case RowKind.debitSideExpiry:
+    case RowKind.creditSideExpiry:
       take(balances, pending, words, amount);
       return;
     default:

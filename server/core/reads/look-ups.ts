@@ -1,10 +1,15 @@
-import { Leg, RECORD_WORDS, TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
-import { clearsDebit, otherUnitOf, resolves } from '../../../ledger/leg.ts';
+import {
+  RECORD_WORDS,
+  RowKind,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+} from '../../../ledger/layout.ts';
+import { clearsDebit, otherUnitOf, resolves } from '../../../ledger/row-kind.ts';
 import { concat, putU64 } from '../words.ts';
 import type { MachineReads, Source } from './source.ts';
 
 /** A row with this leg says that the id is archived, and has the horizon's time as its row timestamp. */
-export const ARCHIVED_LEG = 0xff;
+export const ARCHIVED_KIND = 0xff;
 
 type Found = Uint32Array | 'burnt' | 'open' | 'archived' | null;
 
@@ -46,7 +51,7 @@ export function archivedRowOf(
 ): Uint32Array {
   const row = new Uint32Array(TRANSFER_ROW_WORDS);
   row.set(ids.subarray(at, at + 4));
-  row[TransferRowWord.leg] = ARCHIVED_LEG;
+  row[TransferRowWord.kind] = ARCHIVED_KIND;
   putU64(row, TransferRowWord.rowTimestamp, horizon!.time);
   return row;
 }
@@ -54,12 +59,12 @@ export function archivedRowOf(
 function farRowOf(record: Uint32Array): Uint32Array {
   const row = new Uint32Array(TRANSFER_ROW_WORDS);
   row.set(record);
-  row[TransferRowWord.leg] = Leg.far;
+  row[TransferRowWord.kind] = RowKind.creditSide;
   return row;
 }
 
 /** An answer of locateTransfers has this bit if the id is burnt in that unit. */
-export const LOCATED_BURNT = 1 << 16;
+export const LOCATED_FAILED = 1 << 16;
 /** It has this one if that unit has archived the id's transfer. */
 export const LOCATED_ARCHIVED = 2 << 16;
 
@@ -72,7 +77,7 @@ export function locateTransfers(source: Source, ids: Uint32Array): Uint32Array {
   const words = findUnarchived(source, ids).map((found, i) => {
     if (found === null) return 0;
     if (found === 'archived') return horizon!.retires(ids, i * 4) ? 0 : LOCATED_ARCHIVED | unit;
-    if (found === 'burnt') return LOCATED_BURNT | unit;
+    if (found === 'burnt') return LOCATED_FAILED | unit;
     return found === 'open' || !clearsDebit(found) ? unit : otherUnitOf(found);
   });
   return Uint32Array.from(words);

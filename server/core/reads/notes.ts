@@ -59,7 +59,7 @@ export function isArchived(note: Uint32Array): boolean {
 
 export function notesAt({ machine, books }: Source, keys: Uint32Array): (Uint32Array | null)[] {
   const found = books.notesAt(keys);
-  applyNotes(machine.unfoldedNotes(), keys, found);
+  applyNotes(machine.dirtyNotes(), keys, found);
   return found;
 }
 
@@ -93,7 +93,7 @@ export function notesWithReference(
   query: ReferenceQuery,
 ): { readonly notes: readonly Uint32Array[]; readonly next: bigint | null } {
   const inBooks = source.books.notesWithReference(query);
-  const candidates = concat([inBooks.keys, ...unfoldedCandidates(source, query)]);
+  const candidates = concat([inBooks.keys, ...dirtyCandidates(source, query)]);
   const { keys, next } = pageOfKeys(candidates, query, inBooks.next);
   const notes = notesAt(source, keys).filter((note, i): note is Uint32Array => {
     // For a moment a note may be both in the books and in memory.
@@ -104,7 +104,7 @@ export function notesWithReference(
 }
 
 /** Comparing the whole words of the field needs no object for each of the many notes. */
-function unfoldedCandidates({ machine }: Source, query: ReferenceQuery): Uint32Array[] {
+function dirtyCandidates({ machine }: Source, query: ReferenceQuery): Uint32Array[] {
   const { reference, fromTimestamp, toTimestamp } = query;
   const { length } = reference;
   const field = Uint8Array.of(
@@ -114,7 +114,7 @@ function unfoldedCandidates({ machine }: Source, query: ReferenceQuery): Uint32A
   );
   const first = new Uint32Array(field.buffer, 0, Math.floor(field.length / WORD_BYTES));
   const keys: Uint32Array[] = [];
-  for (const notes of machine.unfoldedNotes()) {
+  for (const notes of machine.dirtyNotes()) {
     for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
       let same = 0;
       while (same < first.length && notes[at + NoteWord.content + same] === first[same]) same += 1;

@@ -26,8 +26,8 @@ export function scanOldNotes(source: Source, query: Uint32Array): Uint32Array {
   const next = new Uint32Array(OLD_NOTES_HEADS_WORD);
   if (last !== undefined && u64At(last, NoteWord.timestamp) <= u64At(query, OldNotesWord.through))
     writeSafeU64(next, 0, sequenceOfNote(last, 0));
-  const unfolded = last === undefined ? source.machine.unfoldedNotes().flatMap(split) : [];
-  const keys = [...page, ...unfolded]
+  const dirty = last === undefined ? source.machine.dirtyNotes().flatMap(split) : [];
+  const keys = [...page, ...dirty]
     .filter((note) => isAsked(query, note))
     .map((note) => note.subarray(0, NOTE_KEY_WORDS));
   const heads = notesAt(source, concat(keys)).flatMap((note) => headOf(source, note));

@@ -1,5 +1,5 @@
 import { TransferWord } from '../../../ledger/layout.ts';
-import { resolvesPending } from '../../../ledger/leg.ts';
+import { resolvesPending } from '../../../ledger/row-kind.ts';
 import { concat } from '../words.ts';
 import type { Source } from './source.ts';
 

@@ -5,10 +5,10 @@ import {
   EntryBuilder,
   unitInitSubBatch,
 } from '../../../ledger/entry-builder.ts';
-import { emptyImage } from '../../../ledger/fold.ts';
 import { AccountWord, RECORD_WORDS, SLOT_COUNT } from '../../../ledger/layout.ts';
 import { Machine } from '../../../ledger/machine/machine.ts';
 import { accountOf, packAccounts } from '../../../ledger/testing/records.ts';
+import { emptyImage } from '../../../ledger/write-batch.ts';
 import { Scope } from '../access/scope.ts';
 import { READ_HISTORY_ROWS_MAX } from '../limits.ts';
 import { putU64 } from '../words.ts';
@@ -101,7 +101,7 @@ describe('a query of accounts', () => {
 
   it('reads history only for accounts that have changed since, and only so much a page', () => {
     const step: Step = { kind: 'plain', debit: 0, credit: 0, amount: 1, pick: 0 };
-    const model = new ModelUnit().run([step, step]).foldTo(2);
+    const model = new ModelUnit().run([step, step]).writeBackTo(2);
     const count = 2 * READ_HISTORY_ROWS_MAX;
     // All these accounts are copies of the model's first one.
     const machine: Source['machine'] = {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  Leg,
   type PendingState,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferWord,
 } from '../../../ledger/layout.ts';
@@ -10,7 +10,7 @@ import { u64At } from '../words.ts';
 import { packTransferQuery } from './filter.ts';
 import { unpackPage } from './page.ts';
 import { queryTransfers } from './query-transfers.ts';
-import { legOf, rowTimestampOf } from './row.ts';
+import { rowKindOf, rowTimestampOf } from './row.ts';
 import { models } from './testing/arbitrary.ts';
 import { ALL } from './testing/query.ts';
 
@@ -43,7 +43,7 @@ describe('a query of transfers', () => {
           const time = rowTimestampOf(row);
           const amount = BigInt(row[TransferWord.amount]!);
           return (
-            (legOf(row) === Leg.both || legOf(row) === Leg.home) &&
+            (rowKindOf(row) === RowKind.both || rowKindOf(row) === RowKind.debitSide) &&
             time >= query.fromTimestamp &&
             time <= query.toTimestamp &&
             (userData128 ?? u64At(row, TransferWord.userData128)) ===

@@ -1,6 +1,6 @@
 import {
-  Leg,
   PendingState,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   TransferWord,
@@ -25,7 +25,7 @@ import {
 import { findTransfers } from './look-ups.ts';
 import { notesWithReference } from './notes.ts';
 import { collectPage, packPage, type UnitPage } from './page.ts';
-import { legOf, rowTimestampOf, withPendingState } from './row.ts';
+import { rowKindOf, rowTimestampOf, withPendingState } from './row.ts';
 import type { Source } from './source.ts';
 import { TimeRows } from './time-rows.ts';
 
@@ -66,7 +66,7 @@ function pageByTime(source: Source, filter: Uint32Array, from: bigint): UnitPage
   });
   const scope = scopeOf(filter);
   const isWanted = (row: Uint32Array) =>
-    legOf(row) < Leg.far &&
+    rowKindOf(row) < RowKind.creditSide &&
     meetsTransfer(filter, row) &&
     (scope === null || mayShow(source, scope, row));
   const page = collectPage({
@@ -103,7 +103,7 @@ function pageByReference(
     const row = rowOfNote(source, note, found[i]);
     const ledger = row[TransferWord.ledger]!;
     const isWanted =
-      legOf(row) === Leg.far
+      rowKindOf(row) === RowKind.creditSide
         ? ledger === 0 || scope?.touches(ledger) !== false
         : meetsTransfer(filter, row) && (scope === null || mayShow(source, scope, row));
     if (!isWanted) continue;
@@ -118,7 +118,7 @@ function rowOfNote({ machine }: Source, note: Uint32Array, found: unknown): Uint
   const timestamp = u64At(note, NoteWord.timestamp);
   if (
     found instanceof Uint32Array &&
-    legOf(found) < Leg.far &&
+    rowKindOf(found) < RowKind.creditSide &&
     u64At(found, TransferWord.timestamp) === timestamp
   ) {
     return withPendingState(machine, [found])[0]!;
@@ -127,7 +127,7 @@ function rowOfNote({ machine }: Source, note: Uint32Array, found: unknown): Uint
   row.set(note.subarray(0, 4), TransferWord.id);
   row.set(note.subarray(NoteWord.timestamp, NoteWord.timestamp + 2), TransferWord.timestamp);
   row[TransferWord.ledger] = note[NoteWord.ledger]!;
-  row[TransferRowWord.leg] = Leg.far;
+  row[TransferRowWord.kind] = RowKind.creditSide;
   return row;
 }
 

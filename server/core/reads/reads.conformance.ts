@@ -3,16 +3,16 @@ import { describe, expect, it } from 'vitest';
 import {
   AccountWord,
   BALANCES_WORDS,
-  Leg,
   OPEN_ROW_WORDS,
   OpenRowWord,
   PendingState,
   RECORD_WORDS,
+  RowKind,
   TRANSFER_ROW_WORDS,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { resolves } from '../../../ledger/leg.ts';
+import { resolves } from '../../../ledger/row-kind.ts';
 import type { BooksUnderTest } from '../books/books.conformance.ts';
 import { Feed } from '../feed/feed.ts';
 import { putU64 } from '../words.ts';
@@ -20,11 +20,11 @@ import { accountBalance } from './account-balance.ts';
 import { AccountHistory } from './account-history.ts';
 import { accountTransfers } from './account-transfers.ts';
 import { packAccountQuery, packAccountTransfers, packTransferQuery } from './filter.ts';
-import { LOCATED_BURNT, locateTransfers, lookupTransfers } from './look-ups.ts';
+import { LOCATED_FAILED, locateTransfers, lookupTransfers } from './look-ups.ts';
 import { unpackPage } from './page.ts';
 import { queryAccounts } from './query-accounts.ts';
 import { queryTransfers } from './query-transfers.ts';
-import { legOf, rowTimestampOf } from './row.ts';
+import { rowKindOf, rowTimestampOf } from './row.ts';
 import { TIMESTAMP_MAX } from './source.ts';
 import { steps } from './testing/arbitrary.ts';
 import { DrivenUnit } from './testing/driven-unit.ts';
@@ -43,12 +43,13 @@ export function describeReads(
   runs: { readonly count: number; readonly steps: number },
 ): void {
   describe(`reads over ${name}`, () => {
-    const drive = async (taken: readonly Step[], everyFold: number): Promise<DrivenRun> => {
+    const drive = async (taken: readonly Step[], everyWriteBack: number): Promise<DrivenRun> => {
       const host = make();
       const unit = new DrivenUnit(host.open(UNIT));
       for (const [i, step] of taken.entries()) {
         unit.take(step);
-        if (i % everyFold === 0) await new Promise<void>((resolve) => unit.fold(resolve));
+        if (i % everyWriteBack === 0)
+          await new Promise<void>((resolve) => unit.writeBatch(resolve));
       }
       return { unit, dispose: () => host.dispose() };
     };
@@ -57,8 +58,8 @@ export function describeReads(
         fc.asyncProperty(
           steps(runs.steps),
           fc.integer({ min: 1, max: runs.steps }),
-          async (taken, everyFold) => {
-            const { unit, dispose } = await drive(taken, everyFold);
+          async (taken, everyWriteBack) => {
+            const { unit, dispose } = await drive(taken, everyWriteBack);
             try {
               test(unit);
             } finally {
@@ -179,10 +180,12 @@ export function describeReads(
         for (let id = 1; id <= runs.steps; id += 1) {
           const [located] = locateTransfers(unit, idOf(id));
           const row = lookupTransfers(unit, idOf(id));
-          if (row.length > 0 && !(legOf(row) === Leg.far && resolves(row))) {
-            expect(located).toBe(legOf(row) === Leg.far ? row[TransferRowWord.leg]! >>> 16 : UNIT);
+          if (row.length > 0 && !(rowKindOf(row) === RowKind.creditSide && resolves(row))) {
+            expect(located).toBe(
+              rowKindOf(row) === RowKind.creditSide ? row[TransferRowWord.kind]! >>> 16 : UNIT,
+            );
           } else if (isOpen(id)) expect(located).toBe(UNIT);
-          else expect([0, LOCATED_BURNT | UNIT]).toContain(located);
+          else expect([0, LOCATED_FAILED | UNIT]).toContain(located);
         }
       }));
   });

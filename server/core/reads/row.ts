@@ -3,7 +3,7 @@ import { sideOf } from '../books/row.ts';
 import { u64At } from '../words.ts';
 import type { MachineReads } from './source.ts';
 
-export { isTransfer, legOf } from '../../../ledger/leg.ts';
+export { isTransfer, rowKindOf } from '../../../ledger/row-kind.ts';
 
 export type Side = 'debit' | 'credit';
 

@@ -24,12 +24,12 @@ export type MachineReads = Pick<
   | 'findResidentTransfer'
   | 'pendingStateOf'
   | 'lastRowTimestamp'
-  | 'unfoldedRows'
-  | 'unfoldedRequested'
-  | 'unfoldedNotes'
-  | 'unfoldedAccountTransfers'
-  | 'visitUnfolded'
-  | 'newestFoldedRow'
+  | 'dirtyRows'
+  | 'dirtyRequested'
+  | 'dirtyNotes'
+  | 'dirtyAccountTransfers'
+  | 'visitDirty'
+  | 'newestStoredRow'
 > & { readonly progress: Pick<Machine['progress'], 'findOpen'> };
 
 /**

@@ -24,7 +24,7 @@ export class TimeRows {
    * For a moment the books may hold rows that memory holds too. Rows from this timestamp on are
    * taken from memory only.
    */
-  readonly #oldestUnfolded: bigint;
+  readonly #oldestDirty: bigint;
   #part: 'books' | 'memory' | 'end';
 
   constructor(source: Source, scan: ScanQuery['source'], { from, to, reversed }: TimeRange) {
@@ -33,8 +33,8 @@ export class TimeRows {
     this.#reversed = reversed;
     this.#from = from;
     this.#to = to;
-    const [oldest] = source.machine.unfoldedRows(0n, TIMESTAMP_MAX, false, 1);
-    this.#oldestUnfolded = oldest === undefined ? TIMESTAMP_MAX + 1n : rowTimestampOf(oldest);
+    const [oldest] = source.machine.dirtyRows(0n, TIMESTAMP_MAX, false, 1);
+    this.#oldestDirty = oldest === undefined ? TIMESTAMP_MAX + 1n : rowTimestampOf(oldest);
     this.#part = reversed ? 'memory' : 'books';
   }
 
@@ -57,7 +57,7 @@ export class TimeRows {
   }
 
   #fromBooks(limit: number): Uint32Array[] {
-    const to = this.#to < this.#oldestUnfolded ? this.#to : this.#oldestUnfolded - 1n;
+    const to = this.#to < this.#oldestDirty ? this.#to : this.#oldestDirty - 1n;
     if (to < this.#from) return [];
     const { machine, books } = this.#source;
     const rows = books.scan({
@@ -73,6 +73,6 @@ export class TimeRows {
   #fromMemory(limit: number): Uint32Array[] {
     if (this.#to < this.#from) return [];
     const { machine } = this.#source;
-    return machine.unfoldedRows(this.#from, this.#to, this.#reversed, limit);
+    return machine.dirtyRows(this.#from, this.#to, this.#reversed, limit);
   }
 }

@@ -1,7 +1,7 @@
 import { kindOf } from '../../../ledger/crossing-kind.ts';
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { CrossingKind, OPEN_ROW_WORDS, OpenRowWord, TransferWord } from '../../../ledger/layout.ts';
-import { isTransfer, startsAtCredit } from '../../../ledger/leg.ts';
+import { isTransfer, startsAtCredit } from '../../../ledger/row-kind.ts';
 import { sideOf } from '../books/row.ts';
 import { u64At } from '../words.ts';
 import { findTransfers } from './look-ups.ts';

@@ -3,17 +3,17 @@ import {
   AccountFlag,
   AccountWord,
   BALANCES_WORDS,
-  Leg,
   PendingState,
+  RowKind,
   TransferFlag,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { hadHold, isExpiry, resolvesPending } from '../../../ledger/leg.ts';
+import { hadHold, isExpiry, resolvesPending } from '../../../ledger/row-kind.ts';
 import { AccountHistory } from './account-history.ts';
 import { findTransfers } from './look-ups.ts';
 import type { UnitPage } from './page.ts';
-import { flagsOf, isTransfer, legOf, rowTimestampOf, sideOfAccount } from './row.ts';
+import { flagsOf, isTransfer, rowKindOf, rowTimestampOf, sideOfAccount } from './row.ts';
 import { type Source, TIMESTAMP_MAX } from './source.ts';
 import { idKey, type UnitView } from './unit-view.ts';
 
@@ -138,7 +138,8 @@ export class ViewedHistory extends AccountHistory {
       else {
         this.#hidden.push(row);
         const isPending = isTransfer(row) && (flagsOf(row) & TransferFlag.pending) !== 0;
-        if (isPending || legOf(row) === Leg.hold) reserved.add(idKey(row, TransferWord.id));
+        if (isPending || rowKindOf(row) === RowKind.reservation)
+          reserved.add(idKey(row, TransferWord.id));
       }
     }
     this.#late.reverse();
@@ -152,7 +153,7 @@ export class ViewedHistory extends AccountHistory {
     const isVoid = (flagsOf(row) & TransferFlag.voidPendingTransfer) !== 0;
     const isOwn = !isVoid || !isTransfer(row);
     if ((flagsOf(isOwn ? row : this.resolvedBy(row, 0)!) & closing) === 0) return null;
-    if (!isTransfer(row)) return legOf(row) === Leg.hold;
+    if (!isTransfer(row)) return rowKindOf(row) === RowKind.reservation;
     return hadHold(row) ? null : !isVoid;
   }
 }

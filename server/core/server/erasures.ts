@@ -4,10 +4,7 @@ import type { Log } from '../log/log.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
 import type { Environment } from './environment.ts';
 
-export type ErasingUnit = Pick<
-  LedgerUnit,
-  'unit' | 'books' | 'hasUnfoldedErasure' | 'compactThrough'
->;
+export type ErasingUnit = Pick<LedgerUnit, 'unit' | 'books' | 'hasDirtyErasure' | 'compactThrough'>;
 
 /** See ERASURE_ROUND_MS. */
 export interface ErasureTimes {
@@ -70,7 +67,7 @@ export class Erasures {
 
   /** Counts the units of which a file here may still have an erased or deleted note, deleted replicas as one. */
   get pending(): number {
-    const units = this.#units.filter((unit) => unit.hasUnfoldedErasure || this.#isBehind(unit));
+    const units = this.#units.filter((unit) => unit.hasDirtyErasure || this.#isBehind(unit));
     return units.length + Number(!this.#log.isPurged(this.#log.emptiedIn));
   }
 

@@ -49,11 +49,11 @@ export interface ServerOptions {
   readonly erasureTimes?: ErasureTimes;
   /** The default is ID_FILTER_WINDOW_IDS; simulated runs use less. */
   readonly idFilterWindow?: number;
-  /** The default is COPY_BYTES_PER_SECOND. */
+  /** The default is SNAPSHOT_BYTES_PER_SECOND. */
   readonly copyBytesPerSecond?: number;
-  /** The default is COPY_PART_ROWS; simulated runs use less. */
+  /** The default is SNAPSHOT_PART_ROWS; simulated runs use less. */
   readonly copyPartRows?: number;
-  /** The defaults are UNFOLDED_BYTES_SLOW and HOLD_STALL_MS; simulated runs use less. */
+  /** The defaults are DIRTY_BYTES_SLOW and HOLD_STALL_MS; simulated runs use less. */
   readonly holdLimits?: { readonly bytes: number; readonly stallMs: number };
   readonly release: Release;
 }

@@ -5,26 +5,26 @@ import {
   type Membership,
   type SnapshotMark,
 } from '../../../consensus/types.ts';
-import { type BooksImage, emptyImage, type Fold } from '../../../ledger/fold.ts';
 import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
 import { Machine, type MachineOptions, type Results } from '../../../ledger/machine/machine.ts';
 import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
+import { type BooksImage, emptyImage, type WriteBatch } from '../../../ledger/write-batch.ts';
 import type { Books } from '../books/books.ts';
-import type { BooksBuild } from '../books/copy.ts';
 import { corruptBooks, isCorruptBooks } from '../books/corruption.ts';
+import type { BooksBuild } from '../books/snapshot.ts';
 import { isBooksBehind, startLog, startLogAlone } from '../catch-up/start-log.ts';
 import { EvenkeelError } from '../error.ts';
-import { ID_FILTER_SLICE_IDS, ID_FILTER_SLICE_MS, UNFOLDED_BYTES_MAX } from '../limits.ts';
+import { DIRTY_BYTES_MAX, ID_FILTER_SLICE_IDS, ID_FILTER_SLICE_MS } from '../limits.ts';
 import type { Log } from '../log/log.ts';
 import type { CrossingJournal } from '../reads/crossing-journal.ts';
 import type { StateMachine } from '../replication/group.ts';
 import type { ReplicaComparison } from './comparison.ts';
 import type { UnitEnvironment } from './environment.ts';
-import { FoldTimer } from './fold-timer.ts';
 import { assertKnownRules } from './known-rules.ts';
+import { WriteBackTimer } from './write-back-timer.ts';
 
 /** Decides when a fold that was taken may go into the books (promotion/hold.ts). */
-export interface FoldGate {
+export interface WriteBackGate {
   /** Calls `commit` now or later. */
   admit(unit: number, commit: () => void): void;
   /** The unit's books change without waiting. A fold of it that waits is committed now. */
@@ -34,18 +34,18 @@ export interface FoldGate {
 export interface AppliedStateOptions {
   readonly machine: MachineOptions;
   /** A random u32 sets this replica's folds apart from those of others. */
-  readonly foldSeed: number;
+  readonly batchSeed: number;
   /** Each slot has the number of the unit that owns it. */
   readonly slots: Uint16Array;
   /** The newest rules that this server can apply. */
   readonly ruleVersion: number;
   readonly unpacker: EntryUnpacker;
   readonly journal: CrossingJournal;
-  readonly gate: FoldGate;
+  readonly gate: WriteBackGate;
   /** The machine has applied a command. */
   applied(entry: Entry, results: Results): void;
   /** The books have caught up with a part of what is applied, so the machine may take more. */
-  folded(): void;
+  writtenBack(): void;
   readonly comparison: Pick<ReplicaComparison, 'loaded' | 'applied'>;
   /** The running machine has halted. */
   halted(cause: EvenkeelError): void;
@@ -83,15 +83,15 @@ export class AppliedState implements StateMachine {
   #machine: Machine;
   /** The machine can't go on after this index until its books are replaced. */
   #halt: { readonly index: number; readonly cause: EvenkeelError } | null = null;
-  #isFolding = false;
+  #isWritingBack = false;
   #idsDueMs = 0;
-  readonly #foldTimer: FoldTimer;
+  readonly #writeBackTimer: WriteBackTimer;
   /**
    * Books that were copied from another replica, from the moment that consensus got their snapshot
    * until they are in force.
    */
   #copied: { readonly index: number; readonly build: BooksBuild } | null = null;
-  #afterFold: (() => void) | null = null;
+  #afterWriteBack: (() => void) | null = null;
 
   /**
    * Throws EvenkeelError, before anything is written, if the log can't be trusted or a newer release
@@ -102,7 +102,7 @@ export class AppliedState implements StateMachine {
     this.#options = options;
     this.#env = env;
     this.#log = log;
-    this.#foldTimer = new FoldTimer(options.foldSeed);
+    this.#writeBackTimer = new WriteBackTimer(options.batchSeed);
     this.books = env.openBooks(unit);
     const { image, machine } = this.#load(log.unit(unit).firstIndex() - 1, (loaded) =>
       startLog(log, loaded),
@@ -144,7 +144,7 @@ export class AppliedState implements StateMachine {
   /** This turns false before rows that the books don't hold yet fill the memory. */
   get ready(): boolean {
     const isHeld = this.isPaused || this.isInstalling || this.isHalted;
-    return !isHeld && this.#machine.unfoldedBytes < UNFOLDED_BYTES_MAX;
+    return !isHeld && this.#machine.dirtyBytes < DIRTY_BYTES_MAX;
   }
 
   /** True from `prepare` until the copied books are in force. */
@@ -154,7 +154,7 @@ export class AppliedState implements StateMachine {
 
   /** True while nothing is written to the books, and no copied ones wait. */
   get isAtRest(): boolean {
-    return !this.#isFolding && this.#copied === null;
+    return !this.#isWritingBack && this.#copied === null;
   }
 
   get #unit(): number {
@@ -202,8 +202,8 @@ export class AppliedState implements StateMachine {
       throw new Error(`unit ${this.#unit}: no books are prepared for the state at ${mark.index}`);
     }
     this.#options.gate.bypass(this.#unit);
-    if (this.#isFolding) {
-      this.#afterFold = () => this.install(mark, done);
+    if (this.#isWritingBack) {
+      this.#afterWriteBack = () => this.install(mark, done);
       return;
     }
     copied.build.install((error) => {
@@ -232,7 +232,7 @@ export class AppliedState implements StateMachine {
 
   /** True if `keepUp` has something to do. */
   isDue(nowMs: number): boolean {
-    return this.#idsAreDue(nowMs) || this.#foldIsDue(nowMs);
+    return this.#idsAreDue(nowMs) || this.#isWriteBackDue(nowMs);
   }
 
   /**
@@ -250,49 +250,53 @@ export class AppliedState implements StateMachine {
       }
       this.#idsDueMs = nowMs + ID_FILTER_SLICE_MS;
     }
-    if (this.#foldIsDue(nowMs)) this.fold(membership);
+    if (this.#isWriteBackDue(nowMs)) this.writeBatch(membership);
   }
 
   #idsAreDue(nowMs: number): boolean {
     return this.#machine.wantsIds && !this.isHalted && nowMs >= this.#idsDueMs;
   }
 
-  #foldIsDue(nowMs: number): boolean {
-    if (this.#isFolding || this.#copied !== null || this.isHalted) return false;
-    return this.#foldTimer.isDue(this.#machine.unfoldedBytes, nowMs);
+  #isWriteBackDue(nowMs: number): boolean {
+    if (this.#isWritingBack || this.#copied !== null || this.isHalted) return false;
+    return this.#writeBackTimer.isDue(this.#machine.dirtyBytes, nowMs);
   }
 
   /**
    * `membership` is the one at the machine's index. The result is true if a fold is under way, so
    * that the books don't hold everything yet.
    */
-  fold(membership: Membership): boolean {
-    if (this.#isFolding) return true;
+  writeBatch(membership: Membership): boolean {
+    if (this.#isWritingBack) return true;
     if (this.#copied !== null || this.isHalted) return false;
     const machine = this.#machine;
-    const fold = machine.takeFold((words) => this.books.roomForRows(words));
-    if (fold === null) return false;
-    this.#isFolding = true;
-    this.#options.gate.admit(this.#unit, () => this.#commit(fold, membership));
+    const writeBatch = machine.takeWriteBatch((words) => this.books.roomForRows(words));
+    if (writeBatch === null) return false;
+    this.#isWritingBack = true;
+    this.#options.gate.admit(this.#unit, () => this.#commit(writeBatch, membership));
     return true;
   }
 
-  #commit(fold: Fold, membership: Membership): void {
+  #commit(writeBatch: WriteBatch, membership: Membership): void {
     const machine = this.#machine;
-    this.books.commit({ ...fold, membership: encodeMembership(membership) }, (error) => {
-      this.#isFolding = false;
+    this.books.commit({ ...writeBatch, membership: encodeMembership(membership) }, (error) => {
+      this.#isWritingBack = false;
       if (isCorruptBooks(error)) this.halt(error);
       else if (error !== null) {
         this.#env.fatal(error);
         return;
       } else {
-        machine.folded(fold.throughIndex);
-        this.markBooks({ index: fold.throughIndex, term: fold.throughTerm, membership });
+        machine.writtenBack(writeBatch.throughIndex);
+        this.markBooks({
+          index: writeBatch.throughIndex,
+          term: writeBatch.throughTerm,
+          membership,
+        });
       }
-      this.#afterFold?.();
-      this.#afterFold = null;
-      this.#foldTimer.folded(this.#env.clock.monotonicMs());
-      this.#options.folded();
+      this.#afterWriteBack?.();
+      this.#afterWriteBack = null;
+      this.#writeBackTimer.writtenBack(this.#env.clock.monotonicMs());
+      this.#options.writtenBack();
     });
   }
 

@@ -1,6 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { COMPARE_AGAIN_MS, COMPARE_ENTRIES, COMPARE_MS } from '../limits.ts';
-import { CopyKind, type CopyMessage } from '../peers/messages.ts';
+import { SnapshotKind, type SnapshotMessage } from '../peers/messages.ts';
 
 export interface ComparisonOptions {
   readonly unit: number;
@@ -9,7 +9,7 @@ export interface ComparisonOptions {
   /** False for a peer that is silent, or of a release that does not compare. */
   answers(peer: ServerId): boolean;
   isCorrupt(): boolean;
-  send(to: ServerId, message: CopyMessage): void;
+  send(to: ServerId, message: SnapshotMessage): void;
   /** After this entry, a majority of the voters have one fingerprint and this replica has another. */
   outvoted(index: number): void;
   /** After this entry, all voters have the fingerprint of this replica. */
@@ -84,14 +84,14 @@ export class ReplicaComparison {
     }
     for (const peer of this.#options.voters()) {
       if (!round.fingerprints.has(peer) && this.#options.answers(peer))
-        this.#send(peer, CopyKind.compare, round.index, NONE);
+        this.#send(peer, SnapshotKind.compare, round.index, NONE);
     }
   }
 
-  receive(from: ServerId, { kind, body }: CopyMessage): void {
+  receive(from: ServerId, { kind, body }: SnapshotMessage): void {
     if (body.byteLength !== BODY_BYTES) return;
     const [index, fingerprint] = new Float64Array(new Uint8Array(body).buffer);
-    if (kind === CopyKind.compare) this.#answer(from, index!);
+    if (kind === SnapshotKind.compare) this.#answer(from, index!);
     else if (fingerprint === NONE) this.#agreeing.delete(from);
     else if (index === this.#round?.index) this.#judge(this.#round!, from, fingerprint!);
   }
@@ -100,9 +100,9 @@ export class ReplicaComparison {
   #answer(to: ServerId, index: number): void {
     const isKnown =
       index >= this.#first && index <= this.#last && this.#last - index < COMPARE_ENTRIES;
-    if (this.#options.isCorrupt()) this.#send(to, CopyKind.compared, index, NONE);
+    if (this.#options.isCorrupt()) this.#send(to, SnapshotKind.compared, index, NONE);
     else if (isKnown)
-      this.#send(to, CopyKind.compared, index, this.#recent[index % COMPARE_ENTRIES]!);
+      this.#send(to, SnapshotKind.compared, index, this.#recent[index % COMPARE_ENTRIES]!);
   }
 
   #judge({ index, fingerprints }: Round, from: ServerId, fingerprint: number): void {

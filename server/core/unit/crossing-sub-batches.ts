@@ -20,8 +20,8 @@ import {
   SubBatchKind,
   SubBatchWord,
 } from '../../../ledger/layout.ts';
-import { balances } from '../../../ledger/leg.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
+import { balances } from '../../../ledger/row-kind.ts';
 import { CREATED, InternalStatus } from '../../../ledger/status.ts';
 import { copy } from '../../../ledger/u128.ts';
 import { copyRecord, writeSafeU64 } from '../../../ledger/words.ts';

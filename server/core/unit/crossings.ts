@@ -11,8 +11,8 @@ import {
   TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { resolves } from '../../../ledger/leg.ts';
 import type { Machine, Results } from '../../../ledger/machine/machine.ts';
+import { resolves } from '../../../ledger/row-kind.ts';
 import { finishedThrough } from '../../../ledger/state/channels.ts';
 import { CREATED, InternalStatus } from '../../../ledger/status.ts';
 import { DECIDE_ITEMS_MAX, DECIDES_IN_FLIGHT_MAX, IN_FLIGHT_MS_MAX } from '../limits.ts';

@@ -1,4 +1,4 @@
-import type { BooksImage } from '../../../ledger/fold.ts';
+import type { BooksImage } from '../../../ledger/write-batch.ts';
 import type { UnitLog } from '../log/unit-log.ts';
 import { newestRules, releaseTooOld } from '../release.ts';
 

@@ -13,7 +13,7 @@ import { UnitLeader } from './leader.ts';
 function proposedRules(ruleVersion: number, current: number): number[] {
   const proposed: number[] = [];
   const machine: Partial<Machine> = {
-    ...{ ruleVersion, initialised: true, lastTimestamp: 1n, nextDeadline: null, unfoldedBytes: 0 },
+    ...{ ruleVersion, initialised: true, lastTimestamp: 1n, nextDeadline: null, dirtyBytes: 0 },
     marked: { index: 0, a: 0, b: 0 },
     openCrossings: () => new Uint32Array(0),
     progress: { lastSequences: () => new Map() } as unknown as Machine['progress'],

@@ -8,8 +8,8 @@ import {
   TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { resolves } from '../../../ledger/leg.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
+import { resolves } from '../../../ledger/row-kind.ts';
 import { copy, isMax, isZero } from '../../../ledger/u128.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { concat, putU64, u64At } from '../words.ts';

@@ -189,7 +189,7 @@ export class FrameDecoder {
   #envelope(reader: Reader, end: number): EnvelopeMessage {
     const lists: [number[], number[]] = [[], []];
     const f = this.#fields(reader, end, NUMBERS[Body.envelope]!, 0, undefined, lists);
-    const [, epoch, sentUs, echoUs, wallMs, logEnd, isSick, stoodMs] = f as [
+    const [, epoch, sentUs, echoUs, wallMs, logEnd, isUnhealthy, stoodMs] = f as [
       0,
       number,
       number,
@@ -210,7 +210,7 @@ export class FrameDecoder {
       echoUs,
       wallMs,
       logEnd,
-      isSick: isSick !== 0,
+      isUnhealthy: isUnhealthy !== 0,
       stoodMs,
       ruleVersion: f[ENVELOPE_RULES] ?? 0,
       ...(f[ENVELOPE_MEMORY] && { isMemoryFull: f[ENVELOPE_MEMORY] !== Memory.free }),

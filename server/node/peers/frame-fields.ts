@@ -38,13 +38,13 @@ export const APPEND_ENTRIES = 4;
 export const ENTRY_PAYLOAD = 4;
 export const REQUEST_BODY = 4;
 export const REPLY_BODY = 6;
-export const COPY_BODY = 6;
+export const SNAPSHOT_BODY = 6;
 export const SNAPSHOT_MEMBERSHIP = 3;
 /** Some bodies have one field of bytes, with this number. */
 export const BYTES_FIELDS: Readonly<Record<number, number>> = {
   [Body.request]: REQUEST_BODY,
   [Body.reply]: REPLY_BODY,
-  [Body.copy]: COPY_BODY,
+  [Body.copy]: SNAPSHOT_BODY,
   [Body.snapshot]: SNAPSHOT_MEMBERSHIP,
 };
 export const ENVELOPE_BEATS = 8;

@@ -69,7 +69,7 @@ const ENVELOPE = {
   echoUs: 300,
   wallMs: 1_767_225_600_000,
   logEnd: 17,
-  isSick: true,
+  isUnhealthy: true,
   ruleVersion: 3,
   stoodMs: 168,
   beats: [0, 1, 2, 0, 255, 2 ** 40, BIG, 2 ** 33],

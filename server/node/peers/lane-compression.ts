@@ -1,4 +1,4 @@
-import { CopyTable } from '../../core/books/copy.ts';
+import { SnapshotTable } from '../../core/books/snapshot.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
 
 /** Shorter messages save too little for a call of lz4 and a frame of their own. */
@@ -22,7 +22,7 @@ export class LaneCompression {
 
   /** Whole rows of a snapshot shrink to a fraction, but its stored blocks are packed already. */
   pays(message: PeerMessage, bytes: number, nowMs: number): boolean {
-    const isRows = message.type === 'copy' && message.table < CopyTable.transferBlocks;
+    const isRows = message.type === 'copy' && message.table < SnapshotTable.transferBlocks;
     return bytes >= COMPRESSED_BYTES_MIN && (isRows || nowMs < this.#untilMs);
   }
 }

@@ -16,10 +16,10 @@ import type { ServerCalls } from '../../system/net/server-calls.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import type { PeerLinks } from '../peers/links.ts';
 import type { Archiving } from './archiving.ts';
+import type { EventLoopDriver } from './event-loop-driver.ts';
 import type { Forecaster } from './forecaster.ts';
 import type { NamedServer } from './members.ts';
 import type { Readiness } from './readiness.ts';
-import type { Turns } from './turns.ts';
 
 /** The parts of a running process that its ports and its status read. */
 export interface ProcessParts {
@@ -42,7 +42,7 @@ export interface ProcessParts {
   readonly forecaster: Forecaster;
   readonly disk: NodeDisk;
   readonly storage: StorageThread;
-  readonly turns: Turns;
+  readonly turns: EventLoopDriver;
   readonly calls: ServerCalls;
   readonly lineage: Lineage;
   readonly readiness: Readiness;

@@ -55,6 +55,7 @@ import { hasMetPeers } from '../peers/known-disks.ts';
 import type { PeerLinks } from '../peers/links.ts';
 import { refuseIfSuperseded } from '../promotion/fence.ts';
 import { Archiving } from './archiving.ts';
+import { EventLoopDriver } from './event-loop-driver.ts';
 import { feedsOf } from './feeds.ts';
 import { Forecaster } from './forecaster.ts';
 import { memberChannels, openTls } from './members.ts';
@@ -75,7 +76,6 @@ import { ServerPeers } from './server-peers.ts';
 import { noteStart, refuseSkippedRelease } from './skipped-release.ts';
 import { topologyOf } from './status.ts';
 import { clusterTimeMs } from './topology-view.ts';
-import { Turns } from './turns.ts';
 import { warmUp } from './warm-up.ts';
 
 /**
@@ -84,7 +84,7 @@ import { warmUp } from './warm-up.ts';
  */
 const HAND_OVER_MS_MAX = 1_000;
 const ANSWER_MS_MAX = 300;
-const FOLD_MS_MAX = 3_000;
+const WRITE_BACK_MS_MAX = 3_000;
 /** A starting server waits at most this long for its peers to say whether it is superseded. */
 const ASK_MS_MAX = 2_000;
 const POLL_MS = 10;
@@ -101,7 +101,7 @@ export class ServerProcess {
   readonly #folder: DataFolder;
   readonly #storage: StorageThread;
   readonly #core: Server;
-  readonly #turns: Turns;
+  readonly #turns: EventLoopDriver;
   readonly #tls: ServerTls | null;
   readonly #front: Front;
   readonly #parts: ProcessParts;
@@ -253,7 +253,7 @@ export class ServerProcess {
     // may throw.
     this.#storage = new StorageThread({ log, ...books, feed: audit?.sender ?? null });
     // The core may ask for a turn while it opens, so the turns exist before it.
-    this.#turns = new Turns({
+    this.#turns = new EventLoopDriver({
       tickDueMs: () => this.#core.tickDueMs,
       tick: () => this.#guarded(() => this.#tick()),
       poll: () => this.#guarded(() => this.#flushThread.look()),
@@ -455,7 +455,7 @@ export class ServerProcess {
     this.links.close();
     this.#clientServer.forceShutdown();
     await this.#services.jobs.close();
-    await within(FOLD_MS_MAX, () => this.#core.foldAll());
+    await within(WRITE_BACK_MS_MAX, () => this.#core.writeBackAll());
     this.#turns.stop();
     this.#flushThread.look();
     this.#core.stop();

@@ -17,11 +17,11 @@ import { ledgerInfoOf } from '../../api/services/cluster.ts';
 import { arbiterStatusOf } from '../../arbiter/host.ts';
 import type { AuditTrouble } from '../../audit/troubles.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
-import type { CopyProgress } from '../../core/catch-up/incoming-copy.ts';
+import type { SnapshotProgress } from '../../core/catch-up/incoming-snapshot.ts';
 import type { Release } from '../../core/release.ts';
 import type { Group } from '../../core/replication/group.ts';
 import type { Server } from '../../core/server/server.ts';
-import { COPIES_BY_DEFAULT, type Placement, placementOf } from '../../core/topology.ts';
+import { type Placement, placementOf, REPLICAS_BY_DEFAULT } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 import { certNameOf, serversOf } from '../../system/config/servers.ts';
@@ -47,7 +47,7 @@ export function topologyView(
 ): GetTopologyResponse {
   const topology = core.registry.topology;
   const servers = serversOf(config, topology);
-  const { ailment, clockErrorMs, peers } = core.health;
+  const { problem, clockErrorMs, peers } = core.health;
   const { candidacyCityMs: city, candidacyRemoteMs: remote, ...timeouts } = config.consensus;
   const { slotOwners } = core.registry;
   const arbiter = arbiterStatusOf(core, arbiterProblem);
@@ -90,11 +90,11 @@ export function topologyView(
     }),
     survives: topology?.layout?.survives === 'city' ? Survives.CITY : Survives.ZONE,
     ...(arbiter && { arbiter }),
-    copies: topology?.copies ?? COPIES_BY_DEFAULT,
+    copies: topology?.copies ?? REPLICAS_BY_DEFAULT,
     keepers: [...(topology?.layout?.keepers ?? [])],
     roomBytes: BigInt(Math.floor(disk.roomBytes)),
     registryLeaderServerId: core.registry.group.leader,
-    ailment: ailment ?? '',
+    ailment: problem ?? '',
     clockErrorMs: BigInt(Math.round(clockErrorMs)),
     timeMs: BigInt(clusterTimeMs(core, config.units)),
     clockJumpMs: BigInt(ignoredJumpMs()),
@@ -180,7 +180,7 @@ function replicaView(unit: LedgerUnit, self: number, core: Server) {
   const standbys = core.standbysOf(unit.group);
   const status = unit.group.raft.status();
   const { count, ageNs } = unit.openCrossings;
-  const progress = core.copyProgressOf(unit.unit);
+  const progress = core.snapshotProgressOf(unit.unit);
   return {
     hasCopy: true,
     survives: unit.group.membership.inTwoCities ? Survives.CITY : Survives.ZONE,
@@ -208,7 +208,7 @@ function replicaView(unit: LedgerUnit, self: number, core: Server) {
   };
 }
 
-function snapshotView({ from, bytesPerSecond, secondsLeft }: CopyProgress) {
+function snapshotView({ from, bytesPerSecond, secondsLeft }: SnapshotProgress) {
   return {
     fromServerId: from,
     bytesPerSecond: BigInt(Math.round(bytesPerSecond)),

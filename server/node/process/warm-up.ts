@@ -1,7 +1,7 @@
 import { setImmediate as nextRound } from 'node:timers/promises';
-import { emptyImage } from '../../../ledger/fold.ts';
 import { AccountWord, RECORD_WORDS, ResultWord, TransferWord } from '../../../ledger/layout.ts';
 import { CREATED } from '../../../ledger/status.ts';
+import { emptyImage } from '../../../ledger/write-batch.ts';
 import type { Books } from '../../core/books/books.ts';
 import type { Disk, DiskDone } from '../../core/disk.ts';
 import type { GatewayDone } from '../../core/gateway/api.ts';

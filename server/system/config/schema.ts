@@ -3,13 +3,13 @@ import { SERVER_ID_MAX } from '../../../consensus/types.ts';
 import { ISSUER_LABEL } from '../../core/access/grant.ts';
 import { isAddress, isCertName, PORT_MAX } from '../../core/address.ts';
 import {
-  COPY_BYTES_PER_SECOND,
   HORIZON_DAYS_MIN,
   LEDGERS_MAX,
+  SNAPSHOT_BYTES_PER_SECOND,
   STALL_MS,
 } from '../../core/limits.ts';
 import { LEDGER_SCALE_MAX } from '../../core/registry/ledger-definition.ts';
-import { COPIES_BY_DEFAULT, ZONE_NAME } from '../../core/topology.ts';
+import { REPLICAS_BY_DEFAULT, ZONE_NAME } from '../../core/topology.ts';
 
 const CLUSTER_ID = /^[0-9a-f]{32}$/;
 
@@ -175,7 +175,7 @@ const limitsSchema = z.strictObject({
       'How much log, for all units together, is kept for servers that are away. A server that falls further behind fetches a snapshot of the books.',
     unit: 'bytes',
   }),
-  snapshotBytesPerSecond: bytes(MIB, 1_048_576 * MIB, COPY_BYTES_PER_SECOND).meta({
+  snapshotBytesPerSecond: bytes(MIB, 1_048_576 * MIB, SNAPSHOT_BYTES_PER_SECOND).meta({
     description:
       'The server sends no more than this of snapshots in a second, for all units together, and receives no more.',
     unit: 'bytes',
@@ -402,7 +402,7 @@ export const configSchema = z.strictObject({
       description:
         "The zones of a new cluster. Afterwards `evenkeel zone` changes them. With `join`, the list must include this server's zone.",
     }),
-  copies: z.literal([3, 5]).default(COPIES_BY_DEFAULT).meta({
+  copies: z.literal([3, 5]).default(REPLICAS_BY_DEFAULT).meta({
     description:
       'Replicas of each unit in a new cluster. If there are more servers, the units are distributed over them from the start. Afterwards `evenkeel unit balance` changes the number.',
   }),

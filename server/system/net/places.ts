@@ -1,6 +1,6 @@
 import type { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
-import type { Line } from './line.ts';
+import type { ConnectionInfo } from './connection-info.ts';
 
 /** Shares a number of places among names, such as those for open calls. */
 export class Places<Holder> {
@@ -49,16 +49,16 @@ export class Places<Holder> {
  * the name's first call over it, for a token names nobody before.
  */
 export class ConnectionLimits {
-  readonly #isOpen: (line: Line) => boolean;
+  readonly #isOpen: (line: ConnectionInfo) => boolean;
   /** Only names that an administrator has given a limit get here. The oldest line is first. */
-  readonly #byName = new Map<string, Set<Line>>();
+  readonly #byName = new Map<string, Set<ConnectionInfo>>();
 
-  constructor(isOpen: (line: Line) => boolean) {
+  constructor(isOpen: (line: ConnectionInfo) => boolean) {
     this.#isOpen = isOpen;
   }
 
   /** Counts the line, or gives the refusal of its calls. A `limit` of 0 is none. */
-  admit(name: string, line: Line, limit: number): EvenkeelError | null {
+  admit(name: string, line: ConnectionInfo, limit: number): EvenkeelError | null {
     if (limit === 0) return null;
     const known = this.#byName.get(name) ?? new Set();
     if (known.has(line) && known.size <= limit) return null;

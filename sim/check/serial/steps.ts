@@ -203,9 +203,9 @@ function passedBy(step: Step): readonly TransferFields[] {
   if (step.kind !== 'answer') return [];
   const member = decidingMember(step.answer.statuses);
   const status = step.answer.statuses[member];
-  const mayBeBurnt =
+  const mayHaveFailed =
     status === TransferStatus.id_already_failed || status === TransferStatus.id_too_old;
-  return step.events.slice(0, mayBeBurnt ? member : member + 1);
+  return step.events.slice(0, mayHaveFailed ? member : member + 1);
 }
 
 /**

@@ -17,7 +17,7 @@ const FATAL: readonly string[] = ['failed sync', 'full disk'];
 /** Each step of a stop may take as long as in server/node after SIGTERM. */
 const HAND_OVER_US_MAX = 1_000_000;
 const ANSWER_US_MAX = 300_000;
-const FOLD_US_MAX = 3_000_000;
+const WRITE_BACK_US_MAX = 3_000_000;
 const POLL_US = 10_000;
 
 /** Ends processes, and starts them again once no fault keeps them down. */
@@ -164,10 +164,10 @@ function stopOrderly(world: World, host: Host, ended: () => void): void {
     server.stop();
     poll(Number.POSITIVE_INFINITY, () => host.isIdle, end);
   };
-  const fold = () => {
+  const writeBatch = () => {
     world.disconnect(host.id);
-    poll(FOLD_US_MAX, () => server.foldAll(), write);
+    poll(WRITE_BACK_US_MAX, () => server.writeBackAll(), write);
   };
-  const answer = () => poll(ANSWER_US_MAX, () => server.load.requests === 0, fold);
+  const answer = () => poll(ANSWER_US_MAX, () => server.load.requests === 0, writeBatch);
   poll(HAND_OVER_US_MAX, () => server.handOver(), answer);
 }

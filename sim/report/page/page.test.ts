@@ -46,8 +46,8 @@ describe('the page of a run', () => {
   it('names a failed check in the verdict and shows it, and folds the passed ones', () => {
     const page = pageOf(reportFor());
     expect(page).toMatch(/1 of \d+ checks failed \(availability\)/);
-    const unfolded = page.replace(/<details>.*?<\/details>/g, '');
-    expect(checksOf(unfolded).map(({ check }) => check)).toEqual(['availability']);
+    const dirty = page.replace(/<details>.*?<\/details>/g, '');
+    expect(checksOf(dirty).map(({ check }) => check)).toEqual(['availability']);
   });
 
   it('notices a figure that is another', () => {

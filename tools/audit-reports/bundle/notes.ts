@@ -9,8 +9,8 @@ import {
   SALT_BYTES,
 } from '../../../ledger/audit-layout.ts';
 import { TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
-import { resolves } from '../../../ledger/leg.ts';
 import { isNoted, NONCE_BYTES, NoteWord, noteKey } from '../../../ledger/note.ts';
+import { resolves } from '../../../ledger/row-kind.ts';
 import { MisuseError } from '../../terminal/exit.ts';
 import { storedNote } from '../../terminal/note.ts';
 import type { Bundle } from './bundle.ts';

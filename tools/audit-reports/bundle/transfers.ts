@@ -1,4 +1,4 @@
-import { Leg, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { RowKind, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import type { Bundle } from './bundle.ts';
 import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from './unit-transfers.ts';
 
@@ -63,12 +63,12 @@ export function* transfersOf(
   for (const leg of legsByTime(bundle)) {
     const key = hasOtherLeg(leg, units) ? keyOf(leg) : null;
     if (key !== null && waiting.delete(key)) continue;
-    const isWhole = leg.leg === Leg.both || (key !== null && !halves.has(key));
+    const isWhole = leg.leg === RowKind.both || (key !== null && !halves.has(key));
     if (key !== null && isWhole) waiting.add(key);
     yield {
       leg,
-      movesDebit: isWhole || leg.leg === Leg.home,
-      movesCredit: isWhole || leg.leg === Leg.far,
+      movesDebit: isWhole || leg.leg === RowKind.debitSide,
+      movesCredit: isWhole || leg.leg === RowKind.creditSide,
     };
   }
 }
@@ -79,7 +79,7 @@ function unitsOf({ units }: Bundle): ReadonlySet<number> {
 
 /** Tells whether the other leg may be in the bundle too. */
 function hasOtherLeg(leg: UnitTransfers, units: ReadonlySet<number>): boolean {
-  return leg.leg !== Leg.both && units.has(leg.otherUnit);
+  return leg.leg !== RowKind.both && units.has(leg.otherUnit);
 }
 
 function keyOf({ words, body }: UnitTransfers): string {

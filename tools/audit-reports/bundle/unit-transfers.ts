@@ -4,7 +4,7 @@ import {
   RECORD_KIND,
   SALT_BYTES,
 } from '../../../ledger/audit-layout.ts';
-import { Leg, TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { RowKind, TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import type { Bundle, BundleUnit } from './bundle.ts';
 import { RowFile } from './row-file.ts';
@@ -33,8 +33,8 @@ export class UnitTransfers {
   next(): boolean {
     while (this.#file.next()) {
       const kind = (this.words[this.#record + AuditRecordWord.head]! >>> 8) & 0xff;
-      // Legs after `far` only move pending amounts, and are no transfers.
-      if (kind === RECORD_KIND.transfer && this.leg <= Leg.far) return true;
+      // Legs after `creditSide` only move pending amounts, and are no transfers.
+      if (kind === RECORD_KIND.transfer && this.leg <= RowKind.creditSide) return true;
     }
     return false;
   }

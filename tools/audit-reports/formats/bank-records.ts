@@ -1,5 +1,5 @@
 import { debitBalance, TransferCode } from '../../../bank/basics/chart.ts';
-import { recordsIn as believedOf } from '../../../bank/diary/records.ts';
+import { recordsIn as believedOf } from '../../../bank/control-records/records.ts';
 import { Institution } from '../../../bank/institution/institution.ts';
 import { allNames, claimId, isClaim, nameIn } from '../../../bank/names/claims.ts';
 import type { Booking } from '../../../bank/statements/line.ts';
@@ -49,7 +49,7 @@ class Names {
 export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecords> {
   const [days, names, notes] = [new BusinessDays(), new Names(), new BundleNotes(bundle)];
   const claimed = new Set<bigint>();
-  const onDiaries: Booking[] = [];
+  const onControlAccounts: Booking[] = [];
   let legs = 0;
   for (const leg of legsByTime(bundle)) {
     legs += 1;
@@ -58,7 +58,7 @@ export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecor
     const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
     if (code !== TransferCode.name && !DAY_CODES.includes(code)) continue;
     const row = bookingOf(leg, notes);
-    if (code !== TransferCode.name) onDiaries.push(row);
+    if (code !== TransferCode.name) onControlAccounts.push(row);
     else if (isClaim(row)) {
       // The oldest claim of a name holds. One with another id may have come second to an earlier period's.
       const id = claimId(row.ledger, row);
@@ -67,7 +67,7 @@ export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecor
       names.add(row.ledger, row.userData128, nameIn(row));
     }
   }
-  for (const record of believedOf(onDiaries)) days.add(record);
+  for (const record of believedOf(onControlAccounts)) days.add(record);
   return { days, names, notes, limits: limitsIn(bundle) };
 }
 
@@ -105,7 +105,7 @@ export async function recordsAt(
     }
     const institution = await Institution.find(client, bundle.ledgers.get(number)!, units);
     if (institution === null) continue;
-    for (const record of await institution.diary.entries({})) days.add(record);
+    for (const record of await institution.controlRecords.entries({})) days.add(record);
     await pause(done);
   }
   const limits = bundle.isWhole ? limitsIn(bundle) : await limitAt(client, bundle);

@@ -1,6 +1,6 @@
 import { hasOwnId, OwnCode, TransferCode } from '../../../bank/basics/chart.ts';
 import { DAY_MS, type Day, dateIn } from '../../../bank/basics/dates.ts';
-import { timeZoneOf } from '../../../bank/diary/entries.ts';
+import { timeZoneOf } from '../../../bank/control-records/entries.ts';
 import { businessDayAt, lastMomentOf, MS_NS } from '../../../bank/institution/calendar.ts';
 import type { Transfer } from '../../../client/index.ts';
 
@@ -9,7 +9,7 @@ export type ControlRecord = Pick<
   'debitAccountId' | 'ledger' | 'code' | 'timestamp' | 'userData32' | 'userData64' | 'userData128'
 >;
 
-interface Diary {
+interface ControlRecords {
   firstDay: Day;
   lastClosed: Day | null;
   readonly timeZone: ControlRecord[];
@@ -29,72 +29,75 @@ export const DAY_CODES: readonly number[] = [
 
 /** Tells in which business day an institution's transfers were booked, by its control records. */
 export class BusinessDays {
-  readonly #diaries = new Map<number, Diary>();
+  readonly #controlAccounts = new Map<number, ControlRecords>();
 
   /** Takes the bank's own records in the order of booking, and all before the first question. */
   add(record: ControlRecord): void {
     const { debitAccountId, ledger, code, userData32, userData64, userData128 } = record;
     if (!hasOwnId(debitAccountId, ledger, OwnCode.diary)) return;
-    const diary: Diary = this.#diaries.get(ledger) ?? {
+    const controlRecords: ControlRecords = this.#controlAccounts.get(ledger) ?? {
       firstDay: 0,
       lastClosed: null,
       timeZone: [],
       cuts: new Map(),
     };
-    this.#diaries.set(ledger, diary);
-    if (code === TransferCode.opening) diary.firstDay = userData32;
-    if (code === TransferCode.timeZone) diary.timeZone.push(record);
-    if (code === TransferCode.closed) diary.lastClosed = userData32;
+    this.#controlAccounts.set(ledger, controlRecords);
+    if (code === TransferCode.opening) controlRecords.firstDay = userData32;
+    if (code === TransferCode.timeZone) controlRecords.timeZone.push(record);
+    if (code === TransferCode.closed) controlRecords.lastClosed = userData32;
     if (code !== TransferCode.cut) return;
-    const cuts = diary.cuts.get(userData32) ?? [];
-    diary.cuts.set(userData32, cuts);
+    const cuts = controlRecords.cuts.get(userData32) ?? [];
+    controlRecords.cuts.set(userData32, cuts);
     cuts.push({ day: Number(BigInt.asUintN(32, userData64)), timestamp: userData128 });
   }
 
   /** Gives 0 if the records lack the opening. */
   firstOf(ledger: number): Day {
-    return this.#diaries.get(ledger)?.firstDay ?? 0;
+    return this.#controlAccounts.get(ledger)?.firstDay ?? 0;
   }
 
   has(ledger: number): boolean {
-    return this.#diaries.has(ledger);
+    return this.#controlAccounts.has(ledger);
   }
 
   /** Gives the last time that counts for a day in a unit, or null if only a close can end the day. */
   endOf(ledger: number, unit: number, day: Day): bigint | null {
-    const diary = this.#diaries.get(ledger);
-    if (diary === undefined) return BigInt((day + 1) * DAY_MS) * MS_NS - 1n;
-    const { firstDay, lastClosed, cuts } = diary;
+    const controlRecords = this.#controlAccounts.get(ledger);
+    if (controlRecords === undefined) return BigInt((day + 1) * DAY_MS) * MS_NS - 1n;
+    const { firstDay, lastClosed, cuts } = controlRecords;
     if (day <= (lastClosed ?? firstDay - 1))
       return cuts.get(unit)?.findLast((cut) => cut.day <= day)?.timestamp ?? 0n;
-    const calendar = calendarOf(diary);
+    const calendar = calendarOf(controlRecords);
     return calendar && lastMomentOf({ ...calendar, firstDay }, day);
   }
 
   /** Gives null if the records show neither the day's close nor the institution's calendar. */
   of(ledger: number, unit: number, booked: bigint): Day | null {
-    const diary = this.#diaries.get(ledger);
-    if (diary === undefined) return null;
-    const cuts = diary.cuts.get(unit) ?? [];
+    const controlRecords = this.#controlAccounts.get(ledger);
+    if (controlRecords === undefined) return null;
+    const cuts = controlRecords.cuts.get(unit) ?? [];
     let [low, high] = [0, cuts.length];
     while (low < high) {
       const middle = (low + high) >> 1;
       if (booked <= cuts[middle]!.timestamp) high = middle;
       else low = middle + 1;
     }
-    return cuts[low]?.day ?? openDayOf(diary, booked);
+    return cuts[low]?.day ?? openDayOf(controlRecords, booked);
   }
 }
 
-function openDayOf(diary: Diary, booked: bigint): Day | null {
-  const { firstDay, lastClosed } = diary;
-  if (diary.calendar === undefined) diary.calendar = calendarOf(diary);
-  if (diary.calendar === null) return null;
+function openDayOf(controlRecords: ControlRecords, booked: bigint): Day | null {
+  const { firstDay, lastClosed } = controlRecords;
+  if (controlRecords.calendar === undefined) controlRecords.calendar = calendarOf(controlRecords);
+  if (controlRecords.calendar === null) return null;
   const open = lastClosed === null ? firstDay : lastClosed + 1;
-  return businessDayAt({ ...diary.calendar, firstDay }, open, Number(booked / MS_NS));
+  return businessDayAt({ ...controlRecords.calendar, firstDay }, open, Number(booked / MS_NS));
 }
 
-function calendarOf({ firstDay, timeZone: records }: Diary): Exclude<Diary['calendar'], undefined> {
+function calendarOf({
+  firstDay,
+  timeZone: records,
+}: ControlRecords): Exclude<ControlRecords['calendar'], undefined> {
   if (firstDay === 0 || records.length === 0) return null;
   const timeZone = timeZoneOf(records);
   try {

@@ -1,7 +1,7 @@
 import { type Day, formatDay } from '../../../bank/basics/dates.ts';
 import { REVERSAL_CODES } from '../../../bank/statements/transaction-code.ts';
 import { type Ledger, limitAccountId } from '../../../client/index.ts';
-import { Leg, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { RowKind, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { isoScale } from '../../../proto/iso-4217.ts';
 import { isLimitId } from '../../../proto/statement.ts';
 import { u128At } from '../../../server/books/verify/words.ts';
@@ -165,8 +165,8 @@ export async function indexPostings(
     if (legs % LEGS_AT_ONCE === 0) await pause(legs);
     const isOfLedger = ledger === null || leg.words[leg.body + TransferWord.ledger] === ledger;
     if (!leg.isPosted || !isOfLedger) continue;
-    if (leg.leg !== Leg.far) add(leg, TransferWord.debitAccountId, 0);
-    if (leg.leg !== Leg.home) add(leg, TransferWord.creditAccountId, 1);
+    if (leg.leg !== RowKind.creditSide) add(leg, TransferWord.debitAccountId, 0);
+    if (leg.leg !== RowKind.debitSide) add(leg, TransferWord.creditAccountId, 1);
   }
   postings.finish();
   return postings;

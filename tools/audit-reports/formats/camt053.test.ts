@@ -11,7 +11,7 @@ import {
   openingEntry,
   timeZoneEntries,
   transferOf,
-} from '../../../bank/diary/entries.ts';
+} from '../../../bank/control-records/entries.ts';
 import { id, limitAccountId } from '../../../client/index.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { openBundle } from '../bundle/bundle.ts';
@@ -118,16 +118,16 @@ describe('a bundle as camt.053', () => {
     const add = (id: bigint, code = 1) => books.addAccount({ id, unit: 2, ledger: 1, code });
     const own = (name: keyof typeof OwnCode) => add(ownAccountId(1, OwnCode[name]), OwnCode[name]);
     const [current, other, corrections] = [add(2n), add(3n), own('corrections')];
-    const diary = { debit: own('diary'), credit: own('diaryContra') };
+    const controlRecords = { debit: own('diary'), credit: own('diaryContra') };
     const first = parseDay('day', '2025-03-01');
     const enter = (entry: Parameters<typeof transferOf>[2]) =>
-      books.transfer({ ...transferOf(1, 0n, entry, withDay(id(), entry.page)), ...diary });
+      books.transfer({ ...transferOf(1, 0n, entry, withDay(id(), entry.page)), ...controlRecords });
     const book = (debit = other, code = 7) =>
       books.transfer({ id: 9n, debit, credit: current, amount: 1n, code, userData32: first + 1 });
     enter(openingEntry(first, false));
     // Another program's transfer on the control records cuts no day.
     const stray = cutEntry(first - 1, { unit: 2, timestamp: 2n ** 62n });
-    books.transfer({ ...transferOf(1, 0n, stray, 5n), ...diary });
+    books.transfer({ ...transferOf(1, 0n, stray, 5n), ...controlRecords });
     for (const day of [first, first + 3]) {
       book();
       const timestamp = books.time;
@@ -152,10 +152,10 @@ describe('a bundle as camt.053', () => {
     const add = (id: bigint, code = 1) => books.addAccount({ id, unit: 1, ledger: 1, code });
     const own = (name: keyof typeof OwnCode) => add(ownAccountId(1, OwnCode[name]), OwnCode[name]);
     const [current, shop, lender] = [add(2n), add(3n), add(limitAccountId(2n))];
-    const diary = { debit: own('diary'), credit: own('diaryContra') };
+    const controlRecords = { debit: own('diary'), credit: own('diaryContra') };
     const day = parseDay('day', '2026-01-02');
     for (const entry of [openingEntry(day - 1, false), ...timeZoneEntries('+08:00')])
-      books.transfer({ ...transferOf(1, 0n, entry, withDay(id(), entry.page)), ...diary });
+      books.transfer({ ...transferOf(1, 0n, entry, withDay(id(), entry.page)), ...controlRecords });
     const book = (time: string, debit: typeof shop, credit: typeof shop, amount: bigint) => {
       books.time = BigInt(Date.parse(`2026-01-${time}+08:00`)) * 1_000_000n;
       books.transfer({ id: amount, debit, credit, amount });

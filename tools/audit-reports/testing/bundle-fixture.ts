@@ -10,7 +10,7 @@ import {
   STATE_WORDS,
   StateWord,
 } from '../../../ledger/audit-layout.ts';
-import { Leg, TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { RowKind, TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { writeU64 } from '../../../ledger/words.ts';
 
 const SALT_WORDS = SALT_BYTES / WORD_BYTES;
@@ -82,12 +82,12 @@ export class BundleFixture {
     const { debit, credit } = transfer;
     const made = this.#tick();
     if (debit.unit === credit.unit) {
-      this.#book(debit.unit, transfer, Leg.both, 0, made);
+      this.#book(debit.unit, transfer, RowKind.both, 0, made);
       return () => {};
     }
-    this.#book(debit.unit, transfer, Leg.hold, credit.unit, made);
-    this.#book(credit.unit, transfer, Leg.far, debit.unit, made);
-    return () => this.#book(debit.unit, transfer, Leg.home, credit.unit, made);
+    this.#book(debit.unit, transfer, RowKind.reservation, credit.unit, made);
+    this.#book(credit.unit, transfer, RowKind.creditSide, debit.unit, made);
+    return () => this.#book(debit.unit, transfer, RowKind.debitSide, credit.unit, made);
   }
 
   /**
@@ -160,8 +160,8 @@ export class BundleFixture {
   ): void {
     const { debit, credit, amount, flags = 0 } = transfer;
     const clearing = () => this.#clearing(unit, debit.ledger, otherUnit);
-    const isCreditAway = leg === Leg.home || leg === Leg.hold;
-    const debitState = leg === Leg.far ? clearing() : this.#stateOf(unit, debit);
+    const isCreditAway = leg === RowKind.debitSide || leg === RowKind.reservation;
+    const debitState = leg === RowKind.creditSide ? clearing() : this.#stateOf(unit, debit);
     const creditState = isCreditAway ? clearing() : this.#stateOf(unit, credit);
     const move = (pending: bigint, posted: bigint) => {
       debitState.balances[0] += pending;
@@ -169,11 +169,11 @@ export class BundleFixture {
       creditState.balances[2] += pending;
       creditState.balances[3] += posted;
     };
-    if (leg === Leg.home) move(-amount, 0n);
-    if (leg === Leg.hold || (flags & TransferFlag.pending) !== 0) move(amount, 0n);
+    if (leg === RowKind.debitSide) move(-amount, 0n);
+    if (leg === RowKind.reservation || (flags & TransferFlag.pending) !== 0) move(amount, 0n);
     else if ((flags & TransferFlag.voidPendingTransfer) !== 0) move(-amount, 0n);
     else move(0n, amount);
-    const time = leg === Leg.both ? made : this.#tick();
+    const time = leg === RowKind.both ? made : this.#tick();
     this.#units.get(unit)!.entries.push(entryOf(transfer, leg, otherUnit, made, time));
   }
 

@@ -3,8 +3,12 @@ import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../../../ledge
 import { KEEP_RULES_MAX, type KeepRule, REMOTE_NOTES } from '../../../ledger/horizon.ts';
 import { AccountWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
-import { CopyReader } from '../../../server/books/copy/reader.ts';
-import { type BooksChunk, COPY_ROW_WORDS, CopyTable } from '../../../server/core/books/copy.ts';
+import { SnapshotReader } from '../../../server/books/snapshot/reader.ts';
+import {
+  type BooksChunk,
+  SNAPSHOT_ROW_WORDS,
+  SnapshotTable,
+} from '../../../server/core/books/snapshot.ts';
 import { asciiText, encodeState } from '../../../server/core/catch-up/state-text.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
 import {
@@ -68,12 +72,12 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
     const counts = new Map<number, number>();
     const units: BaseAbout['units'] = [];
     for (const { unit, file } of built) {
-      const reader = new CopyReader(file, null, null);
+      const reader = new SnapshotReader(file, null, null);
       const files: string[] = [];
       try {
         for (const chunks of inFiles(reader.chunks())) {
           for (const { table, rows } of chunks)
-            counts.set(table, (counts.get(table) ?? 0) + rows.length / COPY_ROW_WORDS[table]!);
+            counts.set(table, (counts.get(table) ?? 0) + rows.length / SNAPSHOT_ROW_WORDS[table]!);
           await writer.putChunks(unit, files.push(hashOf(chunks)), chunks);
           onProgress(chain.records, chain.records);
         }
@@ -87,7 +91,7 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
       return { row: `${built[i]!.row}`, root: bytesOf64(root).toString('hex') };
     });
     const count = (table: number): number => counts.get(table) ?? 0;
-    const { accounts, keptTransfers, keptIds } = CopyTable;
+    const { accounts, keptTransfers, keptIds } = SnapshotTable;
     const about: BaseAbout = {
       format: BASE_FORMAT,
       cut: fingerprintOf(chain.last.texts.manifest),

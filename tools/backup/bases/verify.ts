@@ -1,7 +1,11 @@
 import { createHash, type Hash, hash } from 'node:crypto';
-import { CopyReader } from '../../../server/books/copy/reader.ts';
+import { SnapshotReader } from '../../../server/books/snapshot/reader.ts';
 import { KEPT_ID_WORDS } from '../../../server/core/books/base.ts';
-import { type BooksChunk, type BooksState, CopyTable } from '../../../server/core/books/copy.ts';
+import {
+  type BooksChunk,
+  type BooksState,
+  SnapshotTable,
+} from '../../../server/core/books/snapshot.ts';
 import type { ClusterHorizon } from '../../../server/core/registry/horizon.ts';
 import { type Base, chunksIn, erasing } from '../base.ts';
 import { Chain } from '../chain.ts';
@@ -97,7 +101,7 @@ async function remake(chain: Chain, base: Base, onProgress: OnProgress): Promise
   await inWorkFolder(async (folder) => {
     const built = await buildUnits(chain, { folder, onProgress }, () => ({ plan: base.horizon }));
     for (const { unit, file } of built) {
-      const reader = new CopyReader(file, null, null);
+      const reader = new SnapshotReader(file, null, null);
       const [made, stored] = [new Digest(reader.offer.state), new Digest(base.stateOf(unit))];
       try {
         made.add(reader.chunks());
@@ -127,7 +131,7 @@ class Digest {
 
   add(chunks: Iterable<BooksChunk>): void {
     for (const { table, rows } of chunks) {
-      if (table === CopyTable.keptIds) this.#addIds(rows);
+      if (table === SnapshotTable.keptIds) this.#addIds(rows);
       else if (rows.length > 0) {
         const sum = this.#tables.get(table) ?? createHash('sha256');
         this.#tables.set(table, sum.update(erasing({ table, rows }, () => true).rows));

@@ -1,6 +1,6 @@
 import { zstdCompressSync } from 'node:zlib';
 import { CutFile } from '../../../ledger/backup/cut.ts';
-import type { BooksChunk } from '../../../server/core/books/copy.ts';
+import type { BooksChunk } from '../../../server/core/books/snapshot.ts';
 import type { Files, Store } from '../../../server/system/store/store.ts';
 import { chunksFile, encodeChunks } from '../base.ts';
 import type { Cut } from '../cut.ts';

@@ -6,14 +6,14 @@ import {
   RECORD_KIND,
 } from '../../../ledger/audit-layout.ts';
 import { decodeBlock } from '../../../ledger/backup/block.ts';
-import { Leg, TransferWord } from '../../../ledger/layout.ts';
-import { isTransfer } from '../../../ledger/leg.ts';
+import { RowKind, TransferWord } from '../../../ledger/layout.ts';
 import { isNoted } from '../../../ledger/note.ts';
+import { isTransfer } from '../../../ledger/row-kind.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { orderIdOf } from '../../../proto/bank/transfers.ts';
 import { CHAIN_NS, type CopySource, copiesIn } from '../../../server/api/services/note-copies.ts';
-import { CopyTable } from '../../../server/core/books/copy.ts';
+import { SnapshotTable } from '../../../server/core/books/snapshot.ts';
 import { rowsOf } from '../../../server/core/codec/read-responses.ts';
 import { transferFieldsAt as fieldsOf } from '../../../server/core/gateway/bank-rights.ts';
 import { decodeChunks } from '../base.ts';
@@ -74,7 +74,7 @@ export function idTest(ids: readonly bigint[]): (words: Uint32Array, at: number)
 }
 
 function transfersOfBase(words: Uint32Array): Uint32Array[] {
-  const chunks = decodeChunks(words).filter(({ table }) => table === CopyTable.keptTransfers);
+  const chunks = decodeChunks(words).filter(({ table }) => table === SnapshotTable.keptTransfers);
   return chunks.flatMap(({ rows }) => rowsOf(rows)).filter((row) => isTransfer(row));
 }
 
@@ -83,7 +83,10 @@ function* transfersOfBlock(path: string, words: Uint32Array): Generator<Uint32Ar
   if (records === undefined) throw changed(`${path} is malformed`);
   const { body, leg } = AuditRecordWord;
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
-    if (kindAt(records, at) === RECORD_KIND.transfer && (records[at + leg]! & 0xff) <= Leg.far)
+    if (
+      kindAt(records, at) === RECORD_KIND.transfer &&
+      (records[at + leg]! & 0xff) <= RowKind.creditSide
+    )
       yield records.subarray(at + body, at + body + BODY_WORDS);
   }
 }

@@ -12,7 +12,7 @@ import type { CutAbout } from '../../../server/audit/export/cut-about.ts';
 import { BaseReader } from '../../../server/books/file/base.ts';
 import type { CheckedFile } from '../../../server/books/file/checked-file.ts';
 import { RowReader } from '../../../server/books/read/row-reader.ts';
-import type { BooksState } from '../../../server/core/books/copy.ts';
+import type { BooksState } from '../../../server/core/books/snapshot.ts';
 import { u64At } from '../../../server/core/words.ts';
 import { bytesOf64 } from '../cut.ts';
 

@@ -14,7 +14,7 @@ import { GetTopologyResponseSchema, Role } from '../../../../proto/evenkeel/v1/c
 import { schema } from '../../../core/codec/testing/schema.ts';
 import { slotOwners } from '../../../core/topology.ts';
 import { bind } from '../../../system/net/bind.ts';
-import type { LineRules } from '../../../system/net/line.ts';
+import type { ConnectionRules } from '../../../system/net/connection-info.ts';
 import type { Lineage } from '../cluster-check.ts';
 import { Front, type FrontLimits } from '../front.ts';
 import { Gate } from '../gate.ts';
@@ -99,7 +99,7 @@ export class Harness {
   constructor(
     options: ServerOptions = SERVER_OPTIONS,
     limits: Partial<FrontLimits> = {},
-    rules: LineRules | null = null,
+    rules: ConnectionRules | null = null,
     lineage: Lineage = { clusterId: 'a'.repeat(32), formers: () => [] },
   ) {
     this.front = new Front(limits, rules);

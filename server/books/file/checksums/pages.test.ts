@@ -8,7 +8,7 @@ import { ERASURE_WORDS } from '../../../../ledger/note.ts';
 import { Random } from '../../../../ledger/testing/random.ts';
 import { accountOf, packAccounts, transferOf } from '../../../../ledger/testing/records.ts';
 import { channelRow, decisionRow, OTHER_UNIT, openRow } from '../../../core/books/books.fixture.ts';
-import { checkBooks } from '../../copy/check.ts';
+import { checkBooks } from '../../snapshot/check.ts';
 import { convertInPlace } from '../../storage/convert-in-place.ts';
 import { AgingUnit, KEPT, Replica } from '../../testing/aging-unit.ts';
 import { bless } from '../../testing/bless.ts';
@@ -67,7 +67,7 @@ function fullBooks(seed: number) {
       decisions: decisionRow(OTHER_UNIT, round),
       channels: channelRow(OTHER_UNIT, round, 0n),
     };
-    spy.mockImplementationOnce((fold) => commit({ ...fold, ...crossings }));
+    spy.mockImplementationOnce((batch) => commit({ ...batch, ...crossings }));
     // Notes get an index of their references only after so many events.
     unit.addAccounts(round === 1n ? 8_100 : 3);
     if (round !== 2n) continue;
@@ -79,7 +79,7 @@ function fullBooks(seed: number) {
   remember();
   spy.mockImplementationOnce(() => {});
   unit.book(100);
-  return { bytes: older.at(-1)!, older, fold: spy.mock.lastCall![0] };
+  return { bytes: older.at(-1)!, older, batch: spy.mock.lastCall![0] };
 }
 
 function restore(file: string, bytes: Buffer) {
@@ -137,11 +137,11 @@ function compare(what: string, answers: ReturnType<typeof ask>, right: typeof an
 }
 
 test('a damaged page is found or changes no answer, and no commit hides it', () => {
-  const [{ bytes, older, fold }, file] = [fullBooks(SEED), newFile()];
+  const [{ bytes, older, batch }, file] = [fullBooks(SEED), newFile()];
   const commit = () => {
     const writer = new BooksWriter(file, 1);
     try {
-      writer.commit(structuredClone(fold));
+      writer.commit(structuredClone(batch));
     } finally {
       writer.close();
     }

@@ -58,7 +58,7 @@ export class ClusterWorld {
   disturb(random: Random): void {
     const unit = this.cluster.of(random.pick(UNITS));
     const what = random.below(8);
-    if (what < 3) unit.fold(random.pick(['once', 'later']));
+    if (what < 3) unit.batch(random.pick(['once', 'later']));
     if (what === 0) unit.restart();
     if (what === 3) this.#propose(unit.unit, sealSubBatch(unit.plain.epoch + 1));
     if (what <= 3) return;
@@ -97,7 +97,7 @@ export class ClusterWorld {
     this.cluster.settle();
     this.checkCuts();
     for (const unit of this.cluster.units) {
-      unit.fold();
+      unit.batch();
       unit.restart();
       unit.replay();
     }

@@ -1,4 +1,3 @@
-import type { Fold } from '../../../../ledger/fold.ts';
 import { EVENT_ROW_WORDS, EventRowWord } from '../../../../ledger/layout.ts';
 import {
   NOTE_HEAD_WORDS,
@@ -8,18 +7,19 @@ import {
   referenceOf,
 } from '../../../../ledger/note.ts';
 import { rowsOf } from '../../../../ledger/testing/memory-books.ts';
+import type { WriteBatch } from '../../../../ledger/write-batch.ts';
 import type { Books } from '../../books/books.ts';
 import { hasAskedErasure, NOTE_KEY_WORDS, pageOfKeys, sequenceOfNote } from '../../books/notes.ts';
 import { concat, u64At } from '../../words.ts';
 
 /** Reads notes as books do that have got these folds. */
 export function notesIn(
-  folds: readonly Fold[],
+  writeBatches: readonly WriteBatch[],
 ): Pick<Books, 'notesAt' | 'notesBetween' | 'notesWithReference' | 'erasuresAfter'> {
   const keyOf = (words: Uint32Array) => words.subarray(0, NOTE_KEY_WORDS);
   const stored = () => {
     const byKey = new Map<string, Uint32Array>();
-    for (const { notes } of folds) {
+    for (const { notes } of writeBatches) {
       for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
         const note = notes.slice(at, noteEnd(notes, at));
         const key = keyOf(note).join();
@@ -51,7 +51,7 @@ export function notesIn(
       return pageOfKeys(concat(found.map(keyOf)), { ...query, limit: 5 }, null);
     },
     erasuresAfter: (sequence, limit) =>
-      folds
+      writeBatches
         .flatMap(({ events }) => [...rowsOf(events, EVENT_ROW_WORDS)])
         .filter((row) => row[EventRowWord.sequence]! > sequence && hasAskedErasure(row))
         .slice(0, limit),

@@ -29,5 +29,7 @@ export const steps = (maxLength: number): fc.Arbitrary<Step[]> =>
 export function models(maxLength: number): fc.Arbitrary<ModelUnit> {
   return fc
     .tuple(steps(maxLength), fc.nat({ max: maxLength }), fc.nat({ max: 8 }))
-    .map(([taken, folded, ahead]) => new ModelUnit(2n).run(taken).foldTo(folded, folded + ahead));
+    .map(([taken, writtenBack, ahead]) =>
+      new ModelUnit(2n).run(taken).writeBackTo(writtenBack, writtenBack + ahead),
+    );
 }

@@ -117,15 +117,15 @@ export class DrivenUnit {
   }
 
   /** Commits to the books what the machine has applied, as the storage thread does. */
-  fold(done: () => void): void {
-    const fold = this.machine.takeFold();
-    if (fold === null) {
+  writeBatch(done: () => void): void {
+    const writeBatch = this.machine.takeWriteBatch();
+    if (writeBatch === null) {
       done();
       return;
     }
-    this.books.commit(fold, (error) => {
+    this.books.commit(writeBatch, (error) => {
       if (error !== null) throw error;
-      this.machine.folded(fold.throughIndex);
+      this.machine.writtenBack(writeBatch.throughIndex);
       done();
     });
   }

@@ -2,10 +2,10 @@ import {
   AccountWord,
   BALANCES_WORDS,
   HISTORY_EVERY,
-  Leg,
-  LegFlag,
   PendingState,
   RECORD_WORDS,
+  RowKind,
+  RowKindFlag,
   RuleVersion,
   TRANSFER_ROW_WORDS,
   TransferFlag,
@@ -14,7 +14,7 @@ import {
 } from '../../../../ledger/layout.ts';
 import type { AccountTransfersQuery, ScanQuery } from '../../books/books.ts';
 import { putU64, u64At } from '../../words.ts';
-import { legOf, rowTimestampOf } from '../row.ts';
+import { rowKindOf, rowTimestampOf } from '../row.ts';
 import type { BooksReads, MachineReads, Source } from '../source.ts';
 
 /** The next thing that happens in a model. The model interprets the numbers as it likes. */
@@ -63,7 +63,7 @@ export class ModelUnit implements Source {
   readonly machine: MachineReads;
   readonly books: BooksReads;
   /** The books hold this many rows, and memory doesn't wait for them any more. */
-  folded = 0;
+  writtenBack = 0;
   /** The books really hold this many rows: a commit may be there before memory hears of it. */
   inBooks = 0;
   /** Counts the rows that the books have returned since this was set to 0. */
@@ -98,9 +98,9 @@ export class ModelUnit implements Source {
   }
 
   /** Sets where the books end and memory begins. */
-  foldTo(folded: number, inBooks = folded): this {
-    this.folded = Math.min(folded, this.booked.length);
-    this.inBooks = Math.min(Math.max(inBooks, this.folded), this.booked.length);
+  writeBackTo(writtenBack: number, inBooks = writtenBack): this {
+    this.writtenBack = Math.min(writtenBack, this.booked.length);
+    this.inBooks = Math.min(Math.max(inBooks, this.writtenBack), this.booked.length);
     return this;
   }
 
@@ -118,14 +118,14 @@ export class ModelUnit implements Source {
 
   stateOf(position: number, rowsSeen = this.booked.length): PendingState {
     const { row } = this.booked[position]!;
-    if (legOf(row) > Leg.far) return PendingState.none;
+    if (rowKindOf(row) > RowKind.creditSide) return PendingState.none;
     if (((row[TransferWord.codeAndFlags]! >>> 16) & TransferFlag.pending) === 0) {
       return PendingState.none;
     }
     for (let i = position + 1; i < rowsSeen; i += 1) {
       if (this.booked[i]!.resolves !== position) continue;
       const resolving = this.booked[i]!.row;
-      if (legOf(resolving) > Leg.far) return PendingState.expired;
+      if (rowKindOf(resolving) > RowKind.creditSide) return PendingState.expired;
       const posts =
         (resolving[TransferWord.codeAndFlags]! >>> 16) & TransferFlag.postPendingTransfer;
       return posts === 0 ? PendingState.voided : PendingState.posted;
@@ -142,31 +142,39 @@ export class ModelUnit implements Source {
     else if (kind === 'far') {
       const flags = step.pick % 2 === 0 ? TransferFlag.pending : 0;
       if (flags !== 0) this.#open.push(this.booked.length);
-      this.#book(step, Leg.far, flags, null, credit, step.amount, null);
+      this.#book(step, RowKind.creditSide, flags, null, credit, step.amount, null);
     } else if (kind === 'earmarked') {
       const flags = step.pick % 2 === 0 ? TransferFlag.pending : 0;
       if (flags !== 0) this.#open.push(this.booked.length);
-      this.#book(step, Leg.home | LegFlag.chained, flags, debit, null, step.amount, null);
+      this.#book(
+        step,
+        RowKind.debitSide | RowKindFlag.chained,
+        flags,
+        debit,
+        null,
+        step.amount,
+        null,
+      );
     } else if (kind === 'hold') {
       this.#holds.push(this.booked.length);
       const flags = step.pick % 2 === 0 ? TransferFlag.pending : 0;
-      this.#book(step, Leg.hold, flags, debit, null, step.amount, null);
+      this.#book(step, RowKind.reservation, flags, debit, null, step.amount, null);
     } else if (kind === 'pending') {
       this.#open.push(this.booked.length);
-      this.#book(step, Leg.both, TransferFlag.pending, debit, credit, step.amount, null);
-    } else this.#book(step, Leg.both, 0, debit, credit, step.amount, null);
+      this.#book(step, RowKind.both, TransferFlag.pending, debit, credit, step.amount, null);
+    } else this.#book(step, RowKind.both, 0, debit, credit, step.amount, null);
   }
 
   #resolve(step: Step): void {
     if (this.#open.length === 0) return;
     const [position] = this.#open.splice(step.pick % this.#open.length, 1);
     const pending = this.booked[position!]!.row;
-    const leg = legOf(pending);
-    const debit = leg === Leg.far ? null : pending[TransferWord.debitAccountId]! - 1;
-    const credit = leg === Leg.home ? null : pending[TransferWord.creditAccountId]! - 1;
+    const leg = rowKindOf(pending);
+    const debit = leg === RowKind.creditSide ? null : pending[TransferWord.debitAccountId]! - 1;
+    const credit = leg === RowKind.debitSide ? null : pending[TransferWord.creditAccountId]! - 1;
     const whole = pending[TransferWord.amount]!;
     if (step.kind === 'expire') {
-      const expiry = [Leg.expiry, Leg.homeExpiry, Leg.farExpiry][leg]!;
+      const expiry = [RowKind.expiry, RowKind.debitSideExpiry, RowKind.creditSideExpiry][leg]!;
       this.#book(step, expiry, 0, debit, credit, whole, position!);
       return;
     }
@@ -180,16 +188,16 @@ export class ModelUnit implements Source {
     if (this.#holds.length === 0) return;
     const [position] = this.#holds.splice(step.pick % this.#holds.length, 1);
     const hold = this.booked[position!]!.row;
-    const leg = step.kind === 'home' ? Leg.home : Leg.release;
+    const leg = step.kind === 'home' ? RowKind.debitSide : RowKind.release;
     const debit = hold[TransferWord.debitAccountId]! - 1;
     const flags = hold[TransferWord.codeAndFlags]! >>> 16;
-    if (leg === Leg.home && flags !== 0) this.#open.push(this.booked.length);
+    if (leg === RowKind.debitSide && flags !== 0) this.#open.push(this.booked.length);
     this.#book(step, leg, flags, debit, null, hold[TransferWord.amount]!, null, hold);
   }
 
   #book(
     step: Step,
-    legWord: number,
+    kindWord: number,
     flags: number,
     debit: number | null,
     credit: number | null,
@@ -198,10 +206,10 @@ export class ModelUnit implements Source {
     hold: Uint32Array | null = null,
   ): void {
     this.#timestamp += this.#step;
-    const leg = legWord & ~LegFlag.chained;
+    const leg = kindWord & ~RowKindFlag.chained;
     const pending = resolves === null ? null : this.booked[resolves]!.row;
     const row = new Uint32Array(TRANSFER_ROW_WORDS);
-    if (leg >= Leg.expiry) row.set(pending!.subarray(0, RECORD_WORDS));
+    if (leg >= RowKind.expiry) row.set(pending!.subarray(0, RECORD_WORDS));
     else if (hold !== null) row.set(hold.subarray(0, RECORD_WORDS));
     else {
       row[TransferWord.id] = this.#nextId++;
@@ -216,8 +224,8 @@ export class ModelUnit implements Source {
       row[TransferWord.codeAndFlags] = (flags << 16) | (1 + (step.pick % 3));
       putU64(row, TransferWord.timestamp, this.#timestamp);
     }
-    row[TransferRowWord.leg] =
-      leg === Leg.both || leg === Leg.expiry ? leg : (OTHER_UNIT << 16) | legWord;
+    row[TransferRowWord.kind] =
+      leg === RowKind.both || leg === RowKind.expiry ? leg : (OTHER_UNIT << 16) | kindWord;
     putU64(row, TransferRowWord.rowTimestamp, this.#timestamp);
     this.#link(row, TransferRowWord.previousDebit, debit);
     this.#link(row, TransferRowWord.previousCredit, credit);
@@ -232,7 +240,7 @@ export class ModelUnit implements Source {
     this.#add(credit, 2, change);
     const after = (handle: number | null) =>
       handle === null ? null : ([...this.#balances[handle]!] as unknown as FourBalances);
-    if (resolves !== null && leg < Leg.far && step.pick % 2 === 0) {
+    if (resolves !== null && leg < RowKind.creditSide && step.pick % 2 === 0) {
       this.requested.set(this.#timestamp, amount + 7);
     }
     this.booked.push({ row, debitAfter: after(debit), creditAfter: after(credit), resolves });
@@ -270,8 +278,8 @@ export class ModelUnit implements Source {
     return this.booked.findIndex(
       ({ row, resolves }) =>
         row[TransferWord.id] === words[at] &&
-        legOf(row) <= Leg.far &&
-        (legOf(row) !== Leg.far || resolves === null),
+        rowKindOf(row) <= RowKind.creditSide &&
+        (rowKindOf(row) !== RowKind.creditSide || resolves === null),
     );
   }
 
@@ -284,7 +292,7 @@ export class ModelUnit implements Source {
       lastTimestamp: 0n,
       ruleVersion: RuleVersion.last,
       horizon: null,
-      unfoldedNotes: () => [],
+      dirtyNotes: () => [],
       blocksOf: () => [],
       owns: () => true,
       accountCount: ACCOUNTS,
@@ -312,16 +320,16 @@ export class ModelUnit implements Source {
       accountLatestTransfer: (handle) => this.#latest[handle]!,
       findResidentTransfer: (words, at) => {
         const position = this.#positionOfId(words, at);
-        return position >= this.folded ? this.#give(position, this.booked.length) : null;
+        return position >= this.writtenBack ? this.#give(position, this.booked.length) : null;
       },
       progress: { findOpen: () => null },
       pendingStateOf: (row) => this.stateOf(this.#positionOf(rowTimestampOf(row))),
       get lastRowTimestamp() {
         return lastRowTimestamp();
       },
-      unfoldedRows: (from, to, reversed, limit) =>
+      dirtyRows: (from, to, reversed, limit) =>
         this.#inRange(
-          this.folded,
+          this.writtenBack,
           this.booked.length,
           this.booked.length,
           from,
@@ -329,26 +337,26 @@ export class ModelUnit implements Source {
           reversed,
           limit,
         ),
-      unfoldedRequested: (timestamp) =>
-        this.#positionOf(timestamp) >= this.folded ? this.#requestedAt(timestamp) : null,
-      unfoldedAccountTransfers: (accountId, bounds) => {
+      dirtyRequested: (timestamp) =>
+        this.#positionOf(timestamp) >= this.writtenBack ? this.#requestedAt(timestamp) : null,
+      dirtyAccountTransfers: (accountId, bounds) => {
         const { from = 0n, to = 1n << 64n, reversed = true, limit = Infinity } = bounds ?? {};
-        const rows = this.#unfoldedOf(accountId).filter((row) => {
+        const rows = this.#dirtyOf(accountId).filter((row) => {
           return rowTimestampOf(row) >= from && rowTimestampOf(row) <= to;
         });
         return (reversed ? rows.reverse() : rows).slice(0, limit);
       },
-      visitUnfolded: (accountId, visit) => {
+      visitDirty: (accountId, visit) => {
         const handle = accountId[0]! - 1;
-        for (const row of this.#unfoldedOf(accountId).reverse()) {
+        for (const row of this.#dirtyOf(accountId).reverse()) {
           // The row does not lie at the start of its words, because readers must not rely on that.
           const words = Uint32Array.of(9, 9, ...row);
           if (!visit(words, 2, this.#sideOf(row, handle) === 'debit')) return;
         }
       },
-      newestFoldedRow: (accountId) => {
-        const folded = this.booked.slice(0, this.folded).map(({ row }) => row);
-        const newest = folded.filter((row) => this.#sideOf(row, accountId[0]! - 1)).at(-1);
+      newestStoredRow: (accountId) => {
+        const writtenBack = this.booked.slice(0, this.writtenBack).map(({ row }) => row);
+        const newest = writtenBack.filter((row) => this.#sideOf(row, accountId[0]! - 1)).at(-1);
         return newest === undefined ? 0n : rowTimestampOf(newest);
       },
     };
@@ -389,10 +397,10 @@ export class ModelUnit implements Source {
   }
 
   /** The oldest row comes first. */
-  #unfoldedOf(accountId: Uint32Array): Uint32Array[] {
+  #dirtyOf(accountId: Uint32Array): Uint32Array[] {
     return this.booked
       .map((_, position) => position)
-      .slice(this.folded)
+      .slice(this.writtenBack)
       .filter((position) => this.#sideOf(this.booked[position]!.row, accountId[0]! - 1))
       .map((position) => this.#give(position, this.booked.length));
   }
@@ -440,7 +448,7 @@ export class ModelUnit implements Source {
       if (source.kind === 'pending') {
         return row[TransferRowWord.pendingState] === PendingState.pending;
       }
-      if (legOf(row) > Leg.far) return false;
+      if (rowKindOf(row) > RowKind.creditSide) return false;
       if (source.bits === 32) return BigInt(row[TransferWord.userData32]!) === source.value;
       if (source.bits === 64) return u64At(row, TransferWord.userData64) === source.value;
       return u64At(row, TransferWord.userData128) === source.value;
@@ -476,8 +484,8 @@ function changeOf(
   amount: bigint,
   reserved: bigint,
 ): readonly [bigint, bigint] {
-  if (leg === Leg.hold) return [amount, 0n];
-  if (leg > Leg.hold) return [-amount, 0n];
+  if (leg === RowKind.reservation) return [amount, 0n];
+  if (leg > RowKind.reservation) return [-amount, 0n];
   if ((flags & TransferFlag.postPendingTransfer) !== 0) return [-reserved, amount];
   if ((flags & TransferFlag.voidPendingTransfer) !== 0) return [-reserved, 0n];
   // The hold of a crossing is given back, or kept if the transfer is pending.

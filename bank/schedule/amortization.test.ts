@@ -1,0 +1,403 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { parseDay } from '../basics/dates.ts';
+import { DAY_COUNTS } from '../interest/day-count.ts';
+import { dueDay } from '../interest/periods.ts';
+import { parseRate } from '../interest/rate.ts';
+import { EARLY, ROUNDINGS } from '../interest/terms.ts';
+import { type Agreement, METHODS, type Rate } from './agreement.ts';
+import { Amortization } from './amortization.ts';
+import { scheduleOf } from './plan.ts';
+import { figuresOf, NOT_HERE, publishedLoans, scheduleIn } from './testing/published.ts';
+
+const day = (text: string) => parseDay('day', text);
+const sum = (amounts: bigint[]) => amounts.reduce((a, b) => a + b, 0n);
+
+// The figures are from Apache Fineract (Apache License 2.0), EMICalculation-Part1.feature.
+it.each([
+  ['C3155', '2024-01-01', 100_00n, 'MONTH/12', '1634+79 1647+66 1660+53 1673+40 1686+27 1700+13'],
+  [
+    'C3153',
+    '2023-12-12',
+    10_000_00n,
+    'ACT/ACT-END',
+    '163267+8045 164592+6720 166262+5050 167249+4063 168680+2632 169950+1365',
+  ],
+] as const)("plans the six instalments of Fineract's test %s", (_, start, lent, dayCount, rows) => {
+  const agreement: Agreement = {
+    ...scheduleOf({ count: 6, every: 1, step: 'months' }, day(start)),
+    dayCount,
+    rounding: 'even',
+    repayment: ['fees', 'interest', 'principal'],
+    early: 'next',
+  };
+  const course = new Amortization(
+    agreement,
+    [{ from: 0, rate: parseRate('rate', '9.4822%') }],
+    day(start),
+    lent,
+  );
+  expect(
+    course
+      .finish()
+      .map(({ principal, interest }) => `${principal}+${interest}`)
+      .join(' '),
+  ).toBe(rows);
+});
+
+describe('published loans', () => {
+  const loans = publishedLoans();
+  if (loans.length === 0) it.skip(NOT_HERE, () => {});
+  it.each(loans)('$name', (loan) => {
+    const { start, principal, rate, dayCount, order = ['interest', 'principal'] } = loan.terms;
+    const agreement: Agreement = {
+      ...scheduleOf(scheduleIn(loan), day(start)),
+      dayCount,
+      rounding: 'even',
+      repayment: ['fees', ...order],
+      early: loan.terms.early ?? 'next',
+    };
+    for (const [i, step] of loan.steps.entries()) {
+      if (step.expect === undefined) continue;
+      const before = loan.steps
+        .slice(0, i)
+        .map((one) => ({ ...one, day: day(one.from ?? one.on) }))
+        .toSorted((a, b) => a.day - b.day);
+      const rates = [{ day: 0, rate }, ...before].flatMap((one) =>
+        one.rate === undefined ? [] : { from: one.day, rate: parseRate('rate', one.rate) },
+      );
+      const course = new Amortization(agreement, rates, day(start), BigInt(principal));
+      const payments = before
+        .filter(({ pay, id }) => pay !== undefined && !before.some(({ reverse }) => reverse === id))
+        .map(({ day, pay }) => {
+          course.advanceTo(day);
+          return { day, amount: BigInt(pay!), ...course.pay(BigInt(pay!)) };
+        });
+      course.advanceTo(day(step.on));
+      const { payOff } = course;
+      expect(figuresOf(course.finish(), payments, payOff)).toMatchObject(step.expect);
+    }
+  });
+});
+
+const agreements = fc
+  .record({
+    start: fc.integer({ min: day('2023-12-25'), max: day('2024-03-05') }),
+    count: fc.integer({ min: 1, max: 14 }),
+    every: fc.integer({ min: 1, max: 3 }),
+    inDays: fc.boolean(),
+    method: fc.constantFrom(...METHODS),
+    interestOnly: fc.constantFrom(0, 0, 2, 99),
+    balloon: fc.constantFrom(0n, 0n, 400_00n),
+    dayCount: fc.constantFrom(...DAY_COUNTS),
+    rounding: fc.constantFrom(...ROUNDINGS),
+    repayment: fc.shuffledSubarray(['fees', 'interest', 'principal'] as const, { minLength: 3 }),
+    early: fc.constantFrom(...EARLY),
+  })
+  .map(({ inDays, ...one }): Agreement => {
+    const step = inDays && one.dayCount !== 'MONTH/12' ? 'days' : 'months';
+    const every = step === 'days' ? one.every * 7 : one.every;
+    const interestOnly = Math.min(one.interestOnly, one.count - 1);
+    return { ...one, step, every, interestOnly, sizedOver: 0 };
+  });
+const rates = fc
+  .array(fc.tuple(fc.integer({ min: 1, max: 120 }), fc.nat(900_000)), {
+    minLength: 1,
+    maxLength: 4,
+  })
+  .map((all) =>
+    all.map(([gap, rate], i) => ({
+      from: i === 0 ? 0 : day('2024-01-01') + 120 * (i - 1) + gap,
+      rate,
+    })),
+  );
+const principals = fc.bigInt(400_00n, 2_000_00n);
+const payments = fc.array(fc.tuple(fc.nat(70), fc.bigInt(1n, 500_00n), fc.boolean()), {
+  maxLength: 12,
+});
+
+it('shares out the whole principal, and ends with the pay-off, whatever is paid when', () => {
+  const holds = fc.property(
+    agreements,
+    rates,
+    principals,
+    payments,
+    (agreement, rates, principal, payments) => {
+      const run = () => {
+        const course = new Amortization(agreement, rates, agreement.start, principal);
+        let today = agreement.start;
+        for (const [gap, amount, isFee] of payments) {
+          today += gap;
+          course.advanceTo(today);
+          if (isFee) course.chargeFee(amount / 50n);
+          const { payOff } = course;
+          const paid = sum(Object.values(course.pay(amount)));
+          expect([paid, course.payOff]).toEqual(
+            amount < payOff ? [amount, payOff - amount] : [payOff, 0n],
+          );
+          expect(
+            [...Object.values(course.owed), course.running, course.due].every((one) => one >= 0n),
+          ).toBe(true);
+          expect(course.unpaidSince === null).toBe(course.due === 0n);
+        }
+        return { course, today };
+      };
+      const { course } = run();
+      const paid = course.paid.interest + course.paid.principal;
+      const rows = course.finish();
+      expect(sum(rows.map((row) => row.principal))).toBe(principal);
+      expect(sum(rows.map((row) => row.paid))).toBe(paid);
+      for (const row of rows) {
+        expect(row.principal >= 0n && row.interest >= 0n).toBe(true);
+        expect(row.paid).toBeLessThanOrEqual(row.principal + row.interest);
+      }
+      const ended = run();
+      ended.course.pay(ended.course.payOff);
+      ended.course.advanceTo(ended.today + 2_000);
+      expect([ended.course.payOff, ended.course.due]).toEqual([0n, 0n]);
+    },
+  );
+  fc.assert(holds, { numRuns: 400 });
+});
+
+it('goes on from a checkpoint as it does from the payout', () => {
+  const holds = fc.property(agreements, rates, principals, (agreement, rates, principal) => {
+    const whole = new Amortization(agreement, rates, agreement.start, principal);
+    let resumed = new Amortization(agreement, rates, agreement.start, principal);
+    for (let number = 1; number <= agreement.count; number += 1) {
+      const due = dueDay(agreement, number);
+      for (const course of [whole, resumed]) course.advanceTo(due);
+      expect(resumed.pay(resumed.due)).toEqual(whole.pay(whole.due));
+      const { checkpoint, owed } = resumed;
+      if (checkpoint !== null)
+        resumed = new Amortization(agreement, rates, due, owed.principal, { checkpoint });
+    }
+    expect(resumed.payOff).toBe(0n);
+  });
+  fc.assert(holds, { numRuns: 300 });
+});
+
+const sizesIn = (course: Amortization) =>
+  course.finish().map((row) => row.principal + row.interest);
+
+it('lets no borrower fall behind who pays the printed instalments early', () => {
+  const habits = fc.array(fc.tuple(fc.nat(100), fc.integer({ min: 1, max: 4 })), {
+    minLength: 14,
+    maxLength: 14,
+  });
+  const holds = fc.property(
+    agreements,
+    rates,
+    principals,
+    habits,
+    fc.boolean(),
+    (asked, allRates, principal, habits, readsAgain) => {
+      const agreement = { ...asked, early: 'next' } as const;
+      // An equal instalment for a later period's rate is a forecast, since it rests on earlier payments.
+      const isKnown = ({ from }: Rate) => from < dueDay(agreement, 1);
+      const rates = agreement.method === 'equal-principal' ? allRates : allRates.filter(isKnown);
+      const made: [number, bigint][] = [];
+      const courseOn = (today: number) => {
+        const course = new Amortization(agreement, rates, agreement.start, principal);
+        for (const [on, amount] of made.filter(([on]) => on <= today)) {
+          course.advanceTo(on);
+          course.pay(amount);
+        }
+        course.advanceTo(today);
+        return course;
+      };
+      let today = agreement.start;
+      for (let paid = 0; paid < agreement.count; ) {
+        const [daysEarly, many] = habits[paid]!;
+        today = Math.max(today, dueDay(agreement, paid + 1) - daysEarly);
+        const printed = readsAgain ? courseOn(today) : courseOn(agreement.start - 1);
+        const rows = printed.finish().slice(readsAgain ? 0 : paid, paid + many);
+        made.push([today, sum(rows.map((row) => row.principal + row.interest - row.paid))]);
+        const until = Math.min(paid + many, agreement.count);
+        for (; paid < until; paid += 1) expect(courseOn(dueDay(agreement, paid + 1)).due).toBe(0n);
+      }
+    },
+  );
+  fc.assert(holds, { numRuns: 300 });
+});
+
+describe('a long loan', () => {
+  const loans = fc.record({
+    asked: agreements,
+    count: fc.integer({ min: 120, max: 600 }),
+    rate: fc.oneof(fc.constant(0), fc.nat(400_000), fc.nat(10_000_000)),
+    principal: fc.oneof(fc.bigInt(1_000_00n, 9_000_00n), fc.bigInt(9_000_00n, 10n ** 12n)),
+  });
+  /** Gives what should be equal in the instalments from this one on, without the balloon. */
+  const partsOf = (course: Amortization, { method, balloon, count }: Agreement, first: number) =>
+    course
+      .finish()
+      .map((row) => row.principal + (method === 'equal-principal' ? 0n : row.interest))
+      .map((size, i) => (i === count - 1 ? size - balloon : size))
+      .slice(first);
+  const expectEven = (sizes: bigint[]) => {
+    const far = (size: bigint) => 20n * (size < sizes[0]! ? sizes[0]! - size : size - sizes[0]!);
+    expect(sizes.filter((size) => size === 0n || far(size) > sizes[0]!)).toEqual([]);
+  };
+
+  it('has no instalment of 0, and none that is 5% away from the first', () => {
+    const holds = fc.property(loans, ({ asked, count, rate, principal }) => {
+      const agreement = { ...asked, count };
+      const course = new Amortization(agreement, [{ from: 0, rate }], agreement.start, principal);
+      expectEven(partsOf(course, agreement, agreement.interestOnly));
+    });
+    fc.assert(holds, { numRuns: 80 });
+  });
+
+  it('has neither after a new rate', () => {
+    const holds = fc.property(loans, fc.nat(400_000), ({ asked, count, rate, principal }, next) => {
+      const agreement = { ...asked, count, balloon: 0n };
+      const rates = [
+        { from: 0, rate: rate % 400_000 },
+        { from: dueDay(agreement, 20) + 3, rate: next },
+      ];
+      expectEven(
+        partsOf(new Amortization(agreement, rates, agreement.start, principal), agreement, 20),
+      );
+    });
+    fc.assert(holds, { numRuns: 40 });
+  });
+
+  const MORTGAGE: Agreement = {
+    ...scheduleOf({ count: 360, every: 1, step: 'months' }, day('2024-03-01')),
+    dayCount: 'ACT/360',
+    rounding: 'carry',
+    repayment: ['fees', 'interest', 'principal'],
+    early: 'next',
+  };
+  const DEAR = [{ from: 0, rate: 240_000 }];
+
+  it('leaves at least an instalment for the balloon of one that is sized over more periods', () => {
+    const agreement = { ...MORTGAGE, sizedOver: 362 };
+    const sizes = sizesIn(new Amortization(agreement, DEAR, agreement.start, 80_000_00n));
+    expect(sizes.at(-1)).toBeGreaterThan(2n * sizes[0]!);
+  });
+
+  it('is collected from checkpoints as it was printed, although its instalments rise', () => {
+    const printed = sizesIn(new Amortization(MORTGAGE, DEAR, MORTGAGE.start, 80_000_00n));
+    let course = new Amortization(MORTGAGE, DEAR, MORTGAGE.start, 80_000_00n);
+    const collected = printed.map((_, i) => {
+      const today = dueDay(MORTGAGE, i + 1);
+      course.advanceTo(today);
+      const amount = sum(Object.values(course.pay(course.due)));
+      const { checkpoint, owed } = course;
+      if (checkpoint)
+        course = new Amortization(MORTGAGE, DEAR, today, owed.principal, { checkpoint });
+      return amount;
+    });
+    expect(collected).toEqual(printed);
+    expect(printed.at(-2)).toBeGreaterThan(printed[0]!);
+  });
+});
+
+it('stands as it did on the day on which the rules were revised, whatever was paid', () => {
+  const holds = fc.property(
+    agreements,
+    rates,
+    principals,
+    payments,
+    (agreement, rates, principal, payments) => {
+      const revisedOn = payments.reduce((today, [gap]) => today + gap, agreement.start);
+      const [revised, former] = [revisedOn, Number.POSITIVE_INFINITY].map((from) => {
+        const course = new Amortization(agreement, rates, agreement.start, principal, {
+          revisedOn: from,
+        });
+        let today = agreement.start;
+        for (const [gap, amount] of payments) {
+          today += gap;
+          course.advanceTo(today);
+          course.pay(amount);
+        }
+        return [course.owed, course.paid, course.due, course.running];
+      });
+      expect(revised).toEqual(former);
+    },
+  );
+  fc.assert(holds, { numRuns: 300 });
+});
+
+const MONTHLY: Agreement = {
+  ...scheduleOf({ count: 2, every: 1, step: 'months' }, day('2024-01-01')),
+  dayCount: 'MONTH/12',
+  rounding: 'even',
+  repayment: ['fees', 'interest', 'principal'],
+  early: 'next',
+};
+
+it('lets interest go on after the last due day', () => {
+  const course = new Amortization(MONTHLY, [{ from: 0, rate: 120_000 }], MONTHLY.start, 1_000_00n);
+  course.advanceTo(day('2024-05-16'));
+  // Four months of 10.00, and 15 of May's 31 days.
+  expect([course.due, course.payOff]).toEqual([1_040_00n, 1_044_84n]);
+  expect(course.unpaidSince).toBe(day('2024-02-01'));
+  expect(course.finish().map(({ interest }) => interest)).toEqual([
+    10_00n,
+    10_00n,
+    10_00n,
+    10_00n,
+    4_84n,
+  ]);
+});
+
+it('sizes the instalment for a new rate as if nothing had been paid ahead', () => {
+  const agreement = { ...MONTHLY, count: 6 };
+  const rates = [
+    { from: 0, rate: 120_000 },
+    { from: day('2024-01-20'), rate: 60_000 },
+  ];
+  const sizeAfter = (early: bigint) => {
+    const course = new Amortization(agreement, rates, agreement.start, 1_000_00n);
+    course.advanceTo(day('2024-01-10'));
+    course.pay(early);
+    const { principal, interest } = course.finish()[3]!;
+    return principal + interest;
+  };
+  expect(sizeAfter(300_00n)).toBe(sizeAfter(0n));
+});
+
+it('splits an early payment on the day of the revision as the former rules have booked it', () => {
+  const start = day('2023-12-25');
+  const agreement: Agreement = {
+    ...{ start, count: 7, every: 3, step: 'months', method: 'equal-instalments' },
+    ...{ interestOnly: 0, balloon: 0n, sizedOver: 0, dayCount: 'ACT/360', rounding: 'carry' },
+    ...{ repayment: ['principal', 'fees', 'interest'], early: 'next' },
+  };
+  const interestPaid = (revisedOn: number) => {
+    const course = new Amortization(agreement, [{ from: 0, rate: 85_100 }], start, 1560_74n, {
+      revisedOn,
+    });
+    course.pay(259_62n);
+    course.advanceTo(start + 29);
+    course.pay(8_74n);
+    course.advanceTo(start + 80);
+    course.pay(164_98n);
+    return course.pay(27_45n).interest;
+  };
+  expect([Number.POSITIVE_INFINITY, start + 80, start + 79].map(interestPaid)).toEqual([
+    1n,
+    1n,
+    0n,
+  ]);
+});
+
+it('follows the revised rules from the start if it is imported on the day of the revision', () => {
+  const start = day('2023-12-25');
+  const agreement: Agreement = {
+    ...{ start, count: 12, every: 1, step: 'months', method: 'equal-instalments' },
+    ...{ interestOnly: 0, balloon: 0n, sizedOver: 0, dayCount: 'ACT/360', rounding: 'carry' },
+    ...{ repayment: ['principal', 'fees', 'interest'], early: 'next' },
+  };
+  const today = start + 20;
+  const course = new Amortization(agreement, [{ from: 0, rate: 120_000 }], start, 10_000_00n, {
+    revisedOn: today,
+    takenOver: { day: today, arrears: [], fees: 0n, size: 0n },
+  });
+  course.advanceTo(today);
+  course.pay(800_00n);
+  expect(course.pay(80_00n)).toEqual({ fees: 0n, interest: 0n, principal: 80_00n });
+});

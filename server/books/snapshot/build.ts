@@ -1,0 +1,89 @@
+import { statSync } from 'node:fs';
+import type { BooksBuild, BooksChunk, BooksState } from '../../core/books/snapshot.ts';
+import { removeGeneration } from '../file/generation.ts';
+import type { FromSnapshot, SnapshotTask } from './messages.ts';
+import { errorOf, SnapshotThread } from './thread.ts';
+
+export interface BuildPlan {
+  readonly task: SnapshotTask & { readonly kind: 'build' };
+  /** Resolves when the last build has closed the file. */
+  readonly free: Promise<void>;
+  /** Puts the finished file in force. */
+  install(done: (error: Error | null) => void): void;
+}
+
+/** Builds a new generation of the books in a thread of its own. */
+export class SqliteBuild implements BooksBuild {
+  /** SQLite keeps new pages in memory for a while, so chunks count as they come. */
+  bytes = 0;
+  readonly #plan: BuildPlan;
+  /** The thread is null before `open`. */
+  #thread: SnapshotThread | null = null;
+  #isOver = false;
+  /** Resolves once nobody has the file open, after `pause` or `abandon`. */
+  closed: Promise<void>;
+
+  constructor(plan: BuildPlan) {
+    this.#plan = plan;
+    this.closed = plan.free;
+  }
+
+  open(done: (error: Error | null, has: BooksState | null) => void): void {
+    void this.#plan.free.then(() => {
+      if (this.#isOver) return;
+      this.#thread = new SnapshotThread(this.#plan.task);
+      this.#thread.ask({ kind: 'open' }, [], (answer) => this.#tellHas(answer, done));
+    });
+  }
+
+  add(chunk: BooksChunk, done: (error: Error | null) => void): void {
+    const { table, rows } = chunk;
+    this.bytes += rows.byteLength;
+    // A whole buffer moves to the thread, so a part of a buffer is copied first.
+    const whole = rows.byteLength === rows.buffer.byteLength ? rows : rows.slice();
+    const buffer = whole.buffer as ArrayBuffer;
+    this.#open.ask({ kind: 'add', chunk: { table, rows: whole } }, [buffer], ({ error }) =>
+      done(error && errorOf(error)),
+    );
+  }
+
+  keep(state: BooksState, done: (error: Error | null, has: BooksState | null) => void): void {
+    this.#open.ask({ kind: 'keep', state }, [], (answer) => this.#tellHas(answer, done));
+  }
+
+  finish(state: BooksState, done: (error: Error | null) => void): void {
+    this.#open.ask({ kind: 'finish', state }, [], ({ error }) => done(error && errorOf(error)));
+  }
+
+  install(done: (error: Error | null) => void): void {
+    this.pause();
+    void this.closed.then(() => this.#plan.install(done));
+  }
+
+  pause(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    if (this.#thread !== null) this.closed = this.#thread.close();
+  }
+
+  abandon(): void {
+    if (this.#isOver) return;
+    this.pause();
+    const { file } = this.#plan.task;
+    this.closed = this.closed.then(() => removeGeneration(file));
+  }
+
+  get #open(): SnapshotThread {
+    if (this.#thread === null) throw new Error(`${this.#plan.task.file} is not open`);
+    return this.#thread;
+  }
+
+  #tellHas(
+    answer: FromSnapshot,
+    done: (error: Error | null, has: BooksState | null) => void,
+  ): void {
+    this.bytes = statSync(this.#plan.task.file, { throwIfNoEntry: false })?.size ?? 0;
+    if (answer.error === null) done(null, answer.has ?? null);
+    else done(errorOf(answer.error), null);
+  }
+}

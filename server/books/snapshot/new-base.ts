@@ -1,0 +1,45 @@
+import { Hasher } from '../../../ledger/audit/hasher.ts';
+import { Horizon } from '../../../ledger/horizon.ts';
+import { computeBase } from '../../core/books/new-base.ts';
+import type { BooksChunk } from '../../core/books/snapshot.ts';
+import { BaseReader } from '../file/base.ts';
+import { CheckedFile } from '../file/checked-file.ts';
+import { AuditReader } from '../read/audit-reader.ts';
+import { Kept } from '../read/kept.ts';
+import { SnapshotRows } from './rows.ts';
+
+/**
+ * Does `computeBase` for the horizon that these books have, and yields what `BooksWriter.addToBase`
+ * takes. The books may be written meanwhile, but not pruned.
+ */
+export function* newBase(
+  path: string,
+  saltKey: Uint8Array,
+  hasher = new Hasher(),
+): Generator<BooksChunk> {
+  const file = new CheckedFile(path);
+  const source = new AuditReader(path);
+  try {
+    const reader = new BaseReader(file.database);
+    const [former, after, horizon] = [reader.base, reader.row, new Horizon(reader.horizon!)];
+    yield* computeBase({
+      horizon,
+      former,
+      stored: former && reader.stored(former),
+      source,
+      saltKey,
+      hasher,
+      *rows({ eventCount }) {
+        const rows = new SnapshotRows(file);
+        yield* rows.transfers(after, horizon.row, Number.POSITIVE_INFINITY);
+        yield* rows.requested(after, horizon.row);
+        yield* rows.history(after, horizon.row);
+        yield* rows.events(former?.eventCount ?? 0, eventCount);
+      },
+      kept: (extent) => new Kept(file, extent).chunks(),
+    });
+  } finally {
+    source.close();
+    file.database.close();
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * A new replica takes the sorted runs of its source as they are, which spares it all sorting and
+ * merging. Runs differ between replicas, so they must all come from one source, in one part. The
+ * source leaves them unmerged meanwhile (`Books.holdRuns`), and needs no open transaction.
+ */
+
+import type { Database } from 'better-sqlite3';
+import { wordsOf } from '../../../ledger/words.ts';
+import { pick } from '../../core/books/row.ts';
+import { type BooksChunk, SnapshotTable } from '../../core/books/snapshot.ts';
+import { differs } from '../../core/books/snapshot-totals.ts';
+import { addSums, historySum } from '../../core/books/sum.ts';
+import type { CheckedFile } from '../file/checked-file.ts';
+import { BooksDamage } from '../file/checksums/damage.ts';
+import type { Key } from '../file/checksums/table.ts';
+import { tableOf } from '../file/checksums/tables.ts';
+import { fitsCrc } from '../runs/block.ts';
+import { HISTORY, historyRows, INDEXES, type Index, timestampOf } from '../runs/entries.ts';
+import { type RunList, spansOf, writeList } from '../runs/list.ts';
+import { Segment } from '../runs/segment.ts';
+import { keyBytes, RunStore } from '../runs/store.ts';
+import { firstValues, packValues, type StoredValue, valuesIn } from './stored-values.ts';
+
+/** Yields the list, and then the segments and blocks that the books had with it. */
+export function* runChunks(file: CheckedFile, list: RunList): Generator<BooksChunk> {
+  const text = Buffer.from(JSON.stringify(list));
+  yield { table: SnapshotTable.runList, rows: packValues([[0n, text]]) };
+  const tables = [
+    [SnapshotTable.runSegments, 'run_segment', [list.nextNumber, keyBytes([0])]],
+    [SnapshotTable.runBlocks, 'run_block', [list.nextNumber - 1]],
+  ] as const;
+  for (const [table, name, end] of tables) {
+    for (let after: Key | undefined; ; ) {
+      const all = tableOf(file.database, name)
+        .each({ after, end })
+        .map((row): [...StoredValue, Key] => [row[0] as bigint, row.at(-1) as Buffer, row]);
+      const values = file.reading(name, () => firstValues(all));
+      if (values.length === 0) break;
+      for (const [key, bytes] of values) {
+        if (!fitsCrc(bytes, Number(key))) throw file.damage(name, `row ${key} fails its CRC-32`);
+      }
+      after = values.at(-1)![2];
+      yield { table, rows: packValues(values) };
+    }
+  }
+}
+
+/** Writes what `runChunks` has given into books that have no runs. Throws `copy_differs`. */
+export class CopiedRuns {
+  readonly #database: Database;
+  readonly #list: RunList;
+  readonly #indexOfRun = new Map<number, Index>();
+  /** These go back to 0 as the list is found to need each segment and each block that has come. */
+  readonly #unused = { segments: 0, blocks: 0, places: 0 };
+
+  constructor(database: Database, listChunk: Uint32Array) {
+    const [[, text] = []] = valuesIn(listChunk);
+    this.#database = database;
+    this.#list = JSON.parse(String(text)) as RunList;
+    for (const index of INDEXES) {
+      for (const { run } of this.#spans(index)) this.#indexOfRun.set(run.number, index);
+    }
+  }
+
+  addSegments(chunk: Uint32Array): void {
+    const table = tableOf(this.#database, 'run_segment');
+    for (const [run, bytes] of valuesIn(chunk)) {
+      const index = this.#indexOfRun.get(Number(run));
+      if (index === undefined || !fitsCrc(bytes, Number(run)))
+        throw differs(`a segment of run ${run} is corrupt`);
+      table.insert(run, keyBytes(new Segment(index, wordsOf(bytes)).last), bytes);
+      this.#unused.segments += 1;
+    }
+  }
+
+  addBlocks(chunk: Uint32Array): void {
+    const table = tableOf(this.#database, 'run_block');
+    for (const [place, bytes] of valuesIn(chunk)) {
+      if (!fitsCrc(bytes, Number(place))) throw differs(`block ${place} of a run is corrupt`);
+      table.insert(place, bytes);
+      this.#countBlock(Number(place), 1);
+    }
+  }
+
+  /** Checks that the runs are whole. Gives the sum of the history after the row `after`. */
+  finish(after: bigint): number {
+    try {
+      return this.#walk(after);
+    } catch (error) {
+      throw error instanceof BooksDamage ? differs(error.text) : error;
+    }
+  }
+
+  #walk(after: bigint): number {
+    const store = new RunStore(this.#database);
+    let sum = 0;
+    for (const index of INDEXES) {
+      for (const span of this.#spans(index)) {
+        for (const _ of store.segments(index, span)) this.#unused.segments -= 1;
+        for (const part of store.parts(index, span)) {
+          this.#countBlock(part.fence.place, -1);
+          if (index !== HISTORY) continue;
+          const all = store.entries(index, [part], span.last);
+          const later = pick(all, index.entryWords, (at) => timestampOf(index, all, at) > after);
+          sum = addSums(sum, historySum(historyRows(later)));
+        }
+      }
+    }
+    if (Object.values(this.#unused).some((left) => left !== 0))
+      throw differs('the sorted runs are not those of their list');
+    return sum;
+  }
+
+  save(transferCount: number): void {
+    writeList(this.#database, this.#list, transferCount);
+  }
+
+  #countBlock(place: number, sign: 1 | -1): void {
+    this.#unused.blocks += sign;
+    this.#unused.places = (this.#unused.places + sign * place) | 0;
+  }
+
+  #spans({ name }: Index) {
+    return spansOf(this.#list.runs[name] ?? []);
+  }
+}

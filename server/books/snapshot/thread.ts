@@ -1,0 +1,105 @@
+import { Worker } from 'node:worker_threads';
+import { SNAPSHOT_WORKER } from '../../../package/files.ts';
+import type { BooksChunk, BooksOffer, BooksReading } from '../../core/books/snapshot.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import type { FromSnapshot, SnapshotTask, ToSnapshot } from './messages.ts';
+
+type Answered = (answer: FromSnapshot) => void;
+
+/**
+ * Each copy has a thread of its own, so that neither requests nor the commits of other units wait
+ * for it.
+ */
+export class SnapshotThread {
+  readonly #worker: Worker;
+  readonly #waiting: Answered[] = [];
+  #failure: FromSnapshot | null = null;
+  #closed = false;
+  readonly #exited: Promise<void>;
+
+  constructor(task: SnapshotTask) {
+    this.#worker = new Worker(SNAPSHOT_WORKER, { workerData: task });
+    this.#worker.on('message', (answer: FromSnapshot) => this.#answer(answer));
+    this.#worker.on('error', (error) => this.#fail(String(error)));
+    this.#worker.on('messageerror', (error) => this.#fail(String(error)));
+    this.#worker.on('exit', (code) => this.#fail(`its thread ended with code ${code}`));
+    this.#exited = new Promise((resolve) => this.#worker.on('exit', () => resolve()));
+  }
+
+  ask(message: ToSnapshot, transfer: ArrayBuffer[], answered: Answered): void {
+    if (this.#closed) throw new Error('this snapshot is closed');
+    if (this.#failure !== null) {
+      const failure = this.#failure;
+      process.nextTick(() => {
+        if (!this.#closed) answered(failure);
+      });
+      return;
+    }
+    this.#waiting.push(answered);
+    this.#worker.postMessage(message, transfer);
+  }
+
+  /**
+   * No answer comes after this. The promise resolves once the thread has closed its files. The thread
+   * ends itself between two steps, because terminating it within one can abort the process.
+   */
+  close(): Promise<void> {
+    if (!this.#closed) this.#worker.postMessage('close');
+    this.#closed = true;
+    this.#waiting.length = 0;
+    return this.#exited;
+  }
+
+  #answer(answer: FromSnapshot): void {
+    if (!this.#closed) this.#waiting.shift()?.(answer);
+  }
+
+  #fail(text: string): void {
+    this.#failure ??= {
+      error: { code: 'copy_failed', message: `the snapshot transfer failed: ${text}` },
+    };
+    for (const answered of this.#waiting.splice(0)) answered(this.#failure);
+  }
+}
+
+export type ReadTask = Exclude<SnapshotTask, { readonly kind: 'build' }>;
+
+/** Reads one state of a unit's file in a thread of its own. */
+export class SqliteReading implements BooksReading {
+  readonly #thread: SnapshotThread;
+  readonly #onCorrupt: (corruption: string) => void;
+  /** After `close`, this resolves once the thread has ended. */
+  closed = Promise.resolve();
+
+  constructor(task: ReadTask, onCorrupt: (corruption: string) => void = () => {}) {
+    this.#thread = new SnapshotThread(task);
+    this.#onCorrupt = onCorrupt;
+  }
+
+  open(done: (error: Error | null, offer: BooksOffer | null) => void): void {
+    this.#thread.ask({ kind: 'open' }, [], (answer) => {
+      if (answer.error === null) done(null, answer.offer ?? null);
+      else done(this.#errorOf(answer.error), null);
+    });
+  }
+
+  next(done: (error: Error | null, chunk: BooksChunk | null) => void): void {
+    this.#thread.ask({ kind: 'next' }, [], (answer) => {
+      if (answer.error === null) done(null, answer.chunk ?? null);
+      else done(this.#errorOf(answer.error), null);
+    });
+  }
+
+  close(): void {
+    this.closed = this.#thread.close();
+  }
+
+  #errorOf(error: { code: string; message: string }): Error {
+    if (error.code === 'books_rotten') this.#onCorrupt(error.message);
+    return errorOf(error);
+  }
+}
+
+export function errorOf({ code, message }: { code: string; message: string }): Error {
+  return new EvenkeelError(code, message);
+}

@@ -1,0 +1,90 @@
+import { parentPort, workerData } from 'node:worker_threads';
+import type { BooksChunk } from '../../core/books/snapshot.ts';
+import { EvenkeelError } from '../../core/error.ts';
+import { SNAPSHOT_PART_ROWS } from '../../core/limits.ts';
+import { copyInBackground, workInBackground } from '../../system/priority.ts';
+import { isCorruption } from '../file/corruption.ts';
+import { checkBooks } from './check.ts';
+import { type FromSnapshot, MAY_PAUSE, type SnapshotTask, type ToSnapshot } from './messages.ts';
+import { newBase } from './new-base.ts';
+import { SnapshotReader } from './reader.ts';
+import { SnapshotWriter } from './writer.ts';
+
+/** This thread reads or builds one copy of a unit's books. */
+const port = parentPort!;
+const task = workerData as SnapshotTask;
+let chunks: Generator<BooksChunk> | null = task.kind === 'check' ? checkSteps() : null;
+let writer: SnapshotWriter | null = null;
+/** Answers must come in the order of the messages, so each message waits for those before it. */
+let last = Promise.resolve();
+
+/** The thread checks for this long before it answers. */
+const CHECK_MS = 50;
+
+if (task.kind === 'base') workInBackground();
+else copyInBackground();
+
+port.on('message', (message: ToSnapshot | 'close') => {
+  if (message === 'close') process.exit(0);
+  last = last.then(async () => {
+    let answer: FromSnapshot;
+    try {
+      answer = await answerTo(message);
+    } catch (error) {
+      answer = { error: describe(error) };
+    }
+    const chunk = answer.error === null ? answer.chunk : null;
+    port.postMessage(answer, chunk ? [chunk.rows.buffer as ArrayBuffer] : []);
+  });
+});
+
+async function answerTo(message: ToSnapshot): Promise<FromSnapshot> {
+  switch (message.kind) {
+    case 'open':
+      return open();
+    case 'next': {
+      const next = chunks!.next();
+      return { error: null, chunk: next.done === true ? null : next.value };
+    }
+    case 'add':
+      writer!.add(message.chunk);
+      return { error: null };
+    case 'keep':
+      return { error: null, has: writer!.keep(message.state) };
+    case 'finish':
+      writer!.finish(message.state);
+      return { error: null };
+  }
+}
+
+async function open(): Promise<FromSnapshot> {
+  if (task.kind === 'base') {
+    chunks = newBase(task.file, task.saltKey);
+    return { error: null };
+  }
+  if (task.kind === 'read') {
+    const reader = new SnapshotReader(task.file, task.have, task.partRows, task.form);
+    chunks = reader.chunks();
+    return { error: null, offer: reader.offer };
+  }
+  if (task.kind === 'check') return { error: null };
+  writer = await SnapshotWriter.begin(task);
+  return { error: null, has: writer.has };
+}
+
+function* checkSteps(): Generator<BooksChunk> {
+  let startMs = performance.now();
+  for (const mayPause of checkBooks(task.file, SNAPSHOT_PART_ROWS)) {
+    if (performance.now() - startMs < CHECK_MS) continue;
+    yield { table: mayPause ? MAY_PAUSE : 0, rows: new Uint32Array(0) };
+    startMs = performance.now();
+  }
+}
+
+function describe(error: unknown): { code: string; message: string } {
+  if (!(error instanceof Error)) return { code: 'copy_failed', message: String(error) };
+  if (task.kind !== 'build' && isCorruption(error))
+    return { code: 'books_rotten', message: error.message };
+  const code = error instanceof EvenkeelError ? error.code : 'copy_failed';
+  return { code, message: error.message };
+}

@@ -1,0 +1,394 @@
+import type { Database } from 'better-sqlite3';
+import { BLOCKING } from '../../../ledger/block.ts';
+import { invariant } from '../../../ledger/invariant.ts';
+import {
+  CHANNEL_ROW_WORDS,
+  ChannelRowWord,
+  SEAL_ROW_WORDS,
+  SealRowWord,
+  TRANSFER_ROW_WORDS,
+  TransferWord,
+} from '../../../ledger/layout.ts';
+import { partsIn } from '../../core/books/base.ts';
+import { erasuresIn, hasAskedErasure } from '../../core/books/notes.ts';
+import { type BooksChunk, type BooksState, SnapshotTable } from '../../core/books/snapshot.ts';
+import { differs, SnapshotTotals } from '../../core/books/snapshot-totals.ts';
+import { concat, u64At } from '../../core/words.ts';
+import { syncPath } from '../../system/files/sync-path.ts';
+import {
+  BaseReader,
+  indexKeptRows,
+  putBase,
+  putHorizon,
+  putParts,
+  putPruned,
+} from '../file/base.ts';
+import { indexBlockingRows } from '../file/blocking-rows.ts';
+import { CheckedFile } from '../file/checked-file.ts';
+import { tableOf, tablesOf } from '../file/checksums/tables.ts';
+import { addNumbers, openToBuild } from '../file/connection.ts';
+import { insertRequested } from '../file/requested-rows.ts';
+import {
+  assertIdentity,
+  createSchema,
+  FORMAT_VERSION,
+  hasSchema,
+  readMeta,
+  writeMeta,
+} from '../file/schema.ts';
+import { unpackStored } from '../file/stored-row.ts';
+import { appendCrc } from '../file/with-crc.ts';
+import { NoteWriter, putErasedIndex } from '../notes/writer.ts';
+import { countAccounts, readLastRowTimestamp } from '../read/image-reader.ts';
+import { WRITE_SIZES, type WriteSizes } from '../runs/sizes.ts';
+import { BulkTables } from '../write/bulk.ts';
+import { BulkCrossings } from '../write/bulk-crossings.ts';
+import { BulkIndexes } from '../write/bulk-indexes.ts';
+import { BulkPending } from '../write/bulk-pending.ts';
+import { BulkTransfers, insertBlock } from '../write/bulk-transfers.ts';
+import type { SnapshotTask } from './messages.ts';
+import { readState } from './reader.ts';
+import { CopiedRuns } from './runs.ts';
+import { valuesIn } from './stored-values.ts';
+
+/** A backup of the file in force copies this many pages at a time. */
+const BACKUP_PAGES = 8_192;
+
+/** Rows of these tables change, so a part of a copy has none of them. */
+const CHANGING = ['pending_row', 'opened', 'decision', 'channel', 'seal', 'transfer_id'] as const;
+
+/** No reader takes a list with this count, so books that lack their runs can't be used by mistake. */
+const LACKS_RUNS = -1;
+
+/**
+ * Writes a new generation of a unit's books with a rollback journal. If the copy breaks off, the
+ * file is as the last `keep` left it, and the next writer continues from there.
+ */
+export class SnapshotWriter {
+  readonly #file: string;
+  readonly #clusterId: string;
+  readonly #database: Database;
+  readonly #sizes: WriteSizes;
+  readonly #totals: SnapshotTotals;
+  readonly #bulk: BulkTables;
+  readonly #rows: BulkTransfers;
+  readonly #crossings: BulkCrossings;
+  readonly #pending: BulkPending;
+  readonly #notes: NoteWriter;
+  /** This is null while the books wait for the runs of a source. */
+  #indexes: BulkIndexes | null;
+  #runs: CopiedRuns | null = null;
+  /** The part under way has begun with `SnapshotTable.withoutRuns`. */
+  #isWithoutRuns = false;
+  #transfers: Uint32Array[] = [];
+  #transferRows = 0;
+  /** The last chunk of events, which its notes follow. */
+  #events: Uint32Array = new Uint32Array(0);
+  #has: BooksState;
+  #hasErased = false;
+
+  static async begin({
+    file,
+    unit,
+    clusterId,
+    own,
+  }: SnapshotTask & { kind: 'build' }): Promise<SnapshotWriter> {
+    let database = openToBuild(file);
+    if (!hasSchema(database)) {
+      if (own === null) createSchema(database, unit, clusterId);
+      else {
+        database.close();
+        await backUp(own, file);
+        database = openToBuild(file);
+      }
+    }
+    return new SnapshotWriter(file, unit, clusterId, database);
+  }
+
+  constructor(
+    file: string,
+    unit: number,
+    clusterId: string,
+    database: Database,
+    sizes: WriteSizes = WRITE_SIZES,
+  ) {
+    this.#sizes = sizes;
+    this.#file = file;
+    this.#clusterId = clusterId;
+    this.#database = database;
+    assertIdentity(readMeta(database), file, unit, clusterId);
+    this.#has = readState({ database, reading: (_table, read) => read() });
+    this.#totals = new SnapshotTotals(this.#has);
+    addNumbers(database);
+    this.#bulk = new BulkTables(database);
+    this.#rows = new BulkTransfers(database);
+    this.#crossings = new BulkCrossings(database);
+    this.#pending = new BulkPending(database);
+    this.#notes = new NoteWriter(database);
+    const listed = Number(tableOf(database, 'run_list').only()[1]);
+    this.#indexes = listed === LACKS_RUNS ? null : new BulkIndexes(database, sizes);
+    database.exec('BEGIN');
+    this.#dropChanging();
+    this.keep(this.#has);
+  }
+
+  /** The file durably has those rows of this state that never change. */
+  get has(): BooksState {
+    return this.#has;
+  }
+
+  /** Makes all rows that have come durable. `state` must have all of them. */
+  keep(state: BooksState): BooksState {
+    this.#insertTransfers();
+    this.#takeRuns(state);
+    this.#isWithoutRuns = false;
+    this.#has = {
+      ...state,
+      ...this.#totals.rows,
+      lacksRuns: this.#indexes === null || undefined,
+      burntCount: 0,
+      burntSum: 0,
+      decisionCount: 0,
+      baseEpoch: new BaseReader(this.#database).base?.horizon.epoch,
+    };
+    const { transferCount, eventCount } = this.#has;
+    const isWithin = transferCount <= state.transferCount && eventCount <= state.eventCount;
+    invariant(isWithin, 'a copy has more rows than its source');
+    this.#writeMeta(this.#has);
+    this.#database.exec('COMMIT');
+    this.#database.exec('BEGIN');
+    return this.#has;
+  }
+
+  add(chunk: BooksChunk): void {
+    tablesOf(this.#database).atomically(() => this.#add(chunk));
+  }
+
+  #add(chunk: BooksChunk): void {
+    this.#totals.add(chunk);
+    const { table, rows } = chunk;
+    if (table === SnapshotTable.withoutRuns) this.#beginWithoutRuns();
+    else if (!this.#isWithoutRuns) this.#assertIndexed();
+    switch (table) {
+      case SnapshotTable.withoutRuns:
+        break;
+      case SnapshotTable.transferBlocks:
+        this.#addBlocks(rows);
+        break;
+      case SnapshotTable.runList:
+        this.#runs = new CopiedRuns(this.#database, rows);
+        break;
+      case SnapshotTable.runSegments:
+        this.#runs!.addSegments(rows);
+        break;
+      case SnapshotTable.runBlocks:
+        this.#runs!.addBlocks(rows);
+        break;
+      case SnapshotTable.accounts:
+        this.#bulk.putAccounts(rows);
+        break;
+      case SnapshotTable.transfers:
+        this.#transfers.push(rows);
+        this.#transferRows += rows.length / TRANSFER_ROW_WORDS;
+        if (this.#transferRows >= this.#sizes.snapshotRows) this.#insertTransfers();
+        break;
+      case SnapshotTable.pendings:
+        this.#pending.insertPendings(rows);
+        break;
+      case SnapshotTable.requested:
+        insertRequested(this.#database, rows);
+        break;
+      case SnapshotTable.history:
+        this.#indexes!.insertHistory(rows);
+        break;
+      case SnapshotTable.burnt:
+        this.#indexes!.insertFailedId(rows);
+        break;
+      case SnapshotTable.opened:
+        this.#crossings.insertOpened(rows);
+        break;
+      case SnapshotTable.decisions:
+        this.#crossings.insertDecisions(rows);
+        break;
+      case SnapshotTable.channels:
+        this.#insertWithCrc('channel', rows, CHANNEL_ROW_WORDS, ChannelRowWord.otherUnit, null);
+        break;
+      case SnapshotTable.seals:
+        this.#insertWithCrc('seal', rows, SEAL_ROW_WORDS, SealRowWord.epoch, SealRowWord.part);
+        break;
+      case SnapshotTable.events:
+        this.#bulk.insertEvents(rows);
+        this.#events = rows;
+        this.#notes.put(erasuresIn(rows), rows);
+        this.#hasErased ||= hasAskedErasure(rows);
+        break;
+      case SnapshotTable.notes:
+        this.#notes.put(rows, this.#events);
+        break;
+      default:
+        this.#addToBase(chunk);
+    }
+  }
+
+  #beginWithoutRuns(): void {
+    const { transferCount, lacksRuns } = this.#has;
+    invariant(transferCount === 0 || lacksRuns === true, 'books with runs are to take others');
+    this.#indexes = null;
+    this.#isWithoutRuns = true;
+  }
+
+  #assertIndexed(): void {
+    if (this.#indexes === null) throw differs('the source does not send its sorted runs');
+  }
+
+  #addBlocks(chunk: Uint32Array): void {
+    for (const [key, stored] of valuesIn(chunk)) {
+      const block = unpackStored(key, stored);
+      if (block === null) throw differs(`the block up to row ${key} fails its CRC-32`);
+      if (this.#indexes !== null) {
+        this.add({ table: SnapshotTable.transfers, rows: block.rows });
+        continue;
+      }
+      this.#insertTransfers();
+      this.#totals.addBlock(block.count, block.crcSum, block.timestampOf(0), key);
+      insertBlock(this.#database, key, stored);
+      if (block.hasBits(TransferWord.codeAndFlags, BLOCKING << 16))
+        indexBlockingRows(this.#database, block.rows);
+    }
+  }
+
+  /** The part that has the runs has all rows of its state too, so the sums must be the source's. */
+  #takeRuns(state: BooksState): void {
+    if (this.#runs === null) return;
+    this.#totals.addToSum(this.#runs.finish(new BaseReader(this.#database).row));
+    this.#totals.finishRows(state);
+    this.#runs.save(readMeta(this.#database).transferCount);
+    this.#runs = null;
+    this.#indexes = new BulkIndexes(this.#database, this.#sizes);
+  }
+
+  /** A copy that has the rows up to the base needs only its parts, and the index of kept rows. */
+  #addToBase({ table, rows }: BooksChunk): void {
+    const database = this.#database;
+    const { base } = this.#totals;
+    invariant(base !== null, 'parts of a base come before it');
+    // The runs that are to come have no history behind their base, which the sum of the rows needs.
+    if (this.#indexes === null && !base.isStart) throw differs('more rows were archived meanwhile');
+    if (table === SnapshotTable.base) putBase(database, base);
+    if (table === SnapshotTable.baseParts) putParts(database, partsIn(rows));
+    if (table === SnapshotTable.keptTransfers) indexKeptRows(database, rows, base.horizon);
+    if (!base.isStart) return;
+    if (table === SnapshotTable.keptTransfers) {
+      this.#rows.insert(rows);
+      if (this.#indexes === null) indexBlockingRows(database, rows);
+      else this.#indexes.insertKept(rows, base.horizon);
+    }
+    if (table === SnapshotTable.keptRequested) insertRequested(this.#database, rows);
+    if (table === SnapshotTable.keptIds) this.#indexes?.insertKeptIds(rows);
+    if (table === SnapshotTable.keptNotes) this.#notes.put(rows, null);
+  }
+
+  finish(state: BooksState): void {
+    this.#assertIndexed();
+    this.#insertTransfers();
+    this.#totals.finish(state);
+    this.#writeMeta(state);
+    const isDense = tableOf(this.#database, 'account_row').count === countAccounts(this.#database);
+    invariant(isDense, 'a copy lacks accounts between others');
+    this.#dropLiftedBlocks();
+    this.#database.exec('COMMIT');
+    this.#database.pragma('journal_mode = WAL');
+    this.#database.close();
+    syncPath(this.#file);
+  }
+
+  /** The source may have deleted the state of a lifted block whose row this replica still has. */
+  #dropLiftedBlocks(): void {
+    const blocking = tableOf(this.#database, 'blocking_row');
+    for (const key of blocking.rows({ end: [new BaseReader(this.#database).row] }))
+      if (!tableOf(this.#database, 'pending_row').get(...key)) blocking.delete(key);
+  }
+
+  /** SQLite rolls back what has come since the last `keep`. */
+  close(): void {
+    this.#database.close();
+  }
+
+  #writeMeta(state: BooksState): void {
+    const { lastRowTimestamp, baseEpoch: _, lacksRuns, horizon, slots, ...meta } = state;
+    const written = readLastRowTimestamp({
+      database: this.#database,
+      reading: (_, read) => read(),
+    });
+    invariant(written === lastRowTimestamp, 'rows of a copy were counted and not written');
+    const list = tableOf(this.#database, 'run_list');
+    if (lacksRuns) list.put(...list.only().with(1, LACKS_RUNS));
+    else this.#indexes!.save(state.transferCount);
+    if (horizon !== undefined) {
+      putHorizon(this.#database, horizon);
+      // The source may not have deleted as much as this replica.
+      putPruned(this.#database, 0);
+    }
+    if (this.#hasErased) putErasedIndex(this.#database, state.index);
+    writeMeta(this.#database, {
+      ...meta,
+      clusterId: this.#clusterId,
+      formatVersion: FORMAT_VERSION,
+      epoch: Number(tableOf(this.#database, 'seal').last()?.[0] ?? 0),
+      slots: slots && new Uint8Array(slots.buffer, slots.byteOffset, slots.byteLength),
+    });
+  }
+
+  /**
+   * Tables whose rows change come whole, so nothing of an earlier copy may stay. Accounts never go:
+   * each row is overwritten, and an entry of a block would hide it.
+   */
+  #dropChanging(): void {
+    const database = this.#database;
+    for (const table of [...CHANGING, 'account_block'] as const) tableOf(database, table).clear();
+  }
+
+  #insertTransfers(): void {
+    if (this.#transferRows === 0) return;
+    const rows = concat(this.#transfers);
+    this.#transfers = [];
+    this.#transferRows = 0;
+    tablesOf(this.#database).atomically(() => {
+      this.#rows.insert(rows);
+      if (this.#indexes === null) indexBlockingRows(this.#database, rows);
+      else this.#indexes.insertTransfers(rows);
+    });
+  }
+
+  /** Inserts rows of a table whose key is one or two words of the row. */
+  #insertWithCrc(
+    table: 'channel' | 'seal',
+    rows: Uint32Array,
+    rowWords: number,
+    unitWord: number,
+    sequenceWord: number | null,
+  ): void {
+    for (let at = 0; at < rows.length; at += rowWords) {
+      const key: (number | bigint)[] = [rows[at + unitWord]!];
+      if (sequenceWord !== null) key.push(u64At(rows, at + sequenceWord));
+      tableOf(this.#database, table).insert(
+        ...key,
+        appendCrc(rows.subarray(at, at + rowWords), rowWords),
+      );
+    }
+  }
+}
+
+/** Copies all pages of the books in force as they are at one moment. */
+async function backUp(own: string, file: string): Promise<BooksState> {
+  const source = new CheckedFile(own);
+  try {
+    // The open transaction keeps commits that come meanwhile out of the copy.
+    source.database.exec('BEGIN');
+    const state = readState(source);
+    await source.database.backup(file, { progress: () => BACKUP_PAGES });
+    return state;
+  } finally {
+    source.database.close();
+  }
+}

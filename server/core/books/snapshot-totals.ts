@@ -1,0 +1,205 @@
+import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
+import {
+  EVENT_ROW_WORDS,
+  EventRowWord,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+} from '../../../ledger/layout.ts';
+import { fitsHash, NOTE_BODY_WORDS, NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { EvenkeelError } from '../error.ts';
+import { safeIntegerAt, u64At } from '../words.ts';
+import { type BooksBase, decodeBase, KeptTotals } from './base.ts';
+import { sequenceOfNote } from './notes.ts';
+import { type BooksChunk, type BooksState, SNAPSHOT_ROW_WORDS, SnapshotTable } from './snapshot.ts';
+import { addSums, burntSum, eventsSum, historySum, requestedSum, transfersSum } from './sum.ts';
+
+type RowsField = 'transferCount' | 'requestedCount' | 'eventCount' | 'rowSum' | 'lastRowTimestamp';
+
+/**
+ * Counts and sums the rows of a copy while it is built. If own rows are not the source's, or rows
+ * are lost or damaged, a count or a sum of CRC-32s differs in the end. The contents of notes may be
+ * erased, so they are in no sum, and are checked by the hashes in their events.
+ */
+export class SnapshotTotals {
+  #transferCount: number;
+  #requestedCount: number;
+  #rowSum: number;
+  #burntCount = 0;
+  #burntSum = 0;
+  #decisionCount = 0;
+  #eventCount: number;
+  #lastRowTimestamp: bigint;
+  /** The notes of these events have not come yet. The map leads from a sequence to the body. */
+  readonly #owedNotes = new Map<number, Uint32Array>();
+  #kept = new KeptTotals();
+  /** This base has come. If the copy had no rows before, it `isStart`, and needs what is kept. */
+  base: (BooksBase & { readonly isStart: boolean }) | null = null;
+
+  /** The copy starts from the rows of `has`. */
+  constructor(has: Pick<BooksState, RowsField>) {
+    this.#transferCount = has.transferCount;
+    this.#requestedCount = has.requestedCount;
+    this.#rowSum = has.rowSum;
+    this.#eventCount = has.eventCount;
+    this.#lastRowTimestamp = has.lastRowTimestamp;
+  }
+
+  /**
+   * Call this before anything is done with the chunk. Throws `copy_differs` if there can be no such
+   * chunk.
+   */
+  add({ table, rows }: BooksChunk): void {
+    const rowWords = SNAPSHOT_ROW_WORDS[table];
+    if (rowWords === undefined || rows.length % rowWords !== 0) {
+      throw differs(`${rows.length} words of table ${table} are no rows`);
+    }
+    const count = rows.length / rowWords;
+    switch (table) {
+      case SnapshotTable.transfers:
+        this.#assertAscending(rows);
+        this.#transferCount += count;
+        this.#rowSum = addSums(this.#rowSum, transfersSum(rows));
+        break;
+      case SnapshotTable.requested:
+        this.#requestedCount += count;
+        this.#rowSum = addSums(this.#rowSum, requestedSum(rows));
+        break;
+      case SnapshotTable.history:
+        this.#rowSum = addSums(this.#rowSum, historySum(rows));
+        break;
+      case SnapshotTable.burnt:
+        this.#burntCount += count;
+        this.#burntSum = addSums(this.#burntSum, burntSum(rows));
+        break;
+      case SnapshotTable.decisions:
+        this.#decisionCount += count;
+        break;
+      case SnapshotTable.events:
+        this.#eventCount += count;
+        this.#rowSum = addSums(this.#rowSum, eventsSum(rows));
+        this.#oweNotes(rows);
+        break;
+      case SnapshotTable.notes:
+        this.#takeNotes(rows);
+        break;
+      case SnapshotTable.base:
+        this.#takeBase(decodeBase(rows));
+        break;
+      case SnapshotTable.keptTransfers:
+      case SnapshotTable.keptRequested:
+      case SnapshotTable.keptIds:
+      case SnapshotTable.keptNotes:
+        if (this.base === null) throw differs('kept rows come without their base');
+        this.#kept.add(rows, rowWords);
+        break;
+    }
+  }
+
+  /** Counts a block of transfers with these timestamps. */
+  addBlock(count: number, sum: number, first: bigint, last: bigint): void {
+    if (first <= this.#lastRowTimestamp) throw differs(`row ${first} comes twice or late`);
+    this.#lastRowTimestamp = last;
+    this.#transferCount += count;
+    this.addToSum(sum);
+  }
+
+  addToSum(sum: number): void {
+    this.#rowSum = addSums(this.#rowSum, sum);
+  }
+
+  /** The totals of the rows that never change. Throws `copy_differs` if anything is missing. */
+  get rows(): Pick<BooksState, RowsField> {
+    this.#assertComplete();
+    return {
+      transferCount: this.#transferCount,
+      requestedCount: this.#requestedCount,
+      eventCount: this.#eventCount,
+      rowSum: this.#rowSum,
+      lastRowTimestamp: this.#lastRowTimestamp,
+    };
+  }
+
+  /** Throws `copy_differs` unless the rows that never change are all those of `state`. */
+  finishRows(state: BooksState): void {
+    this.#assertComplete();
+    mustAgree([
+      ['transfers', this.#transferCount, state.transferCount],
+      ['last row timestamp', this.#lastRowTimestamp, state.lastRowTimestamp],
+      ['requested amounts', this.#requestedCount, state.requestedCount],
+      ['events', this.#eventCount, state.eventCount],
+      ['sum of rows', this.#rowSum, state.rowSum],
+    ]);
+  }
+
+  finish(state: BooksState): void {
+    this.finishRows(state);
+    mustAgree([
+      ['burnt ids', this.#burntCount, state.burntCount],
+      ['decisions', this.#decisionCount, state.decisionCount],
+      ['sum of burnt ids', this.#burntSum, state.burntSum],
+    ]);
+  }
+
+  #oweNotes(events: Uint32Array): void {
+    for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {
+      if (events[at + EventRowWord.kind] !== RECORD_KIND.note) continue;
+      const body = at + EventRowWord.body;
+      const sequence = safeIntegerAt(events, at + EventRowWord.sequence);
+      this.#owedNotes.set(sequence, events.subarray(body, body + NOTE_BODY_WORDS));
+    }
+  }
+
+  #takeNotes(notes: Uint32Array): void {
+    for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
+      const sequence = sequenceOfNote(notes, at);
+      const form = notes[at + NoteWord.form];
+      const isSound =
+        noteEnd(notes, at) <= notes.length &&
+        this.#owedNotes.get(sequence)?.every((word, i) => word === notes[at + i]) === true &&
+        (form === NoteForm.erased || (form === NoteForm.whole && fitsHash(notes, at)));
+      if (!isSound) throw differs(`note ${sequence} is not that of its event`);
+      this.#owedNotes.delete(sequence);
+    }
+  }
+
+  #assertComplete(): void {
+    for (const sequence of this.#owedNotes.keys()) throw differs(`note ${sequence} is missing`);
+    const { keptCount, keptSum } = this.base ?? this.#kept;
+    if (keptCount === this.#kept.keptCount && keptSum === this.#kept.keptSum) return;
+    throw differs('the rows behind the base are not those that it keeps');
+  }
+
+  #takeBase(base: BooksBase): void {
+    const isStart = this.#eventCount === 0 && this.#transferCount === 0;
+    this.base = { ...base, isStart };
+    this.#kept = new KeptTotals();
+    if (!isStart) {
+      if (this.#eventCount >= base.eventCount && this.#lastRowTimestamp >= base.horizon.row) return;
+      throw differs('the source has deleted rows that this replica lacks, so it starts anew');
+    }
+    this.#transferCount = base.transferCount;
+    this.#requestedCount = base.requestedCount;
+    this.#eventCount = base.eventCount;
+    this.#rowSum = base.rowSum;
+    this.#lastRowTimestamp = base.horizon.row;
+  }
+
+  #assertAscending(rows: Uint32Array): void {
+    for (let at = TransferRowWord.rowTimestamp; at < rows.length; at += TRANSFER_ROW_WORDS) {
+      const timestamp = u64At(rows, at);
+      if (timestamp <= this.#lastRowTimestamp)
+        throw differs(`row ${timestamp} comes twice or late`);
+      this.#lastRowTimestamp = timestamp;
+    }
+  }
+}
+
+function mustAgree(found: readonly [string, number | bigint, number | bigint][]): void {
+  for (const [what, is, should] of found) {
+    if (is !== should) throw differs(`${what}: ${is}, the source has ${should}`);
+  }
+}
+
+export function differs(what: string): EvenkeelError {
+  return new EvenkeelError('copy_differs', `copy_differs: ${what}`);
+}

@@ -1,0 +1,195 @@
+import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
+import { BALANCE_ROW_WORDS, BalanceRowWord } from '../../../ledger/balance-row.ts';
+import {
+  ACCOUNT_ROW_WORDS,
+  AccountRowWord,
+  CHANNEL_ROW_WORDS,
+  DECISION_ROW_WORDS,
+  EVENT_ROW_WORDS,
+  EventRowWord,
+  FAILED_ID_ROW_WORDS,
+  HISTORY_ROW_WORDS,
+  OPEN_ROW_WORDS,
+  PENDING_ROW_WORDS,
+  PendingRowWord,
+  PendingState,
+  REQUESTED_ROW_WORDS,
+  RequestedRowWord,
+  SEAL_ROW_WORDS,
+  SLOT_COUNT,
+  TRANSFER_ROW_WORDS,
+  TransferRowWord,
+} from '../../../ledger/layout.ts';
+import { NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { CLOSED_ROW_WORDS, type WriteBatch } from '../../../ledger/write-batch.ts';
+import { safeIntegerAt } from '../words.ts';
+import { sequenceOfNote } from './notes.ts';
+
+/** Timestamps and deadlines end at 2^63; this is the high word of that. */
+const TIMESTAMP_HI_END = 0x8000_0000;
+
+/**
+ * Throws if no sound machine can have made this fold. All books check this before they change
+ * anything. They check the index themselves, where they keep it.
+ */
+export function assertWriteBatch(batch: WriteBatch, unit: number): void {
+  check(
+    batch,
+    batch.unit === unit,
+    `is for unit ${batch.unit}, these are the books of unit ${unit}`,
+  );
+  check(batch, batch.throughIndex > batch.afterIndex, 'does not advance');
+  check(batch, /^[0-9a-f]{16}$/.test(batch.digest), `has the digest '${batch.digest}'`);
+  check(batch, batch.slots === null || batch.slots.length === SLOT_COUNT, 'has a short slot table');
+  const tables: [string, Uint32Array, number][] = [
+    ['accounts', batch.accounts, ACCOUNT_ROW_WORDS],
+    ['balances', batch.balances, BALANCE_ROW_WORDS],
+    ['transfers', batch.transfers, TRANSFER_ROW_WORDS],
+    ['pendings', batch.pendings, PENDING_ROW_WORDS],
+    ['requested', batch.requested, REQUESTED_ROW_WORDS],
+    ['history', batch.history, HISTORY_ROW_WORDS],
+    ['burnt', batch.failedIds, FAILED_ID_ROW_WORDS],
+    ['opened', batch.opened, OPEN_ROW_WORDS],
+    ['closed', batch.closed, CLOSED_ROW_WORDS],
+    ['decisions', batch.decisions, DECISION_ROW_WORDS],
+    ['channels', batch.channels, CHANNEL_ROW_WORDS],
+    ['seals', batch.seals, SEAL_ROW_WORDS],
+    ['events', batch.events, EVENT_ROW_WORDS],
+  ];
+  for (const [name, words, rowWords] of tables) {
+    check(batch, words.length % rowWords === 0, `has a broken row in ${name}`);
+  }
+  assertAscending(batch, 'transfers', TRANSFER_ROW_WORDS, TransferRowWord.rowTimestamp);
+  assertAscending(batch, 'requested amounts', REQUESTED_ROW_WORDS, RequestedRowWord.timestamp);
+  assertPendings(batch);
+  assertNotes(batch);
+}
+
+/** Handles count up from 0, so new accounts must take the next ones, and balances have older ones. */
+export function assertDenseHandles(batch: WriteBatch, accountCount: number): void {
+  const { accounts, balances } = batch;
+  let next = accountCount;
+  for (let at = AccountRowWord.handle; at < accounts.length; at += ACCOUNT_ROW_WORDS) {
+    const handle = accounts[at]!;
+    if (handle !== next) check(batch, false, `has account ${handle}, where ${next} is the next`);
+    next += 1;
+  }
+  for (let at = BalanceRowWord.handle; at < balances.length; at += BALANCE_ROW_WORDS) {
+    check(batch, balances[at]! < accountCount, 'has balances of an account that the books lack');
+  }
+}
+
+/** Events count up from 1, so new ones must take the next numbers. */
+export function assertDenseEvents(batch: WriteBatch, eventCount: number): void {
+  let next = eventCount;
+  for (let at = EventRowWord.sequence; at < batch.events.length; at += EVENT_ROW_WORDS) {
+    next += 1;
+    const sequence = batch.events[at + 1]! * 2 ** 32 + batch.events[at]!;
+    if (sequence !== next) check(batch, false, `has event ${sequence}, where ${next} is the next`);
+  }
+}
+
+function assertAscending(
+  batch: WriteBatch,
+  name: 'transfers' | 'requested amounts',
+  rowWords: number,
+  word: number,
+): void {
+  const rows = name === 'transfers' ? batch.transfers : batch.requested;
+  const outOfOrder = `has ${name} out of time order`;
+  let lastLo = 0;
+  let lastHi = 0;
+  for (let at = word; at < rows.length; at += rowWords) {
+    const lo = rows[at]!;
+    const hi = rows[at + 1]!;
+    check(batch, hi > lastHi || (hi === lastHi && lo > lastLo), outOfOrder);
+    lastLo = lo;
+    lastHi = hi;
+  }
+  check(batch, lastHi < TIMESTAMP_HI_END, 'has a timestamp past 2^63');
+}
+
+/** Notes and erasures are whole, and ascend among the events of the fold. */
+function assertNotes(batch: WriteBatch): void {
+  const { notes, events } = batch;
+  const first = safeIntegerAt(events, EventRowWord.sequence);
+  let owed = 0;
+  for (let at = EventRowWord.kind; at < events.length; at += EVENT_ROW_WORDS) {
+    if (events[at] === RECORD_KIND.note) owed += 1;
+  }
+  for (let at = 0, last = 0; at < notes.length; at = noteEnd(notes, at)) {
+    check(batch, noteEnd(notes, at) <= notes.length, 'has a broken note');
+    const sequence = sequenceOfNote(notes, at);
+    const isErasure = notes[at + NoteWord.form] === NoteForm.erasure;
+    const kind = events[(sequence - first) * EVENT_ROW_WORDS + EventRowWord.kind];
+    const hasEvent = kind === (isErasure ? RECORD_KIND.erasure : RECORD_KIND.note);
+    check(batch, hasEvent && sequence > last, 'has a note without its event');
+    last = sequence;
+    if (!isErasure) owed -= 1;
+  }
+  check(batch, owed === 0, 'has an event without its note');
+}
+
+/** Each transfer is either pending, or resolved and names the row that did it. */
+function assertPendings(batch: WriteBatch): void {
+  const rows = batch.pendings;
+  for (let at = 0; at < rows.length; at += PENDING_ROW_WORDS) {
+    const state = rows[at + PendingRowWord.state]!;
+    check(
+      batch,
+      state >= PendingState.pending && state <= PendingState.expired,
+      `has the pending state ${state}`,
+    );
+    const resolvedAt = at + PendingRowWord.resolved;
+    const resolved = rows[resolvedAt] !== 0 || rows[resolvedAt + 1] !== 0;
+    check(
+      batch,
+      resolved === (state !== PendingState.pending),
+      'has a pending transfer half resolved',
+    );
+    for (const word of [
+      PendingRowWord.timestamp,
+      PendingRowWord.deadline,
+      PendingRowWord.resolved,
+    ]) {
+      check(batch, rows[at + word + 1]! < TIMESTAMP_HI_END, 'has a timestamp past 2^63');
+    }
+  }
+}
+
+function check(batch: WriteBatch, holds: boolean, text: string): void {
+  if (!holds) {
+    throw new Error(`the fold of entries ${batch.afterIndex + 1}..${batch.throughIndex} ${text}`);
+  }
+}
+
+/** Lists every array of the fold; several may share one buffer. */
+function arraysOf(batch: WriteBatch): (Uint32Array | Uint16Array)[] {
+  const { accounts, balances, transfers, pendings, requested, history, failedIds, slots } = batch;
+  const { opened, closed, decisions, channels, seals, events, notes } = batch;
+  const arrays = [
+    accounts,
+    balances,
+    transfers,
+    pendings,
+    requested,
+    history,
+    failedIds,
+    seals,
+    events,
+    notes,
+  ];
+  return [...arrays, opened, closed, decisions, channels, ...(slots === null ? [] : [slots])];
+}
+
+/** The size of a fold, by which a backlog is limited. */
+export function writeBackBytes(batch: WriteBatch): number {
+  return arraysOf(batch).reduce((bytes, array) => bytes + array.byteLength, 0);
+}
+
+export function wrongIndex(batch: WriteBatch, index: number): Error {
+  return new Error(
+    `the fold of entries ${batch.afterIndex + 1}..${batch.throughIndex} does not follow: ` +
+      `the books of unit ${batch.unit} stand at ${index}`,
+  );
+}

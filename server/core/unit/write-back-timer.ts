@@ -1,0 +1,42 @@
+import {
+  WRITE_BACK_AGE_MS,
+  WRITE_BACK_BUSY_BYTES,
+  WRITE_BACK_BYTES,
+  WRITE_BACK_DELAYS_MAX,
+  WRITE_BACK_STEADY_BYTES,
+} from '../limits.ts';
+
+/** Decides when the books of a unit get their next commit. */
+export class WriteBackTimer {
+  readonly #delayMs: number;
+  #dueMs = 0;
+  #delays = 0;
+  /** This much was unfolded when the commit was last put off. */
+  #delayedBytes = 0;
+
+  /**
+   * The seed is a u32. Each replica puts its commits off by a time of its own, or all units on all
+   * servers would write their books in the same moment, and no quorum would be quick meanwhile.
+   */
+  constructor(seed: number) {
+    this.#delayMs = WRITE_BACK_AGE_MS * (1 - seed / 2 ** 33);
+  }
+
+  isDue(dirtyBytes: number, nowMs: number): boolean {
+    if (dirtyBytes >= WRITE_BACK_BYTES) return true;
+    if (dirtyBytes === 0 || nowMs < this.#dueMs) return false;
+    const busyBytes = this.#delays === 0 ? WRITE_BACK_STEADY_BYTES : WRITE_BACK_BUSY_BYTES;
+    const isBusy = dirtyBytes - this.#delayedBytes >= busyBytes;
+    if (!isBusy || this.#delays === WRITE_BACK_DELAYS_MAX) return true;
+    this.#dueMs = nowMs + this.#delayMs;
+    this.#delays += 1;
+    this.#delayedBytes = dirtyBytes;
+    return false;
+  }
+
+  writtenBack(nowMs: number): void {
+    this.#dueMs = nowMs + WRITE_BACK_AGE_MS;
+    this.#delays = 0;
+    this.#delayedBytes = 0;
+  }
+}
