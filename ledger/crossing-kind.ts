@@ -1,3 +1,4 @@
+import { hasAny } from './fields.ts';
 import { CrossingKind, OpenRowWord, TransferWord } from './layout.ts';
 
 /** Returns the CrossingKind of the OPEN row at `at`. */
@@ -8,6 +9,11 @@ export function kindOf(opened: Uint32Array, at = 0): number {
 /** Returns the bits of OpenFlag of the OPEN row at `at`. */
 export function openFlagsOf(opened: Uint32Array, at = 0): number {
   return opened[at + OpenRowWord.kindAndFlags]! >>> 16;
+}
+
+/** Whether the open crossing's row at `at` has at least one of the OpenFlag bits in `flags`. */
+export function hasOpenFlag(opened: Uint32Array, at: number, flags: number): boolean {
+  return hasAny(openFlagsOf(opened, at), flags);
 }
 
 /** A crossing of this kind is a new transfer that crosses by itself. */

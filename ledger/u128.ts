@@ -20,6 +20,14 @@ export function isMax(words: Uint32Array, at: number): boolean {
   return (words[at]! & words[at + 1]! & words[at + 2]! & words[at + 3]!) === -1;
 }
 
+/**
+ * Whether u128 numbers are all below 2^126, given the bitwise OR of their highest words. Three such
+ * numbers can be added without overflow.
+ */
+export function isBelow2To126(highWords: number): boolean {
+  return highWords >>> 30 === 0;
+}
+
 export function equal(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
   return (
     a[aAt] === b[bAt] &&
@@ -72,8 +80,7 @@ export function sum3Overflows(
   added: Uint32Array,
   addedAt: number,
 ): boolean {
-  // All three numbers are below 2^126.
-  if ((words[a + 3]! | words[b + 3]! | added[addedAt + 3]!) >>> 30 === 0) return false;
+  if (isBelow2To126(words[a + 3]! | words[b + 3]! | added[addedAt + 3]!)) return false;
   let carry = 0;
   for (let limb = 0; limb < 4; limb += 1) {
     const sum = words[a + limb]! + words[b + limb]! + added[addedAt + limb]! + carry;

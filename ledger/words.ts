@@ -132,6 +132,19 @@ export function writeSafeU64(words: Uint32Array, at: number, value: number): voi
   words[at + 1] = Math.floor(value / 0x1_0000_0000);
 }
 
+export function isZeroU64(words: Uint32Array, at: number): boolean {
+  return (words[at]! | words[at + 1]!) === 0;
+}
+
+export function equalU64(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
+  return a[aAt] === b[bAt] && a[aAt + 1] === b[bAt + 1];
+}
+
+export function copyU64(from: Uint32Array, fromAt: number, to: Uint32Array, toAt: number): void {
+  to[toAt] = from[fromAt]!;
+  to[toAt + 1] = from[fromAt + 1]!;
+}
+
 export function readU64(words: Uint32Array, at: number): bigint {
   return (BigInt(words[at + 1]!) << 32n) | BigInt(words[at]!);
 }
